@@ -21,9 +21,9 @@ from zkbridge.alerts.notifier import Monitoring, MonitoringService
 from zkbridge.alerts.sender_election import Election
 from zkbridge.cluster_state import ClusterState
 from zkbridge.ensemble.restart_commands import RestartCommands
-from zkbridge.history.change_recorder import Kept, Recorder
-from zkbridge.history.frame_recorder import Recording
-from zkbridge.history.messages import FOUND, Read
+from zkbridge.history.change_recorder import ChangeRecorder, HistoryConfig
+from zkbridge.history.frame_recorder import FrameRecorder
+from zkbridge.history.messages import MIN_RECONCILED_NUMBER, ReadChanges
 from zkbridge.lab.bridge_commands import LabCommands
 from zkbridge.lab.classroom.commands import build_classroom_handlers
 from zkbridge.lab.client import BridgeLab
@@ -122,7 +122,7 @@ class ReadAlong(msgspec.Struct, frozen=True):
 Arrived = Callable[[str, int, bytes], None]
 """Takes a znode's path, the transaction that wrote its data, and these."""
 
-NOWHERE = Kept()
+NOWHERE = HistoryConfig()
 
 _STATUS, _ENSEMBLE = parse_topic("status"), parse_topic("ensemble")
 
@@ -171,7 +171,7 @@ class Bridge:
         admin_port: int = 0,
         monitoring: Monitoring | None = None,
         allowed: bool = False,
-        kept: Kept = NOWHERE,
+        kept: HistoryConfig = NOWHERE,
         learner: Literal["", "plain", "tls"] = "",
         lens: ReadAlong | None = None,
         bridges: Bridges | None = None,
@@ -255,29 +255,29 @@ class Bridge:
             else None
         )
         self._monitoring = MonitoringService(monitoring, self._cluster_state, hidden, clock, election)
-        self._recorder = Recorder(
+        self._recorder = ChangeRecorder(
             kept,
             self._tree,
             self._mirror,
             hidden,
             clock,
-            known=lambda: clock() if self._leader_tells() else self._mirror.known,
-            name=self._cluster_state.called,
-            tell=lambda problem: self._on_recorder("changes", problem),
-            handled=self._mirror.handled,
-            leader_tells=self._leader_tells,
-            client=self._cluster_state.client,
-            place=lambda: self._learner.place if self._learner is not None and self._resumes else b"",
+            observed_until=lambda: clock() if self._leader_tells() else self._mirror.known,
+            session_name=self._cluster_state.called,
+            report_problem=lambda problem: self._on_recorder("changes", problem),
+            wait_for_pending_events=self._mirror.handled,
+            is_streaming=self._leader_tells,
+            describe_client=self._cluster_state.client,
+            resume_state=lambda: self._learner.place if self._learner is not None and self._resumes else b"",
         )
         self._unrecorded: dict[str, Problem | None] = {}
         values = Values(self._access_check, self._release, self._access_check.ready)
-        self._recording = Recording(
+        self._recording = FrameRecorder(
             kept,
             values,
             hidden,
             clock,
             lambda problem: self._on_recorder("topics", problem),
-            self._cluster_state.marks.take,
+            self._cluster_state.marks.collect,
             lab=lab is not None,
             list_sources=self._cluster_state.list_sources,
         )
@@ -331,7 +331,7 @@ class Bridge:
             clock,
             lambda: [(member.host, member.port) for member in self._server_probes.answering],
             tls,
-            lambda who, zxid: self._recorder.by(who, zxid, self._session.id),
+            lambda who, zxid: self._recorder.attribute_to_user(who, zxid, self._session.id),
         )
         return Commands(
             Dependencies(
@@ -471,9 +471,9 @@ class Bridge:
 
     async def _hearing_leader(self, learner: Learner) -> None:
         """Hear the leader. It first tells what happened since an earlier run."""
-        if self._resumes and (earlier := await self._recorder.earlier()).place:
+        if self._resumes and (earlier := await self._recorder.wait_for_resume_info()).resume_state:
             absolute = self._session.hosts.to_absolute
-            learner.resume(earlier.place, {absolute(path): owner for path, owner in earlier.owners.items()})
+            learner.resume(earlier.resume_state, {absolute(path): owner for path, owner in earlier.owners.items()})
         await learner.run()
 
     async def _gauging(self) -> None:
@@ -486,13 +486,13 @@ class Bridge:
 
     async def _recalling(self) -> None:
         """Ask the history for what went before this process began."""
-        await self._recorder.compared.wait()
+        await self._recorder.reconciled.wait()
         for path in self._cluster_state.unseen:
             with contextlib.suppress(CommandError):
-                for row in (await self._recorder.read(Read(path, kind="deleted", latest=True, limit=1))).rows:
-                    if row.number < FOUND:  # it was heard, and not found later
+                for row in (await self._recorder.read(ReadChanges(path, kind="deleted", latest=True, limit=1))).rows:
+                    if row.number < MIN_RECONCILED_NUMBER:  # it was heard, and not found later
                         with self._safely():
-                            self._cluster_state.recalled(path, row.ms, format_hex(row.zxid))
+                            self._cluster_state.recalled(path, row.time_ms, format_hex(row.zxid))
         self._server.wake()
         await asyncio.Event().wait()
 

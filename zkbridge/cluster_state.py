@@ -23,7 +23,7 @@ from zkbridge.events.correlator import EventCorrelator
 from zkbridge.events.log import EventLog
 from zkbridge.events.names import ClientNames
 from zkbridge.events.types import Event, MemberAbsent
-from zkbridge.history.markers import Marks
+from zkbridge.history.markers import MarkerCollector
 from zkbridge.lab.faults_topic import LabTopicState
 from zkbridge.lab.workload.topic import WorkloadView
 from zkbridge.mirror.tree import LogReader, TreeReader
@@ -131,7 +131,7 @@ class ClusterState:
             self._ensemble_state.provisional_ids,
             self.restart_plan.restarting,
         )
-        self.marks = Marks(self._chronicle, self.alert_monitor.alerts)
+        self.marks = MarkerCollector(self._chronicle, self.alert_monitor.alerts)
         self.session_topics = SessionTopics(
             tree, sessions, self._chronicle, self._finder, self._stamps, chroot, has_hidden_paths
         )
@@ -389,7 +389,7 @@ class ClusterState:
     def on_class(self, value: Classroom) -> None:
         """What the process with the phones of a class says."""
         self._class = value
-        self.marks.on_class(value)
+        self.marks.on_classroom(value)
         self._stamps.touch("classroom", *(["diagram"] if self._stages.on_classroom(value) else []))
 
     def on_usage(self, usage: ResourceUsage) -> None:

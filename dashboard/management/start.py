@@ -17,8 +17,8 @@ from dashboard.management.base import ZooscopeCommand, check_environment
 from zkbridge.alerts import apprise
 from zkbridge.alerts.notifier import Monitoring
 from zkbridge.alerts.store import book_of
-from zkbridge.history import time_series_store as plots
-from zkbridge.history.change_recorder import Kept
+from zkbridge.history import time_series_store
+from zkbridge.history.change_recorder import HistoryConfig
 from zkbridge.lab import java
 from zkbridge.launcher import options, run_dir, site
 from zkbridge.launcher.terminal import Terminal
@@ -262,11 +262,15 @@ def monitoring(cluster: Cluster, alerts: str = "") -> Monitoring:
     return Monitoring(cluster.name, rules, cluster.history_dir, book, url, addresses, cluster.election_path)
 
 
-def kept(cluster: Cluster, alerts: str) -> Kept:
+def kept(cluster: Cluster, alerts: str) -> HistoryConfig:
     """Where the history of changes is: in the folder of the setting, or beside the ``alerts``."""
-    folder = plots.folder_of(cluster.history_dir, cluster.name).parent if cluster.history_dir else _own(cluster, alerts)
+    folder = (
+        time_series_store.get_time_series_directory(cluster.history_dir, cluster.name).parent
+        if cluster.history_dir
+        else _own(cluster, alerts)
+    )
     known = str(folder / "changes") if cluster.history_dir or alerts else ""
-    return Kept(known, cluster.history_size_mb * 1_000_000, cluster.history_retention_days)
+    return HistoryConfig(known, cluster.history_size_mb * 1_000_000, cluster.history_retention_days)
 
 
 def _own(cluster: Cluster, alerts: str) -> Path:
@@ -287,8 +291,8 @@ def attempt(cluster: Cluster) -> None:
     """Raise `BadSetting` if the folder for plots cannot be written."""
     try:
         if cluster.history_dir:
-            plots.attempt(cluster.history_dir, cluster.name)
-    except plots.UnusableFolder as unusable:
+            time_series_store.check_writable(cluster.history_dir, cluster.name)
+    except time_series_store.StorageError as unusable:
         raise BadSetting("history_dir", f"{unusable}.") from None
 
 

@@ -111,7 +111,7 @@ async def test_plots_of_a_time_in_which_nothing_was_hidden_are_not_shown(tmp_pat
         for _ in range(5):
             await life.session("live")
         assert life.service._keeper is not None
-        await life.service._keeper.step()
+        await life.service._keeper.flush()
         life.end()
         now = life.now
 
@@ -145,7 +145,7 @@ async def test_names_that_are_looked_up_for_long_keep_nothing_from_the_disk(tmp_
             await life.session("live")
             await life.session("stale")
             assert life.service._keeper is not None
-            await life.service._keeper.step()
+            await life.service._keeper.flush()
         assert life.waiting == ["firing"] and (tmp_path / "zoo" / "all" / "10m.0").exists()
         life.end()
     finally:

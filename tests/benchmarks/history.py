@@ -10,8 +10,8 @@ from pathlib import Path
 
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main, say
-from zkbridge.history.change_store import RUN, Store
-from zkbridge.history.messages import Compare, Listed, Read, ReadDirectory, ReadLog, Row
+from zkbridge.history.change_store import SORT_THRESHOLD_ROWS, ChangeStore
+from zkbridge.history.messages import ReadChanges, ReadDirectory, ReadLog, Reconcile, Row, SnapshotChunk
 from zkbridge.model.znode import Znode, pack
 
 CHANGES, PATHS, ZNODES = 10_000_000, 100_000, 1_000_000
@@ -21,20 +21,20 @@ SIZE = 2_000_000_000
 SECOND = 1_000
 """Changes that are written at once: those of one second."""
 
-DATA = """'{"host":"10.0.' || zxid % 251 || '.' || path % 251 || '","port":8080,"state":"up","updated":' || ms || '}'"""
+DATA = """'{"host":"10.0.' || zxid % 251 || '.' || path % 251 || '","port":8080,"state":"up","updated":' || time_ms || '}'"""
 """As services write them: an address, a state and a time."""
 
 
-def fill(store: Store, now: int) -> None:
+def fill(store: ChangeStore, now: int) -> None:
     """A directory with 100,000 children, 1,000 with 100, and the first changes of these, a ms between two."""
 
     def put(rows: str) -> None:
         store._database.execute(
-            f"INSERT INTO recent BY NAME SELECT above: key(parent), own: key(path(parent, name)), * FROM ({rows})"
+            f"INSERT INTO recent BY NAME SELECT parent_hash: hash_path(parent), path_hash: hash_path(path(parent, name)), * FROM ({rows})"
         )
-        store.keep_up()
+        store.run_maintenance()
 
-    made = f"kind: 'created', version: 0, znode_kind: 'persistent', ms: {now:d}"
+    made = f"kind: 'created', version: 0, znode_kind: 'persistent', time_ms: {now:d}"
     put(f"SELECT zxid: 1, number: i, {made}, parent: '/', name: ['wide', 'services'][i] FROM range(1, 3) AS _(i)")
     put(f"SELECT zxid: 2, number: i, {made}, parent: '/services', name: 'team-' || i FROM range(1_000) AS _(i)")
     team = "parent: '/services/team-' || i, name: 'instances'"
@@ -42,17 +42,15 @@ def fill(store: Store, now: int) -> None:
     put(f"SELECT zxid: 4, number: i, {made}, parent: '/wide', name: printf('n-%010d', i) FROM range({PATHS}) AS _(i)")
     parent = "parent: '/services/team-' || path % 1_000 || '/instances', name: 'i-' || path"
     put(f"SELECT zxid: 5, number: path, {made}, {parent} FROM range({PATHS}) AS _(path)")
-    for first in range(6, CHANGES - WRITTEN, RUN):
-        rows = (
-            f"SELECT i AS zxid, {now:d} + i AS ms, hash(i) % {PATHS} AS path FROM range({first}, {first + RUN}) AS _(i)"
-        )
+    for first in range(6, CHANGES - WRITTEN, SORT_THRESHOLD_ROWS):
+        rows = f"SELECT i AS zxid, {now:d} + i AS time_ms, hash(i) % {PATHS} AS path FROM range({first}, {first + SORT_THRESHOLD_ROWS}) AS _(i)"
         put(
-            f"""SELECT zxid, number: 0, ms, kind: 'data', version: zxid % 99, session: (path % 500)::BIGINT, {parent},
+            f"""SELECT zxid, number: 0, time_ms, kind: 'data', version: zxid % 99, session: (path % 500)::BIGINT, {parent},
             data: ({DATA})::BLOB FROM ({rows})"""
         )
 
 
-def write(store: Store, now: int) -> float:
+def write(store: ChangeStore, now: int) -> float:
     """The last changes. Returns the seconds of processor time for each."""
     made, spent = random.Random(7), 0.0
     for first in range(CHANGES, CHANGES + WRITTEN, SECOND):
@@ -64,14 +62,14 @@ def write(store: Store, now: int) -> float:
             parent = f"/services/team-{path % 1_000}/instances"
             rows.append(Row(zxid, 0, now + zxid, "data", parent, f"i-{path}", zxid % 99, 1, path % 500, data=data))
         began = time.process_time()
-        store.add(rows, now + first)
+        store.append(rows, now + first)
         spent += time.process_time() - began
     began = time.process_time()
-    store.keep_up()
+    store.run_maintenance()
     return (spent + time.process_time() - began) / WRITTEN
 
 
-def tree(now: int) -> Iterator[Listed]:
+def tree(now: int) -> Iterator[SnapshotChunk]:
     for first in range(0, ZNODES, 2_000):
         data = b'{"host":"10.0.0.1","port":8080,"state":"running"}'
         part = {
@@ -80,7 +78,7 @@ def tree(now: int) -> Iterator[Listed]:
             )
             for number in range(first, first + 2_000)
         }
-        yield Listed(part)
+        yield SnapshotChunk(part)
 
 
 def slowest(read: Callable[[int], object]) -> float:
@@ -93,7 +91,7 @@ def slowest(read: Callable[[int], object]) -> float:
     return max(took) * 1_000
 
 
-def reading(store: Store, now: int) -> list[Figure]:
+def reading(store: ChangeStore, now: int) -> list[Figure]:
     """Each moment is another one, so that nothing is remembered."""
     one, middle = "/services/team-77/instances", now + CHANGES // 2
 
@@ -101,10 +99,12 @@ def reading(store: Store, now: int) -> list[Figure]:
         return lambda turn: store.read_directory(ReadDirectory(path, middle + turn, order, limit=200))
 
     return [
-        Figure("  a znode's history among them", slowest(lambda _: store.read(Read(f"{one}/i-77"))), "ms", 100.0),
+        Figure(
+            "  a znode's history among them", slowest(lambda _: store.read(ReadChanges(f"{one}/i-77"))), "ms", 100.0
+        ),
         Figure(
             "  the last 100 changes of a subtree",
-            slowest(lambda _: store.read(Read(one, True, latest=True))),
+            slowest(lambda _: store.read(ReadChanges(one, True, latest=True))),
             "ms",
             300.0,
         ),
@@ -121,24 +121,24 @@ def reading(store: Store, now: int) -> list[Figure]:
     ]
 
 
-def begun(store: Store) -> Figure:
+def begun(store: ChangeStore) -> Figure:
     """A million znodes that there are when it begins."""
     now, began = int(time.time() * 1_000), time.perf_counter()
     for part in tree(now):
-        store.listed(part)
-    store.compare(Compare(ZNODES, now))
+        store.stage_snapshot(part)
+    store.reconcile(Reconcile(ZNODES, now))
     return Figure("history, a million znodes at its start", time.perf_counter() - began, "s", 30.0)
 
 
 def rounds() -> Rounds:
     """The file is filled once, and read in each round."""
     with tempfile.TemporaryDirectory(prefix="zs") as folder:
-        store = Store(Path(folder), SIZE, 30)
+        store = ChangeStore(Path(folder), SIZE, 30)
         store.open()
         start = begun(store)
         store.close()
     with tempfile.TemporaryDirectory(prefix="zs") as folder:
-        store = Store(Path(folder), SIZE, 30)
+        store = ChangeStore(Path(folder), SIZE, 30)
         store.open()
         now = int(time.time() * 1_000) - CHANGES - WRITTEN
         fill(store, now)

@@ -10,8 +10,8 @@ import msgspec
 from tests.history.test_change_store import NOW
 from tests.history.test_large_values import open_store
 from zkbridge.history.backfill import fetch_values
-from zkbridge.history.change_store import BASELINE_RATIO, Store
-from zkbridge.history.messages import Compare, Listed, Read
+from zkbridge.history.change_store import BASELINE_RATIO, ChangeStore
+from zkbridge.history.messages import ReadChanges, Reconcile, SnapshotChunk
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode, pack
@@ -34,21 +34,21 @@ class FakeServer:
         self.fetched += paths
         return {path: self.znodes.get(path) for path in paths}
 
-    def compare(self, store: Store, locked: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
+    def compare(self, store: ChangeStore, locked: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
         previews = {
             path: pack(msgspec.structs.replace(znode, data=znode.data[:PREVIEW_BYTES]))
             for path, znode in self.znodes.items()
         }
-        store.listed(Listed(previews, frozenset(locked), first=True, redacted=frozenset(redacted)))
-        store.compare(Compare(len(self.znodes), NOW))
+        store.stage_snapshot(SnapshotChunk(previews, frozenset(locked), is_first=True, redacted=frozenset(redacted)))
+        store.reconcile(Reconcile(len(self.znodes), NOW))
 
-    async def backfill(self, store: Store) -> None:
+    async def backfill(self, store: ChangeStore) -> None:
         while rows := store.read_pending().rows:
-            store.fill(await fetch_values(rows, Tree(), self, NO_FILTER))
+            store.fill_values(await fetch_values(rows, Tree(), self, NO_FILTER))
 
 
-def read_reasons(store: Store) -> dict[str, str]:
-    return {row.name: row.missing for row in store.read(Read("/", below=True, data=False)).rows}
+def read_reasons(store: ChangeStore) -> dict[str, str]:
+    return {row.name: row.missing for row in store.read(ReadChanges("/", recursive=True, include_data=False)).rows}
 
 
 async def test_baseline_takes_the_smallest_values_and_is_stored_once(tmp_path: Path) -> None:
@@ -58,7 +58,7 @@ async def test_baseline_takes_the_smallest_values_and_is_stored_once(tmp_path: P
         server.compare(store)
         await server.backfill(store)
         assert read_reasons(store) == {"huge": "over-budget", "large": "", "medium": "", "small": "", "tiny": ""}
-        assert [row.data for row in store.read(Read("/medium")).rows] == [server.znodes["/medium"].data]
+        assert [row.data for row in store.read(ReadChanges("/medium")).rows] == [server.znodes["/medium"].data]
         store.close()
     assert sorted(server.fetched) == ["/large", "/medium", "/small"]
 

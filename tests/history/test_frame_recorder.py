@@ -13,8 +13,8 @@ import pytest
 from tests.support.ensemble import SCALE
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.history import frame_recorder as module
-from zkbridge.history.change_recorder import Kept
-from zkbridge.history.frame_recorder import TOPICS, Recording
+from zkbridge.history.change_recorder import HistoryConfig
+from zkbridge.history.frame_recorder import RECORDED_TOPICS, FrameRecorder
 from zkbridge.mirror.unlisted import Revocation
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import SessionStatus
@@ -31,13 +31,13 @@ class Recorded:
         self.world, self.told = world, list[Problem | None]()
         values = Values(world.cluster_state)
         lab = world.lab is not None
-        self.recording = Recording(
-            Kept(str(folder), 1 << 30),
+        self.recording = FrameRecorder(
+            HistoryConfig(str(folder), 1 << 30),
             values,
             NO_FILTER,
             lambda: world.now,
             self.told.append,
-            world.cluster_state.marks.take,
+            world.cluster_state.marks.collect,
             lab=lab,
             list_sources=world.cluster_state.list_sources,
         )
@@ -45,8 +45,8 @@ class Recorded:
     async def pass_by(self, ms: float) -> None:
         """Time passes, and what is new is recorded."""
         self.world.advance(ms)
-        await self.recording._look()
-        await self.recording._write()
+        await self.recording._poll()
+        await self.recording._flush()
 
     async def until(self, told: bool) -> None:
         """Time passes until the recording has told a problem, or that it is over."""
@@ -68,7 +68,7 @@ async def test_a_stretch_begins_with_all_topics_and_goes_on_with_what_changes(tm
     recorded = Recorded(tmp_path, SimulatedCluster().start_nodes(3))
     await recorded.pass_by(0)
     begin = recorded.world.now
-    assert [frame["topic"] for frame in await recorded.frames(begin)] == list(TOPICS)
+    assert [frame["topic"] for frame in await recorded.frames(begin)] == list(RECORDED_TOPICS)
     recorded.world.report("node-1", "exited", signal=9)
     await recorded.pass_by(50)
     *_, last = [frame for frame in await recorded.frames(begin) if frame["topic"] == "diagram"]
@@ -84,7 +84,7 @@ async def test_after_a_time_in_which_it_stood_still_there_is_a_gap(tmp_path: Pat
     await recorded.pass_by(0)
     before, after = await recorded.stretch(begin), await recorded.stretch(begin + 30_000)
     assert (before["end"], after["begin"]) == (int(begin) + 1_000, int(begin) + 61_000)
-    assert after["gap"] and {frame["topic"] for frame in after["frames"]} == set(TOPICS)
+    assert after["gap"] and {frame["topic"] for frame in after["frames"]} == set(RECORDED_TOPICS)
     assert (await recorded.recording.overview(ReadOverview())).gaps == [(before["end"], after["begin"])]
 
 
@@ -103,7 +103,7 @@ async def test_if_the_clock_is_set_back_there_is_a_gap_and_time_goes_on_from_the
 async def test_a_long_stretch_is_followed_by_another_without_a_gap(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "LARGEST", 1_000)
+    monkeypatch.setattr(module, "MAX_SEGMENT_BYTES", 1_000)
     recorded = Recorded(tmp_path, SimulatedCluster().start_nodes(3))
     begin, at = recorded.world.now, recorded.world.now
     for _ in range(40):
@@ -119,7 +119,9 @@ async def test_a_long_stretch_is_followed_by_another_without_a_gap(
 
 async def test_where_nothing_is_recorded_the_overview_says_so(tmp_path: Path) -> None:
     world = SimulatedCluster()
-    off = Recording(Kept(), Values(world.cluster_state), NO_FILTER, lambda: world.now, lambda problem: None, lab=True)
+    off = FrameRecorder(
+        HistoryConfig(), Values(world.cluster_state), NO_FILTER, lambda: world.now, lambda problem: None, lab=True
+    )
     assert not (await off.overview(ReadOverview())).enabled
     with pytest.raises(CommandError, match="Recording is disabled"):
         await off.read(world.now)
@@ -130,15 +132,15 @@ async def test_it_begins_when_the_tree_is_known(tmp_path: Path) -> None:
     recorded = Recorded(tmp_path, SimulatedCluster(live=False))
     running = asyncio.create_task(recorded.recording.run())
     await asyncio.sleep(0.2)
-    assert not recorded.recording._begin
+    assert not recorded.recording._segment_start_ms
     live = recorded.world.now + 1_000
     recorded.world.advance(1_000).cluster_state.on_session(SessionStatus("live", live, 1), live)
     async with asyncio.timeout(20 * SCALE):
-        while not recorded.recording._begin:
+        while not recorded.recording._segment_start_ms:
             recorded.world.advance(10)
             await asyncio.sleep(0.01)
     running.cancel()
-    assert recorded.recording._begin >= live
+    assert recorded.recording._segment_start_ms >= live
 
 
 async def test_outside_a_lab_measurements_are_recorded_now_and_then(tmp_path: Path) -> None:
@@ -153,7 +155,7 @@ async def test_outside_a_lab_measurements_are_recorded_now_and_then(tmp_path: Pa
 
 
 async def test_without_room_it_says_so_and_goes_on_later(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "AGAIN", 0.01)
+    monkeypatch.setattr(module, "RETRY_DELAY_SECONDS", 0.01)
     recorded = Recorded(tmp_path / "file" / "below", SimulatedCluster().start_nodes(1))
     (tmp_path / "file").write_text("no folder")
     running = asyncio.create_task(recorded.recording.run())
@@ -163,7 +165,7 @@ async def test_without_room_it_says_so_and_goes_on_later(tmp_path: Path, monkeyp
         await recorded.recording.read(recorded.world.now)
     (tmp_path / "file").unlink()
     await recorded.until(told=False)
-    assert len(await recorded.frames(recorded.world.now)) >= len(TOPICS)
+    assert len(await recorded.frames(recorded.world.now)) >= len(RECORDED_TOPICS)
     running.cancel()
     await asyncio.wait([running])
 
@@ -186,13 +188,13 @@ async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_
     recorded.recording.on_protected(["/locks"])
     await recorded.pass_by(1_000)
     frames = await recorded.frames(before)
-    assert {frame["topic"] for frame in frames} >= set(TOPICS)
+    assert {frame["topic"] for frame in frames} >= set(RECORDED_TOPICS)
     assert "public-label" in repr(frames), "other applications can still be played back"
     assert "secret-label" not in repr(frames)
     assert "lock-0" not in repr(frames)
     await recorded.pass_by(1_000)
     frames = await recorded.frames(world.now - 1)
-    assert {frame["topic"] for frame in frames} >= set(TOPICS)
+    assert {frame["topic"] for frame in frames} >= set(RECORDED_TOPICS)
     assert "secret-label" not in repr(frames)
     assert "lock-0" not in repr(frames)
 

@@ -15,22 +15,22 @@ import pytest
 from tests.history.test_change_store import NOW, row
 from zkbridge.history import change_store as store_module
 from zkbridge.history import messages, process
-from zkbridge.history.change_store import DAY, PAGE_DATA_BYTES, Store
+from zkbridge.history.change_store import DAY_MS, PAGE_DATA_BYTES, ChangeStore
 from zkbridge.history.messages import (
-    Add,
-    AddUp,
+    Append,
+    ChangePage,
     Done,
-    Found,
     QueryFailed,
-    Read,
+    ReadChanges,
     ReadDifferences,
     ReadDirectory,
     ReadLog,
     ReadSessions,
     ReadSpan,
     ReadSubtree,
+    ReadWriteStats,
 )
-from zkbridge.history.time_series_store import UnusableFolder
+from zkbridge.history.time_series_store import StorageError
 from zkbridge.history.values import ValueStore
 from zkbridge.model.znode import unpack
 
@@ -41,8 +41,8 @@ def make_value(seed: int, size: int = VALUE_BYTES) -> bytes:
     return random.Random(seed).randbytes(1_000) * (size // 1_000)
 
 
-def open_store(directory: Path, budget_bytes: int = 700_000_000) -> Store:
-    store = Store(directory, budget_bytes, 30, lambda: NOW / 1000)
+def open_store(directory: Path, budget_bytes: int = 700_000_000) -> ChangeStore:
+    store = ChangeStore(directory, budget_bytes, 30, lambda: NOW / 1000)
     store.open()
     return store
 
@@ -52,56 +52,58 @@ def read_files(directory: Path) -> bytes:
 
 
 @pytest.fixture
-def store(tmp_path: Path) -> Iterator[Store]:
+def store(tmp_path: Path) -> Iterator[ChangeStore]:
     store = open_store(tmp_path)
     yield store
     store.close()
 
 
 @pytest.mark.parametrize("count", [12, pytest.param(350, marks=pytest.mark.thorough)])
-def test_every_query_loads_a_bounded_amount_of_data(store: Store, count: int) -> None:
-    store.add([row(1, "created", "/a", b"")], NOW)
+def test_every_query_loads_a_bounded_amount_of_data(store: ChangeStore, count: int) -> None:
+    store.append([row(1, "created", "/a", b"")], NOW)
     for zxid in range(2, count + 2):
         value = make_value(zxid)
-        store.add([row(zxid, "data", "/a", value), row(zxid, "created", f"/a/{zxid}", value, number=1)], NOW)
-        store.keep_up()
+        store.append([row(zxid, "data", "/a", value), row(zxid, "created", f"/a/{zxid}", value, number=1)], NOW)
+        store.run_maintenance()
     last_zxid = count + 1
     end_ms = NOW + last_zxid
     page_length = PAGE_DATA_BYTES // VALUE_BYTES + 1
 
-    latest = store.read(Read("/a", limit=1_000, latest=True)).rows
+    latest = store.read(ReadChanges("/a", limit=1_000, latest=True)).rows
     assert [change.zxid for change in latest] == list(range(last_zxid - page_length + 1, last_zxid + 1))
     assert all(change.data == make_value(change.zxid) for change in latest)
-    assert len(store.read(Read("/", below=True, limit=1_000, data=False)).rows) == 2 * count + 1
+    assert len(store.read(ReadChanges("/", recursive=True, limit=1_000, include_data=False)).rows) == 2 * count + 1
     assert len(store.read_log(ReadLog("/", end_ms, 1_000)).log) == 2 * count + 1
 
     subtree = store.read_subtree(ReadSubtree("/a", (last_zxid + 1, 0)))
-    assert subtree.more and len(subtree.znodes) == page_length
+    assert subtree.has_more and len(subtree.znodes) == page_length
     assert all(znode.data == make_value(znode.zxid) for znode in subtree.znodes)
     diff = store.read_differences(ReadDifferences("/", NOW + 2, end_ms))
-    assert diff.more and len(diff.pairs) == page_length - 1
+    assert diff.has_more and len(diff.pairs) == page_length - 1
     assert [znode and znode.data for znode in diff.pairs[0]] == [make_value(2), make_value(last_zxid)]
 
-    directory = store.read_directory(ReadDirectory("/a", end_ms, "size", limit=500, whole=True))
+    directory = store.read_directory(ReadDirectory("/a", end_ms, "size", limit=500, include_data=True))
     assert unpack(directory.znodes[0].packed).data == make_value(last_zxid)
     assert {unpack(znode.packed).data_length for znode in directory.znodes} == {VALUE_BYTES}
     span = store.read_span(ReadSpan(NOW + 2, end_ms, 1_000, 1_000, VALUE_BYTES, 2 * VALUE_BYTES))
     assert [len(change.data) for change in (*span.tree, *span.rows) if change.data] == [VALUE_BYTES] * 2
-    assert store.add_up(AddUp(each=1)).whole.grown > count * VALUE_BYTES
+    assert store.read_write_stats(ReadWriteStats(znode_overhead_bytes=1)).total.growth_bytes > count * VALUE_BYTES
 
 
 def test_retention_expires_values_in_the_order_they_were_replaced(tmp_path: Path) -> None:
     budget_bytes = 20_000_000
     store = open_store(tmp_path, budget_bytes)
-    store.add([row(1, "created", "/current", make_value(1)), row(2, "created", "/deleted", make_value(2))], NOW)
+    store.append([row(1, "created", "/current", make_value(1)), row(2, "created", "/deleted", make_value(2))], NOW)
     for zxid in range(3, 33):
-        store.add([row(zxid, "deleted", "/deleted") if zxid == 30 else row(zxid, "data", "/a", make_value(zxid))], NOW)
-        store.keep_up()
+        store.append(
+            [row(zxid, "deleted", "/deleted") if zxid == 30 else row(zxid, "data", "/a", make_value(zxid))], NOW
+        )
+        store.run_maintenance()
         assert sum(file.stat().st_size for file in tmp_path.iterdir()) < budget_bytes
-    assert store.read(Read("/current")).rows[0].data == make_value(1)
-    assert store.read(Read("/deleted")).rows[0].data == make_value(2)
-    assert store.read(Read("/a", limit=1, latest=True)).rows[0].data == make_value(32)
-    (oldest,) = store.read(Read("/a", limit=1)).rows
+    assert store.read(ReadChanges("/current")).rows[0].data == make_value(1)
+    assert store.read(ReadChanges("/deleted")).rows[0].data == make_value(2)
+    assert store.read(ReadChanges("/a", limit=1, latest=True)).rows[0].data == make_value(32)
+    (oldest,) = store.read(ReadChanges("/a", limit=1)).rows
     assert (oldest.zxid, oldest.data, oldest.missing, oldest.size) == (3, None, "expired", VALUE_BYTES)
     store.close()
 
@@ -110,11 +112,11 @@ def test_free_blocks_of_the_row_file_count_toward_the_budget(tmp_path: Path, mon
     budget_bytes = 12_000_000
     store = open_store(tmp_path, budget_bytes)
     generator = random.Random(1)
-    store.add([row(zxid, "data", "/small", generator.randbytes(250)) for zxid in range(1, 15_000)], NOW)
+    store.append([row(zxid, "data", "/small", generator.randbytes(250)) for zxid in range(1, 15_000)], NOW)
     # The file then has the size that it would retain after these rows expired.
-    monkeypatch.setattr(store_module, "_USED", "SELECT 0")
-    store.add([row(zxid, "data", "/large", make_value(zxid)) for zxid in range(20_000, 20_010)], NOW)
-    store.keep_up()
+    monkeypatch.setattr(store_module, "_SELECT_USED_BYTES", "SELECT 0")
+    store.append([row(zxid, "data", "/large", make_value(zxid)) for zxid in range(20_000, 20_010)], NOW)
+    store.run_maintenance()
     assert sum(file.stat().st_size for file in tmp_path.iterdir()) < budget_bytes
     store.close()
 
@@ -122,11 +124,11 @@ def test_free_blocks_of_the_row_file_count_toward_the_budget(tmp_path: Path, mon
 def test_expired_and_redacted_values_are_erased_from_disk(tmp_path: Path) -> None:
     expired, redacted, current = (make_value(seed, 1_000) for seed in range(3))
     store = open_store(tmp_path)
-    store.add([row(1, "data", "/a", expired), row(2, "data", "/a", current), row(3, "data", "/b", redacted)], NOW)
+    store.append([row(1, "data", "/a", expired), row(2, "data", "/a", current), row(3, "data", "/b", redacted)], NOW)
     store.close()
-    store = Store(tmp_path, 700_000_000, 30, lambda: (NOW + 31 * DAY) / 1000)
+    store = ChangeStore(tmp_path, 700_000_000, 30, lambda: (NOW + 31 * DAY_MS) / 1000)
     store.open(redacted=["/b"])
-    store.keep_up()
+    store.run_maintenance()
     store.close()
     contents = read_files(tmp_path)
     assert [value in contents for value in (expired, redacted, current)] == [False, False, True]
@@ -142,59 +144,63 @@ def test_sweep_keeps_values_added_after_it_began(tmp_path: Path) -> None:
     values.close()
 
 
-def test_checkpoints_do_not_race_with_writes(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(store_module, "RUN", 0)
+def test_checkpoints_do_not_race_with_writes(store: ChangeStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(store_module, "SORT_THRESHOLD_ROWS", 0)
 
     def write() -> None:
         for zxid in range(1, 41):
-            store.add([row(zxid, "data", "/a", b"value")], NOW + zxid)
+            store.append([row(zxid, "data", "/a", b"value")], NOW + zxid)
 
     writer = threading.Thread(target=write)
     writer.start()
     try:
         while writer.is_alive():
-            store.keep_up()
+            store.run_maintenance()
     finally:
         writer.join()
-    assert len(store.read(Read("/a")).rows) == 40
+    assert len(store.read(ReadChanges("/a")).rows) == 40
 
 
-def run_worker(store: Store, monkeypatch: pytest.MonkeyPatch, *requests: messages.Question) -> list[messages.Answer]:
+def run_worker(
+    store: ChangeStore, monkeypatch: pytest.MonkeyPatch, *requests: messages.Request
+) -> list[messages.Response]:
     """Send the requests one at a time, and return the answers."""
-    pending: process.Questions = queue.SimpleQueue()
+    pending: process.RequestQueue = queue.SimpleQueue()
     remaining = iter(requests)
-    answers: list[messages.Answer] = []
+    answers: list[messages.Response] = []
 
-    def on_answer(answer: messages.Answer) -> None:
+    def on_answer(answer: messages.Response) -> None:
         answers.append(answer)
         pending.put(next(remaining, None))
 
-    monkeypatch.setattr(process, "_say", on_answer)
+    monkeypatch.setattr(process, "_respond", on_answer)
     pending.put(next(remaining))
     process.Worker(store).run(pending)
     return answers
 
 
 def fail_with_out_of_memory(*args: object) -> Any:
-    raise UnusableFolder("out of memory") from duckdb.OutOfMemoryException()
+    raise StorageError("out of memory") from duckdb.OutOfMemoryException()
 
 
-def test_failed_query_fails_only_that_query(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_query_fails_only_that_query(store: ChangeStore, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(store, "read_log", fail_with_out_of_memory)
     monkeypatch.setattr(store, "read_sessions", lambda request: 1 / 0)
     change = row(1, "created", "/a", b"value")
-    answers = run_worker(store, monkeypatch, ReadLog("/", NOW, 1), ReadSessions(), Add([change], NOW), Read("/a"))
+    answers = run_worker(
+        store, monkeypatch, ReadLog("/", NOW, 1), ReadSessions(), Append([change], NOW), ReadChanges("/a")
+    )
     assert answers == [
-        QueryFailed("it exceeded the history's memory limit", is_long=False),
-        QueryFailed("see Zooscope's log", is_long=True),
+        QueryFailed("it exceeded the history's memory limit", is_slow=False),
+        QueryFailed("see Zooscope's log", is_slow=True),
         Done(),
-        Found([change]),
+        ChangePage([change]),
     ]
 
 
-def test_failed_write_is_retried_once(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
-    attempts = iter([fail_with_out_of_memory, store.add, fail_with_out_of_memory, fail_with_out_of_memory])
-    monkeypatch.setattr(store, "add", lambda *args: next(attempts)(*args))
-    with pytest.raises(UnusableFolder):
-        run_worker(store, monkeypatch, *(Add([row(zxid, "data", "/a")], NOW) for zxid in (1, 2)))
-    assert [change.zxid for change in store.read(Read("/a")).rows] == [1]
+def test_failed_write_is_retried_once(store: ChangeStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    attempts = iter([fail_with_out_of_memory, store.append, fail_with_out_of_memory, fail_with_out_of_memory])
+    monkeypatch.setattr(store, "append", lambda *args: next(attempts)(*args))
+    with pytest.raises(StorageError):
+        run_worker(store, monkeypatch, *(Append([row(zxid, "data", "/a")], NOW) for zxid in (1, 2)))
+    assert [change.zxid for change in store.read(ReadChanges("/a")).rows] == [1]

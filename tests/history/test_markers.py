@@ -9,7 +9,7 @@ from zkbridge.protocol.classroom import Classroom, Phone
 
 
 def told(world: SimulatedCluster) -> list[tuple[str, str]]:
-    return [(mark.kind, mark.message) for mark in world.cluster_state.marks.take(world.now)]
+    return [(mark.kind, mark.message) for mark in world.cluster_state.marks.collect(world.now)]
 
 
 def test_a_leader_is_killed_and_another_node_leads() -> None:
@@ -41,5 +41,5 @@ def test_each_leader_of_a_class_is_found_again() -> None:
     woken = Phone("in", world.now, 1, fired_at=world.now + 4_000, fired_by="maple")
     for _ in range(2):
         world.cluster_state.on_class(Classroom("open", 4_000, {"otter": woken}, "otter"))
-    marks = [(mark.at - world.now, mark.message) for mark in world.cluster_state.marks.take(world.now)]
+    marks = [(mark.at - world.now, mark.message) for mark in world.cluster_state.marks.collect(world.now)]
     assert marks == [(0, "maple leads /class"), (4_000, "otter leads /class")]

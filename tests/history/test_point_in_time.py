@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from zkbridge.applications.detector import Lines
-from zkbridge.history.change_store import Store
-from zkbridge.history.messages import END, PastDirectory, PastLog, ReadDirectory, ReadLog, Row
-from zkbridge.history.point_in_time import MomentCommand
-from zkbridge.history.queries import Rights
+from zkbridge.history.change_store import ChangeStore
+from zkbridge.history.messages import GAP_NUMBER, PastDirectory, PastLog, ReadDirectory, ReadLog, Row
+from zkbridge.history.point_in_time import PointInTimeCommands
+from zkbridge.history.queries import ValueAccess
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
@@ -29,7 +29,7 @@ class Past:
 
     def __init__(self, folder: Path) -> None:
         self.live = True
-        self.store = store = Store(folder, 1 << 30, 30, lambda: 0.0)
+        self.store = store = ChangeStore(folder, 1 << 30, 30, lambda: 0.0)
         store.open()
 
         class Recorder:
@@ -44,8 +44,8 @@ class Past:
 
         tree = Tree()
         tree.adopt(FreshTree(pack(Znode()), {"/": {"locked": pack(Znode())}}, {"/locked"}), 1, 1)
-        rights = Rights(tree, PathFilter(["/hidden"], ["/secret"]), look)
-        self.calls = MomentCommand(Recorder(), rights, Lines, lambda session: "").calls  # type: ignore[arg-type]
+        rights = ValueAccess(tree, PathFilter(["/hidden"], ["/secret"]), look)
+        self.calls = PointInTimeCommands(Recorder(), rights, Lines, lambda session: "").calls  # type: ignore[arg-type]
 
     async def ask(self, topic: str, at: int, **parameters: str | int) -> Any:
         found: Any = await self.calls["history.topic"]({"topic": format_topic(topic, **parameters), "at": at})
@@ -55,7 +55,7 @@ class Past:
 @pytest.fixture
 def past(tmp_path: Path) -> Iterator[Past]:
     found = Past(tmp_path)
-    found.store.add([Row(0, END, 5, "gap")], 1)
+    found.store.append([Row(0, GAP_NUMBER, 5, "gap")], 1)
     yield found
     found.store.close()
 
@@ -63,8 +63,10 @@ def past(tmp_path: Path) -> Iterator[Past]:
 async def test_data_of_a_moment_are_shown_only_where_they_may_be_read_today(past: Past) -> None:
     names = ("open", "locked", "secret", "closed", "hidden")
     rows = [row(10 + at, "created", f"/{name}", b"old", readable=True) for at, name in enumerate(names)]
-    past.store.add([*rows, row(20, "created", "/long", missing="over-budget", size=9), row(30, "deleted", "/open")], 1)
-    past.store.add([row(31, "acl", "/closed", readable=False), row(32, "deleted", "/closed")], 1)
+    past.store.append(
+        [*rows, row(20, "created", "/long", missing="over-budget", size=9), row(30, "deleted", "/open")], 1
+    )
+    past.store.append([row(31, "acl", "/closed", readable=False), row(32, "deleted", "/closed")], 1)
     found = {name: await past.ask("znode", 25, path=f"/{name}") for name in (*names, "long")}
     assert {name for name, value in found.items() if value.data} == {"open"}
     assert {name for name, value in found.items() if value.locked} == {"locked", "closed"}
@@ -89,7 +91,7 @@ async def test_a_moment_before_the_record_and_other_topics_are_refused(past: Pas
 
 
 async def test_numbers_of_changes_stay_the_same_from_one_moment_to_the_next(past: Past) -> None:
-    past.store.add([row(at, "data", "/a", version=at) for at in range(10, 40)], 1)
+    past.store.append([row(at, "data", "/a", version=at) for at in range(10, 40)], 1)
     earlier, later = [await past.ask("changes", at, limit=5) for at in (20, 22)]
     assert [change.at for change in earlier.changes.values()] == [16, 17, 18, 19, 20]
     same = earlier.changes.keys() & later.changes.keys()

@@ -8,8 +8,8 @@ import pytest
 
 from tests.history.test_change_store import row
 from tests.support.canary import find_markers, read_files
-from zkbridge.history.change_store import Store
-from zkbridge.history.messages import Read, Turn
+from zkbridge.history.change_store import ChangeStore
+from zkbridge.history.messages import ReadChanges, SessionEvent
 
 NAME = "name5f0c9e41d7b2a8"
 SMALL_VALUE = "small83d1c6f0e9a47b"
@@ -23,20 +23,20 @@ UNRESTRICTED = "open4c7d20e8b6a19f"
 )
 def test_restricting_a_path_later_removes_its_bytes(tmp_path: Path, rule: str, remaining: set[str]) -> None:
     markers = {NAME, SMALL_VALUE, LARGE_VALUE, LABEL, UNRESTRICTED}
-    store = Store(tmp_path, 1 << 30, 30)
+    store = ChangeStore(tmp_path, 1 << 30, 30)
     store.open()
     rows = [
         row(1, "created", "/secret", LARGE_VALUE.encode() * 100),
-        row(2, "created", f"/secret/{NAME}", SMALL_VALUE.encode(), session=7, who=LABEL, znode_kind="ephemeral"),
-        row(3, "created", "/secretary", UNRESTRICTED.encode(), session=7, who=LABEL),
-        row(4, "data", "/secretary", b"", session=8, who="ann"),
+        row(2, "created", f"/secret/{NAME}", SMALL_VALUE.encode(), session=7, author=LABEL, znode_kind="ephemeral"),
+        row(3, "created", "/secretary", UNRESTRICTED.encode(), session=7, author=LABEL),
+        row(4, "data", "/secretary", b"", session=8, author="ann"),
     ]
-    store.add(rows, 0, turns=[Turn(7, 5, 0, closed=True, name=LABEL)])
+    store.append(rows, 0, session_events=[SessionEvent(7, 5, 0, closed=True, name=LABEL)])
     store.close()
     raw_files = {name: content for name, content in read_files(tmp_path).items() if not name.startswith("rows of")}
     assert find_markers(markers, raw_files).keys() == markers, "compression must not hide a marker from the search"
 
     store.open(**{rule: ["/secret"]})
     assert find_markers(markers, read_files(tmp_path)).keys() == remaining
-    assert [change.who for change in store.read(Read("/secretary")).rows] == ["", "ann"]
+    assert [change.author for change in store.read(ReadChanges("/secretary")).rows] == ["", "ann"]
     store.close()

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from zkbridge.history.messages import END, Found, PastSubtree, PastZnode, Read, ReadSubtree, Row
-from zkbridge.history.queries import HistoryCommand, Rights
+from zkbridge.history.messages import GAP_NUMBER, ChangePage, PastSubtree, PastZnode, ReadChanges, ReadSubtree, Row
+from zkbridge.history.queries import HistoryCommands, ValueAccess
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, join, pack
@@ -28,7 +28,7 @@ class History:
         tree = Tree()
         children = {name: pack(Znode()) for name in ("open", "locked", "secret")}
         tree.adopt(FreshTree(pack(Znode()), {"/": children}, {"/locked"}), 1, 1)
-        self.asked: list[Read] = []
+        self.asked: list[ReadChanges] = []
         self.looked: list[set[str]] = []
 
         async def look(paths: Collection[str]) -> bool:
@@ -36,9 +36,9 @@ class History:
             return live
 
         class Recorder:
-            async def read(_, wanted: Read) -> Found:  # noqa: N805
+            async def read(_, wanted: ReadChanges) -> ChangePage:  # noqa: N805
                 self.asked.append(wanted)
-                return Found(list(rows), closed or {})
+                return ChangePage(list(rows), closed or {})
 
             async def read_subtree(_, wanted: ReadSubtree) -> PastSubtree:  # noqa: N805
                 znodes = [
@@ -50,7 +50,7 @@ class History:
                 return PastSubtree(znodes, wanted.before, False, closed or {})
 
         hidden = PathFilter(["/hidden"], ["/secret"])
-        self._command = HistoryCommand(Recorder(), Rights(tree, hidden, look))  # type: ignore[arg-type]
+        self._command = HistoryCommands(Recorder(), ValueAccess(tree, hidden, look))  # type: ignore[arg-type]
 
     async def subtree(self) -> dict[str, SubtreeEntry]:
         page = await self._command.subtree({"path": "/", "before": "0x9"})
@@ -85,10 +85,10 @@ async def test_what_is_hidden_has_no_history() -> None:
 
 
 async def test_read_continues_from_a_change_id() -> None:
-    history = History(row(2, "open"), row(0x30, "open"), Row(0x30, END, 9, "gap", since=4))
+    history = History(row(2, "open"), row(0x30, "open"), Row(0x30, GAP_NUMBER, 9, "gap", since_ms=4))
     changes = await history.read(latest=True, after="1f-ffffffff")
     assert [change.id for change in changes] == ["2-0", "30-0", "30-ffffffff"]
-    assert history.asked[0].after == (0x1F, END)
+    assert history.asked[0].after == (0x1F, GAP_NUMBER)
     for wrong in ({"after": "x"}, {"before": "1"}, {"limit": 0}, {"path": "a"}, {"unknown": 1}):
         with pytest.raises(CommandError):
             await history.read(**wrong)

@@ -12,7 +12,12 @@ import pytest
 
 from zkbridge.ensemble.time_series import Row
 from zkbridge.history import time_series_store
-from zkbridge.history.time_series_store import Folder, PlotKeeper, UnusableFolder, folder_of
+from zkbridge.history.time_series_store import (
+    StorageDirectory,
+    StorageError,
+    TimeSeriesStore,
+    get_time_series_directory,
+)
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN
 
@@ -24,19 +29,19 @@ def rows(first: int, count: int) -> list[tuple[str, Row]]:
 
 
 @pytest.fixture
-def folder(tmp_path: Path) -> Folder:
-    made = Folder(tmp_path / "kept")
+def folder(tmp_path: Path) -> StorageDirectory:
+    made = StorageDirectory(tmp_path / "kept")
     made.open()
     return made
 
 
-def test_what_was_written_is_read(folder: Folder) -> None:
+def test_what_was_written_is_read(folder: StorageDirectory) -> None:
     folder.append([*rows(1, 3), ("24h", Row(9, (), ""))])
     folder.append(rows(4, 2))
     assert folder.read() == [*rows(1, 5), ("24h", Row(9, (), ""))]
 
 
-def test_a_torn_line_and_spoilt_ones_are_skipped_and_what_follows_is_whole(folder: Folder) -> None:
+def test_a_torn_line_and_spoilt_ones_are_skipped_and_what_follows_is_whole(folder: StorageDirectory) -> None:
     folder.append(rows(1, 3))
     (file,) = folder.path.glob("10m.*")
     content = file.read_bytes()
@@ -48,7 +53,7 @@ def test_a_torn_line_and_spoilt_ones_are_skipped_and_what_follows_is_whole(folde
     assert folder.read() == rows(2, 2)
 
 
-def test_it_is_bounded_and_keeps_at_least_the_span(folder: Folder) -> None:
+def test_it_is_bounded_and_keeps_at_least_the_span(folder: StorageDirectory) -> None:
     size = DURATION_MS_BY_SPAN["10m"] // BUCKET_MS_BY_SPAN["10m"]
     for first in range(0, 5 * size, 100):
         folder.append(rows(first, 100))
@@ -58,7 +63,7 @@ def test_it_is_bounded_and_keeps_at_least_the_span(folder: Folder) -> None:
     assert sum(file.stat().st_size for file in folder.path.iterdir()) < 2 * size * 100
 
 
-def test_a_clock_that_was_set_back_costs_nothing_that_is_kept(folder: Folder) -> None:
+def test_a_clock_that_was_set_back_costs_nothing_that_is_kept(folder: StorageDirectory) -> None:
     """The file that was written last may have the earlier date."""
     size = DURATION_MS_BY_SPAN["10m"] // BUCKET_MS_BY_SPAN["10m"]
     folder.append(rows(0, size))
@@ -70,17 +75,19 @@ def test_a_clock_that_was_set_back_costs_nothing_that_is_kept(folder: Folder) ->
     assert len(folder.read()) == size + 55
 
 
-def test_one_bridge_at_a_time(folder: Folder) -> None:
-    other = Folder(folder.path)
-    with pytest.raises(UnusableFolder, match="another Zooscope"):
+def test_one_bridge_at_a_time(folder: StorageDirectory) -> None:
+    other = StorageDirectory(folder.path)
+    with pytest.raises(StorageError, match="another Zooscope"):
         other.open()
     folder.close()
     other.open()
 
 
 def test_names_of_clusters_stay_inside(tmp_path: Path) -> None:
-    assert folder_of(str(tmp_path), "../a/b").parent.parent == tmp_path
-    assert folder_of("/h", "a") == Path("/h/a/all") and folder_of("/h", "a", True) == Path("/h/a/shown")
+    assert get_time_series_directory(str(tmp_path), "../a/b").parent.parent == tmp_path
+    assert get_time_series_directory("/h", "a") == Path("/h/a/all") and get_time_series_directory(
+        "/h", "a", True
+    ) == Path("/h/a/shown")
 
 
 class Told:
@@ -91,7 +98,7 @@ class Told:
         self.told: list[Problem | None] = []
         self.loaded: list[tuple[str, Row]] = []
         self.now = 0.0
-        self.keeper = PlotKeeper(path, self.take, self.told.append, self.loaded.extend, lambda: self.now)
+        self.keeper = TimeSeriesStore(path, self.take, self.told.append, self.loaded.extend, lambda: self.now)
 
     def take(self) -> list[tuple[str, Row]]:
         taken, self.rows = self.rows, []
@@ -101,21 +108,21 @@ class Told:
 def loaded(path: Path) -> list[tuple[str, Row]]:
     """What a bridge that begins has of before."""
     told = Told(path)
-    told.keeper.read()
+    told.keeper.load()
     told.keeper.close()
     return told.loaded
 
 
 async def test_what_a_bridge_kept_that_had_not_ended_yet_is_loaded_once_it_has(tmp_path: Path) -> None:
     before, after = Told(tmp_path), Told(tmp_path)
-    before.keeper.read()
+    before.keeper.load()
     before.rows = rows(1, 3)
-    await before.keeper.step()
-    after.keeper.read()
+    await before.keeper.flush()
+    after.keeper.load()
     assert after.loaded == [] and after.told[0] is not None and "another Zooscope" in after.told[0].message
     before.keeper.close()
     after.now, after.rows = 100.0, rows(9, 1)
-    await after.keeper.step()
+    await after.keeper.flush()
     assert after.loaded == rows(1, 3) and after.told[1:] == [None]
     after.keeper.close()
     assert loaded(tmp_path) == [*rows(1, 3), *rows(9, 1)]
@@ -124,16 +131,16 @@ async def test_what_a_bridge_kept_that_had_not_ended_yet_is_loaded_once_it_has(t
 async def test_a_folder_that_cannot_be_written_is_told_of_once_and_tried_again(tmp_path: Path) -> None:
     (tmp_path / "kept").write_text("a file")
     told = Told(tmp_path / "kept" / "x")
-    told.keeper.read()
+    told.keeper.load()
     for _ in range(5):
         told.rows = rows(1, 1)
-        await told.keeper.step()
+        await told.keeper.flush()
     (problem,) = told.told
     assert problem is not None and problem.message.startswith("Cannot save chart data: ")
     assert "in memory" in problem.message and str(tmp_path) not in problem.message
     (tmp_path / "kept").unlink()
     told.now, told.rows = 100.0, rows(7, 1)
-    await told.keeper.step()
+    await told.keeper.flush()
     assert told.told[1:] == [None]
     told.keeper.close()
     assert loaded(tmp_path / "kept" / "x") == rows(7, 1)
@@ -141,9 +148,9 @@ async def test_a_folder_that_cannot_be_written_is_told_of_once_and_tried_again(t
 
 async def test_a_full_disk_is_said_and_leaves_whole_lines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     told = Told(tmp_path)
-    told.keeper.read()
+    told.keeper.load()
     told.rows = rows(1, 2)
-    await told.keeper.step()
+    await told.keeper.flush()
     real = os.write
 
     def full(descriptor: int, content: bytes) -> int:
@@ -151,11 +158,11 @@ async def test_a_full_disk_is_said_and_leaves_whole_lines(tmp_path: Path, monkey
 
     monkeypatch.setattr(time_series_store.os, "write", full)
     told.rows = rows(3, 1)
-    await told.keeper.step()
+    await told.keeper.flush()
     assert told.told[0] is not None and "no space left" in told.told[0].message
     monkeypatch.setattr(time_series_store.os, "write", real)
     told.now, told.rows = 100.0, rows(4, 1)
-    await told.keeper.step()
+    await told.keeper.flush()
     told.keeper.close()
     assert loaded(tmp_path) == [*rows(1, 2), *rows(4, 1)]
 
@@ -163,9 +170,9 @@ async def test_a_full_disk_is_said_and_leaves_whole_lines(tmp_path: Path, monkey
 WRITER = """
 import sys
 from pathlib import Path
-from zkbridge.history.time_series_store import Folder
+from zkbridge.history.time_series_store import StorageDirectory
 from zkbridge.ensemble.time_series import Row
-folder = Folder(Path(sys.argv[1]))
+folder = StorageDirectory(Path(sys.argv[1]))
 folder.open()
 number = 0
 while True:
@@ -182,7 +189,7 @@ def test_it_survives_kill_9(tmp_path: Path) -> None:
     process.send_signal(signal.SIGKILL)
     process.wait()
     process.stdout.close()
-    folder = Folder(tmp_path)
+    folder = StorageDirectory(tmp_path)
     folder.open()
     numbers = [row.number for _, row in folder.read()]
     assert len(numbers) >= 50 and numbers == list(range(numbers[0], numbers[0] + len(numbers)))

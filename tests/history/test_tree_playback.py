@@ -13,8 +13,8 @@ import pytest
 
 from tests.history.test_point_in_time import Past, row
 from zkbridge.applications.detector import Lines
-from zkbridge.history.messages import END, PastSpan, ReadSpan, Row
-from zkbridge.history.tree_playback import CHANGES, PastTreeCommand
+from zkbridge.history.messages import GAP_NUMBER, PastSpan, ReadSpan, Row
+from zkbridge.history.tree_playback import CHANGES_TOPIC, TreePlaybackCommands
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode, join, pack
 from zkbridge.protocol.base import Sources
@@ -34,7 +34,7 @@ class Shared(Past):
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
-        self.store.add([Row(0, END, 5, "gap")], 1)
+        self.store.append([Row(0, GAP_NUMBER, 5, "gap")], 1)
         self.acls: dict[str, list[AclEntry]] = {}
         self.gone: set[str] = set()
         self.acl_versions: dict[str, int] = {}
@@ -63,7 +63,7 @@ class Shared(Past):
                     for one in wanted
                 ]
 
-        command = PastTreeCommand(Recorder(), Asker(), NO_FILTER, Lines, lambda _: "", lambda _: Sources())  # type: ignore[arg-type]
+        command = TreePlaybackCommands(Recorder(), Asker(), NO_FILTER, Lines, lambda _: "", lambda _: Sources())  # type: ignore[arg-type]
         self.tree = command.calls["recording.tree"]
 
     async def share(self, since: int, until: int) -> RecordedTree:
@@ -104,7 +104,7 @@ def happened(seed: int) -> list[Row]:
 @pytest.mark.parametrize("seed", range(2))
 async def test_a_file_has_the_values_of_each_moment(tmp_path: Path, seed: int) -> None:
     shared, rows = Shared(tmp_path), happened(seed)
-    shared.store.add(rows, 60_000)
+    shared.store.append(rows, 60_000)
     found = await shared.share(20_500, 55_000)
     assert not found.scope.excluded_roots
     frames = msgspec.json.decode(gzip.decompress(found.body))["frames"]
@@ -118,8 +118,8 @@ async def test_a_file_has_the_values_of_each_moment(tmp_path: Path, seed: int) -
                 assert live == {**made, "order": sorted(made["rows"])}, moment
                 shown = values[format_topic("znode", path=path)]
                 assert msgspec.to_builtins(await shared.ask("znode", moment, path=path)) == shown, moment
-        listed = [one["at"] for one in values[CHANGES]["changes"].values()]
-        assert listed == [one.ms for one in rows if 20_500 < one.ms <= moment]
+        listed = [one["at"] for one in values[CHANGES_TOPIC]["changes"].values()]
+        assert listed == [one.time_ms for one in rows if 20_500 < one.time_ms <= moment]
 
 
 async def test_what_not_everybody_may_read_is_left_out(tmp_path: Path) -> None:
@@ -137,7 +137,7 @@ async def test_what_not_everybody_may_read_is_left_out(tmp_path: Path) -> None:
         row(40 + at, "created", f"/group/n_{at:010d}", b"2", session=at + 1, acl=(ANYONE, closed)[at], **held)
         for at in range(2)
     ]
-    shared.store.add(
+    shared.store.append(
         [*rows, *(row(50 + at, "deleted", path) for at, path in enumerate(("/open/unknown", "/then")))], 60
     )
     found = await shared.share(25, 60)
@@ -163,13 +163,13 @@ async def test_data_is_excluded_if_an_acl_change_may_have_been_missed(tmp_path: 
         rows.append(row(ms, "created", path, b"value", acl=ANYONE))
     rows += [
         row(20, "created", "/opened", b"value"),
-        row(30, "acl", "/opened", version=1, sure=False),
+        row(30, "acl", "/opened", version=1, is_exact=False),
         row(31, "deleted", "/observed", session=7),
         row(32, "deleted", "/unobserved"),
         row(70, "acl", "/protected-later", version=1, acl=private, session=7),
         row(71, "deleted", "/protected-later", session=7),
     ]
-    shared.store.add(rows, 80)
+    shared.store.append(rows, 80)
     tree = await shared.share(25, 60)
     assert tree.scope.readable_paths == {"/", "/observed"}
     assert [change.path for change in tree.log if change.data] == ["/observed"]

@@ -10,8 +10,8 @@ import pytest
 
 from tests.history.test_change_store import NOW, row
 from zkbridge.history import messages
-from zkbridge.history.change_store import Store
-from zkbridge.history.point_in_time import grown
+from zkbridge.history.change_store import ChangeStore
+from zkbridge.history.point_in_time import build_partial_tree
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.visibility import Visibility
@@ -21,7 +21,7 @@ from zkbridge.model.znode import Znode
 class DirectRecorder:
     """Answer from a store in this process."""
 
-    def __init__(self, store: Store) -> None:
+    def __init__(self, store: ChangeStore) -> None:
         self._store = store
 
     def __getattr__(self, method: str) -> Any:
@@ -34,14 +34,16 @@ class DirectRecorder:
 @pytest.fixture(scope="module", params=["protected", "protected, then deleted"])
 def history(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[VisibleHistory]:
     directory: Path = tmp_path_factory.mktemp("history")
-    store = Store(directory, 1 << 30, 30)
+    store = ChangeStore(directory, 1 << 30, 30)
     store.open()
     rows = [
         row(1, "created", "/", readable=True),
         row(2, "created", "/vault", readable=True),
-        row(3, "created", "/vault/secret-name", session=7, who="secret-label", znode_kind="ephemeral", readable=True),
-        row(4, "created", "/work", session=7, who="secret-label", readable=True),
-        row(5, "data", "/work", session=8, who="ann"),
+        row(
+            3, "created", "/vault/secret-name", session=7, author="secret-label", znode_kind="ephemeral", readable=True
+        ),
+        row(4, "created", "/work", session=7, author="secret-label", readable=True),
+        row(5, "data", "/work", session=8, author="ann"),
         row(6, "acl", "/vault", acl='[{"scheme":"ip","id":"secret-acl","perms":"r"}]', readable=False),
     ]
     znodes = {"/work": Znode(czxid=4)}
@@ -49,10 +51,10 @@ def history(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
         znodes["/vault"] = Znode(czxid=2, is_unreadable=True)
     else:
         rows += [row(7, "deleted", "/vault"), row(8, "created", "/vault", readable=True)]
-        rows.append(row(9, "deleted", "/vault/secret-name", number=messages.FOUND + 1))
+        rows.append(row(9, "deleted", "/vault/secret-name", number=messages.MIN_RECONCILED_NUMBER + 1))
         znodes["/vault"] = Znode(czxid=8)
-    store.add(rows, 0)
-    tree = grown(znodes)
+    store.append(rows, 0)
+    tree = build_partial_tree(znodes)
 
     async def recheck(paths: Collection[str]) -> bool:
         return True
@@ -65,12 +67,12 @@ def history(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
 @pytest.mark.parametrize(
     ("method", "query"),
     [
-        ("read", messages.Read("/", below=True)),
+        ("read", messages.ReadChanges("/", recursive=True)),
         ("read_subtree", messages.ReadSubtree("/", (6, 0), limit=3)),
         ("read_differences", messages.ReadDifferences("/", NOW, NOW + 2 + 1)),
         ("read_directory", messages.ReadDirectory("/vault", NOW + 5, limit=10)),
         ("read_log", messages.ReadLog("/", NOW + 10, 10)),
-        ("add_up", messages.AddUp(paths=["/vault/secret-name"])),
+        ("read_write_stats", messages.ReadWriteStats(paths=["/vault/secret-name"])),
         ("read_sessions", messages.ReadSessions()),
     ],
 )
@@ -82,8 +84,8 @@ async def test_answers_omit_unlistable_names_acls_and_labels(history: VisibleHis
 
 
 async def test_dropped_rows_do_not_shorten_a_page(history: VisibleHistory) -> None:
-    rows = (await history.read(messages.Read("/", below=True, limit=4))).rows
-    assert [(change.zxid, change.who) for change in rows] == [(1, ""), (2, ""), (4, ""), (5, "ann")]
+    rows = (await history.read(messages.ReadChanges("/", recursive=True, limit=4))).rows
+    assert [(change.zxid, change.author) for change in rows] == [(1, ""), (2, ""), (4, ""), (5, "ann")]
 
 
 async def test_filters_do_not_confirm_guesses(history: VisibleHistory) -> None:

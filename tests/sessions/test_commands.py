@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from zkbridge.history.point_in_time import grown
+from zkbridge.history.point_in_time import build_partial_tree
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member, format_hex
@@ -308,7 +308,7 @@ def reading(watchers: dict[str, list[int]], hosts: str = "a:1", hidden: PathFilt
             silent = ServerWatches(Member("2", "b", 2), problem="It needs …")
             return Round(5.0, 1.0, (ServerWatches(Member("1", "a", 1), watchers, "AdminServer"), silent))
 
-    tree = grown({parse_connect_string(hosts).to_relative(path) or "/": Znode() for path in watchers})
+    tree = build_partial_tree({parse_connect_string(hosts).to_relative(path) or "/": Znode() for path in watchers})
     return WatchCommands(CommandClient(hosts), Lists(), ClusterState(), Visibility(hidden, tree))  # type: ignore[arg-type]
 
 

@@ -27,7 +27,7 @@ import msgspec
 
 import zkbridge.bridge
 from zkbridge.bridge import Bridge
-from zkbridge.history.change_recorder import Kept
+from zkbridge.history.change_recorder import HistoryConfig
 from zkbridge.model import connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.protocol.base import Ms
@@ -139,7 +139,7 @@ class Watched:
         self_check = self._mirror.self_check
         known = Dump(
             settled=self._mirror.settled,
-            transactions=self._mirror.facts.uses_transaction_stream and self._recorder._complete,
+            transactions=self._mirror.facts.uses_transaction_stream and self._recorder._is_complete,
             last=self._log.last,
             checked=self_check.checked,
             mismatches=self_check.mismatches,
@@ -172,7 +172,7 @@ def main() -> None:
             given.socket,
             "battery",
             None,
-            kept=Kept(given.history, 1 << 30),
+            kept=HistoryConfig(given.history, 1 << 30),
             learner="plain" if given.history else "",
         )
         bridge._resumes = True  # as in a lab

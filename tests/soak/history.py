@@ -10,7 +10,7 @@ from tests.soak import checks, transactions
 from tests.soak.record import Op
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.stack import Stack
-from zkbridge.history.change_store import FILE
+from zkbridge.history.change_store import CHANGES_FILE
 from zkbridge.model.znode import join
 
 
@@ -20,7 +20,7 @@ def recorded(folder: Path) -> list[Op]:
 
     def opens() -> bool:
         try:
-            database.append(duckdb.connect(str(folder / "kept" / FILE), read_only=True))
+            database.append(duckdb.connect(str(folder / "kept" / CHANGES_FILE), read_only=True))
         except duckdb.IOException:  # the history's process still writes
             return False
         return True

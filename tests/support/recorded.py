@@ -9,7 +9,7 @@ from typing import Any
 from tests.support.ensemble import SCALE
 from tests.support.person import Person
 from tests.support.stack import Page
-from zkbridge.history.frame_recorder import MEASURED
+from zkbridge.history.frame_recorder import LAB_METRIC_FIELDS
 from zkbridge.protocol.patch import apply_patch
 
 Value = dict[str, Any]
@@ -54,7 +54,7 @@ def without_measurements(value: Any) -> Any:
     """Measurements are recorded less often."""
     if not isinstance(value, dict):
         return value
-    return {field: without_measurements(one) for field, one in value.items() if field not in MEASURED}
+    return {field: without_measurements(one) for field, one in value.items() if field not in LAB_METRIC_FIELDS}
 
 
 def compare(page: Page, person: Person, since: float) -> int:

@@ -18,7 +18,7 @@ from zkbridge.alerts.store import AlertFile
 from zkbridge.alerts.topic import AlertEvent
 from zkbridge.alerts.webhook import Outbox, Webhook
 from zkbridge.cluster_state import ClusterState
-from zkbridge.history.time_series_store import PlotKeeper, folder_of
+from zkbridge.history.time_series_store import TimeSeriesStore, get_time_series_directory
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.alert_rules import DEFAULT_RULES, WEBHOOK_RECEIVER, Rule
 from zkbridge.protocol.base import CommandError, Ms
@@ -63,7 +63,7 @@ class MonitoringService:
     ) -> None:
         self._cluster, self._cluster_state, self._clock = monitoring.cluster, cluster_state, clock
         self._alerts = cluster_state.alert_monitor.alerts
-        self._keeper: PlotKeeper | None = None
+        self._keeper: TimeSeriesStore | None = None
         self._file: AlertFile | None = None
         self._webhook: Webhook | None = None
         self._configured = monitoring.rules
@@ -82,11 +82,13 @@ class MonitoringService:
         self._thread = ThreadPoolExecutor(1, "alerts")
         if monitoring.history:
             plots = cluster_state.alert_monitor.plots
-            place = folder_of(monitoring.history, monitoring.cluster, hidden=bool(hidden.hidden))
-            self._keeper = PlotKeeper(
+            place = get_time_series_directory(
+                monitoring.history, monitoring.cluster, has_hidden_paths=bool(hidden.hidden)
+            )
+            self._keeper = TimeSeriesStore(
                 place, plots.take_pending_rows, cluster_state.kept, lambda rows: plots.load(rows, clock())
             )
-            self._file = AlertFile(folder_of(monitoring.history, monitoring.cluster))
+            self._file = AlertFile(get_time_series_directory(monitoring.history, monitoring.cluster))
         elif monitoring.book:
             self._file = AlertFile(Path(monitoring.book))
         if monitoring.webhook:
@@ -101,7 +103,7 @@ class MonitoringService:
         """Read what an earlier run has kept."""
         if self._keeper is not None:
             self._cluster_state.alert_monitor.plots.is_persisted = True
-            self._keeper.read()
+            self._keeper.load()
         if self._file is not None:
             self._go_on(self._file.open())
 

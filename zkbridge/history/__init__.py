@@ -1,1 +1,9 @@
-"""The history: every change that Zooscope heard of, and what pages showed, kept on disk."""
+"""The persistent history of a cluster: znode changes, time travel frames and chart data.
+
+- Znode changes: `change_recorder` sends them to a child `process`, which stores them in DuckDB (`change_store`,
+  `tree_at`, `aggregates`, `values`). `messages` defines the protocol between the two.
+- Time travel: `frame_recorder` records topic values and `markers` in SQLite (`frame_store`).
+- Charts: `time_series_store`.
+- Commands: `queries`, `point_in_time`, `session_activity` and `usage` read through `visible_history`, which applies the
+  current ACLs. `playback_queries` and `tree_playback` serve time travel and recording files.
+"""

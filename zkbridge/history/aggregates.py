@@ -1,4 +1,4 @@
-"""Adds up the rows of a history: where most is written, what grows, and what each session did."""
+"""Aggregate queries over the change history: writes and growth by subtree, and activity by session."""
 
 from __future__ import annotations
 
@@ -7,168 +7,186 @@ from typing import Any
 import duckdb
 import msgspec
 
-from zkbridge.history.messages import AddedUp, AddUp, FoundSessions, PastSession, ReadSessions, Writes, Written
+from zkbridge.history.messages import (
+    PastSession,
+    ReadSessions,
+    ReadWriteStats,
+    SessionList,
+    SessionWrites,
+    SubtreeWrites,
+    WriteStats,
+)
 from zkbridge.history.values import DATA_LENGTH
 from zkbridge.model.subtree_sizes import HEAVY_FRACTION, SubtreeSizes
 from zkbridge.model.znode import parent_of
 
-MOST = 5
-"""Sessions that are named for each place."""
+MAX_WRITERS_PER_SUBTREE = 5
 
-_BEGAN = (
-    "SELECT coalesce(max(ms), 0) FROM changes WHERE above = key('') AND own = key('/') AND kind = 'gap' AND since = 0"
-)
-"""When the record begins. Rows of earlier moments are only the state that was found then."""
+# Rows with earlier timestamps only describe the baseline.
+_SELECT_HISTORY_START = """
+SELECT coalesce(max(time_ms), 0) FROM changes
+WHERE parent_hash = hash_path('') AND path_hash = hash_path('/') AND kind = 'gap' AND since_ms = 0
+"""
 
-_SPAN = "kind <> 'gap' AND ms BETWEEN $first AND $last"
+_IN_RANGE = "kind <> 'gap' AND time_ms BETWEEN $first AND $last"
 
-_BELOW_IT = "(path(parent, name) = $path OR parent = $path OR starts_with(parent, $path || '/'))"
+_IN_SUBTREE = "(path(parent, name) = $path OR parent = $path OR starts_with(parent, $path || '/'))"
 
-_CALLED = "if(min(who) FILTER (who <> '') = max(who) FILTER (who <> ''), min(who) FILTER (who <> ''), NULL)"
-"""The one name that all these rows have. People share Zooscope's session."""
+# NULL unless all named rows have the same author. Several users can share Zooscope's session.
+_UNIQUE_AUTHOR = """if(min(author) FILTER (author <> '') = max(author) FILTER (author <> ''),
+    min(author) FILTER (author <> ''), NULL)"""
 
-_ENDS = "zxid IN (SELECT zxid FROM turns WHERE closed)"
-"""A session ended: the servers delete its ephemeral znodes then, and nobody writes."""
+# The servers delete a session's ephemerals when it closes. Those deletions are not client writes.
+_IS_SESSION_CLOSE = "zxid IN (SELECT zxid FROM session_events WHERE closed)"
 
-_SUMS = f"""{_CALLED} AS who, coalesce(sum(writes) FILTER (NOT ends), 0)::BIGINT AS writes,
+_SUMS = f"""{_UNIQUE_AUTHOR} AS author, coalesce(sum(writes) FILTER (NOT is_session_close), 0)::BIGINT AS writes,
     count(*) FILTER (kind = 'created') AS created, count(*) FILTER (kind = 'deleted') AS deleted"""
 
-_BELOW = f"""CREATE OR REPLACE TEMP TABLE below AS
-    SELECT parent, session, {_SUMS} FROM (SELECT *, {_ENDS} AS ends FROM changes WHERE {{span}})
+_CREATE_CHILD_WRITES = f"""CREATE OR REPLACE TEMP TABLE child_writes AS
+    SELECT parent, session, {_SUMS} FROM (SELECT *, {_IS_SESSION_CLOSE} AS is_session_close FROM changes WHERE {{span}})
     GROUP BY parent, session"""
-"""What was written to the children of each znode."""
 
-_AT = f"""CREATE OR REPLACE TEMP TABLE itself AS
+_CREATE_ZNODE_WRITES = f"""CREATE OR REPLACE TEMP TABLE znode_writes AS
     SELECT path(parent, name) AS path, session, {_SUMS}
-    FROM (SELECT *, {_ENDS} AS ends FROM changes WHERE {{span}} AND own IN (SELECT key(unnest($paths))))
+    FROM (SELECT *, {_IS_SESSION_CLOSE} AS is_session_close FROM changes WHERE {{span}} AND path_hash IN (SELECT hash_path(unnest($paths))))
     GROUP BY parent, name, session"""
-"""What was written to some znodes themselves."""
 
 
-_GROWN = f"""
+# Growth in bytes. Only two rows per znode are read: the last one in the range, and the last one before it.
+_SELECT_GROWTH = f"""
 SELECT {{by}}, sum(
-    if(kind = 'deleted', 0, $each + strlen(path(parent, name)) + {DATA_LENGTH})
-    * if(place(zxid, number) = now, 1, -1)
+    if(kind = 'deleted', 0, $overhead + strlen(path(parent, name)) + {DATA_LENGTH})
+    * if(sort_key(zxid, number) = new_key, 1, -1)
 )::BIGINT
 FROM changes JOIN (
-    SELECT above, own, max(place(zxid, number)) AS now, max(place(zxid, number)) FILTER (ms < $first) AS before
-    FROM changes WHERE kind IN ('created', 'data', 'deleted') AND (missing = '' OR size >= 0) AND ms <= $last
+    SELECT parent_hash, path_hash, max(sort_key(zxid, number)) AS new_key, max(sort_key(zxid, number)) FILTER (time_ms < $first) AS old_key
+    FROM changes WHERE kind IN ('created', 'data', 'deleted') AND (missing = '' OR size >= 0) AND time_ms <= $last
         AND {{where}}
-    GROUP BY above, own HAVING max(ms) >= $first
-) AS last ON changes.above = last.above AND changes.own = last.own AND place(zxid, number) IN (now, before)
+    GROUP BY parent_hash, path_hash HAVING max(time_ms) >= $first
+) AS last ON changes.parent_hash = last.parent_hash AND changes.path_hash = last.path_hash AND sort_key(zxid, number) IN (new_key, old_key)
 GROUP BY ALL"""
-"""By how many bytes znodes have grown. Only the last row of each one, and the last one before the span, are read."""
 
 
-def add_up(database: duckdb.DuckDBPyConnection, wanted: AddUp) -> AddedUp:
-    """Where most was written in a span of time, and what has grown most."""
-    since = max(wanted.first, _number(database, _BEGAN))
-    values: dict[str, Any] = {"first": since, "last": wanted.last}
-    span = f"{_SPAN} AND session = {wanted.session:d}" if wanted.session else _SPAN
-    database.execute(_BELOW.format(span=span), values)
-    writes, growth, sizes = SubtreeSizes(), SubtreeSizes(), SubtreeSizes()
-    words = "SELECT parent, sum(writes)::BIGINT, sum(created - deleted)::BIGINT FROM below GROUP BY parent"
-    for parent, written, grown in database.execute(words).fetchall():
-        writes.add(parent, written)
-        growth.add(parent, grown)
-    # A znode that was written so often is a place of its own.
-    words = f"""SELECT any_value(path(parent, name)), sum(writes)::BIGINT AS writes FROM changes
-        WHERE {span} AND kind = 'data' GROUP BY own HAVING sum(writes) >= $least"""
-    least = max(1.0, sum(writes.totals.values()) * HEAVY_FRACTION)
-    for path, written in database.execute(words, values | {"least": least}).fetchall():
-        writes.add(path, written)
-        writes.add(parent_of(path), -written)
-    sized = values | {"each": wanted.each}
-    if wanted.each:
-        words = _GROWN.format(by="parent", where="true")
-        for parent, grown in database.execute(words, sized).fetchall():
-            sizes.add(parent, grown)
-    for weights in (writes, growth, sizes):
+def read_write_stats(database: duckdb.DuckDBPyConnection, request: ReadWriteStats) -> WriteStats:
+    """Return the subtrees with the most writes and the most growth in a time range."""
+    since_ms = max(request.first_ms, _query_int(database, _SELECT_HISTORY_START))
+    values: dict[str, Any] = {"first": since_ms, "last": request.last_ms}
+    in_range = f"{_IN_RANGE} AND session = {request.session:d}" if request.session else _IN_RANGE
+    database.execute(_CREATE_CHILD_WRITES.format(span=in_range), values)
+    writes = SubtreeSizes()
+    znode_growth = SubtreeSizes()
+    byte_growth = SubtreeSizes()
+    query = "SELECT parent, sum(writes)::BIGINT, sum(created - deleted)::BIGINT FROM child_writes GROUP BY parent"
+    for parent, write_count, delta in database.execute(query).fetchall():
+        writes.add(parent, write_count)
+        znode_growth.add(parent, delta)
+    # A frequently written znode is reported separately from its parent.
+    query = f"""SELECT any_value(path(parent, name)), sum(writes)::BIGINT AS writes FROM changes
+        WHERE {in_range} AND kind = 'data' GROUP BY path_hash HAVING sum(writes) >= $min_writes"""
+    min_writes = max(1.0, sum(writes.totals.values()) * HEAVY_FRACTION)
+    for path, write_count in database.execute(query, values | {"min_writes": min_writes}).fetchall():
+        writes.add(path, write_count)
+        writes.add(parent_of(path), -write_count)
+    growth_values = values | {"overhead": request.znode_overhead_bytes}
+    if request.znode_overhead_bytes:
+        query = _SELECT_GROWTH.format(by="parent", where="true")
+        for parent, delta in database.execute(query, growth_values).fetchall():
+            byte_growth.add(parent, delta)
+    for weights in (writes, znode_growth, byte_growth):
         for _ in weights.aggregate():
             pass
-    heavy = {*writes.heavy_paths, *growth.heavy_paths, *sizes.heavy_paths, *wanted.paths}
-    paths = {"paths": list(heavy)}
-    database.execute(_AT.format(span=span), values | paths)
-    itself = dict[str, int]()
-    if wanted.each:
-        words = _GROWN.format(by="path(parent, name)", where="own IN (SELECT key(unnest($paths)))")
-        itself = dict(database.execute(words, sized | paths).fetchall())
-    whole, *places = (
+    reported_paths = {*writes.heavy_paths, *znode_growth.heavy_paths, *byte_growth.heavy_paths, *request.paths}
+    paths = {"paths": list(reported_paths)}
+    database.execute(_CREATE_ZNODE_WRITES.format(span=in_range), values | paths)
+    growth_by_path = dict[str, int]()
+    if request.znode_overhead_bytes:
+        query = _SELECT_GROWTH.format(by="path(parent, name)", where="path_hash IN (SELECT hash_path(unnest($paths)))")
+        growth_by_path = dict(database.execute(query, growth_values | paths).fetchall())
+    total, *subtrees = (
         msgspec.structs.replace(
-            _written(database, path), grown=sizes.totals.get(path, 0) + (itself.get(path, 0) if path != "/" else 0)
+            _sum_subtree(database, path),
+            growth_bytes=byte_growth.totals.get(path, 0) + (growth_by_path.get(path, 0) if path != "/" else 0),
         )
-        for path in ("/", *sorted(heavy))
+        for path in ("/", *sorted(reported_paths))
     )
-    return AddedUp(since, whole, places)
+    return WriteStats(since_ms, total, subtrees)
 
 
-def _written(database: duckdb.DuckDBPyConnection, path: str) -> Written:
+def _sum_subtree(database: duckdb.DuckDBPyConnection, path: str) -> SubtreeWrites:
     where = "true" if path == "/" else "parent = $path OR starts_with(parent, $path || '/')"
-    itself = "false" if path == "/" else "path = $path"
-    rows = (
-        f"SELECT * EXCLUDE parent FROM below WHERE {where} UNION ALL SELECT * EXCLUDE path FROM itself WHERE {itself}"
-    )
-    words = f"""SELECT session, {_CALLED} AS who, sum(writes)::BIGINT, sum(created)::BIGINT, sum(deleted)::BIGINT
+    is_root_of_subtree = "false" if path == "/" else "path = $path"
+    rows = f"SELECT * EXCLUDE parent FROM child_writes WHERE {where} UNION ALL SELECT * EXCLUDE path FROM znode_writes WHERE {is_root_of_subtree}"
+    query = f"""SELECT session, {_UNIQUE_AUTHOR} AS author, sum(writes)::BIGINT, sum(created)::BIGINT, sum(deleted)::BIGINT
         FROM ({rows}) GROUP BY session ORDER BY 3 DESC, session"""
-    found = database.execute(words, {} if path == "/" else {"path": path}).fetchall()
-    writes, created, deleted = (sum(row[column] for row in found) for column in (2, 3, 4))
-    by = [
-        Writes(session, _name(database, session) or who or "", written)
-        for session, who, written, *_ in found[:MOST]
-        if written
+    records = database.execute(query, {} if path == "/" else {"path": path}).fetchall()
+    writes, created, deleted = (sum(row[column] for row in records) for column in (2, 3, 4))
+    writers = [
+        SessionWrites(session, _read_session_name(database, session) or author or "", write_count)
+        for session, author, write_count, *_ in records[:MAX_WRITERS_PER_SUBTREE]
+        if write_count
     ]
-    return Written(path, writes, created, deleted, by)
+    return SubtreeWrites(path, writes, created, deleted, writers)
 
 
-_SESSIONS = """
-WITH turns AS (
-    SELECT session, coalesce(max(ms) FILTER (NOT closed), 0) AS opened, max(timeout) AS timeout,
-        coalesce(max(ms) FILTER (closed), 0) AS closed, coalesce(max(zxid) FILTER (closed), 0) AS zxid,
-        bool_or(expired) AS expired, max(name) AS name, max(client) AS client, max(asker) AS asker
-    FROM turns GROUP BY session
-), wrote AS (
-    SELECT session, {sums}, min(ms) AS first, max(ms) AS last
-    FROM (SELECT *, {ends} AS ends FROM changes WHERE {span} AND session <> 0 AND {where})
-    WHERE NOT ends GROUP BY session
+_SELECT_SESSIONS = """
+WITH session_events AS (
+    SELECT session, coalesce(max(time_ms) FILTER (NOT closed), 0) AS opened, max(timeout_ms) AS timeout_ms,
+        coalesce(max(time_ms) FILTER (closed), 0) AS closed, coalesce(max(zxid) FILTER (closed), 0) AS zxid,
+        bool_or(expired) AS expired, max(name) AS name, max(client) AS client, max(ended_by) AS ended_by
+    FROM session_events GROUP BY session
+), activity AS (
+    SELECT session, {sums}, min(time_ms) AS first, max(time_ms) AS last
+    FROM (SELECT *, {ends} AS is_session_close FROM changes WHERE {span} AND session <> 0 AND {where})
+    WHERE NOT is_session_close GROUP BY session
 )
-SELECT session, coalesce(nullif(name, ''), who, '') AS called, coalesce(writes, 0) AS writes, coalesce(created, 0),
-    coalesce(deleted, 0), coalesce(first, 0), coalesce(last, 0), coalesce(opened, 0), coalesce(timeout, 0),
+SELECT session, coalesce(nullif(name, ''), author, '') AS display_name, coalesce(writes, 0) AS writes, coalesce(created, 0),
+    coalesce(deleted, 0), coalesce(first, 0), coalesce(last, 0), coalesce(opened, 0), coalesce(timeout_ms, 0),
     coalesce(closed, 0), coalesce(zxid, 0), coalesce(expired, false), coalesce(client, '') AS address,
-    coalesce(asker, '')
-FROM wrote {join} JOIN turns USING (session)
+    coalesce(ended_by, '')
+FROM activity {join} JOIN session_events USING (session)
 WHERE (writes > 0 OR opened <= $last AND (closed = 0 AND opened > 0 OR closed > 0 AND closed >= $first)) AND {text}
 ORDER BY writes DESC, greatest(coalesce(last, 0), opened, closed) DESC, session LIMIT {limit:d}
 """
 
 
-def read_sessions(database: duckdb.DuckDBPyConnection, wanted: ReadSessions) -> FoundSessions:
-    """The sessions that wrote in a span of time, and with the root also the others that were there."""
-    since = max(wanted.first, _number(database, _BEGAN))
-    values: dict[str, Any] = {"first": since, "last": wanted.last}
-    whole = wanted.path == "/"
-    where, text = "true", "true"
-    if not whole:
-        where, values = _BELOW_IT, values | {"path": wanted.path}
-    if wanted.session:
-        where, text = f"session = {wanted.session:d} AND {where}", f"session = {wanted.session:d}"
-    elif wanted.text:
-        text, values = "contains(lower(called || ' ' || address), lower($text))", values | {"text": wanted.text}
-    words = _SESSIONS.format(
-        sums=_SUMS, ends=_ENDS, span=_SPAN, where=where, join="FULL" if whole else "LEFT", text=text, limit=wanted.limit
+def read_sessions(database: duckdb.DuckDBPyConnection, request: ReadSessions) -> SessionList:
+    """Return the sessions that wrote in a time range. For the root path, include idle sessions too."""
+    since_ms = max(request.first_ms, _query_int(database, _SELECT_HISTORY_START))
+    values: dict[str, Any] = {"first": since_ms, "last": request.last_ms}
+    is_whole_tree = request.path == "/"
+    where = "true"
+    text = "true"
+    if not is_whole_tree:
+        where = _IN_SUBTREE
+        values = values | {"path": request.path}
+    if request.session:
+        where = f"session = {request.session:d} AND {where}"
+        text = f"session = {request.session:d}"
+    elif request.text:
+        text = "contains(lower(display_name || ' ' || address), lower($text))"
+        values = values | {"text": request.text}
+    query = _SELECT_SESSIONS.format(
+        sums=_SUMS,
+        ends=_IS_SESSION_CLOSE,
+        span=_IN_RANGE,
+        where=where,
+        join="FULL" if is_whole_tree else "LEFT",
+        text=text,
+        limit=request.limit,
     )
-    found = [PastSession(*row) for row in database.execute(words, values).fetchall()]
+    sessions = [PastSession(*row) for row in database.execute(query, values).fetchall()]
     values.pop("text", None)
-    of = f"FROM changes WHERE {_SPAN} AND {where} AND NOT {_ENDS}"
-    writes = _number(database, f"SELECT coalesce(sum(writes), 0) {of}", values)
-    unknown = _number(database, f"SELECT coalesce(sum(writes), 0) {of} AND session = 0", values)
-    return FoundSessions(since, writes, unknown, found)
+    source = f"FROM changes WHERE {_IN_RANGE} AND {where} AND NOT {_IS_SESSION_CLOSE}"
+    writes = _query_int(database, f"SELECT coalesce(sum(writes), 0) {source}", values)
+    unattributed_writes = _query_int(database, f"SELECT coalesce(sum(writes), 0) {source} AND session = 0", values)
+    return SessionList(since_ms, writes, unattributed_writes, sessions)
 
 
-def _name(database: duckdb.DuckDBPyConnection, session: int) -> str:
-    """What it is known to have been called, as `read_sessions` tells it."""
-    words = "SELECT max(name) FROM turns WHERE session = ?"
-    return str(database.execute(words, [session]).fetchall()[0][0] or "") if session else ""
+def _read_session_name(database: duckdb.DuckDBPyConnection, session: int) -> str:
+    """Return the name recorded for a session, as `read_sessions` reports it, or ''."""
+    query = "SELECT max(name) FROM session_events WHERE session = ?"
+    return str(database.execute(query, [session]).fetchall()[0][0] or "") if session else ""
 
 
-def _number(database: duckdb.DuckDBPyConnection, words: str, values: dict[str, Any] | None = None) -> int:
-    return int(database.execute(words, values).fetchall()[0][0])
+def _query_int(database: duckdb.DuckDBPyConnection, query: str, values: dict[str, Any] | None = None) -> int:
+    return int(database.execute(query, values).fetchall()[0][0])

@@ -1,4 +1,4 @@
-"""Records what the bridge hears, by means of the history process, and reads it back."""
+"""The bridge's side of the change history: buffer changes, send them to the history process, and query it."""
 
 from __future__ import annotations
 
@@ -17,24 +17,20 @@ import msgspec
 from zkbridge.history import messages
 from zkbridge.history.backfill import ValueSource, fetch_values, with_value
 from zkbridge.history.messages import (
-    FOUND,
-    Add,
-    AddedUp,
-    AddUp,
-    Compare,
+    MIN_RECONCILED_NUMBER,
+    Append,
+    ChangePage,
     Differences,
     Failed,
-    Fill,
-    Found,
-    FoundSessions,
-    Listed,
+    FillMetadata,
+    FillValues,
     Opened,
     PastDirectory,
     PastLog,
     PastSpan,
     PastSubtree,
     QueryFailed,
-    Read,
+    ReadChanges,
     ReadDifferences,
     ReadDirectory,
     ReadLog,
@@ -42,11 +38,15 @@ from zkbridge.history.messages import (
     ReadSessions,
     ReadSpan,
     ReadSubtree,
+    ReadWriteStats,
+    Reconcile,
     Row,
-    Rule,
-    Ruled,
+    SessionEvent,
+    SessionList,
     Setup,
-    Turn,
+    SnapshotChunk,
+    WriteStats,
+    ZnodeMetadata,
 )
 from zkbridge.history.values import MAX_INLINE_BYTES
 from zkbridge.mirror.tree import Tree
@@ -60,203 +60,218 @@ from zkbridge.protocol.znodes import Change, MissingValue
 from zkbridge.sessions.registry import OWN_SESSION_NAME
 from zkbridge.zookeeper.session import ZooKeeperError
 
-PERIOD = 0.5
-"""Seconds between two writes."""
+FLUSH_INTERVAL_SECONDS = 0.5
 
-STILL = 30.0
-"""Seconds after which the history is told that nothing has changed."""
+# An idle recorder still flushes this often, to record that nothing changed.
+HEARTBEAT_INTERVAL_SECONDS = 30.0
 
-AGAIN = 10.0
-"""Seconds until the next attempt, if the history could not be used."""
+RETRY_DELAY_SECONDS = 10.0
 
-END = 0.5
-"""Seconds that ending may take."""
+SHUTDOWN_TIMEOUT_SECONDS = 0.5
 
-PATIENCE = 8.0
-"""Seconds that a person waits for an answer."""
+QUERY_TIMEOUT_SECONDS = 8.0
 
-RESUMING = 20.0
-"""Seconds after a start in which the history may open, and then the leader may tell what happened before."""
+# Applies twice at startup: to opening the history, and then to the learner's replay of missed transactions.
+RESUME_TIMEOUT_SECONDS = 20.0
 
-LONG = 60.0
-"""Seconds that the first part of a large subtree may take."""
+SLOW_QUERY_TIMEOUT_SECONDS = 60.0
 
-MOST = 64_000_000
-"""Bytes that may wait. Beyond that the disk is too slow, and rows are dropped: the history then has a gap."""
+# Beyond this backlog, rows are dropped and a gap is recorded.
+MAX_PENDING_BYTES = 64_000_000
 
 # Beyond this backlog, large values are dropped but their rows are still recorded.
 MAX_PENDING_VALUE_BYTES = 48_000_000
 
-EACH = 300
-"""Bytes of a row besides its data, about."""
+ROW_OVERHEAD_BYTES = 300
 
-PART, PART_SIZE = 2_000, 1_000_000
-"""Znodes, and bytes, that are sent at once while the whole tree is compared."""
+MAX_CHUNK_ZNODES = 2_000
+MAX_CHUNK_BYTES = 1_000_000
 
-MOST_TURNS = 20_000
-"""Beginnings and ends of sessions that may wait. More are not recorded."""
+MAX_PENDING_SESSION_EVENTS = 20_000
 
-PEOPLE = 10_000
-"""Changes by people whose names are remembered."""
+MAX_USER_CHANGES = 10_000
 
-SHARE = 0.7
-"""The part of the allowed size that changes may have. `zkbridge.history.frame_recorder` has the rest."""
+# The fraction of the disk budget for changes. `zkbridge.history.frame_recorder` gets the rest.
+CHANGES_BUDGET_RATIO = 0.7
 
-CODE = "not-recorded"
-ENDED = "the history process exited (see the Zooscope log)"
-HINT = "Check the history directory and its free disk space. Zooscope retries automatically."
+NOT_RECORDED_CODE = "not-recorded"
+PROCESS_EXITED_REASON = "the history process exited (see the Zooscope log)"
+NOT_RECORDED_HINT = "Check the history directory and its free disk space. Zooscope retries automatically."
 
 logger = logging.getLogger(__name__)
 
 
-class Kept(msgspec.Struct, frozen=True):
-    """Where the history of a cluster is. It is not kept if ``size`` (bytes) is 0 or if there is no ``folder``."""
+class HistoryConfig(msgspec.Struct, frozen=True):
+    """The location and retention limits of a cluster's history. False if the history is disabled."""
 
-    folder: str = ""
-    size: int = 0
-    days: int = 30
+    directory: str = ""
+    max_bytes: int = 0
+    retention_days: int = 30
 
     def __bool__(self) -> bool:
-        return bool(self.folder and self.size)
+        return bool(self.directory and self.max_bytes)
 
 
-class _Ended(Exception):
-    """The history process has ended; the text says why."""
+class _ProcessExitedError(Exception):
+    """The history process exited. The message gives the reason."""
 
 
-class Recorder:
-    """Give it all changes, and `run` it. ``known``: until when all changes were heard (ms). ``name``: what a session is
-    called, or ''. ``tell`` is told why nothing can be recorded, and None when that is over. ``handled`` waits until all
-    changes whose events have come were given here.
+class ChangeRecorder:
+    """Record znode changes from watches or from the transaction stream, and answer queries about them.
 
-    ``leader_tells``: whether the leader tells its transactions now. They say more than watches, so only these are
-    recorded then. What the leader tells later of a time without it replaces what watches told.
-    ``client``: the address of a session's client, and the person who asked for its end; each can be ''.
-    ``place``: how far the leader has told, for `earlier` after a restart.
+    The stream is more detailed, so watch events are ignored while it is connected. After an interruption, replayed
+    transactions replace what watches reported in the meantime. If both sources missed changes, the recorder reconciles
+    the history with a snapshot of the tree.
+
+    Args:
+        observed_until: Returns the time up to which all changes have been observed.
+        session_name: Returns the name of a session, or ''.
+        report_problem: Called with the problem when recording fails, and with None when it recovers.
+        wait_for_pending_events: Waits until all watch events received so far have reached `on_changes`.
+        is_streaming: Returns whether the transaction stream is connected.
+        describe_client: Returns a session's client address and the user who ended it. Either can be ''.
+        resume_state: Returns the learner's position, which `wait_for_resume_info` returns after a restart.
     """
 
     def __init__(
         self,
-        kept: Kept,
+        config: HistoryConfig,
         tree: Tree,
         values: ValueSource,
         hidden: PathFilter,
         clock: Callable[[], Ms],
-        known: Callable[[], Ms],
-        name: Callable[[str], str],
-        tell: Callable[[Problem | None], None],
-        handled: Callable[[], Awaitable[None]],
-        leader_tells: Callable[[], bool] = lambda: False,
-        client: Callable[[int], tuple[str, str]] = lambda session: ("", ""),
-        place: Callable[[], bytes] = lambda: b"",
+        observed_until: Callable[[], Ms],
+        session_name: Callable[[str], str],
+        report_problem: Callable[[Problem | None], None],
+        wait_for_pending_events: Callable[[], Awaitable[None]],
+        is_streaming: Callable[[], bool] = lambda: False,
+        describe_client: Callable[[int], tuple[str, str]] = lambda session: ("", ""),
+        resume_state: Callable[[], bytes] = lambda: b"",
     ) -> None:
-        self._kept, self._tree, self._hidden = kept, tree, hidden
-        self._clock, self._known, self._name, self._tell = clock, known, name, tell
-        self._handled, self._leader_tells, self._client, self._place = handled, leader_tells, client, place
+        self._config = config
+        self._tree = tree
+        self._hidden = hidden
+        self._clock = clock
+        self._observed_until = observed_until
+        self._session_name = session_name
+        self._report_problem = report_problem
+        self._wait_for_pending_events = wait_for_pending_events
+        self._is_streaming = is_streaming
+        self._describe_client = describe_client
+        self._resume_state = resume_state
         self._values = values
         self._backfill_due = asyncio.Event()
         self._opened = asyncio.Event()
-        self._earlier = Opened()
-        """How far the leader had told in an earlier run."""
-        self._awaited = 0.0
-        """Until when the tree is not compared, because the leader may tell all differences (event loop's clock)."""
-        self._dropped = False
-        """Whether rows are missing until the tree has been compared."""
-        self._leads, self._missed, self._last, self._anew = False, 0, 0, 0
-        """Whether the last rows are the leader's; up to which zxid it will not tell what happened; the last one that it
-        has told; and from which on its rows replace others."""
-        self._since = self._until = 0
-        """After which moment (ms) the leader has told everything, or will when it is heard again; and until when the
-        history has everything."""
-        self._ruled: Ruled | None = None
-        """What the leader told of ACLs, and is still to be sent."""
+        self._resume_info = Opened()
+        # Reconciliation waits until this event loop time, because the stream may replay all missed changes.
+        self._resume_deadline = 0.0
+        # Stays True until the next reconciliation.
+        self._has_dropped_rows = False
+        # Whether the most recent rows came from the transaction stream.
+        self._is_following_stream = False
+        # The stream will not deliver the transactions up to and including this one.
+        self._stream_start_zxid = 0
+        self._last_stream_zxid = 0
+        self._overwrite_from_zxid = 0
+        # The stream has delivered everything after this time, or will when it reconnects.
+        self._stream_since_ms = 0
+        self._complete_until_ms = 0
+        self._pending_metadata: FillMetadata | None = None
         self._rows: list[Row] = []
-        self._turns: list[Turn] = []
-        self._number = 0
-        self._people: dict[int, tuple[str, int]] = {}
-        """Of changes by people: the name, and Zooscope's session then; by zxid."""
-        self._ours = set[int]()
-        """Zooscope's own sessions, by which people changed something."""
-        self._due = True
-        """The tree must be compared with the history."""
-        self._complete = False
-        """The history has everything until now."""
-        self.compared = asyncio.Event()
-        """Whether it has all that was there when Zooscope came."""
+        self._session_events: list[SessionEvent] = []
+        self._row_number = 0
+        # Maps the zxid of each change made through Zooscope to the user and Zooscope's session.
+        self._user_changes: dict[int, tuple[str, int]] = {}
+        self._own_sessions = set[int]()
+        self._needs_reconcile = True
+        # Whether every change up to now has been recorded or buffered.
+        self._is_complete = False
+        # Set once the history includes everything that existed at startup.
+        self.reconciled = asyncio.Event()
         self._writer: asyncio.StreamWriter | None = None
-        self._asked: deque[tuple[asyncio.Future[messages.Answer | None], int]] = deque()
-        self._asked_long: deque[tuple[asyncio.Future[messages.Answer | None], int]] = deque()
-        """Questions without an answer yet, and the bytes of their rows; those of `messages.LONG` apart."""
-        self._waiting = self._owed = 0
-        """Bytes of rows that are still to be sent, and of those that are sent and not answered."""
+        # Requests that await a response, each with the size of its rows.
+        self._in_flight: deque[tuple[asyncio.Future[messages.Response | None], int]] = deque()
+        self._in_flight_slow: deque[tuple[asyncio.Future[messages.Response | None], int]] = deque()
+        self._buffered_bytes = 0
+        self._in_flight_bytes = 0
         self._problem: Problem | None = None
 
-    # What is heard
+    # Recording
 
-    def by(self, who: str, zxid: int, session: int) -> None:
-        """A person changed something through Zooscope, whose session it was."""
-        if self._kept and session not in self._ours:
-            self._ours.add(session)
-            # Its changes have the names of people. It is known by its own name, too, once it is gone.
-            self._turns.append(Turn(session, zxid, 0, False, name=OWN_SESSION_NAME))
-        self._people[zxid] = who, session
-        if len(self._people) > PEOPLE:
-            del self._people[next(iter(self._people))]
+    def attribute_to_user(self, user: str, zxid: int, session: int) -> None:
+        """Attribute a transaction of Zooscope's own session to the user who requested it."""
+        if self._config and session not in self._own_sessions:
+            self._own_sessions.add(session)
+            # The session's rows carry user names, so its own name must be recorded separately.
+            self._session_events.append(SessionEvent(session, zxid, 0, False, name=OWN_SESSION_NAME))
+        self._user_changes[zxid] = user, session
+        if len(self._user_changes) > MAX_USER_CHANGES:
+            del self._user_changes[next(iter(self._user_changes))]
 
     def is_own_session(self, session: int) -> bool:
         """Return whether users made changes through this session since the bridge started."""
-        return session in self._ours
+        return session in self._own_sessions
 
     def on_transactions(
         self,
-        heard: Iterable[Transaction | TransactionGap],
+        transactions: Iterable[Transaction | TransactionGap],
         chroot: Path,
-        may_read: Callable[[tuple[AclEntry, ...]], bool],
+        can_read: Callable[[tuple[AclEntry, ...]], bool],
     ) -> None:
-        """The leader told these, whose paths have the ``chroot``. ``may_read``: whether an ACL lets Zooscope read."""
-        for one in heard:
-            if isinstance(one, TransactionGap):
-                self._missed = self._last = one.until_zxid
-                self._awaited = 0.0
-                if one.after_zxid == one.until_zxid:  # the leader continues where the history of an earlier run ends
-                    self._due, self._complete, self._since = False, True, self._earlier.since
+        """Record transactions from the stream.
+
+        Args:
+            transactions: Their paths include the chroot.
+            chroot: The prefix to remove from the paths.
+            can_read: Returns whether an ACL gives Zooscope read access.
+        """
+        for transaction in transactions:
+            if isinstance(transaction, TransactionGap):
+                self._stream_start_zxid = self._last_stream_zxid = transaction.until_zxid
+                self._resume_deadline = 0.0
+                if transaction.after_zxid == transaction.until_zxid:  # The stream resumes where an earlier run stopped.
+                    self._needs_reconcile = False
+                    self._is_complete = True
+                    self._stream_since_ms = self._resume_info.since_ms
                 else:
-                    self._since = int(self._clock())
-                if one.is_restore:
-                    self._rewind(one.until_zxid)
-                if one.custom_acls is not None:
-                    owners = one.owners or {}
-                    rules = {
-                        path[len(chroot) :] or "/": _rule(one.custom_acls.get(path, _USUAL), owners.get(path, 0))
-                        for path in one.custom_acls.keys() | owners.keys()
+                    self._stream_since_ms = int(self._clock())
+                if transaction.is_restore:
+                    self._rewind(transaction.until_zxid)
+                if transaction.custom_acls is not None:
+                    owners = transaction.owners or {}
+                    metadata = {
+                        path[len(chroot) :] or "/": _build_metadata(
+                            transaction.custom_acls.get(path, _DEFAULT_ACL), owners.get(path, 0)
+                        )
+                        for path in transaction.custom_acls.keys() | owners.keys()
                     }
-                    self._ruled = Ruled(one.until_zxid, int(self._clock()), rules)
+                    self._pending_metadata = FillMetadata(transaction.until_zxid, int(self._clock()), metadata)
                 continue
-            self._lead()
-            self._last = one.zxid
-            if one.closes_session or one.opened_timeout_ms is not None:
-                self._turn(one)
-            for number, write in enumerate(one.writes):
+            self._switch_to_stream()
+            self._last_stream_zxid = transaction.zxid
+            if transaction.closes_session or transaction.opened_timeout_ms is not None:
+                self._record_session_event(transaction)
+            for number, write in enumerate(transaction.writes):
                 path = write.path[len(chroot) :] or "/"
                 row = Row(
-                    one.zxid,
+                    transaction.zxid,
                     number,
-                    int(one.at),
+                    int(transaction.at),
                     write.kind,
                     parent_of(path),
                     name_of(path),
                     version=write.version,
-                    session=one.session,
-                    readable=None if write.acl is None else may_read(write.acl),
+                    session=transaction.session,
+                    readable=None if write.acl is None else can_read(write.acl),
                     data=write.data,
-                    acl="" if write.acl is None else _acl(write.acl),
+                    acl="" if write.acl is None else _encode_acl(write.acl),
                     znode_kind=write.znode_kind,
-                    ttl=write.ttl_ms,
+                    ttl_ms=write.ttl_ms,
                 )
                 if write.is_data_unknown:
                     row = msgspec.structs.replace(row, missing=self._explain_unread(path), size=max(write.length, 0))
-                self._take(row)
-        self._lead()
+                self._buffer_row(row)
+        self._switch_to_stream()
 
     def _explain_unread(self, path: Path) -> MissingValue:
         """Return why the learner withheld a value."""
@@ -265,75 +280,84 @@ class Recorder:
         # The learner also withholds values whose ACL it cannot evaluate, such as ip: entries. The server decides those.
         return "was-unreadable" if path in self._tree.unreadable else "pending"
 
-    def _lead(self) -> None:
-        """The leader is heard again. It tells everything after its last transaction, which replaces what watches told
-        meanwhile."""
-        if self._leads:
+    def _switch_to_stream(self) -> None:
+        """Discard what watches reported since the stream's last transaction, because the stream replays it."""
+        if self._is_following_stream:
             return
-        first = self._last + 1
-        self._leads, self._anew = True, min(self._anew or first, first)
-        self._rows = [row for row in self._rows if row.zxid < first]
-        self._turns = [turn for turn in self._turns if turn.zxid < first]
-        if self._until > self._since:  # watches missed something, but nothing of what the leader tells was lost
-            self._due, self._complete = False, True
+        first_zxid = self._last_stream_zxid + 1
+        self._is_following_stream = True
+        self._overwrite_from_zxid = min(self._overwrite_from_zxid or first_zxid, first_zxid)
+        self._rows = [row for row in self._rows if row.zxid < first_zxid]
+        self._session_events = [event for event in self._session_events if event.zxid < first_zxid]
+        if self._complete_until_ms > self._stream_since_ms:  # The replay fills any gap that the watches left.
+            self._needs_reconcile = False
+            self._is_complete = True
 
     def on_changes(self, changes: Sequence[Change]) -> None:
-        """The mirror has these changes, and the tree includes them."""
-        leader_tells = self._leader_tells()
-        self._leads = self._leads and leader_tells
+        """Record changes that the mirror has already applied to the tree."""
+        is_streaming = self._is_streaming()
+        self._is_following_stream = self._is_following_stream and is_streaming
         for gap in changes:
             if gap.kind == "gap" and 0 < parse_hex(gap.until) < parse_hex(gap.zxid):
                 self._rewind(parse_hex(gap.until))
-            elif gap.kind == "gap" and not leader_tells:
-                self._due, self._complete = True, False  # the log has no room for all differences
-        if self._due:  # the comparison finds them
+            elif gap.kind == "gap" and not is_streaming:
+                # The mirror's change log is too small to hold all the differences.
+                self._needs_reconcile = True
+                self._is_complete = False
+        if self._needs_reconcile:  # Reconciliation will find these changes.
             return
         for change in changes:
             zxid = parse_hex(change.zxid)
-            told = self._missed < zxid and (leader_tells or zxid <= self._last)
-            if not told and change.kind not in ("children", "gap"):
-                self._number = (self._number + 1) % FOUND
-                self._take(self._row(change))
+            is_streamed = self._stream_start_zxid < zxid and (is_streaming or zxid <= self._last_stream_zxid)
+            if not is_streamed and change.kind not in ("children", "gap"):
+                self._row_number = (self._row_number + 1) % MIN_RECONCILED_NUMBER
+                self._buffer_row(self._build_row(change))
 
-    def _turn(self, one: Transaction) -> None:
-        """A session begins or ends."""
-        if not self._kept or len(self._turns) == MOST_TURNS:
+    def _record_session_event(self, transaction: Transaction) -> None:
+        if not self._config or len(self._session_events) == MAX_PENDING_SESSION_EVENTS:
             return
-        client, by = self._client(one.session) if one.closes_session else ("", "")
-        name = self._name(format_hex(one.session)) if one.closes_session else ""
-        turn = Turn(
-            one.session,
-            one.zxid,
-            int(one.at),
-            one.closes_session,
-            one.is_expiry,
-            one.opened_timeout_ms or 0,
+        client, ended_by = self._describe_client(transaction.session) if transaction.closes_session else ("", "")
+        name = self._session_name(format_hex(transaction.session)) if transaction.closes_session else ""
+        event = SessionEvent(
+            transaction.session,
+            transaction.zxid,
+            int(transaction.at),
+            transaction.closes_session,
+            transaction.is_expiry,
+            transaction.opened_timeout_ms or 0,
             name,
             client,
-            by,
+            ended_by,
         )
-        self._turns.append(turn)
+        self._session_events.append(event)
 
     def _rewind(self, zxid: int) -> None:
-        """The ensemble was restored from a backup, and has lost what came after ``zxid``."""
-        self._rows, self._turns, self._anew = [], [], zxid + 1
-        self._due, self._complete, self._since = True, False, int(self._clock())
+        """Discard everything after ``zxid``, because the ensemble was restored from a backup."""
+        self._rows = []
+        self._session_events = []
+        self._overwrite_from_zxid = zxid + 1
+        self._needs_reconcile = True
+        self._is_complete = False
+        self._stream_since_ms = int(self._clock())
 
-    def _take(self, row: Row) -> None:
-        if not self._kept:
+    def _buffer_row(self, row: Row) -> None:
+        if not self._config:
             return
         size = len(row.data or b"")
-        if size > MAX_INLINE_BYTES and self._waiting + self._owed + size > MAX_PENDING_VALUE_BYTES:
+        if size > MAX_INLINE_BYTES and self._buffered_bytes + self._in_flight_bytes + size > MAX_PENDING_VALUE_BYTES:
             row = msgspec.structs.replace(row, data=None, missing="dropped", size=size)
         if row.missing in ("pending", "dropped"):
             self._backfill_due.set()
-        self._waiting += EACH + len(row.data or b"")
-        if self._waiting + self._owed < MOST:
+        self._buffered_bytes += ROW_OVERHEAD_BYTES + len(row.data or b"")
+        if self._buffered_bytes + self._in_flight_bytes < MAX_PENDING_BYTES:
             self._rows.append(row)
         else:
-            self._due, self._complete, self._dropped, self._since = True, False, True, int(self._clock())
+            self._needs_reconcile = True
+            self._is_complete = False
+            self._has_dropped_rows = True
+            self._stream_since_ms = int(self._clock())
 
-    def _row(self, change: Change) -> Row:
+    def _build_row(self, change: Change) -> Row:
         """Build the row for a change that a watch reported."""
         zxid = parse_hex(change.zxid)
         kind = change.kind
@@ -341,19 +365,19 @@ class Recorder:
         is_write = kind in ("created", "data")
         znode = self._values.get_complete(change.path)
         readable = None
-        stamp = 0
+        leader_time_ms = 0
         size = -1
         if znode is not None:
             if kind == "acl" or znode.mzxid == zxid:
                 readable = not znode.is_unreadable
             if is_write and znode.mzxid == zxid:
-                stamp = znode.mtime
+                leader_time_ms = znode.mtime
                 size = znode.data_length
             elif kind == "created" and znode.czxid == zxid:
-                stamp = znode.ctime
+                leader_time_ms = znode.ctime
         row = Row(
             zxid,
-            self._number,
+            self._row_number,
             int(change.at),
             kind,
             parent_of(change.path),
@@ -361,138 +385,150 @@ class Recorder:
             version=-1 if change.version is None else change.version,
             writes=change.writes,
             session=parse_hex(change.owner) if kind == "created" else 0,
-            sure=change.certain,
+            is_exact=change.certain,
             readable=readable,
-            # Servers tell clients that containers and TTL znodes are persistent.
+            # Servers report containers and TTL znodes as persistent, so only ephemerals can be identified.
             znode_kind="ephemeral" if kind == "created" and parse_hex(change.owner) else "",
             size=size,
-            stamp=stamp,
+            leader_time_ms=leader_time_ms,
         )
         if not is_write:
             return row
         is_same_write = znode is not None and (znode.mzxid == zxid or znode.is_unreadable)
         return with_value(row, znode if is_same_write else None, self._hidden)
 
-    async def earlier(self) -> Opened:
-        """How far the leader had told in earlier runs. The history has everything until then. The place is empty if
-        this is not known."""
-        if self._kept:
+    async def wait_for_resume_info(self) -> Opened:
+        """Return the stream position up to which earlier runs recorded. ``resume_state`` is empty if unknown."""
+        if self._config:
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(RESUMING):
+                async with asyncio.timeout(RESUME_TIMEOUT_SECONDS):
                     await self._opened.wait()
-        if self._earlier.place:
-            self._awaited = asyncio.get_running_loop().time() + RESUMING
-        return self._earlier
+        if self._resume_info.resume_state:
+            self._resume_deadline = asyncio.get_running_loop().time() + RESUME_TIMEOUT_SECONDS
+        return self._resume_info
 
-    # What is asked
+    # Queries. All of them raise `Refused` if the history is disabled or unavailable.
 
-    async def read(self, wanted: Read) -> Found:
-        """Rows of the history, with everything that was heard until now. Raise `CommandError`."""
-        found = await self._answer(wanted, PATIENCE)
-        assert isinstance(found, Found)
-        # The name of who made a change comes after the change itself.
-        rows = [self._named(row) for row in found.rows]
-        # The history has the address of a client once its session has ended.
-        there = {session: self._client(session)[0] for session in {row.session for row in rows} - found.clients.keys()}
-        clients = found.clients | {session: client for session, client in there.items() if client}
-        return msgspec.structs.replace(found, rows=rows, clients=clients)
+    async def read(self, request: ReadChanges) -> ChangePage:
+        """Read a page of changes, including those that are still buffered."""
+        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, ChangePage)
+        # A change can be attributed to its author after it was stored.
+        rows = [self._with_author(row) for row in response.rows]
+        # The store has a client's address only after its session has closed.
+        live_clients = {
+            session: self._describe_client(session)[0]
+            for session in {row.session for row in rows} - response.clients.keys()
+        }
+        clients = response.clients | {session: client for session, client in live_clients.items() if client}
+        return msgspec.structs.replace(response, rows=rows, clients=clients)
 
-    async def read_subtree(self, wanted: ReadSubtree) -> PastSubtree:
-        """Znodes as they were. Raise `CommandError`."""
-        found = await self._answer(wanted, LONG)
-        assert isinstance(found, PastSubtree)
-        return found
+    async def read_subtree(self, request: ReadSubtree) -> PastSubtree:
+        """Read a page of a subtree as it was before a change."""
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, PastSubtree)
+        return response
 
-    async def read_directory(self, wanted: ReadDirectory) -> PastDirectory:
-        """A znode and some of its children as they were. Raise `CommandError`."""
-        found = await self._answer(wanted, PATIENCE)
-        assert isinstance(found, PastDirectory)
-        return found
+    async def read_directory(self, request: ReadDirectory) -> PastDirectory:
+        """Read a znode and a page of its children at a point in time."""
+        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, PastDirectory)
+        return response
 
-    async def read_log(self, wanted: ReadLog) -> PastLog:
-        """The last changes at a moment. Raise `CommandError`."""
-        found = await self._answer(wanted, PATIENCE)
-        assert isinstance(found, PastLog)
-        log = [msgspec.structs.replace(one, row=self._named(one.row)) for one in found.log]
-        return msgspec.structs.replace(found, log=log)
+    async def read_log(self, request: ReadLog) -> PastLog:
+        """Read the latest changes as of a point in time."""
+        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, PastLog)
+        log = [msgspec.structs.replace(entry, row=self._with_author(entry.row)) for entry in response.log]
+        return msgspec.structs.replace(response, log=log)
 
-    async def read_differences(self, wanted: ReadDifferences) -> Differences:
-        """Znodes that were others at a second moment. Raise `CommandError`."""
-        found = await self._answer(wanted, LONG)
-        assert isinstance(found, Differences)
-        return found
+    async def read_differences(self, request: ReadDifferences) -> Differences:
+        """Read a page of the diff between two points in time."""
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, Differences)
+        return response
 
-    async def add_up(self, wanted: AddUp) -> AddedUp:
-        """Where was written, and how much. Raise `CommandError`."""
-        found = await self._answer(wanted, LONG)
-        assert isinstance(found, AddedUp)
-        return found
+    async def read_write_stats(self, request: ReadWriteStats) -> WriteStats:
+        """Aggregate the writes in a time range by subtree."""
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, WriteStats)
+        return response
 
-    async def read_sessions(self, wanted: ReadSessions) -> FoundSessions:
-        """Who wrote, and how much. Raise `CommandError`."""
-        found = await self._answer(wanted, LONG)
-        assert isinstance(found, FoundSessions)
-        return found
+    async def read_sessions(self, request: ReadSessions) -> SessionList:
+        """Aggregate the writes in a time range by session."""
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, SessionList)
+        return response
 
-    async def read_protection(self, query: messages.ReadProtection) -> messages.Protection:
-        """Return which recorded znodes were unreadable. Raise `CommandError`."""
-        protection = await self._answer(query, PATIENCE)
+    async def read_protection(self, request: messages.ReadProtection) -> messages.Protection:
+        """Return which recorded znodes were unreadable."""
+        protection = await self._query(request, QUERY_TIMEOUT_SECONDS)
         assert isinstance(protection, messages.Protection)
         return protection
 
-    async def read_span(self, wanted: ReadSpan) -> PastSpan:
-        """The whole tree as it was, and the changes after that. Raise `CommandError`."""
-        found = await self._answer(wanted, LONG)
-        assert isinstance(found, PastSpan)
-        tree, rows = ([self._named(row) for row in part] for part in (found.tree, found.rows))
-        return msgspec.structs.replace(found, tree=tree, rows=rows)
+    async def read_span(self, request: ReadSpan) -> PastSpan:
+        """Read the whole tree at a point in time, and the changes after it."""
+        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
+        assert isinstance(response, PastSpan)
+        tree, rows = ([self._with_author(row) for row in part] for part in (response.tree, response.rows))
+        return msgspec.structs.replace(response, tree=tree, rows=rows)
 
-    async def _answer(self, question: messages.Question, patience: float) -> messages.Answer:
-        if not self._kept:
-            words = "History is disabled."
-            raise CommandError("no-recording", words, "An administrator can enable it with 'history_size_mb'.")
+    async def _query(self, request: messages.Request, timeout_seconds: float) -> messages.Response:
+        if not self._config:
+            message = "History is disabled."
+            raise CommandError("no-recording", message, "An administrator can enable it with 'history_size_mb'.")
         try:
-            async with asyncio.timeout(patience):
+            async with asyncio.timeout(timeout_seconds):
                 self._flush()
-                answer = await self._ask(question)
-        except (TimeoutError, _Ended):
-            problem = self._problem or Problem(CODE, "The history is not responding.", "Try again in a few seconds.")
+                response = await self._request(request)
+        except (TimeoutError, _ProcessExitedError):
+            problem = self._problem or Problem(
+                NOT_RECORDED_CODE, "The history is not responding.", "Try again in a few seconds."
+            )
             raise CommandError(problem.code, problem.message, problem.hint) from None
-        if isinstance(answer, QueryFailed):
-            message = f"The history query failed: {answer.reason}."
+        if isinstance(response, QueryFailed):
+            message = f"The history query failed: {response.reason}."
             raise CommandError("failed", message, "Try a smaller subtree or a shorter time range.")
-        return answer
+        return response
 
-    def _named(self, row: Row) -> Row:
-        """With the name of who made the change, as far as it is known now."""
-        who, session = self._people.get(row.zxid, ("", row.session))
-        who = who or row.who or (self._name(format_hex(session)) if session else "")
+    def _with_author(self, row: Row) -> Row:
+        """Return the row with the best currently known name of its author."""
+        author, session = self._user_changes.get(row.zxid, ("", row.session))
+        author = author or row.author or (self._session_name(format_hex(session)) if session else "")
         return (
-            row if (who, session) == (row.who, row.session) else msgspec.structs.replace(row, who=who, session=session)
+            row
+            if (author, session) == (row.author, row.session)
+            else msgspec.structs.replace(row, author=author, session=session)
         )
 
-    # The process
+    # The history process
 
     async def run(self) -> None:
-        """Record until cancelled. What cannot be recorded is told, and tried again."""
-        while self._kept:
+        """Record until canceled. Failures are reported and retried."""
+        while self._config:
             try:
                 await self._record()
-            except (_Ended, OSError) as ended:
-                self._fail(str(ended))
+            except (_ProcessExitedError, OSError) as error:
+                self._report_failure(str(error))
             except Exception:
                 logger.exception("history recording failed")
-                self._fail(ENDED)
-            await asyncio.sleep(AGAIN)
+                self._report_failure(PROCESS_EXITED_REASON)
+            await asyncio.sleep(RETRY_DELAY_SECONDS)
         await asyncio.Event().wait()
 
     async def _record(self) -> None:
-        """Start the process, and send it what is heard until it ends. Raise `_Ended` then."""
-        reader, writer = await asyncio.open_connection(sock=_started())
-        self._writer, hidden = writer, self._hidden
-        size = int(self._kept.size * SHARE)
-        opened = self._send(Setup(self._kept.folder, size, self._kept.days, hidden.hidden, hidden.redacted))
-        tasks = [asyncio.create_task(work) for work in (self._hear(reader), self._telling(opened), self._backfill())]
+        """Start the history process and feed it. Raise `_ProcessExitedError` when it exits."""
+        reader, writer = await asyncio.open_connection(sock=_start_process())
+        self._writer = writer
+        hidden = self._hidden
+        size = int(self._config.max_bytes * CHANGES_BUDGET_RATIO)
+        opened = self._send(
+            Setup(self._config.directory, size, self._config.retention_days, hidden.hidden, hidden.redacted)
+        )
+        tasks = [
+            asyncio.create_task(coroutine)
+            for coroutine in (self._receive_responses(reader), self._flush_periodically(opened), self._backfill())
+        ]
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
             for task in done:
@@ -501,34 +537,53 @@ class Recorder:
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
-            await self._end(reader, writer)
+            await self._stop_process(reader, writer)
 
-    async def _telling(self, opened: asyncio.Future[messages.Answer | None]) -> None:
-        answer = await opened
-        if isinstance(answer, Opened) and not self._opened.is_set():
-            self._earlier = answer
+    async def _flush_periodically(self, opened: asyncio.Future[messages.Response | None]) -> None:
+        response = await opened
+        if isinstance(response, Opened) and not self._opened.is_set():
+            self._resume_info = response
             self._opened.set()
-        comparing = asyncio.create_task(self._comparing())
+        reconciler = asyncio.create_task(self._reconcile_when_needed())
         try:
-            told = self._clock()
-            while not comparing.done():
-                await asyncio.sleep(PERIOD)
-                if self._rows or self._turns or self._anew or not 0 <= self._clock() - told < STILL * 1000:
-                    told = self._clock()
+            flushed_at_ms = self._clock()
+            while not reconciler.done():
+                await asyncio.sleep(FLUSH_INTERVAL_SECONDS)
+                if (
+                    self._rows
+                    or self._session_events
+                    or self._overwrite_from_zxid
+                    or not 0 <= self._clock() - flushed_at_ms < HEARTBEAT_INTERVAL_SECONDS * 1000
+                ):
+                    flushed_at_ms = self._clock()
                     self._flush()
-            comparing.result()
+            reconciler.result()
         finally:
-            comparing.cancel()
+            reconciler.cancel()
 
     def _flush(self) -> None:
-        """Send what was heard. Nobody waits for the answer."""
-        until, place = (int(self._known()), self._place()) if self._complete else (0, None)
-        if self._dropped or self._ruled is not None:  # the leader must send a snapshot to a bridge that begins here
-            place = b""
-        self._until = until or self._until
-        add = Add([self._named(row) for row in self._rows], until, self._anew, self._turns, place, self._since)
-        weight, self._rows, self._turns, self._waiting, self._anew = self._waiting, [], [], 0, 0
-        self._send(add, weight)
+        """Send the buffered rows without waiting for the response."""
+        complete_until_ms, resume_state = (
+            (int(self._observed_until()), self._resume_state()) if self._is_complete else (0, None)
+        )
+        # If the bridge restarted now, resuming would lose data. An empty state makes the leader send a snapshot.
+        if self._has_dropped_rows or self._pending_metadata is not None:
+            resume_state = b""
+        self._complete_until_ms = complete_until_ms or self._complete_until_ms
+        request = Append(
+            [self._with_author(row) for row in self._rows],
+            complete_until_ms,
+            self._overwrite_from_zxid,
+            self._session_events,
+            resume_state,
+            self._stream_since_ms,
+        )
+        size_bytes = self._buffered_bytes
+        self._rows = []
+        self._session_events = []
+        self._buffered_bytes = 0
+        self._overwrite_from_zxid = 0
+        self._send(request, size_bytes)
 
     async def _backfill(self) -> None:
         """Complete rows that lack their values; see `zkbridge.history.backfill`."""
@@ -541,160 +596,186 @@ class Recorder:
                     pass
             except (ZooKeeperError, TimeoutError):
                 self._backfill_due.set()
-            await asyncio.sleep(PERIOD)
+            await asyncio.sleep(FLUSH_INTERVAL_SECONDS)
 
     async def _backfill_page(self) -> bool:
         """Return False if there was nothing to do."""
-        if self._due:  # The tree may be empty, or from an ensemble that was restored from a backup.
+        if self._needs_reconcile:  # The tree may be empty, or from an ensemble that was restored from a backup.
             self._backfill_due.set()
             return False
         self._flush()
-        pending = await self._ask(ReadPending())
-        if not isinstance(pending, Found):
+        pending = await self._request(ReadPending())
+        if not isinstance(pending, ChangePage):
             self._backfill_due.set()
             return False
         if pending.rows:
-            await self._ask(Fill(await fetch_values(pending.rows, self._tree, self._values, self._hidden)))
+            await self._request(FillValues(await fetch_values(pending.rows, self._tree, self._values, self._hidden)))
         return bool(pending.rows)
 
-    async def _comparing(self) -> None:
+    async def _reconcile_when_needed(self) -> None:
         while True:
-            if self._due and self._tree.readings and asyncio.get_running_loop().time() > self._awaited:
-                await self._compare()
-                self.compared.set()
-            elif not self._due and self._tree.readings and self._last >= self._tree.zxid:
-                self.compared.set()  # by the leader's transactions since the earlier run
-            if self._ruled is not None and not self._due:  # its znodes are in the history now
-                ruled, self._ruled = self._ruled, None
-                await self._ask(ruled)
-            if self._problem is not None:  # only now: a disk may have no room for what a comparison finds
+            if (
+                self._needs_reconcile
+                and self._tree.readings
+                and asyncio.get_running_loop().time() > self._resume_deadline
+            ):
+                await self._reconcile()
+                self.reconciled.set()
+            elif not self._needs_reconcile and self._tree.readings and self._last_stream_zxid >= self._tree.zxid:
+                self.reconciled.set()  # The stream has replayed everything since the previous run.
+            # Metadata can be filled in only after reconciliation has recorded its znodes.
+            if self._pending_metadata is not None and not self._needs_reconcile:
+                metadata = self._pending_metadata
+                self._pending_metadata = None
+                await self._request(metadata)
+            if self._problem is not None:  # Not earlier: the reconciliation itself could have filled the disk.
                 logger.info("history recording resumed")
                 self._problem = None
-                self._tell(None)
-            await asyncio.sleep(PERIOD)
+                self._report_problem(None)
+            await asyncio.sleep(FLUSH_INTERVAL_SECONDS)
 
-    async def _compare(self) -> None:
-        """Send the whole tree. It may change meanwhile: the process knows these changes too, by their zxids."""
-        self._due = False
+    async def _reconcile(self) -> None:
+        """Send a snapshot of the tree, and have the process record how it differs from the history.
+
+        The tree may change meanwhile. The process also receives those changes, and recognizes them by zxid.
+        """
+        self._needs_reconcile = False
         self._flush()
-        tree, now = self._tree, Compare(self._tree.zxid, int(self._known()))
+        tree = self._tree
+        request = Reconcile(self._tree.zxid, int(self._observed_until()))
         root = tree.get("/")
-        part: dict[str, PackedZnode] = {"/": pack(root)} if root is not None else {}
-        size, first = 0, True
+        chunk: dict[str, PackedZnode] = {"/": pack(root)} if root is not None else {}
+        chunk_bytes = 0
+        is_first = True
         for parent in tree.parents():
             prefix = join(parent, "")
             for name, packed in list(tree.children(parent).items()):
-                part[prefix + name] = packed
-                size += len(packed)
-                if len(part) >= PART or size > PART_SIZE:
-                    await self._ask(self._listed(part, first=first))
-                    part, size, first = {}, 0, False
-        await self._ask(self._listed(part, first=first))
-        # The tree can have a write already whose event still waits. The process must know both to count it once.
-        await self._handled()
+                chunk[prefix + name] = packed
+                chunk_bytes += len(packed)
+                if len(chunk) >= MAX_CHUNK_ZNODES or chunk_bytes > MAX_CHUNK_BYTES:
+                    await self._request(self._build_chunk(chunk, is_first=is_first))
+                    chunk = {}
+                    chunk_bytes = 0
+                    is_first = False
+        await self._request(self._build_chunk(chunk, is_first=is_first))
+        # The tree can include a write whose event is still queued. The process needs both to count the write once.
+        await self._wait_for_pending_events()
         self._flush()
-        if self._complete:  # the leader is heard again, and tells everything that was missing
+        if self._is_complete:  # The stream has reconnected, and replays everything that was missing.
             return
-        compared = self._send(now)
-        # What is sent from here on comes after the comparison, so nothing is missing before it. A bridge that is killed
-        # before the answer must not leave changes that seem to belong to the next gap.
-        self._complete = not self._due
-        self._dropped = self._dropped and self._due
-        if await compared is None:
-            raise _Ended(ENDED)
+        response = self._send(request)
+        # Later rows are processed after the reconciliation, so mark the history complete now. Otherwise, if the bridge
+        # were killed before the response, those rows would appear to belong to the next gap.
+        self._is_complete = not self._needs_reconcile
+        self._has_dropped_rows = self._has_dropped_rows and self._needs_reconcile
+        if await response is None:
+            raise _ProcessExitedError(PROCESS_EXITED_REASON)
         self._backfill_due.set()
 
-    def _listed(self, part: dict[str, PackedZnode], *, first: bool) -> Listed:
-        redacted = frozenset(filter(self._hidden.redacts, part)) if self._hidden.redacted else frozenset[str]()
-        part |= {path: _without_data(part[path]) for path in redacted}
-        locked = self._tree.unreadable
-        return Listed(part, frozenset(path for path in part if path in locked), self._tree.kinds, first, redacted)
+    def _build_chunk(self, chunk: dict[str, PackedZnode], *, is_first: bool) -> SnapshotChunk:
+        redacted = frozenset(filter(self._hidden.redacts, chunk)) if self._hidden.redacted else frozenset[str]()
+        chunk |= {path: _without_data(chunk[path]) for path in redacted}
+        unreadable = self._tree.unreadable
+        return SnapshotChunk(
+            chunk, frozenset(path for path in chunk if path in unreadable), self._tree.kinds, is_first, redacted
+        )
 
-    async def _ask(self, question: messages.Question) -> messages.Answer:
-        answer = await self._send(question)
-        if answer is None:
-            raise _Ended(ENDED)
-        return answer
+    async def _request(self, request: messages.Request) -> messages.Response:
+        response = await self._send(request)
+        if response is None:
+            raise _ProcessExitedError(PROCESS_EXITED_REASON)
+        return response
 
-    def _send(self, question: messages.Question, weight: int = 0) -> asyncio.Future[messages.Answer | None]:
-        """The future is None if there is no answer."""
-        answered: asyncio.Future[messages.Answer | None] = asyncio.get_running_loop().create_future()
+    def _send(self, request: messages.Request, size_bytes: int = 0) -> asyncio.Future[messages.Response | None]:
+        """Send a request. The future resolves to None if the process exits before it responds."""
+        future: asyncio.Future[messages.Response | None] = asyncio.get_running_loop().create_future()
         if self._writer is None or self._writer.is_closing():
-            answered.set_result(None)
-            return answered
-        self._writer.write(messages.packed(question))
-        (self._asked_long if isinstance(question, messages.LONG) else self._asked).append((answered, weight))
-        self._owed += weight
-        return answered
+            future.set_result(None)
+            return future
+        self._writer.write(messages.encode(request))
+        (self._in_flight_slow if isinstance(request, messages.SlowRequest) else self._in_flight).append(
+            (future, size_bytes)
+        )
+        self._in_flight_bytes += size_bytes
+        return future
 
-    async def _hear(self, reader: asyncio.StreamReader) -> None:
+    async def _receive_responses(self, reader: asyncio.StreamReader) -> None:
         while True:
             try:
-                length = int.from_bytes(await reader.readexactly(messages.LENGTH), "big")
-                answer = messages.answers.decode(await reader.readexactly(length))
+                length = int.from_bytes(await reader.readexactly(messages.LENGTH_PREFIX_BYTES), "big")
+                response = messages.response_decoder.decode(await reader.readexactly(length))
             except (asyncio.IncompleteReadError, ConnectionError):
-                raise _Ended(ENDED) from None
-            if isinstance(answer, Failed):
-                raise _Ended(answer.why)
-            is_long = (
-                answer.is_long if isinstance(answer, QueryFailed) else isinstance(answer, messages.ANSWERS_TO_LONG)
+                raise _ProcessExitedError(PROCESS_EXITED_REASON) from None
+            if isinstance(response, Failed):
+                raise _ProcessExitedError(response.reason)
+            is_slow = (
+                response.is_slow if isinstance(response, QueryFailed) else isinstance(response, messages.SlowResponse)
             )
-            asked = self._asked_long if is_long else self._asked
-            answered, weight = asked.popleft()
-            self._owed -= weight
-            if not answered.done():
-                answered.set_result(answer)
+            in_flight = self._in_flight_slow if is_slow else self._in_flight
+            future, size_bytes = in_flight.popleft()
+            self._in_flight_bytes -= size_bytes
+            if not future.done():
+                future.set_result(response)
 
-    async def _end(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """The process writes what it has, and ends by itself. Wait for that, but not for long."""
+    async def _stop_process(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        """Flush and close the connection, then wait briefly for the process to finish writing and exit."""
         self._flush()
-        self._writer, self._rows, self._turns, self._waiting, self._owed = None, [], [], 0, 0
-        self._due, self._complete, self._since = True, False, int(self._clock())
-        for answered, _ in (*self._asked, *self._asked_long):
-            if not answered.done():
-                answered.set_result(None)
-        self._asked.clear()
-        self._asked_long.clear()
+        self._writer = None
+        self._rows = []
+        self._session_events = []
+        self._buffered_bytes = 0
+        self._in_flight_bytes = 0
+        self._needs_reconcile = True
+        self._is_complete = False
+        self._stream_since_ms = int(self._clock())
+        for future, _ in (*self._in_flight, *self._in_flight_slow):
+            if not future.done():
+                future.set_result(None)
+        self._in_flight.clear()
+        self._in_flight_slow.clear()
         with contextlib.suppress(OSError, TimeoutError):
             writer.write_eof()
-            async with asyncio.timeout(END):
+            async with asyncio.timeout(SHUTDOWN_TIMEOUT_SECONDS):
                 await reader.read()
         writer.close()
 
-    def _fail(self, why: str) -> None:
-        words = f"Changes are not being recorded: {why}."
-        if self._problem is None or self._problem.message != words:
-            logger.warning("cannot record history in %s: %s", self._kept.folder, why)
-            self._problem = Problem(CODE, words, HINT)
-            self._tell(self._problem)
+    def _report_failure(self, reason: str) -> None:
+        message = f"Changes are not being recorded: {reason}."
+        if self._problem is None or self._problem.message != message:
+            logger.warning("cannot record history in %s: %s", self._config.directory, reason)
+            self._problem = Problem(NOT_RECORDED_CODE, message, NOT_RECORDED_HINT)
+            self._report_problem(self._problem)
 
 
-def _started() -> socket.socket:
-    """Start the history process; the socket leads to it. It is not asyncio's child, which would be killed at our end
-    while it still writes."""
-    ours, theirs = socket.socketpair()
-    with theirs:
-        environment, end = {"PYTHONPATH": os.pathsep.join(path for path in sys.path if path)}, theirs.fileno()
+def _start_process() -> socket.socket:
+    """Start the history process, and return a socket connected to it.
+
+    It is not an asyncio subprocess, because asyncio would kill it at shutdown while it is still writing.
+    """
+    bridge_socket, child_socket = socket.socketpair()
+    with child_socket:
+        environment = {"PYTHONPATH": os.pathsep.join(path for path in sys.path if path)}
+        descriptor = child_socket.fileno()
         command = [sys.executable, "-m", "zkbridge.history.process"]
-        subprocess.Popen(command, stdin=end, stdout=end, env=environment, start_new_session=True)
-    return ours
+        subprocess.Popen(command, stdin=descriptor, stdout=descriptor, env=environment, start_new_session=True)
+    return bridge_socket
 
 
-def _acl(acl: Iterable[AclEntry]) -> str:
-    return msgspec.json.encode(list(map(_masked, acl))).decode()
+def _encode_acl(acl: Iterable[AclEntry]) -> str:
+    return msgspec.json.encode(list(map(_mask_digest, acl))).decode()
 
 
-_USUAL = AclState(OPEN_ACL, 0)
+_DEFAULT_ACL = AclState(OPEN_ACL, 0)
 
 
-def _rule(found: AclState, owner: int) -> Rule:
+def _build_metadata(acl_state: AclState, owner: int) -> ZnodeMetadata:
     if kind_of(owner) == "ttl":
-        return Rule(_acl(found.acl), found.aversion, "ttl", owner & ~TTL_OWNER)
-    return Rule(_acl(found.acl), found.aversion, "container" if owner else "", 0)
+        return ZnodeMetadata(_encode_acl(acl_state.acl), acl_state.aversion, "ttl", owner & ~TTL_OWNER)
+    return ZnodeMetadata(_encode_acl(acl_state.acl), acl_state.aversion, "container" if owner else "", 0)
 
 
-def _masked(ace: AclEntry) -> AclEntry:
-    """Without the digest of a password, as servers show it."""
+def _mask_digest(ace: AclEntry) -> AclEntry:
+    """Replace the password hash in a digest entry, as ZooKeeper servers do."""
     if ace.scheme != "digest":
         return ace
     return msgspec.structs.replace(ace, id=ace.id.partition(":")[0] + HIDDEN_DIGEST_SUFFIX)

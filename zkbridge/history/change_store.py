@@ -1,8 +1,8 @@
-"""Keeps the rows of a history in a DuckDB file.
+"""DuckDB storage for the change history.
 
-New rows are appended to the table ``recent``. `Store.keep_up` moves them to the table ``sorted``, in runs that are
-ordered by path. So the rows of one path are in a few places, and are found within milliseconds among many millions.
-Large values are stored separately; see `zkbridge.history.values`.
+New rows are appended to the table ``recent``. `ChangeStore.run_maintenance` moves them to the table ``sorted``, in runs
+that are ordered by path. The rows of one path are therefore clustered, and a lookup among many millions takes
+milliseconds. Large values are stored separately; see `zkbridge.history.values`.
 """
 
 from __future__ import annotations
@@ -22,24 +22,20 @@ import msgspec
 
 from zkbridge.history import aggregates
 from zkbridge.history.messages import (
-    END,
-    FOUND,
-    AddedUp,
-    AddUp,
-    Compare,
+    GAP_NUMBER,
+    MIN_RECONCILED_NUMBER,
+    ChangePage,
     Differences,
-    Found,
-    FoundSessions,
-    Listed,
+    FillMetadata,
     Opened,
     PastDirectory,
     PastLog,
     PastSpan,
     PastSubtree,
     PastZnode,
-    Place,
+    Position,
     Protection,
-    Read,
+    ReadChanges,
     ReadDifferences,
     ReadDirectory,
     ReadLog,
@@ -47,13 +43,17 @@ from zkbridge.history.messages import (
     ReadSessions,
     ReadSpan,
     ReadSubtree,
+    ReadWriteStats,
+    Reconcile,
     Row,
-    Ruled,
-    Turn,
+    SessionEvent,
+    SessionList,
+    SnapshotChunk,
+    WriteStats,
 )
 from zkbridge.history.purge import open_purged
-from zkbridge.history.time_series_store import Folder, UnusableFolder
-from zkbridge.history.tree_at import Moments
+from zkbridge.history.time_series_store import StorageDirectory, StorageError
+from zkbridge.history.tree_at import PastTreeReader
 from zkbridge.history.values import HAS_DIGEST, MAX_INLINE_BYTES, VALUES_FILE, ValueStore
 from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import displayed_kind, join, name_of, owner_of, parent_of, unpack
@@ -61,71 +61,69 @@ from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.znodes import MissingValue
 from zkbridge.sessions.registry import OWN_SESSION_NAME
 
-FILE = "changes.duckdb"
+CHANGES_FILE = "changes.duckdb"
 
-RUN = 500_000
-"""Rows that are sorted at once, or fewer if they take one part in `PARTS` of the allowed size."""
+# Recent rows are sorted when they exceed this count, or the disk budget divided by the divisor.
+SORT_THRESHOLD_ROWS = 500_000
+SORT_THRESHOLD_BUDGET_DIVISOR = 16
 
-PARTS = 16
-
-FULL = 0.45
-"""The part of the allowed size that rows may take. When old ones are removed, DuckDB writes the others anew, and needs
-as much room again for a moment."""
+# The fraction of the disk budget that rows may use. Deleting old rows makes DuckDB rewrite the others, which briefly
+# doubles the space needed.
+ROWS_FILL_RATIO = 0.45
 
 # Leaves room for SQLite's journal and for the values that arrive while older ones are being deleted.
 VALUES_FILL_RATIO = 0.8
 
-FEWER = 0.2
-"""The fraction of the rows, or of the large values, that is removed at once when the disk budget is used up."""
+# The fraction of the rows, or of the large values, that is removed at once when the disk budget is used up.
+EVICTION_RATIO = 0.2
 
-# Each run scans all rows, so age-based retention does not run on every call of `Store.keep_up`.
+# Each run scans all rows, so age-based retention does not run on every call of `ChangeStore.run_maintenance`.
 RETENTION_INTERVAL_MS = 3_600_000
 
-# The fraction of the disk budget for the values that one comparison finds. The first comparison is the baseline.
+# The fraction of the disk budget for the values that one reconciliation adds. The first one records the baseline.
 BASELINE_RATIO = 0.25
 
 MAX_BACKFILL_ROWS = 2_000
 MAX_BACKFILL_BYTES = 2_000_000
 
-DAY = 86_400_000
+DAY_MS = 86_400_000
 
-PAUSE = 10_000
-"""ms between two deletions that still belong together."""
+# Deletions at most this far apart count as one recursive delete.
+MAX_DELETION_PAUSE_MS = 10_000
 
-PART = 50
-"""Znodes whose data are read at once."""
+LOAD_BATCH_ZNODES = 50
 
-NEAR = 10
-"""Transactions among which one change is expected."""
+# Sizes the zxid range that is searched first for the latest rows.
+EXPECTED_ZXIDS_PER_ROW = 10
 
 # A page ends with the value that reaches this size. Clients use that to detect truncation (docs/reference/api.md).
 PAGE_DATA_BYTES = 4_000_000
 
-_COLUMNS = {
+_ROW_COLUMNS = {
     "zxid": "BIGINT",
     "number": "UINTEGER",
-    "ms": "BIGINT",
+    "time_ms": "BIGINT",
     "kind": "VARCHAR",
     "parent": "VARCHAR DEFAULT ''",
     "name": "VARCHAR DEFAULT ''",
     "version": "INTEGER DEFAULT -1",
     "writes": "INTEGER DEFAULT 1",
     "session": "BIGINT DEFAULT 0",
-    "who": "VARCHAR DEFAULT ''",
-    "sure": "BOOLEAN DEFAULT true",
+    "author": "VARCHAR DEFAULT ''",
+    "is_exact": "BOOLEAN DEFAULT true",
     "readable": "BOOLEAN",
     "data": "BLOB",
     "missing": "VARCHAR DEFAULT ''",
     "acl": "VARCHAR DEFAULT ''",
-    "since": "BIGINT DEFAULT 0",
+    "since_ms": "BIGINT DEFAULT 0",
     "znode_kind": "VARCHAR DEFAULT ''",
     "size": "INTEGER DEFAULT -1",
-    "stamp": "BIGINT DEFAULT 0",
-    "ttl": "BIGINT DEFAULT 0",
+    "leader_time_ms": "BIGINT DEFAULT 0",
+    "ttl_ms": "BIGINT DEFAULT 0",
 }
-assert tuple(_COLUMNS) == Row.__struct_fields__
+assert tuple(_ROW_COLUMNS) == Row.__struct_fields__
 
-_LISTED = {
+_SNAPSHOT_COLUMNS = {
     "parent": "VARCHAR",
     "name": "VARCHAR",
     "czxid": "BIGINT",
@@ -144,205 +142,215 @@ _LISTED = {
     "size": "INTEGER",
 }
 
-_RULES = {
+_METADATA_COLUMNS = {
     "parent": "VARCHAR",
     "name": "VARCHAR",
     "acl": "VARCHAR",
     "aversion": "INTEGER",
     "znode_kind": "VARCHAR",
-    "ttl": "BIGINT",
+    "ttl_ms": "BIGINT",
 }
 
-_TURNS = {
+_SESSION_EVENT_COLUMNS = {
     "session": "BIGINT",
     "zxid": "BIGINT",
-    "ms": "BIGINT",
+    "time_ms": "BIGINT",
     "closed": "BOOLEAN",
     "expired": "BOOLEAN",
-    "timeout": "INTEGER",
+    "timeout_ms": "INTEGER",
     "name": "VARCHAR",
     "client": "VARCHAR",
-    "asker": "VARCHAR",
+    "ended_by": "VARCHAR",
 }
-assert tuple(_TURNS) == Turn.__struct_fields__
+assert tuple(_SESSION_EVENT_COLUMNS) == SessionEvent.__struct_fields__
 
-_KEYS = "above: key(parent), own: key(path(parent, name))"
-"""Hashes of the parent's path and of the path. Numbers are found faster than texts."""
+# DuckDB filters on integers faster than on strings.
+_HASHES = "parent_hash: hash_path(parent), path_hash: hash_path(path(parent, name))"
 
 
-def _table(name: str, columns: dict[str, str]) -> str:
+def _format_table(name: str, columns: dict[str, str]) -> str:
     return f"{name} ({', '.join(f'{column} {kind}' for column, kind in columns.items())})"
 
 
-def _from_json(columns: dict[str, str]) -> str:
-    """Rows from a parameter with a JSON list: many times faster than single values."""
+def _select_from_json(columns: dict[str, str]) -> str:
+    """Return a SELECT over a JSON list parameter, which is many times faster than binding each value."""
     kinds = {name: kind.partition(" ")[0] for name, kind in columns.items()}
-    shape = ", ".join(f'"{name}": "{"VARCHAR" if kind == "BLOB" else kind}"' for name, kind in kinds.items())
+    structure = ", ".join(f'"{name}": "{"VARCHAR" if kind == "BLOB" else kind}"' for name, kind in kinds.items())
     values = ", ".join(f"from_base64(r.{name})" if kind == "BLOB" else f"r.{name}" for name, kind in kinds.items())
-    return f"SELECT {values} FROM (SELECT unnest(from_json(?::JSON, '[{{{shape}}}]')) AS r)"
+    return f"SELECT {values} FROM (SELECT unnest(from_json(?::JSON, '[{{{structure}}}]')) AS r)"
 
 
-_COUNTERS = {
-    "above": "UINTEGER",
-    "own": "UINTEGER",
+# Nonzero Stat counters seen during reconciliation. They cannot be derived from the recorded changes.
+_COUNTER_COLUMNS = {
+    "parent_hash": "UINTEGER",
+    "path_hash": "UINTEGER",
     "parent": "VARCHAR",
     "name": "VARCHAR",
-    "ms": "BIGINT",
+    "time_ms": "BIGINT",
     "czxid": "BIGINT",
     "cversion": "INTEGER",
     "aversion": "INTEGER",
     "pzxid": "BIGINT",
 }
-"""What a comparison saw of znodes that no change tells: counters that are not 0 any more."""
 
-_CHANGES = {"above": "UINTEGER DEFAULT 0", "own": "UINTEGER DEFAULT 0", **_COLUMNS}
+_CHANGE_COLUMNS = {"parent_hash": "UINTEGER DEFAULT 0", "path_hash": "UINTEGER DEFAULT 0", **_ROW_COLUMNS}
 
+# Three tables have a single row. `watermark`: how far the history is complete. `pruned`: how far retention has removed
+# rows. `stream`: where the learner can resume.
 _SCHEMA = f"""
-CREATE TABLE IF NOT EXISTS {_table("sorted", _CHANGES)};
-CREATE TABLE IF NOT EXISTS {_table("recent", _CHANGES)};
-CREATE TABLE IF NOT EXISTS {_table("counters", _COUNTERS)};
-CREATE TABLE IF NOT EXISTS {_table("turns", _TURNS)};
-CREATE TABLE IF NOT EXISTS known (zxid BIGINT, until BIGINT);
-CREATE TABLE IF NOT EXISTS forgotten (zxid BIGINT);
-CREATE TABLE IF NOT EXISTS heard (place BLOB, since BIGINT);
-INSERT INTO known SELECT 0, 0 WHERE NOT EXISTS (FROM known);
-INSERT INTO forgotten SELECT 0 WHERE NOT EXISTS (FROM forgotten);
-INSERT INTO heard SELECT '', 0 WHERE NOT EXISTS (FROM heard);
+CREATE TABLE IF NOT EXISTS {_format_table("sorted", _CHANGE_COLUMNS)};
+CREATE TABLE IF NOT EXISTS {_format_table("recent", _CHANGE_COLUMNS)};
+CREATE TABLE IF NOT EXISTS {_format_table("counters", _COUNTER_COLUMNS)};
+CREATE TABLE IF NOT EXISTS {_format_table("session_events", _SESSION_EVENT_COLUMNS)};
+CREATE TABLE IF NOT EXISTS watermark (zxid BIGINT, until_ms BIGINT);
+CREATE TABLE IF NOT EXISTS pruned (zxid BIGINT);
+CREATE TABLE IF NOT EXISTS stream (resume_state BLOB, since_ms BIGINT);
+INSERT INTO watermark SELECT 0, 0 WHERE NOT EXISTS (FROM watermark);
+INSERT INTO pruned SELECT 0 WHERE NOT EXISTS (FROM pruned);
+INSERT INTO stream SELECT '', 0 WHERE NOT EXISTS (FROM stream);
 CREATE OR REPLACE VIEW changes AS SELECT * FROM sorted UNION ALL SELECT * FROM recent;
-CREATE TEMP TABLE {_table("listed", _LISTED)};
-CREATE OR REPLACE MACRO key(path) AS (md5_number_lower(path) % 4294967296)::UINTEGER;
+CREATE TEMP TABLE {_format_table("snapshot", _SNAPSHOT_COLUMNS)};
+CREATE OR REPLACE MACRO hash_path(path) AS (md5_number_lower(path) % 4294967296)::UINTEGER;
 CREATE OR REPLACE MACRO path(parent, name) AS CASE parent WHEN '/' THEN '/' || name ELSE parent || '/' || name END;
-CREATE OR REPLACE MACRO place(zxid, number) AS zxid::HUGEINT * 4294967296 + number;
+CREATE OR REPLACE MACRO sort_key(zxid, number) AS zxid::HUGEINT * 4294967296 + number;
 """
 
-_ADD = f"INSERT INTO recent SELECT {_KEYS}, * FROM ({_from_json(_COLUMNS)}) AS rows({', '.join(_COLUMNS)})"
+_INSERT_ROWS = f"INSERT INTO recent SELECT {_HASHES}, * FROM ({_select_from_json(_ROW_COLUMNS)}) AS rows({', '.join(_ROW_COLUMNS)})"
 
-_TURN = f"INSERT INTO turns {_from_json(_TURNS)}"
+_INSERT_SESSION_EVENTS = f"INSERT INTO session_events {_select_from_json(_SESSION_EVENT_COLUMNS)}"
 
-_LIST = f"INSERT INTO listed {_from_json(_LISTED)}"
+_INSERT_SNAPSHOT = f"INSERT INTO snapshot {_select_from_json(_SNAPSHOT_COLUMNS)}"
 
-_NOW = """
-CREATE TEMP TABLE now AS
+# Compares each path's last recorded state before the gap with the snapshot. Changes observed after the gap are not part
+# of it, so a znode with such changes is taken as it was before the `next` one, as far as that is known.
+_CREATE_COMPARISON = """
+CREATE TEMP TABLE comparison AS
 WITH last AS (
-    SELECT parent, name, max(zxid) AS heard, max(zxid) FILTER (zxid <= $known) AS seen,
-        arg_max(version, place(zxid, number)) FILTER (kind IN ('created', 'data') AND zxid <= $known) AS version,
-        coalesce(arg_max(kind, place(zxid, number)) FILTER (kind <> 'acl' AND zxid <= $known) <> 'deleted', false)
-            AS alive,
-        arg_max(readable, place(zxid, number)) FILTER (readable IS NOT NULL) AS readable,
-        arg_max(if(acl = '', -1, if(kind = 'acl', version, 0)), place(zxid, number))
+    SELECT parent, name, max(zxid) AS latest_zxid, max(zxid) FILTER (zxid <= $watermark) AS old_zxid,
+        arg_max(version, sort_key(zxid, number))
+            FILTER (kind IN ('created', 'data') AND zxid <= $watermark) AS version,
+        coalesce(arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl' AND zxid <= $watermark) <> 'deleted',
+            false) AS existed,
+        arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL) AS readable,
+        arg_max(if(acl = '', -1, if(kind = 'acl', version, 0)), sort_key(zxid, number))
             FILTER (kind IN ('created', 'acl')) AS aversion
     FROM changes WHERE kind <> 'gap' GROUP BY parent, name
 ),
 next AS (
-    SELECT parent, name, arg_min(kind, place(zxid, number)) AS kind, min(zxid) AS zxid, min(ms) AS ms,
-        arg_min(version - writes, place(zxid, number)) FILTER (kind = 'data' AND version <> -1) AS version
+    SELECT parent, name, arg_min(kind, sort_key(zxid, number)) AS kind, min(zxid) AS zxid, min(time_ms) AS time_ms,
+        arg_min(version - writes, sort_key(zxid, number)) FILTER (kind = 'data' AND version <> -1) AS version
     FROM (
         SELECT * REPLACE (sum(writes) OVER (PARTITION BY parent, name, kind ORDER BY zxid, number) AS writes)
-        FROM changes WHERE kind NOT IN ('acl', 'gap') AND zxid > $known
+        FROM changes WHERE kind NOT IN ('acl', 'gap') AND zxid > $watermark
     ) GROUP BY parent, name
 )
-SELECT parent, name, czxid, ctime, session, znode_kind, listed.readable, last.seen, coalesce(alive, false) AS alive,
-    czxid IS NOT NULL AND next.kind IS DISTINCT FROM 'created' AS there,
-    czxid > coalesce(last.seen, -1) AS anew,
-    greatest(last.version, 0) AS before,
-    next.kind IS NULL AS exact,
-    if(exact, mzxid, next.zxid - 1) AS mzxid,
-    if(exact, mtime, next.ms) AS mtime,
-    if(exact, listed.version, next.version) AS version,
-    if(exact, data, NULL) AS data,
-    if(exact, missing, 'overwritten') AS missing,
-    if(exact, size, -1) AS size,
-    heard <= $zxid AND (coalesce(last.aversion NOT IN (-1, listed.aversion), false)
-        OR coalesce(last.readable, true) <> listed.readable) AS other_acl,
-    row_number() OVER () AS place, $zxid AS at_zxid, $ms AS at_ms, $since AS at_since
-FROM listed FULL JOIN last USING (parent, name) LEFT JOIN next USING (parent, name)
+SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.old_zxid,
+    coalesce(existed, false) AS existed,
+    czxid IS NOT NULL AND next.kind IS DISTINCT FROM 'created' AS is_present,
+    czxid > coalesce(last.old_zxid, -1) AS is_new,
+    greatest(last.version, 0) AS old_version,
+    next.kind IS NULL AS is_current,
+    if(is_current, mzxid, next.zxid - 1) AS mzxid,
+    if(is_current, mtime, next.time_ms) AS mtime,
+    if(is_current, snapshot.version, next.version) AS version,
+    if(is_current, data, NULL) AS data,
+    if(is_current, missing, 'overwritten') AS missing,
+    if(is_current, size, -1) AS size,
+    latest_zxid <= $zxid AND (coalesce(last.aversion NOT IN (-1, snapshot.aversion), false)
+        OR coalesce(last.readable, true) <> snapshot.readable) AS acl_changed,
+    row_number() OVER () AS row_index, $zxid AS snapshot_zxid, $time_ms AS snapshot_ms, $since_ms AS gap_start_ms
+FROM snapshot FULL JOIN last USING (parent, name) LEFT JOIN next USING (parent, name)
 WHERE next.kind IS NULL OR next.kind = 'created' OR (next.kind = 'data' AND czxid < next.zxid)
 """
-"""Each path before and after the gap: as it was last known, and as it is. What was heard meanwhile is no part of the
-gap. So a znode with such changes is taken as it was before the ``next`` one of them, as far as that is known."""
 
 _APPLY_BASELINE_BUDGET = """
-UPDATE now SET data = NULL, missing = 'over-budget' WHERE place IN (
-    SELECT place FROM now
-    WHERE there AND size > 0 AND missing IN ('', 'pending')
-        AND (anew OR mzxid > seen OR greatest(version, 0) <> before)
-    QUALIFY sum(size) OVER (ORDER BY size, place) > $budget_bytes
+UPDATE comparison SET data = NULL, missing = 'over-budget' WHERE row_index IN (
+    SELECT row_index FROM comparison
+    WHERE is_present AND size > 0 AND missing IN ('', 'pending')
+        AND (is_new OR mzxid > old_zxid OR greatest(version, 0) <> old_version)
+    QUALIFY sum(size) OVER (ORDER BY size, row_index) > $budget_bytes
 )
 """
 
 # A value that was dropped under load can still be fetched if it is the last one written.
-_PENDING = f"""
+_SELECT_PENDING = f"""
 SELECT * FROM (
-    SELECT {", ".join(_COLUMNS)} FROM (
+    SELECT {", ".join(_ROW_COLUMNS)} FROM (
         FROM changes WHERE missing = 'pending'
-        UNION ALL FROM changes WHERE missing = 'dropped' AND place(zxid, number) IN (
-            SELECT max(place(zxid, number)) FROM changes
-            WHERE kind IN ('created', 'data', 'deleted') AND own IN (SELECT own FROM changes WHERE missing = 'dropped')
-            GROUP BY above, own
+        UNION ALL FROM changes WHERE missing = 'dropped' AND sort_key(zxid, number) IN (
+            SELECT max(sort_key(zxid, number)) FROM changes
+            WHERE kind IN ('created', 'data', 'deleted') AND path_hash IN (SELECT path_hash FROM changes WHERE missing = 'dropped')
+            GROUP BY parent_hash, path_hash
         )
     ) ORDER BY size LIMIT {MAX_BACKFILL_ROWS}
 ) QUALIFY sum(size) OVER (ORDER BY size, zxid, number) - size < {MAX_BACKFILL_BYTES}
 """
 
-_FILLED = {name: _COLUMNS[name] for name in ("zxid", "number", "parent", "name", "data", "missing", "size")}
+_FILL_COLUMNS = {name: _ROW_COLUMNS[name] for name in ("zxid", "number", "parent", "name", "data", "missing", "size")}
 
-# Rows that are found with the same zxid have different numbers, which also put them into their order.
-_DIFFERENT = (
-    # What is gone, or was deleted before it was created again.
-    f"""SELECT kind: 'deleted', zxid: if(there, czxid - 1, at_zxid), number: {FOUND} + place,
-        ms: if(there, ctime, at_ms), since: at_since, sure: false, parent, name
-        FROM now WHERE alive AND (anew OR NOT there)""",
-    f"""SELECT kind: 'created', zxid: czxid, number: {2 * FOUND} + place, ms: ctime, version: 0, session, znode_kind,
-        parent, name, readable, data: if(mzxid = czxid, data, NULL), size: if(mzxid = czxid, size, -1),
-        missing: if(mzxid = czxid OR NOT readable, missing, 'overwritten') FROM now WHERE there AND anew""",
-    f"""SELECT kind: 'data', zxid: mzxid, number: {3 * FOUND} + place, ms: mtime, version, parent, name, readable, data,
-        missing, size, sure: exact, writes: greatest(1, version::BIGINT - if(anew, 0, coalesce(before, 0)))
-        FROM now WHERE there AND mzxid <> czxid AND mzxid > coalesce(seen, -1)
-        AND (exact OR version > if(anew, 0, coalesce(before, 0)))""",
-    # A restored ensemble has an older version.
-    f"""SELECT kind: 'data', zxid: at_zxid, number: {3 * FOUND} + place, ms: at_ms, since: at_since, version, parent,
-        name, readable, data, missing, size, sure: false FROM now WHERE there AND alive AND NOT anew AND exact
-        AND mzxid <= seen AND greatest(version, 0) <> before""",
-    f"""SELECT kind: 'acl', zxid: at_zxid, number: {4 * FOUND} + place, ms: at_ms, since: at_since, sure: false, parent,
-        name, readable FROM now WHERE there AND alive AND NOT anew AND other_acl""",
+# Each query has its own range of numbers, which orders the rows that share a zxid.
+_SELECT_RECONCILED_ROWS = (
+    # Znodes that were deleted, including those that were then created again.
+    f"""SELECT kind: 'deleted', zxid: if(is_present, czxid - 1, snapshot_zxid),
+        number: {MIN_RECONCILED_NUMBER} + row_index, time_ms: if(is_present, ctime, snapshot_ms),
+        since_ms: gap_start_ms, is_exact: false, parent, name
+        FROM comparison WHERE existed AND (is_new OR NOT is_present)""",
+    f"""SELECT kind: 'created', zxid: czxid, number: {2 * MIN_RECONCILED_NUMBER} + row_index, time_ms: ctime,
+        version: 0, session, znode_kind, parent, name, readable, data: if(mzxid = czxid, data, NULL),
+        size: if(mzxid = czxid, size, -1), missing: if(mzxid = czxid OR NOT readable, missing, 'overwritten')
+        FROM comparison WHERE is_present AND is_new""",
+    f"""SELECT kind: 'data', zxid: mzxid, number: {3 * MIN_RECONCILED_NUMBER} + row_index, time_ms: mtime, version,
+        parent, name, readable, data, missing, size, is_exact: is_current,
+        writes: greatest(1, version::BIGINT - if(is_new, 0, coalesce(old_version, 0)))
+        FROM comparison WHERE is_present AND mzxid <> czxid AND mzxid > coalesce(old_zxid, -1)
+        AND (is_current OR version > if(is_new, 0, coalesce(old_version, 0)))""",
+    # An ensemble that was restored from a backup has an older version.
+    f"""SELECT kind: 'data', zxid: snapshot_zxid, number: {3 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms,
+        since_ms: gap_start_ms, version, parent, name, readable, data, missing, size, is_exact: false
+        FROM comparison WHERE is_present AND existed AND NOT is_new AND is_current
+        AND mzxid <= old_zxid AND greatest(version, 0) <> old_version""",
+    f"""SELECT kind: 'acl', zxid: snapshot_zxid, number: {4 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms,
+        since_ms: gap_start_ms, is_exact: false, parent, name, readable
+        FROM comparison WHERE is_present AND existed AND NOT is_new AND acl_changed""",
 )
 
-_COUNT = f"""
+_INSERT_COUNTERS = f"""
 INSERT INTO counters BY NAME
-SELECT {_KEYS}, ms: $ms, parent, name, czxid, cversion, aversion, pzxid
-FROM listed ANTI JOIN counters USING (parent, name, czxid, cversion, aversion, pzxid)
+SELECT {_HASHES}, time_ms: $time_ms, parent, name, czxid, cversion, aversion, pzxid
+FROM snapshot ANTI JOIN counters USING (parent, name, czxid, cversion, aversion, pzxid)
 WHERE cversion <> 0 OR aversion <> 0
 """
 
-_UNRULED = """
-CREATE OR REPLACE TEMP TABLE unruled AS
-SELECT own, parent, name, made.zxid AS zxid, made.number AS number, known = '' AS due, row_number() OVER () AS place,
-    coalesce(rule.acl, $open) AS acl, coalesce(rule.aversion, 0) AS aversion, rule.znode_kind AS znode_kind,
-    rule.ttl AS ttl
+# Znodes whose creation was recorded without an ACL.
+_CREATE_MISSING_METADATA = """
+CREATE OR REPLACE TEMP TABLE missing_metadata AS
+SELECT path_hash, parent, name, creation.zxid AS zxid, creation.number AS number, last_acl = '' AS needs_acl,
+    row_number() OVER () AS row_index, coalesce(metadata.acl, $open) AS acl, coalesce(metadata.aversion, 0) AS aversion,
+    metadata.znode_kind AS znode_kind, metadata.ttl_ms AS ttl_ms
 FROM (
-    SELECT own, parent, name,
-        arg_max({'zxid': zxid, 'number': number, 'acl': acl}, place(zxid, number)) FILTER (kind = 'created') AS made,
-        arg_max(acl, place(zxid, number)) FILTER (kind IN ('created', 'acl')) AS known,
-        arg_max(kind, place(zxid, number)) FILTER (kind <> 'acl') AS kind
-    FROM changes WHERE kind <> 'gap' AND zxid <= $zxid GROUP BY own, parent, name
-) LEFT JOIN rule USING (parent, name)
-WHERE kind <> 'deleted' AND made.acl = ''
+    SELECT path_hash, parent, name,
+        arg_max({'zxid': zxid, 'number': number, 'acl': acl}, sort_key(zxid, number))
+            FILTER (kind = 'created') AS creation,
+        arg_max(acl, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS last_acl,
+        arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') AS kind
+    FROM changes WHERE kind <> 'gap' AND zxid <= $zxid GROUP BY path_hash, parent, name
+) LEFT JOIN metadata USING (parent, name)
+WHERE kind <> 'deleted' AND creation.acl = ''
 """
-"""Znodes that were created when nobody heard with which ACL."""
 
-_OLD = """
+# The last state of each znode stays, because later rows build on it.
+_DELETE_SUPERSEDED = """
 DELETE FROM sorted WHERE zxid <= $zxid AND rowid NOT IN (
-    SELECT unnest([state, made, acl]) FROM (
-        SELECT arg_max(rowid, place(zxid, number)) FILTER (kind <> 'acl') AS state,
-            coalesce(arg_max(rowid, place(zxid, number)) FILTER (kind = 'created'), -1) AS made,
-            coalesce(arg_max(if(kind = 'acl', rowid, -1), place(zxid, number))
+    SELECT unnest([state, creation, acl]) FROM (
+        SELECT arg_max(rowid, sort_key(zxid, number)) FILTER (kind <> 'acl') AS state,
+            coalesce(arg_max(rowid, sort_key(zxid, number)) FILTER (kind = 'created'), -1) AS creation,
+            coalesce(arg_max(if(kind = 'acl', rowid, -1), sort_key(zxid, number))
                 FILTER (kind IN ('created', 'acl')), -1) AS acl,
-            arg_max(kind, place(zxid, number)) FILTER (kind <> 'acl') AS kind
+            arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') AS kind
         FROM sorted WHERE zxid <= $zxid AND kind <> 'gap' GROUP BY parent, name
     ) WHERE kind <> 'deleted'
 )
 """
-"""What was replaced until then. The last state of each znode stays, because later rows build on it."""
 
 # Values expire in the order in which they were overwritten or deleted, not written: the value of an old znode that was
 # deleted a minute ago is the one that a user will restore. Current values expire last, largest first.
@@ -351,150 +359,162 @@ UPDATE sorted SET data = NULL, missing = 'expired' WHERE {HAS_DIGEST} AND data I
     SELECT digest FROM (
         SELECT digest, max(replaced_zxid) AS last_used_zxid, max(size) AS bytes FROM (
             SELECT if({HAS_DIGEST}, data, NULL) AS digest, size,
-                lead(zxid, 1, 1::BIGINT << 62) OVER (PARTITION BY above, own ORDER BY zxid, number) AS replaced_zxid
+                lead(zxid, 1, 1::BIGINT << 62) OVER (PARTITION BY parent_hash, path_hash ORDER BY zxid, number) AS replaced_zxid
             FROM changes WHERE kind IN ('created', 'data', 'deleted')
-                AND own IN (SELECT own FROM sorted WHERE {HAS_DIGEST})
+                AND path_hash IN (SELECT path_hash FROM sorted WHERE {HAS_DIGEST})
         ) WHERE digest IS NOT NULL GROUP BY digest
-    ) QUALIFY sum(bytes) OVER (ORDER BY last_used_zxid, bytes DESC, digest) - bytes < sum(bytes) OVER () * {FEWER}
+    ) QUALIFY sum(bytes) OVER (ORDER BY last_used_zxid, bytes DESC, digest) - bytes < sum(bytes) OVER () * {EVICTION_RATIO}
 )
 """
 
-_PAST = """
-CREATE OR REPLACE TEMP TABLE past AS
+# The znodes that existed at a position, with the sort key of their last write. Replacing '/' with U+0001, which no path
+# contains, sorts each subtree directly after its root.
+_CREATE_PAST_SUBTREE = """
+CREATE OR REPLACE TEMP TABLE past_subtree AS
 SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name, kind) FROM (
-    SELECT parent, name, above, max(place) FILTER (kind <> 'acl') AS place,
-        arg_max(kind, place) FILTER (kind <> 'acl') AS kind,
-        coalesce(arg_max(znode_kind, place) FILTER (kind = 'created'), '') AS znode_kind,
-        coalesce(arg_max(session, place) FILTER (kind = 'created'), 0) AS owner,
-        coalesce(arg_max(acl, place) FILTER (kind IN ('created', 'acl')), '') AS acl,
-        coalesce(arg_max(ttl, place) FILTER (kind = 'created'), 0) AS ttl
-    FROM (SELECT *, place(zxid, number) AS place FROM changes WHERE {earlier}) GROUP BY parent, name, above
+    SELECT parent, name, parent_hash, max(sort_key) FILTER (kind <> 'acl') AS sort_key,
+        arg_max(kind, sort_key) FILTER (kind <> 'acl') AS kind,
+        coalesce(arg_max(znode_kind, sort_key) FILTER (kind = 'created'), '') AS znode_kind,
+        coalesce(arg_max(session, sort_key) FILTER (kind = 'created'), 0) AS owner,
+        coalesce(arg_max(acl, sort_key) FILTER (kind IN ('created', 'acl')), '') AS acl,
+        coalesce(arg_max(ttl_ms, sort_key) FILTER (kind = 'created'), 0) AS ttl_ms
+    FROM (SELECT *, sort_key(zxid, number) AS sort_key FROM changes WHERE {earlier}) GROUP BY parent, name, parent_hash
 ) WHERE kind <> 'deleted' ORDER BY path
 """
-"""The znodes that existed then, each with the place of its last write. Parents come first: no path has U+0001."""
 
-_SEQUENCE_COUNTERS = """
+# A lower bound for the sequence counters of some parents, from all their recorded children, deleted ones included.
+_SELECT_SEQUENCE_COUNTERS = """
 SELECT parent, max(try_cast(right(name, 10) AS BIGINT)) + 1 FROM changes
-WHERE above IN (SELECT key(path) FROM (SELECT unnest(?::VARCHAR[]) AS path)) AND zxid <= ? AND kind = 'created'
+WHERE parent_hash IN (SELECT hash_path(path) FROM (SELECT unnest(?::VARCHAR[]) AS path)) AND zxid <= ? AND kind = 'created'
     AND regexp_matches(name, '[0-9]{10}$')
 GROUP BY parent
 """
-"""A lower bound for the sequence counters of some parents, from all their recorded children, deleted ones included."""
 
-_OTHERS = """
-CREATE OR REPLACE TEMP TABLE others AS
-SELECT replace(path(parent, name), '/', chr(1)) AS path, above, {states} FROM (
-    SELECT *, place(zxid, number) AS place FROM changes WHERE {where} AND kind <> 'gap' AND zxid <= {last:d}
-        AND own IN (SELECT own FROM changes WHERE {where} AND kind <> 'gap' AND zxid > {first:d} AND zxid <= {last:d})
-) GROUP BY parent, name, above
-HAVING then_kind <> 'deleted' OR now_kind <> 'deleted' ORDER BY path
-"""
-"""The znodes that changed between two transactions, as they were after each."""
-
-_STATE = """
-max(place) FILTER (kind <> 'acl' AND zxid <= {zxid:d}) AS {at}_place,
-coalesce(arg_max(kind, place) FILTER (kind <> 'acl' AND zxid <= {zxid:d}), 'deleted') AS {at}_kind,
-coalesce(arg_max(znode_kind, place) FILTER (kind = 'created' AND zxid <= {zxid:d}), '') AS {at}_znode_kind,
-coalesce(arg_max(session, place) FILTER (kind = 'created' AND zxid <= {zxid:d}), 0) AS {at}_owner,
-coalesce(arg_max(acl, place) FILTER (kind IN ('created', 'acl') AND zxid <= {zxid:d}), '') AS {at}_acl,
-coalesce(arg_max(ttl, place) FILTER (kind = 'created' AND zxid <= {zxid:d}), 0) AS {at}_ttl
+# The znodes that changed between two transactions, with their state after each.
+_CREATE_DIFF = """
+CREATE OR REPLACE TEMP TABLE diff AS
+SELECT replace(path(parent, name), '/', chr(1)) AS path, parent_hash, {states} FROM (
+    SELECT *, sort_key(zxid, number) AS sort_key FROM changes WHERE {where} AND kind <> 'gap' AND zxid <= {last:d}
+        AND path_hash IN (SELECT path_hash FROM changes WHERE {where} AND kind <> 'gap' AND zxid > {first:d} AND zxid <= {last:d})
+) GROUP BY parent, name, parent_hash
+HAVING old_kind <> 'deleted' OR new_kind <> 'deleted' ORDER BY path
 """
 
-_LAST_OTHER = """
-SELECT coalesce(max(place), -1) FROM (
-    SELECT kind, place(zxid, number) AS place, lead(ms) OVER (ORDER BY zxid, number) - ms AS pause
+_DIFF_STATE_COLUMNS = """
+max(sort_key) FILTER (kind <> 'acl' AND zxid <= {zxid:d}) AS {side}_sort_key,
+coalesce(arg_max(kind, sort_key) FILTER (kind <> 'acl' AND zxid <= {zxid:d}), 'deleted') AS {side}_kind,
+coalesce(arg_max(znode_kind, sort_key) FILTER (kind = 'created' AND zxid <= {zxid:d}), '') AS {side}_znode_kind,
+coalesce(arg_max(session, sort_key) FILTER (kind = 'created' AND zxid <= {zxid:d}), 0) AS {side}_owner,
+coalesce(arg_max(acl, sort_key) FILTER (kind IN ('created', 'acl') AND zxid <= {zxid:d}), '') AS {side}_acl,
+coalesce(arg_max(ttl_ms, sort_key) FILTER (kind = 'created' AND zxid <= {zxid:d}), 0) AS {side}_ttl_ms
+"""
+
+# The last change before a run of deletions.
+_SELECT_BEFORE_DELETIONS = """
+SELECT coalesce(max(sort_key), -1) FROM (
+    SELECT kind, sort_key(zxid, number) AS sort_key, lead(time_ms) OVER (ORDER BY zxid, number) - time_ms AS pause
     FROM changes WHERE {until}
 ) WHERE kind <> 'deleted' OR pause > {pause:d}
 """
-"""The last change before a run of deletions."""
 
-_CLOSED = """
+# See `ChangePage.protected_until`.
+_SELECT_PROTECTED_UNTIL = """
 SELECT path(parent, name), max(until) FROM (
-    SELECT parent, name, kind, last_value(readable IGNORE NULLS) OVER before AS readable,
-        lead(kind) OVER before AS next, coalesce(lead(zxid) OVER before - 1, 1::BIGINT << 62) AS until
-    FROM changes WHERE (readable IS NOT NULL OR kind = 'deleted') AND own IN ({suspects})
-    WINDOW before AS (PARTITION BY parent, name ORDER BY zxid, number)
+    SELECT parent, name, kind, last_value(readable IGNORE NULLS) OVER by_path AS readable,
+        lead(kind) OVER by_path AS next, coalesce(lead(zxid) OVER by_path - 1, 1::BIGINT << 62) AS until
+    FROM changes WHERE (readable IS NOT NULL OR kind = 'deleted') AND path_hash IN ({candidates})
+    WINDOW by_path AS (PARTITION BY parent, name ORDER BY zxid, number)
 ) WHERE NOT readable AND (kind = 'deleted' OR coalesce(next, 'created') = 'created') GROUP BY parent, name
 """
-"""Znodes that could not be read in the end, and the last transaction before there was another one at this path."""
 
-_EPHEMERALS = """
+# See `Protection`. Zooscope's own session is excluded: its rows carry user names, which no znode is the source of.
+_SELECT_EPHEMERALS = """
 SELECT session, arg_min(path(parent, name), zxid), min(zxid) FROM changes
 WHERE session IN ({sessions}) AND znode_kind = 'ephemeral'
-    AND session NOT IN (SELECT session FROM turns WHERE name = $own_name)
-GROUP BY session, parent, if(own IN (SELECT own FROM changes WHERE NOT readable), name, '')
+    AND session NOT IN (SELECT session FROM session_events WHERE name = $own_name)
+GROUP BY session, parent, if(path_hash IN (SELECT path_hash FROM changes WHERE NOT readable), name, '')
 """
-"""See `Protection`. Rows of Zooscope's own session carry the names of users, which no znode is the source of."""
 
-_SPECIAL = """
-SELECT path(parent, name), arg_max(znode_kind, place(zxid, number)) AS last_kind, arg_max(ttl, place(zxid, number))
+_SELECT_CONTAINERS_AND_TTLS = """
+SELECT path(parent, name), arg_max(znode_kind, sort_key(zxid, number)) AS last_kind, arg_max(ttl_ms, sort_key(zxid, number))
 FROM changes WHERE kind IN ('created', 'deleted')
-    AND own IN (SELECT own FROM changes WHERE znode_kind IN ('container', 'ttl'))
+    AND path_hash IN (SELECT path_hash FROM changes WHERE znode_kind IN ('container', 'ttl'))
 GROUP BY parent, name HAVING last_kind IN ('container', 'ttl')
 """
-"""The containers and TTL znodes that exist."""
 
-_REST = "sorted WHERE zxid > (SELECT zxid FROM forgotten)"
+_UNPRUNED_ROWS = "sorted WHERE zxid > (SELECT zxid FROM pruned)"
 
-_USED = "SELECT used_blocks * block_size FROM pragma_database_size() WHERE database_name = current_database()"
+_SELECT_USED_BYTES = (
+    "SELECT used_blocks * block_size FROM pragma_database_size() WHERE database_name = current_database()"
+)
 
-_ITSELF = "above = key($parent) AND own = key($path) AND parent = $parent AND name = $name"
-_AT = f"({_ITSELF} OR parent = $path OR starts_with(parent, $path || '/'))"
-"""A path, and everything below it. It is not '/'."""
+_IS_PATH = "parent_hash = hash_path($parent) AND path_hash = hash_path($path) AND parent = $parent AND name = $name"
+# Not valid for '/'.
+_IN_SUBTREE = f"({_IS_PATH} OR parent = $path OR starts_with(parent, $path || '/'))"
 
-_GAP = "above = key('') AND own = key('/') AND kind = 'gap'"
+_IS_GAP = "parent_hash = hash_path('') AND path_hash = hash_path('/') AND kind = 'gap'"
 
 
-def _of(path: str) -> dict[str, Any]:
-    """The parameters of `_ITSELF` and `_AT`."""
+def _bind_path(path: str) -> dict[str, Any]:
+    """Return the query parameters for `_IS_PATH` and `_IN_SUBTREE`."""
     return {"path": path, "parent": parent_of(path), "name": name_of(path)}
 
 
-class Store:
-    """The files are in ``folder``, where ``size`` bytes are allowed; rows are kept for ``days``. Methods raise
-    `UnusableFolder` if the file cannot be used. One thread at a time may call them; `keep_up` can run beside that."""
+class ChangeStore:
+    """Store and query the change history of one cluster.
 
-    def __init__(self, folder: Path, size: int, days: int, clock: Callable[[], float] = time.time) -> None:
-        self._folder, self._size, self._days, self._clock = Folder(folder), size, days, clock
+    Methods raise `StorageError` if a file is unusable. Only one thread may call them at a time, except that
+    `run_maintenance`, `read_span`, `read_write_stats` and `read_sessions` use their own cursors and can run
+    concurrently.
+    """
+
+    def __init__(
+        self, directory: Path, max_bytes: int, retention_days: int, clock: Callable[[], float] = time.time
+    ) -> None:
+        self._directory = StorageDirectory(directory)
+        self._max_bytes = max_bytes
+        self._retention_days = retention_days
+        self._clock = clock
         self._database: duckdb.DuckDBPyConnection
         self._values: ValueStore
-        self._moments: Moments
+        self._past_trees: PastTreeReader
+        # Held by `_write_transaction` and `_checkpoint`: CHECKPOINT fails while another thread is writing.
         self._write_lock = threading.Lock()
-        """Held by `_write_transaction` and `_checkpoint`: CHECKPOINT fails while another thread is writing."""
         self._next_retention_ms = 0
-        self._listed = 0
-        """Bytes of data in the table ``listed``."""
-        self._past: tuple[str, Place] | None = None
-        """The subtree and the moment in the table ``past``."""
-        self._moving = threading.Lock()
-        """Whoever changes rows that others may be moving or removing needs this."""
-        self._others: tuple[str, int, int] | None = None
-        """The subtree and the two moments in the table ``others``."""
-        self._added = self._sorted = 0
-        """Bytes of rows and values since the start: in total, and until rows were last sorted."""
+        # The total size of the values in the table `snapshot`.
+        self._snapshot_bytes = 0
+        # The path and position that the table `past_subtree` was built for.
+        self._cached_subtree: tuple[str, Position] | None = None
+        # Held while updating existing rows, so that maintenance does not move or delete them concurrently.
+        self._rewrite_lock = threading.Lock()
+        # The path and the two times that the table `diff` was built for.
+        self._cached_diff: tuple[str, int, int] | None = None
+        # The size of the rows and values added since startup: in total, and at the time of the last sort.
+        self._added_bytes = 0
+        self._sorted_bytes = 0
 
     def open(self, hidden: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
-        """Open or create the file. Remove what is now ``hidden``, and data that are now ``redacted``."""
-        self._folder.open()
-        with _explained():
+        """Open or create the database, and purge newly ``hidden`` paths and ``redacted`` values."""
+        self._directory.open()
+        with _translate_errors():
             settings: dict[str, str | bool | int | float | list[str]]
             settings = {"threads": 1, "memory_limit": "256MB", "autoinstall_known_extensions": False}
-            file = self._folder.path / FILE
+            file = self._directory.path / CHANGES_FILE
             self._database = open_purged(
                 file, lambda: duckdb.connect(str(file), config=settings).execute(_SCHEMA), hidden, redacted
             )
-            self._values = ValueStore(self._folder.path)
-            self._moments = Moments(self._database, self._values, _COLUMNS)
+            self._values = ValueStore(self._directory.path)
+            self._past_trees = PastTreeReader(self._database, self._values, _ROW_COLUMNS)
             self._sweep_values(self._database)
 
     def close(self) -> None:
         self._database.close()
         self._values.close()
-        self._folder.close()
+        self._directory.close()
 
     @contextlib.contextmanager
     def _write_transaction(self) -> Iterator[None]:
-        with self._write_lock, _whole(self._database):
+        with self._write_lock, _transaction(self._database):
             yield
 
     def _checkpoint(self, database: duckdb.DuckDBPyConnection) -> None:
@@ -510,7 +530,7 @@ class Store:
         stored_rows = list(rows)
         for (index, value), digest in zip(large.items(), self._values.add(large.values()), strict=True):
             stored_rows[index] = msgspec.structs.replace(rows[index], data=digest, size=len(value))
-            self._added += len(value)
+            self._added_bytes += len(value)
         return stored_rows
 
     def _load_value(self, row: Row) -> Row:
@@ -521,65 +541,68 @@ class Store:
         return msgspec.structs.replace(row, data=value, missing="expired" if value is None else "")
 
     @property
-    def opened(self) -> Opened:
-        """How far the leader had told when `add` was called last."""
-        with _explained():
-            ((place, since),) = self._database.execute("SELECT place, since FROM heard").fetchall()
-            found = self._database.execute(_SPECIAL).fetchall() if place else []
-            return Opened(place, {path: owner_of(kind, 0, ttl) for path, kind, ttl in found}, since)
+    def resume_info(self) -> Opened:
+        """The stream position from the last `append`, from which the learner can resume."""
+        with _translate_errors():
+            ((resume_state, since_ms),) = self._database.execute("SELECT resume_state, since_ms FROM stream").fetchall()
+            records = self._database.execute(_SELECT_CONTAINERS_AND_TTLS).fetchall() if resume_state else []
+            return Opened(resume_state, {path: owner_of(kind, 0, ttl) for path, kind, ttl in records}, since_ms)
 
-    def add(
+    def append(
         self,
         rows: Sequence[Row],
-        until: int,
-        anew: int = 0,
-        turns: Sequence[Turn] = (),
-        place: bytes | None = None,
-        since: int = 0,
+        complete_until_ms: int,
+        overwrite_from_zxid: int = 0,
+        session_events: Sequence[SessionEvent] = (),
+        resume_state: bytes | None = None,
+        since_ms: int = 0,
     ) -> None:
-        """Keep ``rows``. All changes ``until`` then (ms) are known now. The others: as in
-        `zkbridge.history.messages.Add`."""
-        self._moments.renew(0 if anew else min((row.ms for row in rows), default=until))
-        moving = self._moving if anew else contextlib.nullcontext()
-        with _explained(), moving, self._write_transaction():
-            if anew:
-                self._database.execute("DELETE FROM turns WHERE zxid >= ?", [anew])
+        """Append rows in one transaction. See `zkbridge.history.messages.Append` for the arguments."""
+        self._past_trees.invalidate(
+            0 if overwrite_from_zxid else min((row.time_ms for row in rows), default=complete_until_ms)
+        )
+        rewrite_lock = self._rewrite_lock if overwrite_from_zxid else contextlib.nullcontext()
+        with _translate_errors(), rewrite_lock, self._write_transaction():
+            if overwrite_from_zxid:
+                self._database.execute("DELETE FROM session_events WHERE zxid >= ?", [overwrite_from_zxid])
                 for table in ("sorted", "recent"):
-                    self._database.execute(f"DELETE FROM {table} WHERE zxid >= ? OR since > ?", [anew, since])
-                self._database.execute("UPDATE known SET zxid = least(zxid, ?)", [anew - 1])
+                    self._database.execute(
+                        f"DELETE FROM {table} WHERE zxid >= ? OR since_ms > ?", [overwrite_from_zxid, since_ms]
+                    )
+                self._database.execute("UPDATE watermark SET zxid = least(zxid, ?)", [overwrite_from_zxid - 1])
             if rows:
-                text = msgspec.json.encode(self._store_values(rows)).decode()
-                self._database.execute(_ADD, [text])
-                self._added += len(text)
-            if turns:
-                self._database.execute(_TURN, [msgspec.json.encode(turns).decode()])
-            if until:
-                self._know(max((row.zxid for row in rows), default=0), until)
-            if place is not None:
-                self._database.execute("UPDATE heard SET place = ?, since = ?", [place, since])
+                encoded_rows = msgspec.json.encode(self._store_values(rows)).decode()
+                self._database.execute(_INSERT_ROWS, [encoded_rows])
+                self._added_bytes += len(encoded_rows)
+            if session_events:
+                self._database.execute(_INSERT_SESSION_EVENTS, [msgspec.json.encode(session_events).decode()])
+            if complete_until_ms:
+                self._advance_watermark(max((row.zxid for row in rows), default=0), complete_until_ms)
+            if resume_state is not None:
+                self._database.execute("UPDATE stream SET resume_state = ?, since_ms = ?", [resume_state, since_ms])
 
-    def listed(self, part: Listed) -> None:
-        """Some znodes as they are now; see `compare`."""
-        if part.first:
-            self._forget_listed()
-        found = []
-        for path, packed in part.znodes.items():
-            znode = unpack(packed, is_unreadable=path in part.locked)
+    def stage_snapshot(self, chunk: SnapshotChunk) -> None:
+        """Stage a part of the current tree for `reconcile`."""
+        if chunk.is_first:
+            self._clear_snapshot()
+        records = []
+        for path, packed in chunk.znodes.items():
+            znode = unpack(packed, is_unreadable=path in chunk.unreadable)
             missing: MissingValue = ""
-            if path in part.redacted:
+            if path in chunk.redacted:
                 missing = "was-redacted"
             elif znode.is_unreadable:
                 missing = "was-unreadable"
             elif (
                 len(znode.data) < znode.data_length
                 or len(znode.data) > MAX_INLINE_BYTES
-                or (znode.data and self._listed > self._size * BASELINE_RATIO)
+                or (znode.data and self._snapshot_bytes > self._max_bytes * BASELINE_RATIO)
             ):
                 # Most of these are already recorded. The backfill fetches those that are not.
                 missing = "pending"
             else:
-                self._listed += len(znode.data)
-            found.append(
+                self._snapshot_bytes += len(znode.data)
+            records.append(
                 {
                     "parent": parent_of(path),
                     "name": name_of(path),
@@ -592,49 +615,57 @@ class Store:
                     "cversion": znode.cversion,
                     "pzxid": znode.pzxid,
                     "session": znode.owner if znode.kind == "ephemeral" else 0,
-                    "znode_kind": "" if displayed_kind(znode, part.kinds) == "unknown" else znode.kind,
+                    "znode_kind": "" if displayed_kind(znode, chunk.kinds_known_zxid) == "unknown" else znode.kind,
                     "readable": not znode.is_unreadable,
                     "data": None if missing or znode.is_null else znode.data,
                     "missing": missing,
                     "size": znode.data_length,
                 }
             )
-        with _explained():
-            self._database.execute(_LIST, [msgspec.json.encode(found).decode()])
+        with _translate_errors():
+            self._database.execute(_INSERT_SNAPSHOT, [msgspec.json.encode(records).decode()])
 
-    def compare(self, now: Compare) -> None:
-        """Add what is different between the history and the tree from `listed`, and the gap before that."""
-        self._moments.renew()
-        with _explained(), self._write_transaction():
-            last, until = self._database.execute("FROM known").fetchall()[0]
-            self._database.execute(_NOW, {"zxid": now.zxid, "ms": now.ms, "since": until, "known": last})
-            self._database.execute(_APPLY_BASELINE_BUDGET, {"budget_bytes": int(self._size * BASELINE_RATIO)})
-            gap = Row(last, END, max(now.ms, until), "gap", since=until)
-            self._database.execute(_ADD, [msgspec.json.encode([gap]).decode()])
-            for different in _DIFFERENT:
-                self._database.execute(f"INSERT INTO recent BY NAME SELECT {_KEYS}, * FROM ({different})")
-            self._database.execute(_COUNT, {"ms": now.ms})
-            # What was heard meanwhile is known too.
-            heard = _number(self._database, "SELECT max(zxid) FROM changes")
-            self._know(max(now.zxid, heard), now.ms)
-            self._database.execute("DROP TABLE now")
-        self._forget_listed()
+    def reconcile(self, request: Reconcile) -> None:
+        """Record a gap, and the differences between the history and the staged snapshot."""
+        self._past_trees.invalidate()
+        with _translate_errors(), self._write_transaction():
+            watermark_zxid, watermark_ms = self._database.execute("FROM watermark").fetchall()[0]
+            self._database.execute(
+                _CREATE_COMPARISON,
+                {
+                    "zxid": request.zxid,
+                    "time_ms": request.time_ms,
+                    "since_ms": watermark_ms,
+                    "watermark": watermark_zxid,
+                },
+            )
+            self._database.execute(_APPLY_BASELINE_BUDGET, {"budget_bytes": int(self._max_bytes * BASELINE_RATIO)})
+            gap = Row(watermark_zxid, GAP_NUMBER, max(request.time_ms, watermark_ms), "gap", since_ms=watermark_ms)
+            self._database.execute(_INSERT_ROWS, [msgspec.json.encode([gap]).decode()])
+            for select_rows in _SELECT_RECONCILED_ROWS:
+                self._database.execute(f"INSERT INTO recent BY NAME SELECT {_HASHES}, * FROM ({select_rows})")
+            self._database.execute(_INSERT_COUNTERS, {"time_ms": request.time_ms})
+            # The watermark also covers changes that were observed while the snapshot was being sent.
+            last_zxid = _query_int(self._database, "SELECT max(zxid) FROM changes")
+            self._advance_watermark(max(request.zxid, last_zxid), request.time_ms)
+            self._database.execute("DROP TABLE comparison")
+        self._clear_snapshot()
 
-    def read_pending(self) -> Found:
+    def read_pending(self) -> ChangePage:
         """Read a page of the rows whose values may still be in ZooKeeper, smallest first."""
-        with _explained():
-            return Found([Row(*columns) for columns in self._database.execute(_PENDING).fetchall()])
+        with _translate_errors():
+            return ChangePage([Row(*columns) for columns in self._database.execute(_SELECT_PENDING).fetchall()])
 
-    def fill(self, rows: Sequence[Row]) -> None:
+    def fill_values(self, rows: Sequence[Row]) -> None:
         """Store the values of rows from `read_pending`, or the reasons why they are missing."""
-        self._moments.renew()
+        self._past_trees.invalidate()
         zxids = [row.zxid for row in rows]
-        with _explained(), self._moving, self._write_transaction():
+        with _translate_errors(), self._rewrite_lock, self._write_transaction():
             encoded_rows = msgspec.json.encode(self._store_values(rows)).decode()
             for table in ("sorted", "recent"):
                 self._database.execute(
                     f"""UPDATE {table} SET data = filled.data, missing = filled.missing, size = filled.size
-                    FROM ({_from_json(_FILLED)}) AS filled({", ".join(_FILLED)})
+                    FROM ({_select_from_json(_FILL_COLUMNS)}) AS filled({", ".join(_FILL_COLUMNS)})
                     WHERE {table}.zxid = filled.zxid AND {table}.number = filled.number
                         AND {table}.parent = filled.parent AND {table}.name = filled.name
                         AND {table}.zxid BETWEEN {min(zxids):d} AND {max(zxids):d}
@@ -642,90 +673,105 @@ class Store:
                     [encoded_rows],
                 )
 
-    def _forget_listed(self) -> None:
-        with _explained():
-            self._database.execute("DELETE FROM listed")
-        self._listed = 0
+    def _clear_snapshot(self) -> None:
+        with _translate_errors():
+            self._database.execute("DELETE FROM snapshot")
+        self._snapshot_bytes = 0
 
-    def rule(self, ruled: Ruled) -> None:
-        """Add ACLs and kinds that were not known. One that was never set again is that of the creation."""
-        rules = [
+    def fill_metadata(self, request: FillMetadata) -> None:
+        """Fill in unknown ACLs and kinds. An ACL with version 0 has applied since the znode was created."""
+        metadata = [
             {"parent": parent_of(path), "name": name_of(path), **msgspec.structs.asdict(rule)}
-            for path, rule in ruled.rules.items()
+            for path, rule in request.metadata.items()
         ]
-        with _explained(), self._moving, self._write_transaction():
-            self._database.execute(f"CREATE TEMP TABLE {_table('rule', _RULES)}")
-            self._database.execute(f"INSERT INTO rule {_from_json(_RULES)}", [msgspec.json.encode(rules).decode()])
-            self._database.execute(_UNRULED, {"zxid": ruled.zxid, "open": msgspec.json.encode(OPEN_ACL).decode()})
+        with _translate_errors(), self._rewrite_lock, self._write_transaction():
+            self._database.execute(f"CREATE TEMP TABLE {_format_table('metadata', _METADATA_COLUMNS)}")
+            self._database.execute(
+                f"INSERT INTO metadata {_select_from_json(_METADATA_COLUMNS)}", [msgspec.json.encode(metadata).decode()]
+            )
+            self._database.execute(
+                _CREATE_MISSING_METADATA, {"zxid": request.zxid, "open": msgspec.json.encode(OPEN_ACL).decode()}
+            )
             for table in ("sorted", "recent"):
                 self._database.execute(
-                    f"""UPDATE {table} SET acl = if(aversion = 0, unruled.acl, ''), ttl = coalesce(unruled.ttl, 0),
-                        znode_kind = coalesce(nullif(unruled.znode_kind, ''), nullif({table}.znode_kind, ''),
+                    f"""UPDATE {table} SET acl = if(aversion = 0, source.acl, ''), ttl_ms = coalesce(source.ttl_ms, 0),
+                        znode_kind = coalesce(nullif(source.znode_kind, ''), nullif({table}.znode_kind, ''),
                             if({table}.readable, 'persistent', ''))
-                    FROM unruled WHERE {table}.own = unruled.own AND {table}.zxid = unruled.zxid
-                        AND {table}.number = unruled.number AND {table}.kind = 'created'"""
+                    FROM missing_metadata AS source
+                    WHERE {table}.path_hash = source.path_hash AND {table}.zxid = source.zxid
+                        AND {table}.number = source.number AND {table}.kind = 'created'"""
                 )
             self._database.execute(
-                f"""INSERT INTO recent BY NAME SELECT {_KEYS}, kind: 'acl', zxid: {ruled.zxid:d}, ms: {ruled.ms:d},
-                    number: {4 * FOUND} + place, sure: false, version: aversion, parent, name, acl
-                FROM unruled WHERE due AND aversion <> 0"""
+                f"""INSERT INTO recent BY NAME SELECT {_HASHES}, kind: 'acl', zxid: {request.zxid:d},
+                    time_ms: {request.time_ms:d}, number: {4 * MIN_RECONCILED_NUMBER} + row_index, is_exact: false,
+                    version: aversion, parent, name, acl
+                FROM missing_metadata WHERE needs_acl AND aversion <> 0"""
             )
-            self._database.execute("DROP TABLE unruled; DROP TABLE rule")
+            self._database.execute("DROP TABLE missing_metadata; DROP TABLE metadata")
 
-    def _know(self, zxid: int, until: int) -> None:
-        words = "UPDATE known SET zxid = greatest(zxid, ?), until = greatest(until, ?)"
-        self._database.execute(words, [zxid, until])
+    def _advance_watermark(self, zxid: int, until_ms: int) -> None:
+        query = "UPDATE watermark SET zxid = greatest(zxid, ?), until_ms = greatest(until_ms, ?)"
+        self._database.execute(query, [zxid, until_ms])
 
-    def read(self, wanted: Read) -> Found:
-        """The rows that are ``wanted``."""
+    def read(self, request: ReadChanges) -> ChangePage:
+        """Read a page of the rows that match the request."""
         # Rows at time 0 are state, not changes: znodes that ZooKeeper creates itself, or whose Stat is unreadable.
-        values: dict[str, Any] = {"first": max(wanted.first, 1), "last": wanted.last}
-        span = "ms >= $first"
-        for beyond, sign in ((wanted.after, ">"), (wanted.before, "<")):
-            if beyond is not None:
-                zxid, number = beyond
-                # The first half lets DuckDB leave out whole blocks.
-                span += f" AND zxid {sign}= {zxid:d} AND place(zxid, number) {sign} place({zxid:d}, {number:d})"
-        if not wanted.below:
-            where, more = _ITSELF, _of(wanted.path)
-        elif wanted.path == "/":
-            where, more = "kind <> 'gap'", {}
+        range_values: dict[str, Any] = {"first": max(request.first_ms, 1), "last": request.last_ms}
+        in_range = "time_ms >= $first"
+        for bound, operator in ((request.after, ">"), (request.before, "<")):
+            if bound is not None:
+                zxid, number = bound
+                # The redundant condition on zxid lets DuckDB skip whole blocks.
+                in_range += f" AND zxid {operator}= {zxid:d}"
+                in_range += f" AND sort_key(zxid, number) {operator} sort_key({zxid:d}, {number:d})"
+        if not request.recursive:
+            where = _IS_PATH
+            filter_values = _bind_path(request.path)
+        elif request.path == "/":
+            where = "kind <> 'gap'"
+            filter_values = {}
         else:
-            where, more = _AT, _of(wanted.path)
-        if wanted.kind:
-            where, more = f"kind = $kind AND {where}", more | {"kind": wanted.kind}
-        if wanted.text:
-            where, more = f"{where} AND contains(lower(path(parent, name)), lower($text))", more | {"text": wanted.text}
-        if wanted.session:
-            where = f"session = {wanted.session:d} AND {where}"
-        for index, (path, zxid) in enumerate(wanted.excluded.items()):
+            where = _IN_SUBTREE
+            filter_values = _bind_path(request.path)
+        if request.kind:
+            where = f"kind = $kind AND {where}"
+            filter_values = filter_values | {"kind": request.kind}
+        if request.text:
+            where = f"{where} AND contains(lower(path(parent, name)), lower($text))"
+            filter_values = filter_values | {"text": request.text}
+        if request.session:
+            where = f"session = {request.session:d} AND {where}"
+        for index, (path, zxid) in enumerate(request.excluded.items()):
             where += f" AND NOT (zxid <= {zxid:d} AND name <> '' AND starts_with(path(parent, name), $prefix{index}))"
-            more = more | {f"prefix{index}": join(path, "")}
-        order = "zxid DESC, number DESC" if wanted.latest else "zxid, number"
-        rows, gap, where = [], f"{_GAP} AND {span} AND since <= $last", f"{where} AND {span} AND ms <= $last"
-        with _explained():
-            if wanted.below:
-                # First only where they are: DuckDB would read all columns of all rows to sort them.
-                least, most = self._ends(wanted, where, values | more)
-                where += f" AND zxid BETWEEN {least:d} AND {most:d}"
-            gaps = [(gap, values)] if wanted.gaps else []
-            for these, known in [(where, values | more), *gaps]:
-                found = f"FROM changes WHERE {these} ORDER BY {order} LIMIT {wanted.limit:d}"
-                words = f"SELECT {', '.join(_COLUMNS)} {found}"
-                rows += [Row(*row) for row in self._database.execute(words, known).fetchall()]
+            filter_values = filter_values | {f"prefix{index}": join(path, "")}
+        order = "zxid DESC, number DESC" if request.latest else "zxid, number"
+        rows = []
+        gap = f"{_IS_GAP} AND {in_range} AND since_ms <= $last"
+        where += f" AND {in_range} AND time_ms <= $last"
+        with _translate_errors():
+            if request.recursive:
+                # Narrow the zxid range first, or DuckDB would read all columns of all rows to sort them.
+                min_zxid, max_zxid = self._find_zxid_range(request, where, range_values | filter_values)
+                where += f" AND zxid BETWEEN {min_zxid:d} AND {max_zxid:d}"
+            gaps = [(gap, range_values)] if request.include_gaps else []
+            for condition, parameters in [(where, range_values | filter_values), *gaps]:
+                query = f"""SELECT {", ".join(_ROW_COLUMNS)} FROM changes
+                    WHERE {condition} ORDER BY {order} LIMIT {request.limit:d}"""
+                rows += [Row(*row) for row in self._database.execute(query, parameters).fetchall()]
             rows.sort(key=lambda row: (row.zxid, row.number))
-            rows = rows[-wanted.limit :] if wanted.latest else rows[: wanted.limit]
-            rows = self._load_page(rows, wanted)
-            closed = self._closed({join(row.parent, row.name) for row in rows if row.kind != "gap"})
-            words = (
-                "SELECT session, max(client) FROM turns WHERE client <> '' AND session IN (SELECT unnest(?)) GROUP BY 1"
+            rows = rows[-request.limit :] if request.latest else rows[: request.limit]
+            rows = self._load_page(rows, request)
+            protected_until = self._find_protected_until(
+                {join(row.parent, row.name) for row in rows if row.kind != "gap"}
             )
-            clients = self._database.execute(words, [list({row.session for row in rows})]).fetchall()
-            return Found(rows, closed, dict(clients))
+            query = """SELECT session, max(client) FROM session_events
+                WHERE client <> '' AND session IN (SELECT unnest(?)) GROUP BY 1"""
+            clients = self._database.execute(query, [list({row.session for row in rows})]).fetchall()
+            return ChangePage(rows, protected_until, dict(clients))
 
-    def _load_page(self, rows: list[Row], request: Read) -> list[Row]:
+    def _load_page(self, rows: list[Row], request: ReadChanges) -> list[Row]:
         """Load the values of the rows, and drop the rows beyond `PAGE_DATA_BYTES`."""
-        if not request.data:
+        if not request.include_data:
             return [msgspec.structs.replace(row, data=None) for row in rows]
         page: list[Row] = []
         page_bytes = 0
@@ -736,231 +782,272 @@ class Store:
                 break
         return page[::-1] if request.latest else page
 
-    def _ends(self, wanted: Read, where: str, values: dict[str, Any]) -> tuple[int, int]:
-        """The first and the last transaction of the rows that are ``wanted``."""
-        since = 0
-        if wanted.latest and wanted.path == "/":  # they are probably among the last ones, and these are found sooner
-            until = f"SELECT max(zxid) FROM changes WHERE ms <= {wanted.last:d}"
-            newest = wanted.before[0] if wanted.before is not None else _number(self._database, until)
-            since = max(0, newest - NEAR * wanted.limit)
-        order = "DESC" if wanted.latest else ""
+    def _find_zxid_range(self, request: ReadChanges, where: str, values: dict[str, Any]) -> tuple[int, int]:
+        """Return the lowest and the highest zxid on the requested page."""
+        from_zxid = 0
+        if request.latest and request.path == "/":  # Try the most recent transactions before scanning everything.
+            newest_query = f"SELECT max(zxid) FROM changes WHERE time_ms <= {request.last_ms:d}"
+            newest_zxid = request.before[0] if request.before is not None else _query_int(self._database, newest_query)
+            from_zxid = max(0, newest_zxid - EXPECTED_ZXIDS_PER_ROW * request.limit)
+        order = "DESC" if request.latest else ""
         while True:
-            places = f"SELECT zxid FROM changes WHERE {where} AND zxid >= {since:d} ORDER BY zxid {order}"
-            ends = f"SELECT count(*), min(zxid), max(zxid) FROM ({places} LIMIT {wanted.limit:d})"
-            ((count, least, most),) = self._database.execute(ends, values).fetchall()
-            if count == wanted.limit or not since:
-                return least or 0, most or 0
-            since = 0
+            matches = f"SELECT zxid FROM changes WHERE {where} AND zxid >= {from_zxid:d} ORDER BY zxid {order}"
+            range_query = f"SELECT count(*), min(zxid), max(zxid) FROM ({matches} LIMIT {request.limit:d})"
+            ((count, min_zxid, max_zxid),) = self._database.execute(range_query, values).fetchall()
+            if count == request.limit or not from_zxid:
+                return min_zxid or 0, max_zxid or 0
+            from_zxid = 0
 
-    def read_subtree(self, wanted: ReadSubtree) -> PastSubtree:
-        """The znodes that existed just before a change.
+    def read_subtree(self, request: ReadSubtree) -> PastSubtree:
+        """Read a page of the znodes that existed just before a change.
 
-        A subtree is deleted from below, so just before its top went, nothing else was left of it. If the change deleted
-        the top, the moment is therefore the one before the first of the deletions that ended with it: nothing else
-        happened in the subtree between them, and no more than `PAUSE` passed from one to the next.
+        A recursive delete removes the leaves first, so the subtree is empty just before its root is deleted. If the
+        change deleted the root, the position therefore moves back to the start of that run of deletions. A run has no
+        other change to the subtree in between, and no pause longer than `MAX_DELETION_PAUSE_MS`.
         """
-        path, before = wanted.path, wanted.before
-        with _explained():
-            if not wanted.after or self._past != (path, before):
-                where, values = ("kind <> 'gap'", {}) if path == "/" else (_AT, _of(path))
-                before = before if path == "/" else self._before_deletions(path, before)
+        path = request.path
+        before = request.before
+        with _translate_errors():
+            if not request.after or self._cached_subtree != (path, before):
+                where, values = ("kind <> 'gap'", {}) if path == "/" else (_IN_SUBTREE, _bind_path(path))
+                before = before if path == "/" else self._rewind_past_deletions(path, before)
                 zxid, number = before
-                earlier = f"{where} AND zxid <= {zxid:d} AND place(zxid, number) < place({zxid:d}, {number:d})"
-                self._database.execute(_PAST.format(earlier=earlier), values)
-                self._past = path, before
-            words = f"FROM past WHERE path > ? ORDER BY path LIMIT {wanted.limit + 1:d}"
-            found = self._database.execute(words, [wanted.after.replace("/", "\1")]).fetchall()
-            more, found = len(found) > wanted.limit, found[: wanted.limit]
+                earlier = f"{where} AND zxid <= {zxid:d} AND sort_key(zxid, number) < sort_key({zxid:d}, {number:d})"
+                self._database.execute(_CREATE_PAST_SUBTREE.format(earlier=earlier), values)
+                self._cached_subtree = path, before
+            query = f"FROM past_subtree WHERE path > ? ORDER BY path LIMIT {request.limit + 1:d}"
+            records = self._database.execute(query, [request.after.replace("/", "\1")]).fetchall()
+            has_more = len(records) > request.limit
+            records = records[: request.limit]
             znodes: list[PastZnode] = []
             page_bytes = 0
-            for znode in self._load_znodes(found):
+            for znode in self._load_znodes(records):
                 znodes.append(znode)
                 page_bytes += len(znode.data or b"")
                 if page_bytes >= PAGE_DATA_BYTES:
                     break
             paths = [znode.path for znode in znodes]
-            counters = dict(self._database.execute(_SEQUENCE_COUNTERS, [paths, before[0]]).fetchall())
+            counters = dict(self._database.execute(_SELECT_SEQUENCE_COUNTERS, [paths, before[0]]).fetchall())
             znodes = [msgspec.structs.replace(znode, sequence_counter=counters.get(znode.path, 0)) for znode in znodes]
-            closed = self._closed(set(paths))
-            return PastSubtree(znodes, before, more or len(znodes) < len(found), closed)
+            protected_until = self._find_protected_until(set(paths))
+            return PastSubtree(znodes, before, has_more or len(znodes) < len(records), protected_until)
 
-    def read_directory(self, wanted: ReadDirectory) -> PastDirectory:
-        """A znode and some of its children as they were at a moment."""
-        with _explained():
-            found = self._moments.directory(wanted)
-            return msgspec.structs.replace(found, closed=self._closed({znode.path for znode in found.znodes}))
+    def read_directory(self, request: ReadDirectory) -> PastDirectory:
+        """Read a znode and a page of its children at a point in time."""
+        with _translate_errors():
+            directory = self._past_trees.read_directory(request)
+            return msgspec.structs.replace(
+                directory, protected_until=self._find_protected_until({znode.path for znode in directory.znodes})
+            )
 
-    def read_log(self, wanted: ReadLog) -> PastLog:
-        """The last changes at a moment."""
-        request = Read(wanted.path, True, last=wanted.at, limit=wanted.limit, latest=True, gaps=True, data=False)
-        rows = self.read(request).rows
-        with _explained():
-            return PastLog(self._moments.logged(rows), *self._moments.count(wanted.at))
+    def read_log(self, request: ReadLog) -> PastLog:
+        """Read the latest changes as of a point in time."""
+        page_request = ReadChanges(
+            request.path,
+            recursive=True,
+            last_ms=request.at_ms,
+            limit=request.limit,
+            latest=True,
+            include_gaps=True,
+            include_data=False,
+        )
+        rows = self.read(page_request).rows
+        with _translate_errors():
+            return PastLog(self._past_trees.build_log(rows), *self._past_trees.count_changes(request.at_ms))
 
-    def read_span(self, wanted: ReadSpan) -> PastSpan:
+    def read_span(self, request: ReadSpan) -> PastSpan:
         """Read the whole tree at a point in time, and the changes after it.
 
         Values beyond the size limits of the request are left out, largest first.
         """
-        with _explained(), contextlib.closing(self._database.cursor()) as database:
-            span = Moments(database, self._values, _COLUMNS).span(wanted)
+        with _translate_errors(), contextlib.closing(self._database.cursor()) as database:
+            span = PastTreeReader(database, self._values, _ROW_COLUMNS).read_span(request)
             rows = [*span.tree, *span.rows]
             total_bytes = 0
             for index, row in sorted(enumerate(rows), key=lambda entry: entry[1].size):
                 if row.data is None:
                     continue
                 total_bytes += row.size
-                if row.size <= wanted.max_value_bytes and total_bytes <= wanted.max_total_bytes:
+                if row.size <= request.max_value_bytes and total_bytes <= request.max_total_bytes:
                     rows[index] = self._load_value(row)
                 else:
                     rows[index] = msgspec.structs.replace(row, data=None, missing="not-in-file")
             return msgspec.structs.replace(span, tree=rows[: len(span.tree)], rows=rows[len(span.tree) :])
 
     def _load_znodes(self, states: Sequence[tuple[Any, ...]]) -> Iterator[PastZnode]:
-        """Yield a znode for each row of the table ``past``, loading one value at a time."""
-        for start in range(0, len(states), PART):
-            batch = states[start : start + PART]
+        """Yield a znode for each row of the table ``past_subtree``, loading one value at a time."""
+        for start in range(0, len(states), LOAD_BATCH_ZNODES):
+            batch = states[start : start + LOAD_BATCH_ZNODES]
             # DuckDB finds a few rows much faster by literals than by a join.
-            parent_keys = ", ".join({f"{above:d}" for _, above, *_ in batch})
-            zxids = ", ".join({f"{place >> 32:d}" for _, _, place, *_ in batch})
-            query = f"""SELECT place(zxid, number), version, data, size, missing FROM changes
-                WHERE above IN ({parent_keys}) AND zxid IN ({zxids}) AND kind NOT IN ('acl', 'gap')"""
-            writes = {place: write for place, *write in self._database.execute(query).fetchall()}
-            for path, _, place, kind, owner, acl, ttl in batch:
+            parent_hashes = ", ".join({f"{parent_hash:d}" for _, parent_hash, *_ in batch})
+            zxids = ", ".join({f"{position >> 32:d}" for _, _, position, *_ in batch})
+            query = f"""SELECT sort_key(zxid, number), version, data, size, missing FROM changes
+                WHERE parent_hash IN ({parent_hashes}) AND zxid IN ({zxids}) AND kind NOT IN ('acl', 'gap')"""
+            writes = {position: write for position, *write in self._database.execute(query).fetchall()}
+            for path, _, position, kind, owner, acl, ttl in batch:
                 # Retention may have removed the row or its value since the table was built.
                 missing: MissingValue
-                version, data, size, missing = writes.get(place, (-1, None, -1, "expired"))
+                version, data, size, missing = writes.get(position, (-1, None, -1, "expired"))
                 value = self._values.resolve(data, size)
                 if value is None and data is not None:
                     missing = "expired"
-                yield PastZnode(path.replace("\1", "/"), kind, owner, acl, ttl, place >> 32, version, value, missing)
+                yield PastZnode(path.replace("\1", "/"), kind, owner, acl, ttl, position >> 32, version, value, missing)
 
-    def read_differences(self, wanted: ReadDifferences) -> Differences:
-        """The znodes that were others at a second moment. It takes as long as there were changes between the two."""
-        path, first, last = wanted.path, wanted.first, wanted.last
-        where, values = ("true", {}) if path == "/" else (_AT, _of(path))
-        with _explained():
-            if not wanted.after or self._others != (path, first, last):
+    def read_differences(self, request: ReadDifferences) -> Differences:
+        """Read a page of the diff between two points in time. The cost grows with the changes between them."""
+        path = request.path
+        first_ms = request.first_ms
+        last_ms = request.last_ms
+        where, values = ("true", {}) if path == "/" else (_IN_SUBTREE, _bind_path(path))
+        with _translate_errors():
+            if not request.after or self._cached_diff != (path, first_ms, last_ms):
                 zxids = [
-                    _number(self._database, f"SELECT max(zxid) FROM changes WHERE kind <> 'gap' AND ms <= {ms:d}")
-                    for ms in (first, last)
+                    _query_int(
+                        self._database, f"SELECT max(zxid) FROM changes WHERE kind <> 'gap' AND time_ms <= {ms:d}"
+                    )
+                    for ms in (first_ms, last_ms)
                 ]
-                states = [_STATE.format(at=at, zxid=zxid) for at, zxid in zip(("then", "now"), zxids, strict=True)]
-                words = _OTHERS.format(states=",".join(states), where=where, first=zxids[0], last=zxids[1])
-                self._database.execute(words, values)
-                self._others = path, first, last
-            words = f"FROM others WHERE path > ? ORDER BY path LIMIT {wanted.limit + 1:d}"
-            found = self._database.execute(words, [wanted.after.replace("/", "\1")]).fetchall()
-            more, found = len(found) > wanted.limit, found[: wanted.limit]
+                states = [
+                    _DIFF_STATE_COLUMNS.format(side=side, zxid=zxid)
+                    for side, zxid in zip(("old", "new"), zxids, strict=True)
+                ]
+                query = _CREATE_DIFF.format(states=",".join(states), where=where, first=zxids[0], last=zxids[1])
+                self._database.execute(query, values)
+                self._cached_diff = path, first_ms, last_ms
+            query = f"FROM diff WHERE path > ? ORDER BY path LIMIT {request.limit + 1:d}"
+            records = self._database.execute(query, [request.after.replace("/", "\1")]).fetchall()
+            has_more = len(records) > request.limit
+            records = records[: request.limit]
             # The states at the two points in time begin at columns 2 and 8.
             old_znodes, new_znodes = (
                 self._load_znodes(
-                    [(*row[:2], row[at], *row[at + 2 : at + 6]) for row in found if row[at + 1] != "deleted"]
+                    [
+                        (*row[:2], row[column], *row[column + 2 : column + 6])
+                        for row in records
+                        if row[column + 1] != "deleted"
+                    ]
                 )
-                for at in (2, 8)
+                for column in (2, 8)
             )
             pairs: list[tuple[PastZnode | None, PastZnode | None]] = []
             page_bytes = 0
-            for row in found:
+            for row in records:
                 old = None if row[3] == "deleted" else next(old_znodes)
                 new = None if row[9] == "deleted" else next(new_znodes)
                 pairs.append((old, new))
                 page_bytes += sum(len(znode.data or b"") for znode in (old, new) if znode is not None)
                 if page_bytes >= PAGE_DATA_BYTES:
                     break
-            since = _number(self._database, f"SELECT max(ms) FROM changes WHERE {_GAP} AND since = 0")
-            at = f"{first:d} BETWEEN since AND ms OR {last:d} BETWEEN since AND ms"
-            words = f"SELECT since, ms FROM changes WHERE {_GAP} AND since > 0 AND ({at})"
-            gaps = self._database.execute(words).fetchall()
-            closed = self._closed({znode.path for pair in pairs for znode in pair if znode is not None})
-            return Differences(pairs, more or len(pairs) < len(found), since, gaps, closed)
+            since_ms = _query_int(self._database, f"SELECT max(time_ms) FROM changes WHERE {_IS_GAP} AND since_ms = 0")
+            contains_either_time = (
+                f"{first_ms:d} BETWEEN since_ms AND time_ms OR {last_ms:d} BETWEEN since_ms AND time_ms"
+            )
+            query = (
+                f"SELECT since_ms, time_ms FROM changes WHERE {_IS_GAP} AND since_ms > 0 AND ({contains_either_time})"
+            )
+            gaps = self._database.execute(query).fetchall()
+            protected_until = self._find_protected_until(
+                {znode.path for pair in pairs for znode in pair if znode is not None}
+            )
+            return Differences(pairs, has_more or len(pairs) < len(records), since_ms, gaps, protected_until)
 
-    def _before_deletions(self, path: str, before: Place) -> Place:
-        """See `read_subtree`."""
+    def _rewind_past_deletions(self, path: str, before: Position) -> Position:
+        """Return the start of the run of deletions that removed ``path``, if any; see `read_subtree`."""
         zxid, number = before
-        top = f"SELECT min(number) FROM changes WHERE {_ITSELF} AND kind = 'deleted' AND zxid = {zxid:d}"
-        ((last,),) = self._database.execute(f"{top} AND number >= {number:d}", _of(path)).fetchall()
-        if last is None:
+        root_deletion = f"SELECT min(number) FROM changes WHERE {_IS_PATH} AND kind = 'deleted' AND zxid = {zxid:d}"
+        ((root_number,),) = self._database.execute(
+            f"{root_deletion} AND number >= {number:d}", _bind_path(path)
+        ).fetchall()
+        if root_number is None:
             return before
-        until = f"{_AT} AND kind <> 'gap' AND zxid <= {zxid:d} AND place(zxid, number) <= place({zxid:d}, {last:d})"
-        ((other,),) = self._database.execute(_LAST_OTHER.format(until=until, pause=PAUSE), _of(path)).fetchall()
-        first = (
-            f"SELECT zxid, number FROM changes WHERE {until} AND place(zxid, number) > {other:d} ORDER BY ALL LIMIT 1"
-        )
-        return min(before, *self._database.execute(first, _of(path)).fetchall())
+        condition = f"{_IN_SUBTREE} AND kind <> 'gap' AND zxid <= {zxid:d} AND sort_key(zxid, number) <= sort_key({zxid:d}, {root_number:d})"
+        ((boundary,),) = self._database.execute(
+            _SELECT_BEFORE_DELETIONS.format(until=condition, pause=MAX_DELETION_PAUSE_MS), _bind_path(path)
+        ).fetchall()
+        first_deletion = f"SELECT zxid, number FROM changes WHERE {condition} AND sort_key(zxid, number) > {boundary:d} ORDER BY ALL LIMIT 1"
+        return min(before, *self._database.execute(first_deletion, _bind_path(path)).fetchall())
 
-    def add_up(self, wanted: AddUp) -> AddedUp:
-        """Where was written, and how much. It can run beside all others."""
-        with _explained(), contextlib.closing(self._database.cursor()) as database:
-            return aggregates.add_up(database, wanted)
+    def read_write_stats(self, request: ReadWriteStats) -> WriteStats:
+        """Aggregate the writes in a time range by subtree."""
+        with _translate_errors(), contextlib.closing(self._database.cursor()) as database:
+            return aggregates.read_write_stats(database, request)
 
-    def read_sessions(self, wanted: ReadSessions) -> FoundSessions:
-        """Who wrote, and how much. It can run beside all others."""
-        with _explained(), contextlib.closing(self._database.cursor()) as database:
-            return aggregates.read_sessions(database, wanted)
+    def read_sessions(self, request: ReadSessions) -> SessionList:
+        """Aggregate the writes in a time range by session."""
+        with _translate_errors(), contextlib.closing(self._database.cursor()) as database:
+            return aggregates.read_sessions(database, request)
 
-    def read_protection(self, query: ReadProtection) -> Protection:
+    def read_protection(self, request: ReadProtection) -> Protection:
         """Return which recorded znodes were unreadable."""
-        with _explained():
+        with _translate_errors():
             ephemerals = []
-            if query.sessions:
-                statement = _EPHEMERALS.format(sessions=", ".join(f"{session:d}" for session in query.sessions))
+            if request.sessions:
+                statement = _SELECT_EPHEMERALS.format(
+                    sessions=", ".join(f"{session:d}" for session in request.sessions)
+                )
                 ephemerals = self._database.execute(statement, {"own_name": OWN_SESSION_NAME}).fetchall()
             lineage = with_ancestors(path for _, path, _ in ephemerals)
-            return Protection(self._closed({*query.paths, *lineage}), ephemerals)
+            return Protection(self._find_protected_until({*request.paths, *lineage}), ephemerals)
 
-    def _closed(self, paths: set[str]) -> dict[str, int]:
-        """As in `zkbridge.history.messages.Found`."""
-        suspects = "SELECT own FROM changes WHERE NOT readable AND own IN (SELECT key(unnest($paths)))"
-        found = self._database.execute(_CLOSED.format(suspects=suspects), {"paths": list(paths)}).fetchall()
-        return dict(found)
+    def _find_protected_until(self, paths: set[str]) -> dict[str, int]:
+        """Return `zkbridge.history.messages.ChangePage.protected_until` for the paths."""
+        candidates = (
+            "SELECT path_hash FROM changes WHERE NOT readable AND path_hash IN (SELECT hash_path(unnest($paths)))"
+        )
+        query = _SELECT_PROTECTED_UNTIL.format(candidates=candidates)
+        records = self._database.execute(query, {"paths": list(paths)}).fetchall()
+        return dict(records)
 
     @property
     def is_maintenance_due(self) -> bool:
-        """Whether so much was written that `keep_up` must run now to stay within the disk budget."""
-        return self._added - self._sorted > self._size // PARTS
+        """Whether so much was written that `run_maintenance` must run now to stay within the disk budget."""
+        return self._added_bytes - self._sorted_bytes > self._max_bytes // SORT_THRESHOLD_BUDGET_DIVISOR
 
-    def keep_up(self) -> None:
+    def run_maintenance(self) -> None:
         """Sort new rows if there are many, and apply retention by age and by size. Call it periodically."""
-        with _explained(), self._moving, contextlib.closing(self._database.cursor()) as database:
-            if self.is_maintenance_due or _number(database, "SELECT count(*) FROM recent") > RUN:
+        with _translate_errors(), self._rewrite_lock, contextlib.closing(self._database.cursor()) as database:
+            if self.is_maintenance_due or _query_int(database, "SELECT count(*) FROM recent") > SORT_THRESHOLD_ROWS:
                 self._sort_recent(database)
             now_ms = int(self._clock() * 1000)
             if now_ms >= self._next_retention_ms:
-                expired = f"zxid > (SELECT zxid FROM forgotten) AND ms < {now_ms - self._days * DAY}"
-                if zxid := _number(database, f"SELECT max(zxid) FROM changes WHERE {expired}"):
+                expired = f"zxid > (SELECT zxid FROM pruned) AND time_ms < {now_ms - self._retention_days * DAY_MS}"
+                if zxid := _query_int(database, f"SELECT max(zxid) FROM changes WHERE {expired}"):
                     self._sort_recent(database)
-                    self._forget(database, zxid)
+                    self._prune(database, zxid)
                 self._next_retention_ms = now_ms + RETENTION_INTERVAL_MS
             while self._free_space(database):
                 pass
 
     def _sort_recent(self, database: duckdb.DuckDBPyConnection) -> None:
-        added = self._added
-        if _number(database, "SELECT count(*) FROM recent"):
-            with _whole(database):
-                database.execute("INSERT INTO sorted SELECT * FROM recent ORDER BY above, own, zxid, number")
+        added_bytes = self._added_bytes
+        if _query_int(database, "SELECT count(*) FROM recent"):
+            with _transaction(database):
+                database.execute(
+                    "INSERT INTO sorted SELECT * FROM recent ORDER BY parent_hash, path_hash, zxid, number"
+                )
                 database.execute("DELETE FROM recent")
             self._checkpoint(database)
-        self._sorted = added
+        self._sorted_bytes = added_bytes
 
     def _free_space(self, database: duckdb.DuckDBPyConnection) -> bool:
         """If the disk budget is used up, shrink the larger of the two files. Return whether to check again.
 
         A burst of large values thus cannot evict the record of who changed what, nor the reverse.
         """
-        row_bytes = _number(database, _USED) / FULL
+        row_bytes = _query_int(database, _SELECT_USED_BYTES) / ROWS_FILL_RATIO
         value_bytes = self._values.size_bytes / VALUES_FILL_RATIO
         # DuckDB reuses free blocks but rarely returns them, so removing rows cannot make room in an oversized file.
-        file_bytes = (self._folder.path / FILE).stat().st_size
-        if max(row_bytes, file_bytes) + value_bytes <= self._size:
+        file_bytes = (self._directory.path / CHANGES_FILE).stat().st_size
+        if max(row_bytes, file_bytes) + value_bytes <= self._max_bytes:
             return False
-        if value_bytes > row_bytes or row_bytes + value_bytes <= self._size:
+        if value_bytes > row_bytes or row_bytes + value_bytes <= self._max_bytes:
             self._sort_recent(database)
-            expired_count = _number(database, _EXPIRE_VALUES)
+            expired_count = _query_int(database, _EXPIRE_VALUES)
             self._sweep_values(database)
             return expired_count > 0
-        if self._forget(database, _number(database, f"SELECT approx_quantile(zxid, {FEWER}) FROM {_REST}")):
+        if self._prune(
+            database, _query_int(database, f"SELECT approx_quantile(zxid, {EVICTION_RATIO}) FROM {_UNPRUNED_ROWS}")
+        ):
             return True
         # Only the last state of each znode is left.
         database.execute(f"UPDATE sorted SET data = NULL, missing = 'expired' WHERE data <> '' AND NOT {HAS_DIGEST}")
@@ -975,31 +1062,30 @@ class Store:
         self._values.sweep(digest for (digest,) in iter(result.fetchone, None))
         result.fetchall()  # An unfinished result would keep its transaction open.
 
-    def _forget(self, database: duckdb.DuckDBPyConnection, zxid: int) -> bool:
-        """Remove what was replaced until ``zxid``, and record a gap there. False if there is nothing to remove."""
+    def _prune(self, database: duckdb.DuckDBPyConnection, zxid: int) -> bool:
+        """Delete the rows that were superseded by ``zxid``, and record a gap there. Return False if ``zxid`` is 0."""
         if not zxid:
             return False
-        with _whole(database):
-            ms = _number(database, f"SELECT max(ms) FROM sorted WHERE zxid <= {zxid:d}")
-            database.execute(_OLD, {"zxid": zxid})
-            database.execute("DELETE FROM counters WHERE own NOT IN (SELECT own FROM changes)")
-            values = f"above: key(''), own: key('/'), zxid: {zxid:d}, number: {END}, ms: {ms:d}, kind: 'gap'"
+        with _transaction(database):
+            time_ms = _query_int(database, f"SELECT max(time_ms) FROM sorted WHERE zxid <= {zxid:d}")
+            database.execute(_DELETE_SUPERSEDED, {"zxid": zxid})
+            database.execute("DELETE FROM counters WHERE path_hash NOT IN (SELECT path_hash FROM changes)")
+            values = f"parent_hash: hash_path(''), path_hash: hash_path('/'), zxid: {zxid:d}, number: {GAP_NUMBER}, time_ms: {time_ms:d}, kind: 'gap'"
             database.execute(f"INSERT INTO sorted BY NAME SELECT {values}")
-            database.execute("DELETE FROM turns WHERE zxid <= ?", [zxid])
-            database.execute("UPDATE forgotten SET zxid = ?", [zxid])
+            database.execute("DELETE FROM session_events WHERE zxid <= ?", [zxid])
+            database.execute("UPDATE pruned SET zxid = ?", [zxid])
         self._checkpoint(database)
         self._sweep_values(database)
         return True
 
 
-def _number(database: duckdb.DuckDBPyConnection, words: str) -> int:
-    """The only value of a query; 0 for NULL."""
-    return int(database.execute(words).fetchall()[0][0] or 0)
+def _query_int(database: duckdb.DuckDBPyConnection, query: str) -> int:
+    """Return the single value of a query, or 0 for NULL."""
+    return int(database.execute(query).fetchall()[0][0] or 0)
 
 
 @contextlib.contextmanager
-def _whole(database: duckdb.DuckDBPyConnection) -> Iterator[None]:
-    """All of it is kept, or nothing."""
+def _transaction(database: duckdb.DuckDBPyConnection) -> Iterator[None]:
     database.execute("BEGIN")
     try:
         yield
@@ -1011,15 +1097,15 @@ def _whole(database: duckdb.DuckDBPyConnection) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def _explained() -> Iterator[None]:
-    """Convert errors of DuckDB and SQLite to `UnusableFolder`."""
+def _translate_errors() -> Iterator[None]:
+    """Convert errors of DuckDB and SQLite to `StorageError`."""
     try:
         yield
     except sqlite3.Error as error:
-        raise UnusableFolder(f"the file {VALUES_FILE} cannot be used ({error})") from error
+        raise StorageError(f"the file {VALUES_FILE} cannot be used ({error})") from error
     except duckdb.Error as error:
-        words = str(error)
-        for full in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
-            if os.strerror(full) in words:
-                raise UnusableFolder(os.strerror(full).lower()) from error
-        raise UnusableFolder(f"the file {FILE} cannot be used ({words.splitlines()[0][:200]})") from error
+        message = str(error)
+        for code in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
+            if os.strerror(code) in message:
+                raise StorageError(os.strerror(code).lower()) from error
+        raise StorageError(f"the file {CHANGES_FILE} cannot be used ({message.splitlines()[0][:200]})") from error

@@ -1,7 +1,7 @@
-"""Records the values of topics: what pages show, and would show.
+"""Record topic values as frames, for time travel.
 
-In a lab every value that a page gets is recorded. Elsewhere each topic has at most one frame a second. Measurements
-change all the time and tell little, so they come with the next other change, or after `HELD`.
+In the lab, every published value is recorded. Otherwise each topic gets at most one frame per second. Metrics change
+constantly, so they are recorded only together with another change, or after `METRICS_INTERVAL_MS`.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from urllib.parse import quote
 
 import msgspec
 
-from zkbridge.history.change_recorder import CODE, HINT, SHARE, Kept
-from zkbridge.history.frame_store import Piece, Stretches
-from zkbridge.history.time_series_store import UnusableFolder
+from zkbridge.history.change_recorder import CHANGES_BUDGET_RATIO, NOT_RECORDED_CODE, NOT_RECORDED_HINT, HistoryConfig
+from zkbridge.history.frame_store import Chunk, FrameStore
+from zkbridge.history.time_series_store import StorageError
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import CommandError, Ms, Problem
@@ -30,62 +30,59 @@ from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.subscriptions import INTERVAL, Computed, Values
 
-SESSIONS = "sessions?offset=0&limit=50"
-"""What the page Sessions first asks for."""
+SESSIONS_FIRST_PAGE = "sessions?offset=0&limit=50"
 
-TOPICS: tuple[str, ...] = (
+RECORDED_TOPICS: tuple[str, ...] = (
     *("status", "ensemble", "servers", "lab", "diagram", "groups", "summary", "timeline", "workload", "alerts"),
-    *("scenario", "classroom", SESSIONS),
+    *("scenario", "classroom", SESSIONS_FIRST_PAGE),
 )
 
+# One of these changes whenever another znode becomes the source of a name.
 NAMING_TOPICS = frozenset({"groups", "sessions"})
-"""One of these changes whenever another znode becomes the source of a name."""
 
-OTHERS = 12
-"""Groups beside the main one whose stages are recorded. If there are more, none of these is. Fewer than
-`zkbridge.overview.diagram_topic` remembers."""
+# With more groups than this besides the main one, only the main diagram is recorded. It must be less than the number of
+# diagrams that `zkbridge.overview.diagram_topic` caches.
+MAX_EXTRA_GROUPS = 12
 
-SECOND = 1_000
+SECOND_MS = 1_000
 
-HELD = 10_000
-"""ms after which measurements are recorded, if nothing else has changed."""
+METRICS_INTERVAL_MS = 10_000
 
-MEASURED = frozenset(
+# Fields, in any topic, whose changes do not trigger a frame.
+LAB_METRIC_FIELDS = frozenset(
     ("cpu", "memory", "free", "open_files", "received", "checked", "requests", "recent", "outstanding")
     + ("latency", "latency_min", "latency_max")
 )
-"""Fields with measurements, of all topics."""
 
-COUNTED = MEASURED | frozenset(
+METRIC_FIELDS = LAB_METRIC_FIELDS | frozenset(
     ("zxid", "behind", "rate", "rates", "znodes", "watches", "ephemerals", "data_size", "connections")
 )
-"""The same, outside a lab."""
 
-HEARD = {"diagram": ("nodes", {"last_seen_at"}), "sessions": ("sessions", {"last_seen_at", "expires_at", "expiry"})}
-"""Fields that are not recorded outside a lab: they are true for a second only. By topic, with the objects that have
-them."""
+# Fields that are stale within a second, and are recorded only in the lab. Maps a topic to the collection that has them
+# and their names.
+TRANSIENT_FIELDS = {
+    "diagram": ("nodes", {"last_seen_at"}),
+    "sessions": ("sessions", {"last_seen_at", "expires_at", "expiry"}),
+}
 
-PERIOD = 0.5
-"""Seconds between two writes."""
+FLUSH_INTERVAL_SECONDS = 0.5
 
-STILL = 10_000
-"""ms after which the disk is told that nothing has changed."""
+# An idle recorder still flushes this often, to record that nothing changed.
+HEARTBEAT_INTERVAL_MS = 10_000
 
-AGAIN = 10.0
-"""Seconds until the next attempt, if the disk could not be used."""
+RETRY_DELAY_SECONDS = 10.0
 
-LARGEST = 500_000
-"""Bytes of frames after which a stretch is over. If the first values of all topics are long, it is twice their size."""
+# If the initial values of a segment are large, its limit is three times their size instead.
+MAX_SEGMENT_BYTES = 500_000
 
-START = 10_000
-"""ms in which Zooscope may connect first. Until then hardly anything is known, and pages of the past would say that
-there is nothing."""
+# Recording waits this long for the first connection. Earlier frames would show an empty ensemble.
+CONNECT_GRACE_MS = 10_000
 
-SILENT = 5_000
-"""ms without a look after which something may have been missed: the process stood still, or the machine slept."""
+# A longer pause between polls is recorded as a gap: the process was suspended, or the machine slept.
+MAX_POLL_GAP_MS = 5_000
 
-BACK = 1_000
-"""ms by which the clock may be set back without a gap."""
+# Setting the clock back further than this is recorded as a gap.
+MAX_CLOCK_REWIND_MS = 1_000
 
 T = TypeVar("T")
 
@@ -94,295 +91,343 @@ logger = logging.getLogger(__name__)
 _encode = msgspec.json.Encoder().encode
 
 
-class Recording:
-    """`run` it. ``marks`` gives the marks since it was last called. ``tell`` is told why nothing can be recorded, and
-    None when that is over. ``list_sources`` returns the znodes whose data or child names the topics show now."""
+class FrameRecorder:
+    """Record topic values in segments, each of which starts with full values and continues with patches.
+
+    Args:
+        report_problem: Called with the problem when recording fails, and with None when it recovers.
+        collect_markers: Returns the markers that are new since its last call.
+        list_sources: Returns the znodes whose data or child names the topics show now.
+    """
 
     def __init__(
         self,
-        kept: Kept,
+        config: HistoryConfig,
         values: Values,
         hidden: PathFilter,
         clock: Callable[[], Ms],
-        tell: Callable[[Problem | None], None],
-        marks: Callable[[Ms], Sequence[RecordedMark]] = lambda now: (),
+        report_problem: Callable[[Problem | None], None],
+        collect_markers: Callable[[Ms], Sequence[RecordedMark]] = lambda now: (),
         *,
         lab: bool,
         list_sources: Callable[[], Collection[str]] = tuple,
     ) -> None:
-        self._kept, self._values, self._clock, self._tell, self._marks = kept, values, clock, tell, marks
+        self._config = config
+        self._values = values
+        self._clock = clock
+        self._report_problem = report_problem
+        self._collect_markers = collect_markers
         self._lab = lab
         self._list_sources = list_sources
+        # The sources of the open segment.
         self._sources: set[str] = set()
-        """The sources of the growing stretch."""
         self._new_sources: set[str] = set()
+        # Znodes that have become unreadable, and that the store has not withheld yet.
         self._protected: set[str] = set()
-        """Znodes that have become unreadable, until the file knows that."""
-        self._withholding = asyncio.Lock()
-        self._pace = INTERVAL if lab else SECOND
+        self._withhold_lock = asyncio.Lock()
+        self._poll_interval_ms = INTERVAL if lab else SECOND_MS
         rules = _encode([sorted(hidden.hidden), sorted(hidden.redacted)]).decode()
-        self._stretches = Stretches(Path(kept.folder) / "recording", int(kept.size * (1 - SHARE)), kept.days, rules)
-        # Of its own: names of servers are looked up in the usual threads, where each may hang for many seconds.
-        self._thread = ThreadPoolExecutor(1, "recording")
-        self._topics = {key: parse_topic(key) for key in TOPICS}
+        self._store = FrameStore(
+            Path(config.directory) / "recording",
+            int(config.max_bytes * (1 - CHANGES_BUDGET_RATIO)),
+            config.retention_days,
+            rules,
+        )
+        # The default executor also runs DNS lookups, each of which can block a thread for many seconds.
+        self._executor = ThreadPoolExecutor(1, "recording")
+        self._topics = {key: parse_topic(key) for key in RECORDED_TOPICS}
         self._stamps: dict[str, int] = {}
+        # The last recorded value of each topic.
         self._latest: dict[str, Json] = {}
-        """What was recorded last of each topic."""
-        self._written: dict[str, Ms] = {}
-        """When that was."""
-        self._known = 0
-        """Until when everything is recorded; 0 if nothing is."""
-        self._begin, self._first, self._follows = 0, False, False
-        """Of the stretch that grows: whether its first piece is still to be written, and whether it follows the one
-        before without a gap."""
-        self._size = self._most = 0
-        """Bytes of its frames, and how many it may have."""
+        self._recorded_at_ms: dict[str, Ms] = {}
+        # 0 while the recorder is not running.
+        self._recorded_until_ms = 0
+        self._segment_start_ms = 0
+        # Whether the first chunk of the open segment has yet to be written.
+        self._is_segment_new = False
+        # Whether the open segment follows the previous one without a gap.
+        self._is_contiguous = False
+        self._segment_bytes = 0
+        self._segment_limit_bytes = 0
         self._frames: list[bytes] = []
-        self._changes: dict[int, int] = {}
-        self._pieces: list[Piece] = []
-        """What is to be written, except for these."""
+        self._change_counts: dict[int, int] = {}
+        # The final chunks of closed segments, waiting for the next flush.
+        self._chunks: list[Chunk] = []
         self._problem: Problem | None = None
-        if lab and kept:
-            values.computed = self._hear
+        if lab and config:
+            values.computed = self._on_topic_computed
 
     def on_changes(self, changes: Sequence[Change]) -> None:
-        """The mirror has these changes."""
-        if self._kept:
+        """Count changes for the activity histogram."""
+        if self._config:
             self._new_sources.update(parent_of(change.path) for change in changes)
         for change in changes:
-            if self._known and not change.inferred and change.kind not in ("gap", "children"):
-                second = int(change.at) // SECOND * SECOND
-                self._changes[second] = self._changes.get(second, 0) + change.writes
+            if self._recorded_until_ms and not change.inferred and change.kind not in ("gap", "children"):
+                second_ms = int(change.at) // SECOND_MS * SECOND_MS
+                self._change_counts[second_ms] = self._change_counts.get(second_ms, 0) + change.writes
 
     def on_protected(self, paths: Collection[str]) -> None:
-        """These znodes have become unreadable."""
-        if self._kept:
+        """Schedule the frames derived from these newly unreadable znodes to be withheld."""
+        if self._config:
             self._protected.update(paths)
 
     async def _withhold(self) -> None:
-        """Withhold what was recorded of protected znodes. Raise `UnusableFolder`."""
-        async with self._withholding:
+        """Withhold the frames derived from protected znodes. Raise `StorageError` on failure."""
+        async with self._withhold_lock:
             if not self._protected:
                 return
             paths = set(self._protected)
-            await self._write()
-            was_recorded = await self._apart(self._stretches.withhold, paths)
+            await self._flush()
+            was_recorded = await self._run_in_thread(self._store.withhold, paths)
             self._protected -= paths
-            if was_recorded and self._begin:
-                # The next stretch must not start from the values that were recorded last.
+            if was_recorded and self._segment_start_ms:
+                # The next segment must not start from the last recorded values.
                 self._latest.clear()
                 self._stamps.clear()
-                self._most = -1
+                self._segment_limit_bytes = -1
                 await self._record_topics()
 
     async def read(self, at: Ms) -> EncodedSegment:
-        """The stretch that has this moment; or else the first one after it, or the last one. Raise `CommandError`."""
-        if self._known and at > self._known - PERIOD * 1000:
-            with contextlib.suppress(UnusableFolder):
-                await self._write()
-        found = await self._asked(self._stretches.read, at)
-        if found is None:
-            raise CommandError(CODE, "Nothing has been recorded yet.", "Try again in a few seconds.")
-        return found
+        """Return the segment that contains a point in time, or else the next one, or else the last one.
 
-    async def overview(self, wanted: ReadOverview) -> Overview:
-        """Raise `CommandError`. Each page asks for it, so a Zooscope that records nothing answers too."""
+        Raises:
+            Refused: Recording is disabled or unavailable, or nothing has been recorded yet.
+        """
+        if self._recorded_until_ms and at > self._recorded_until_ms - FLUSH_INTERVAL_SECONDS * 1000:
+            with contextlib.suppress(StorageError):
+                await self._flush()
+        segment = await self._query(self._store.read, at)
+        if segment is None:
+            raise CommandError(NOT_RECORDED_CODE, "Nothing has been recorded yet.", "Try again in a few seconds.")
+        return segment
+
+    async def overview(self, request: ReadOverview) -> Overview:
+        """Summarize the recording for the time bar. Every page requests this, so it works with recording disabled."""
         now = self._clock()
-        if not self._kept:
-            return Overview(now, now, [0] * wanted.parts, [], [], enabled=False)
-        return await self._asked(self._stretches.overview, wanted, now)
+        if not self._config:
+            return Overview(now, now, [0] * request.parts, [], [], enabled=False)
+        return await self._query(self._store.overview, request, now)
 
-    async def _asked(self, work: Callable[..., T], *arguments: object) -> T:
-        if not self._kept:
+    async def _query(self, function: Callable[..., T], *arguments: object) -> T:
+        if not self._config:
             raise CommandError(
                 "no-recording", "Recording is disabled.", "An administrator can enable it with 'history_size_mb'."
             )
         try:
             await self._withhold()
-            return await self._apart(work, *arguments)
-        except UnusableFolder as unusable:
-            raise CommandError(CODE, f"The recording cannot be read: {unusable}.", HINT) from None
+            return await self._run_in_thread(function, *arguments)
+        except StorageError as error:
+            raise CommandError(
+                NOT_RECORDED_CODE, f"The recording cannot be read: {error}.", NOT_RECORDED_HINT
+            ) from None
 
-    def _apart(self, work: Callable[..., T], *arguments: object) -> asyncio.Future[T]:
-        return asyncio.get_running_loop().run_in_executor(self._thread, work, *arguments)
+    def _run_in_thread(self, function: Callable[..., T], *arguments: object) -> asyncio.Future[T]:
+        return asyncio.get_running_loop().run_in_executor(self._executor, function, *arguments)
 
     async def run(self) -> None:
-        """Record until cancelled. What cannot be recorded is told, and tried again."""
-        while self._kept:
+        """Record until canceled. Failures are reported and retried."""
+        while self._config:
             try:
                 await self._record()
-            except UnusableFolder as unusable:
-                self._fail(str(unusable))
+            except StorageError as error:
+                self._report_failure(str(error))
             except Exception:
                 logger.exception("the recording failed")
-                self._fail("see the Zooscope log")
+                self._report_failure("see the Zooscope log")
             finally:
-                self._known = 0
-            await asyncio.sleep(AGAIN)
+                self._recorded_until_ms = 0
+            await asyncio.sleep(RETRY_DELAY_SECONDS)
         await asyncio.Event().wait()
 
     async def _record(self) -> None:
-        self._stamps, self._latest, self._pieces, self._begin = {}, {}, [], 0
-        started = written = self._clock()
+        self._stamps = {}
+        self._latest = {}
+        self._chunks = []
+        self._segment_start_ms = 0
+        started_at_ms = flushed_at_ms = self._clock()
         try:
             while True:
-                if not self._begin and self._is_connecting() and 0 <= self._clock() - started < START:
-                    await asyncio.sleep(self._pace / 1000)
+                if (
+                    not self._segment_start_ms
+                    and self._is_connecting()
+                    and 0 <= self._clock() - started_at_ms < CONNECT_GRACE_MS
+                ):
+                    await asyncio.sleep(self._poll_interval_ms / 1000)
                     continue
-                await self._look()
-                waits = self._frames or self._changes or self._clock() - written > STILL
-                if waits and not 0 <= self._clock() - written < PERIOD * 1000:
-                    await self._write()
-                    written = self._clock()
-                await asyncio.sleep(self._pace / 1000)
+                await self._poll()
+                needs_flush = (
+                    self._frames or self._change_counts or self._clock() - flushed_at_ms > HEARTBEAT_INTERVAL_MS
+                )
+                if needs_flush and not 0 <= self._clock() - flushed_at_ms < FLUSH_INTERVAL_SECONDS * 1000:
+                    await self._flush()
+                    flushed_at_ms = self._clock()
+                await asyncio.sleep(self._poll_interval_ms / 1000)
         except asyncio.CancelledError:
-            self._thread.submit(self._end, self._taken())
+            self._executor.submit(self._close_store, self._drain_chunks())
             raise
 
     def _is_connecting(self) -> bool:
         status: Json = self._values.latest(self._topics["status"], self._clock()).json
         return status.get("state") == "connecting"
 
-    async def _write(self) -> None:
-        """Raise `UnusableFolder`. A new stretch begins then."""
+    async def _flush(self) -> None:
+        """Write the buffered chunks. On `StorageError`, discard them, so that a new segment starts."""
         try:
-            await self._apart(self._stretches.add, self._taken())
-        except UnusableFolder:
-            self._begin, self._frames, self._pieces = 0, [], []
+            await self._run_in_thread(self._store.append, self._drain_chunks())
+        except StorageError:
+            self._segment_start_ms = 0
+            self._frames = []
+            self._chunks = []
             raise
         if self._problem is not None:
             logger.info("time travel recording resumed")
             self._problem = None
-            self._tell(None)
+            self._report_problem(None)
 
-    def _end(self, pieces: Sequence[Piece]) -> None:
-        with contextlib.suppress(UnusableFolder):
-            self._stretches.add(pieces)
-        self._stretches.close()
+    def _close_store(self, chunks: Sequence[Chunk]) -> None:
+        with contextlib.suppress(StorageError):
+            self._store.append(chunks)
+        self._store.close()
 
-    def _fail(self, why: str) -> None:
-        words = f"Time travel data is not being recorded: {why}."
-        if self._problem is None or self._problem.message != words:
-            logger.warning("cannot record time travel data: %s", why)
-            self._problem = Problem(CODE, words, HINT)
-            self._tell(self._problem)
+    def _report_failure(self, reason: str) -> None:
+        message = f"Time travel data is not being recorded: {reason}."
+        if self._problem is None or self._problem.message != message:
+            logger.warning("cannot record time travel data: %s", reason)
+            self._problem = Problem(NOT_RECORDED_CODE, message, NOT_RECORDED_HINT)
+            self._report_problem(self._problem)
 
-    # What is new
+    # Building frames
 
-    async def _look(self) -> None:
+    async def _poll(self) -> None:
         await self._withhold()
         await self._record_topics()
 
     async def _record_topics(self) -> None:
-        """Compute what may have changed."""
-        self._turn(int(self._clock()))
+        """Record the topics whose inputs have changed."""
+        self._advance_time(int(self._clock()))
         for topic in list(self._topics.values()):
             stamp = self._values.stamp(topic)
             if self._stamps.get(topic.key) == stamp:
                 continue
-            began = time.thread_time()
+            cpu_start = time.thread_time()
             now = self._clock()
             self._stamps[topic.key] = stamp
-            self._take(topic, self._values.latest(topic, now), now)
-            await asyncio.sleep(time.thread_time() - began)  # half of the time is for all else that the bridge does
+            self._record_value(topic, self._values.latest(topic, now), now)
+            await asyncio.sleep(time.thread_time() - cpu_start)  # Use at most half of the event loop's time.
 
-    def _follow(self) -> None:
-        """Record the stages of the groups that there are, and in a lab their timelines. Those of the main one have no
-        parameter."""
+    def _update_group_topics(self) -> None:
+        """Record a diagram for each extra group, and in the lab a timeline too. The main group needs no parameter."""
         if "groups" not in self._latest or "diagram" not in self._latest:
             return
-        others = self._latest["groups"]["groups"].keys() - {self._latest["diagram"].get("group")}
-        if len(others) > OTHERS:
-            others = set()
-        # As browsers spell it.
+        extra_groups = self._latest["groups"]["groups"].keys() - {self._latest["diagram"].get("group")}
+        if len(extra_groups) > MAX_EXTRA_GROUPS:
+            extra_groups = set()
+        # Topic keys must match what encodeURIComponent produces in the browser.
         names = ("diagram", "timeline") if self._lab else ("diagram",)
-        wanted = {*TOPICS, *(f"{name}?group=" + quote(path, safe="!*'()") for name in names for path in others)}
-        if wanted != self._topics.keys():
-            for key in self._topics.keys() - wanted:
+        keys = {
+            *RECORDED_TOPICS,
+            *(f"{name}?group=" + quote(path, safe="!*'()") for name in names for path in extra_groups),
+        }
+        if keys != self._topics.keys():
+            for key in self._topics.keys() - keys:
                 self._values.forget(self._topics.pop(key))
                 self._latest.pop(key, None)
                 self._stamps.pop(key, None)
-            self._topics |= {key: parse_topic(key) for key in wanted - self._topics.keys()}
+            self._topics |= {key: parse_topic(key) for key in keys - self._topics.keys()}
 
-    def _hear(self, topic: Topic, computed: Computed, now: Ms) -> None:
-        """Pages get this."""
+    def _on_topic_computed(self, topic: Topic, computed: Computed, now: Ms) -> None:
         try:
-            self._take(topic, computed, now)
+            self._record_value(topic, computed, now)
         except Exception:
             logger.exception("Cannot record topic %s", topic.key[:200])
 
-    def _take(self, topic: Topic, computed: Computed, now: Ms) -> None:
-        """This is the value of a topic ``now``."""
+    def _record_value(self, topic: Topic, computed: Computed, now: Ms) -> None:
+        """Append a frame if the value has changed enough since the last one."""
         value = computed.json
-        if not self._known or topic.key not in self._topics or computed.trouble is not None:
+        if not self._recorded_until_ms or topic.key not in self._topics or computed.trouble is not None:
             return
-        if not self._lab and topic.name in HEARD:
-            value = _without(value, *HEARD[topic.name])
-        before = self._latest.get(topic.key)
-        patch = create_patch(before, value) if before is not None else value
-        if before is not None:
-            soon = 0 <= now - self._written[topic.key] < HELD
-            if not patch or (soon and not _tells(before, patch, MEASURED if self._lab else COUNTED)):
+        if not self._lab and topic.name in TRANSIENT_FIELDS:
+            value = _omit_fields(value, *TRANSIENT_FIELDS[topic.name])
+        previous = self._latest.get(topic.key)
+        patch = create_patch(previous, value) if previous is not None else value
+        if previous is not None:
+            is_recent = 0 <= now - self._recorded_at_ms[topic.key] < METRICS_INTERVAL_MS
+            if not patch or (
+                is_recent
+                and not _has_non_metric_change(previous, patch, LAB_METRIC_FIELDS if self._lab else METRIC_FIELDS)
+            ):
                 return
-        self._turn(int(now))
-        self._latest[topic.key], self._written[topic.key] = value, now
+        self._advance_time(int(now))
+        self._latest[topic.key] = value
+        self._recorded_at_ms[topic.key] = now
         if topic.name in NAMING_TOPICS:
             self._new_sources.update(self._list_sources())
-        self._add(topic.key, "patch" if before is not None else "data", patch)
+        self._append_frame(topic.key, "patch" if previous is not None else "data", patch)
         if topic.key in ("groups", "diagram"):
-            self._follow()
+            self._update_group_topics()
 
-    def _turn(self, now: int) -> None:
-        """Time has passed. Begin a new stretch if the last one is long, or if something was missed."""
-        missed = not self._begin or not self._known - BACK <= now <= self._known + SILENT
-        if missed or self._size > self._most:
-            if self._begin:
-                self._pieces.append(self._piece())
-            self._known = now if missed else max(self._known, now)
-            self._begin, self._first, self._follows, self._size = self._known, True, not missed, 0
+    def _advance_time(self, now_ms: int) -> None:
+        """Advance the recording to ``now_ms``. Start a new segment after a gap, or if the open one is full."""
+        has_gap = (
+            not self._segment_start_ms
+            or not self._recorded_until_ms - MAX_CLOCK_REWIND_MS <= now_ms <= self._recorded_until_ms + MAX_POLL_GAP_MS
+        )
+        if has_gap or self._segment_bytes > self._segment_limit_bytes:
+            if self._segment_start_ms:
+                self._chunks.append(self._drain_chunk())
+            self._recorded_until_ms = now_ms if has_gap else max(self._recorded_until_ms, now_ms)
+            self._segment_start_ms = self._recorded_until_ms
+            self._is_segment_new = True
+            self._is_contiguous = not has_gap
+            self._segment_bytes = 0
             self._sources.clear()
             self._new_sources.update(self._list_sources())
             for key, value in self._latest.items():
-                self._add(key, "data", value)
-            self._most = max(LARGEST, 3 * self._size)
-        self._known = max(self._known, now)
+                self._append_frame(key, "data", value)
+            self._segment_limit_bytes = max(MAX_SEGMENT_BYTES, 3 * self._segment_bytes)
+        self._recorded_until_ms = max(self._recorded_until_ms, now_ms)
 
-    def _add(self, key: str, what: str, value: Json) -> None:
-        frame = _encode({"at": self._known, "topic": key, what: value})
+    def _append_frame(self, key: str, frame_type: str, value: Json) -> None:
+        frame = _encode({"at": self._recorded_until_ms, "topic": key, frame_type: value})
         self._frames.append(frame)
-        self._size += len(frame)
+        self._segment_bytes += len(frame)
 
-    def _taken(self) -> list[Piece]:
-        """What is to be written."""
-        pieces, self._pieces = [*self._pieces, *([self._piece()] if self._begin else [])], []
-        return pieces
+    def _drain_chunks(self) -> list[Chunk]:
+        """Remove and return everything that is waiting to be written."""
+        chunks = [*self._chunks, *([self._drain_chunk()] if self._segment_start_ms else [])]
+        self._chunks = []
+        return chunks
 
-    def _piece(self) -> Piece:
-        """What came since this was last called."""
-        frames, self._frames = b",".join(self._frames), []
-        changes, self._changes = self._changes, {}
-        first, self._first = self._first, False
+    def _drain_chunk(self) -> Chunk:
+        """Remove and return the buffered part of the open segment."""
+        frames = b",".join(self._frames)
+        self._frames = []
+        changes = self._change_counts
+        self._change_counts = {}
+        first = self._is_segment_new
+        self._is_segment_new = False
         sources = self._new_sources - self._sources
         self._sources |= sources
         self._new_sources = set()
-        marks = self._marks(self._clock())
-        return Piece(self._begin, self._known, frames, first, self._follows, changes, marks, sources)
+        marks = self._collect_markers(self._clock())
+        return Chunk(
+            self._segment_start_ms, self._recorded_until_ms, frames, first, self._is_contiguous, changes, marks, sources
+        )
 
 
-def _without(value: Json, objects: str, fields: Collection[str]) -> Json:
-    """``value`` without these ``fields`` of its ``objects``."""
-    known = {
-        ident: {field: one for field, one in known.items() if field not in fields}
-        for ident, known in value[objects].items()
+def _omit_fields(value: Json, collection: str, fields: Collection[str]) -> Json:
+    """Return a copy of ``value`` without ``fields`` in the items of ``value[collection]``."""
+    items = {
+        key: {field: content for field, content in item.items() if field not in fields}
+        for key, item in value[collection].items()
     }
-    return {**value, objects: known}
+    return {**value, collection: items}
 
 
-def _tells(before: Json, patch: Json, measured: Collection[str]) -> bool:
-    """Whether anything else has changed than what is ``measured``."""
+def _has_non_metric_change(previous: Json, patch: Json, metric_fields: Collection[str]) -> bool:
     return any(
-        field not in before or _tells(before[field], change, measured)
+        field not in previous or _has_non_metric_change(previous[field], change, metric_fields)
         if isinstance(change, dict)
-        else field not in measured
+        else field not in metric_fields
         for field, change in patch.items()
     )

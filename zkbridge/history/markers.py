@@ -1,4 +1,4 @@
-"""The events that somebody looks for in the recording, in words, read off the log and the alerts. Pure."""
+"""Markers for the time travel bar, derived from the event log and from alerts."""
 
 from __future__ import annotations
 
@@ -14,13 +14,12 @@ from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
 from zkbridge.protocol.recording import MarkerKind, RecordedMark
 
-SETTLED = 2_000
-"""ms after which the cause of an event is known, and the names of those in it."""
+# After this delay, an event's cause and the names of the sessions involved are known.
+SETTLE_DELAY_MS = 2_000
 
-MOST = 1_000
-"""Events that wait for this."""
+MAX_PENDING_EVENTS = 1_000
 
-KINDS: dict[type[Event], MarkerKind] = {
+MARKER_KINDS: dict[type[Event], MarkerKind] = {
     ev.LeaderElected: "leader",
     ev.LeaderLost: "leader",
     ev.ServerLeading: "leader",
@@ -43,70 +42,69 @@ KINDS: dict[type[Event], MarkerKind] = {
 }
 
 
-class Marks:
-    """Call `take` now and then."""
+class MarkerCollector:
+    """Buffer notable events and alerts until `collect` turns them into markers."""
 
-    def __init__(self, chronicle: EventCorrelator, alerts: Alerts) -> None:
-        self._chronicle = chronicle
-        self._events = deque[Event](maxlen=MOST)
-        self._alerts = deque[AlertEvent](maxlen=MOST)
-        self._leaders = deque[RecordedMark](maxlen=MOST)
-        self._leader = ""
-        """Of the class."""
-        chronicle.log.listeners.append(self._hear)
+    def __init__(self, correlator: EventCorrelator, alerts: Alerts) -> None:
+        self._correlator = correlator
+        self._events = deque[Event](maxlen=MAX_PENDING_EVENTS)
+        self._alerts = deque[AlertEvent](maxlen=MAX_PENDING_EVENTS)
+        self._leader_markers = deque[RecordedMark](maxlen=MAX_PENDING_EVENTS)
+        self._classroom_leader = ""
+        correlator.log.listeners.append(self._on_event)
         alerts.readers.append(self._alerts.append)
 
-    def _hear(self, event: Event) -> None:
-        if type(event) in KINDS and event.at >= self._chronicle.started_at and not event.is_inferred:
+    def _on_event(self, event: Event) -> None:
+        if type(event) in MARKER_KINDS and event.at >= self._correlator.started_at and not event.is_inferred:
             self._events.append(event)
 
     def retain(self, is_visible: Callable[[Event], bool], is_allowed: Callable[[Sources], bool]) -> None:
         """Forget the pending events and alerts that may no longer be shown."""
-        self._events = deque(filter(is_visible, self._events), MOST)
+        self._events = deque(filter(is_visible, self._events), MAX_PENDING_EVENTS)
         for alert in list(self._alerts):
             if alert.subject.startswith("/") and not is_allowed(Sources([alert.subject])):
                 self._alerts.remove(alert)
 
-    def on_class(self, value: Classroom) -> None:
-        """Phones are not in the log of events. Of them, people look for changes of the leader."""
-        phone = value.phones.get(value.leader)
-        if phone is not None and value.leader != self._leader:
-            at = phone.since if phone.fired_at is None else phone.fired_at
-            if at >= self._chronicle.started_at:
-                self._leaders.append(
+    def on_classroom(self, classroom: Classroom) -> None:
+        """Mark changes of the classroom's leader, which do not appear in the event log."""
+        participant = classroom.phones.get(classroom.leader)
+        if participant is not None and classroom.leader != self._classroom_leader:
+            elected_at_ms = participant.since if participant.fired_at is None else participant.fired_at
+            if elected_at_ms >= self._correlator.started_at:
+                self._leader_markers.append(
                     RecordedMark(
-                        at,
+                        elected_at_ms,
                         "leader",
-                        f"{value.leader} leads {CLASSROOM_PATH}",
+                        f"{classroom.leader} leads {CLASSROOM_PATH}",
                         CLASSROOM_PATH,
                         Sources([CLASSROOM_PATH]),
                     )
                 )
-        self._leader = value.leader
+        self._classroom_leader = classroom.leader
 
-    def take(self, now: Ms) -> list[RecordedMark]:
-        """Those that are new."""
-        marks = list(self._leaders)
-        self._leaders.clear()
+    def collect(self, now: Ms) -> list[RecordedMark]:
+        """Return the markers that have become ready since the last call."""
+        markers = list(self._leader_markers)
+        self._leader_markers.clear()
         while self._alerts:
             alert = self._alerts.popleft()
             # The text of an alert about a znode can depend on any of its descendants, so it declares no sources.
             sources = None if alert.subject.startswith("/") else Sources()
-            marks.append(RecordedMark(alert.at, "alert", alert.message, "", sources))
-        waiting = [event for event in self._events if 0 <= now - event.at < SETTLED]
+            markers.append(RecordedMark(alert.at, "alert", alert.message, "", sources))
+        unsettled = [event for event in self._events if 0 <= now - event.at < SETTLE_DELAY_MS]
         for event in self._events:
-            if event not in waiting and self._matters(event):
-                text = format_sentence(event, self._chronicle)
-                sources = event_sources(event, self._chronicle)
-                marks.append(RecordedMark(event.at, KINDS[type(event)], text, event.group, sources))
-        self._events = deque(waiting, MOST)
-        return marks
+            if event not in unsettled and self._is_notable(event):
+                text = format_sentence(event, self._correlator)
+                sources = event_sources(event, self._correlator)
+                markers.append(RecordedMark(event.at, MARKER_KINDS[type(event)], text, event.group, sources))
+        self._events = deque(unsettled, MAX_PENDING_EVENTS)
+        return markers
 
-    def _matters(self, event: Event) -> bool:
+    def _is_notable(self, event: Event) -> bool:
         if isinstance(event, ev.SessionEnded) and session_end_cause(event) not in ("expired", "ended"):
-            return False  # clients close their sessions all the time
+            return False  # Clients close their sessions routinely.
         if isinstance(event, ev.ProcessStarted) and event.mode is ev.StartMode.FIRST:
             return False
         if isinstance(event, ev.ServerDown) and event.cause is not None:
-            return False  # The cause has a mark of its own.
-        return not is_implied(event, self._chronicle)
+            return False  # The cause has its own marker.
+        return not is_implied(event, self._correlator)

@@ -1,7 +1,7 @@
-"""What the bridge and its history process say to each other. Pure.
+"""The protocol between the bridge and its history process.
 
-Each message is msgpack after its length in `LENGTH` bytes. The process answers each question of the bridge, in order.
-Those of `LONG` have an order of their own, so that no other question waits for them.
+Each message is msgpack with a length prefix. The process responds to every request, in order. Each `SlowRequest` goes
+to a separate queue, so that it delays no other request. Timestamps are Unix time in milliseconds.
 """
 
 from __future__ import annotations
@@ -14,236 +14,262 @@ from zkbridge.model.znode import PackedZnode
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.znodes import MissingValue, ZnodeKind
 
-LENGTH = 4
+LENGTH_PREFIX_BYTES = 4
 
-END = (1 << 32) - 1
-"""The ``number`` of a gap: it comes after all changes with its zxid."""
+# The `number` of a gap row, which sorts after all changes with the same zxid.
+GAP_NUMBER = (1 << 32) - 1
 
-FOUND = 1_000_000_000
-"""Rows from this ``number`` on, except for gaps, were found by a comparison. Nobody heard of these changes when they
-were made."""
+# Changes with at least this `number` were not observed when they happened. They were inferred by reconciling the
+# history with the tree.
+MIN_RECONCILED_NUMBER = 1_000_000_000
 
-Place = tuple[int, int]
-"""Of a row in the order of all rows: its zxid and its number."""
+# The sort key of a row: its zxid and its number.
+Position = tuple[int, int]
 
 
 class Row(msgspec.Struct, frozen=True, gc=False):
-    """One change of one znode, or a gap: a time in which changes were not heard. Times are ms since 1970."""
+    """One change to one znode, or a gap: an interval in which changes were not observed."""
 
+    # For a gap, the last transaction before it.
     zxid: int
-    """Of a gap: the last transaction before it."""
+    # Orders the rows that share a zxid.
     number: int
-    """Its place among the rows with this zxid."""
-    ms: int
-    """Of a gap: its end."""
+    # For a gap, its end.
+    time_ms: int
     kind: Literal["created", "data", "deleted", "acl", "gap"]
     parent: Path = ""
+    # Together with `parent`, the path. Both are empty for a gap.
     name: str = ""
-    """The path, in two parts; '' for a gap."""
+    # The data version, or the ACL version for an 'acl' row; -1 if unknown.
     version: int = -1
-    """Of the data, or with 'acl' of the ACL; -1 if it is not known."""
+    # The number of writes coalesced into this row. Only the value of the last one is known.
     writes: int = 1
-    """How many writes this row stands for. Only the last one's data are known."""
     session: int = 0
-    who: str = ""
-    sure: bool = True
-    """Whether the zxid is exact. Otherwise it is the highest that it can have been."""
+    author: str = ""
+    # If False, `zxid` is only an upper bound.
+    is_exact: bool = True
+    # Whether Zooscope can read the znode after this change; None if the change does not reveal that.
     readable: bool | None = None
-    """Whether Zooscope's identity may read the znode after this change; None if this says nothing about it."""
     data: bytes | None = None
+    # Why the value of a write is missing; '' if `data` is the value.
     missing: MissingValue = ""
-    """Why the value of a write is missing; '' if ``data`` is the value."""
+    # A JSON list of ACL entries; '' if unknown.
     acl: str = ""
-    """JSON: a list of entries; '' if it is not known."""
-    since: int = 0
-    """The beginning of a gap; 0 if nothing was recorded before it."""
+    # The start of a gap; 0 if nothing was recorded before it.
+    since_ms: int = 0
+    # Set on 'created' rows; '' if unknown.
     znode_kind: ZnodeKind | Literal[""] = ""
-    """Of 'created'; '' if it is not known."""
+    # The length of the value in bytes; -1 if it is unknown. It can be -1 if `data` has the value.
     size: int = -1
-    """The length of the value in bytes; -1 if it is unknown. It can be -1 if ``data`` has the value."""
-    stamp: int = 0
-    """When the leader made the change, by its clock; 0 if that is ``ms``, or not known."""
-    ttl: int = 0
-    """ms; of 'created', for a TTL znode."""
+    # The time of the change on the leader's clock; 0 if it is unknown or equal to `time_ms`.
+    leader_time_ms: int = 0
+    # Set on the 'created' row of a TTL znode.
+    ttl_ms: int = 0
 
 
-class Turn(msgspec.Struct, frozen=True, gc=False):
-    """The beginning or the end of a session, as the leader told it."""
+class SessionEvent(msgspec.Struct, frozen=True, gc=False):
+    """The opening or closing of a session, as reported by the transaction stream."""
 
     session: int
     zxid: int
-    ms: int
+    time_ms: int
     closed: bool
+    # Whether the session closed without a request from its client.
     expired: bool = False
-    """Of an end: its client did not ask for it."""
-    timeout: int = 0
-    """Of a beginning, in ms."""
+    # Set when the session opens.
+    timeout_ms: int = 0
+    # Set when the session closes, if known: its name, its client's address, and the user who ended it.
     name: str = ""
     client: str = ""
-    asker: str = ""
-    """Of an end: what it was called, the address of its client, and the person who asked for the end, as far as they
-    were known."""
+    ended_by: str = ""
 
 
 class Setup(msgspec.Struct, frozen=True, tag=True):
-    """The first message. ``size``: bytes that the history may have on disk. ``hidden`` and ``redacted``: as in
-    `zkbridge.model.hidden`; what an earlier run kept of these is removed."""
+    """Open the store. This must be the first request.
 
-    folder: str
-    size: int
-    days: int
+    ``hidden`` and ``redacted`` are as in `zkbridge.model.hidden`. Anything recorded earlier for these paths is purged.
+    """
+
+    directory: str
+    max_bytes: int
+    retention_days: int
     hidden: tuple[Path, ...] = ()
     redacted: tuple[Path, ...] = ()
 
 
-class Add(msgspec.Struct, frozen=True, tag=True):
-    """New rows, and until when all changes are known. With ``anew``, they replace all rows from this zxid on, and gaps
-    that began after ``since`` (ms): the leader tells everything that happened after that.
-    ``place``: how far it has told (`zkbridge.zookeeper.learner.Learner.place`); None if this is as before."""
+class Append(msgspec.Struct, frozen=True, tag=True):
+    """Append rows and session events.
+
+    Attributes:
+        complete_until_ms: All changes up to this time are now recorded; 0 leaves the stored time unchanged.
+        overwrite_from_zxid: If not 0, first delete all rows from this zxid on, and the gaps that began after
+            ``since_ms``.
+        resume_state: The learner's position in the transaction stream; None leaves the stored one unchanged.
+        since_ms: The transaction stream covers everything after this time.
+    """
 
     rows: list[Row]
-    until: int
-    anew: int = 0
-    turns: list[Turn] = []
-    place: bytes | None = None
-    since: int = 0
+    complete_until_ms: int
+    overwrite_from_zxid: int = 0
+    session_events: list[SessionEvent] = []
+    resume_state: bytes | None = None
+    since_ms: int = 0
 
 
-class Listed(msgspec.Struct, frozen=True, tag=True):
-    """Some znodes as they are now, by path."""
+class SnapshotChunk(msgspec.Struct, frozen=True, tag=True):
+    """A part of the current tree, staged for `Reconcile`."""
 
     znodes: dict[Path, PackedZnode]
-    locked: frozenset[Path] = frozenset()
-    """Those that Zooscope may not read."""
-    kinds: int = 0
-    """As in `zkbridge.mirror.tree.Tree`."""
-    first: bool = False
-    """A comparison begins. An earlier one that was not ended is forgotten."""
+    unreadable: frozenset[Path] = frozenset()
+    # As in `zkbridge.mirror.tree.Tree`.
+    kinds_known_zxid: int = 0
+    # Whether this chunk starts a new snapshot, discarding any unfinished one.
+    is_first: bool = False
     redacted: frozenset[Path] = frozenset()
 
 
-class Compare(msgspec.Struct, frozen=True, tag=True):
-    """The whole tree has been sent in `Listed`. Add what is different from the history. ``zxid`` and ``ms``: when the
-    first of them was sent."""
+class Reconcile(msgspec.Struct, frozen=True, tag=True):
+    """Record the differences between the history and the staged snapshot.
+
+    ``zxid`` and ``time_ms`` describe the tree when the first `SnapshotChunk` was sent.
+    """
 
     zxid: int
-    ms: int
+    time_ms: int
 
 
 class ReadPending(msgspec.Struct, frozen=True, tag=True):
-    """Read a page of the rows whose values may still be in ZooKeeper, smallest first. The answer is `Found`."""
+    """Read a `ChangePage` of the rows whose values may still be in ZooKeeper, smallest first."""
 
 
-class Fill(msgspec.Struct, frozen=True, tag=True):
+class FillValues(msgspec.Struct, frozen=True, tag=True):
     """Set ``data`` and ``missing`` of rows from `ReadPending`."""
 
     rows: list[Row]
 
 
-class Rule(msgspec.Struct, frozen=True, gc=False):
-    """``acl`` as in `Row`, its version, and what kind of znode it is: '' if it is persistent or ephemeral."""
+class ZnodeMetadata(msgspec.Struct, frozen=True, gc=False):
+    """Attributes that watches do not report. ``znode_kind`` is '' for persistent and ephemeral znodes."""
 
     acl: str
     aversion: int
     znode_kind: Literal["", "container", "ttl"]
-    ttl: int
+    ttl_ms: int
 
 
-class Ruled(msgspec.Struct, frozen=True, tag=True):
-    """ACLs and kinds, of all znodes that existed after the transaction ``zxid``. Those that ``rules`` does not have are
-    `zkbridge.protocol.editing.OPEN` since they were created."""
+class FillMetadata(msgspec.Struct, frozen=True, tag=True):
+    """Set the ACLs and kinds of all znodes that existed after transaction ``zxid``.
+
+    Znodes that are not in ``metadata`` have had the open ACL since their creation.
+    """
 
     zxid: int
-    ms: int
-    rules: dict[Path, Rule]
+    time_ms: int
+    metadata: dict[Path, ZnodeMetadata]
 
 
-class Read(msgspec.Struct, frozen=True, tag=True):
-    """Read rows of a znode, and with ``below`` of all below it. ``kind``: only of this kind, or ''. ``text``: only of
-    paths that have it, in any case of letters. ``session``: only its changes. ``first`` and ``last``: ms. ``after`` and
-    ``before``: only rows beyond these. ``latest``: the last ``limit`` rows of all these, and not the first. ``gaps``:
-    also the gaps among them. ``data``: whether to load values, which can end the page before ``limit``."""
+class ReadChanges(msgspec.Struct, frozen=True, tag=True):
+    """Read a page of the changes to a znode or a subtree.
+
+    Attributes:
+        kind: If not empty, only changes of this kind.
+        text: Only paths that contain this text, ignoring case.
+        after: Exclusive lower bound.
+        before: Exclusive upper bound.
+        latest: Return the last ``limit`` matches instead of the first.
+        session: If not 0, only changes made by this session.
+        include_data: Load the values, which can end the page before ``limit``.
+    """
 
     path: Path
-    below: bool = False
+    recursive: bool = False
     kind: str = ""
     text: str = ""
-    first: int = 0
-    last: int = 1 << 62
-    after: Place | None = None
-    before: Place | None = None
+    first_ms: int = 0
+    last_ms: int = 1 << 62
+    after: Position | None = None
+    before: Position | None = None
     limit: int = 100
     latest: bool = False
-    gaps: bool = False
+    include_gaps: bool = False
     session: int = 0
-    data: bool = True
+    include_data: bool = True
+    # Omit the descendants of these znodes, each up to the given zxid.
     excluded: dict[Path, int] = {}
-    """Omit the descendants of these znodes, each up to the given zxid."""
 
 
 class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
-    """Read the znodes that existed at and below ``path`` just before the change at ``before``; see
-    `zkbridge.history.change_store.Store.read_subtree`. ``after``: only those that come later in the order of
-    subtrees."""
+    """Read a page of the subtree at ``path`` as it was just before the change at ``before``.
+
+    ``after`` is the last path of the previous page. See `zkbridge.history.change_store.ChangeStore.read_subtree`.
+    """
 
     path: Path
-    before: Place
+    before: Position
     after: Path = ""
     limit: int = 500
 
 
 class ReadDirectory(msgspec.Struct, frozen=True, tag=True):
-    """Read a znode as it was ``at`` a moment (ms), and some of its children: those from ``offset`` on whose names have
-    ``text``, in an ``order`` of `zkbridge.znodes.children_topic.ORDERS`."""
+    """Read a znode and a page of its children at a point in time.
+
+    ``text`` filters the children by name. ``order`` is one of `zkbridge.znodes.children_topic.ORDERS`.
+    """
 
     path: Path
-    at: int
+    at_ms: int
     order: str = "name"
     text: str = ""
     offset: int = 0
     limit: int = 0
-    whole: bool = False
-    """Also the data of the znode itself."""
+    # Whether to load the value and the full Stat of the znode itself.
+    include_data: bool = False
 
 
 class ReadLog(msgspec.Struct, frozen=True, tag=True):
-    """Read the last changes ``at`` a moment (ms), at and below ``path``."""
+    """Read the latest changes in the subtree at ``path``, as of a point in time."""
 
     path: Path
-    at: int
+    at_ms: int
     limit: int
 
 
 class ReadDifferences(msgspec.Struct, frozen=True, tag=True):
-    """Read the znodes at and below ``path`` that were others at ``last`` than at ``first`` (ms). ``after``: as in
-    `ReadSubtree`."""
+    """Read a page of the diff of a subtree between two points in time. ``after`` is as in `ReadSubtree`."""
 
     path: Path
-    first: int
-    last: int
+    first_ms: int
+    last_ms: int
     after: Path = ""
     limit: int = 500
 
 
-class AddUp(msgspec.Struct, frozen=True, tag=True):
-    """Add up what was written from ``first`` to ``last`` (ms), and where; with a ``session``, only its writes.
-    ``paths``: places that are wanted in any case. ``each``: bytes that a znode takes besides its path and its data; 0
-    if nobody wants to know what has grown."""
+class ReadWriteStats(msgspec.Struct, frozen=True, tag=True):
+    """Aggregate the writes in a time range by subtree.
 
-    first: int = 0
-    last: int = 1 << 62
+    Attributes:
+        session: If not 0, count only the writes of this session.
+        paths: Subtrees to report in addition to the busiest ones.
+        znode_overhead_bytes: The size of a znode excluding its path and data; 0 skips the growth calculation.
+    """
+
+    first_ms: int = 0
+    last_ms: int = 1 << 62
     session: int = 0
     paths: list[Path] = []
-    each: int = 0
+    znode_overhead_bytes: int = 0
 
 
 class ReadSessions(msgspec.Struct, frozen=True, tag=True):
-    """Read who wrote from ``first`` to ``last`` (ms) at and below ``path``, and how much; those that wrote most come
-    first. ``session``: only this one. ``text``: only those that have it in their id, name or address, in any case of
-    letters."""
+    """Read the sessions that wrote to a subtree in a time range, most active first.
 
-    first: int = 0
-    last: int = 1 << 62
+    Attributes:
+        session: If not 0, only this session.
+        text: Only sessions whose name or client address contains this text, ignoring case.
+    """
+
+    first_ms: int = 0
+    last_ms: int = 1 << 62
     path: Path = "/"
     session: int = 0
     text: str = ""
@@ -258,121 +284,122 @@ class ReadProtection(msgspec.Struct, frozen=True, tag=True):
 
 
 class ReadSpan(msgspec.Struct, frozen=True, tag=True):
-    """Read the whole tree as it was at the moment ``first``, and the changes after it until ``last`` (ms): so many
-    ``znodes`` and ``changes`` at the most."""
+    """Read the whole tree at ``first_ms``, and the changes from then until ``last_ms``."""
 
-    first: int
-    last: int
-    znodes: int
-    changes: int
+    first_ms: int
+    last_ms: int
+    max_znodes: int
+    max_changes: int
     max_value_bytes: int
     max_total_bytes: int
 
 
-Question = (
+Request = (
     Setup
-    | Add
-    | Listed
-    | Compare
-    | Ruled
-    | Fill
+    | Append
+    | SnapshotChunk
+    | Reconcile
+    | FillMetadata
+    | FillValues
     | ReadPending
-    | Read
+    | ReadChanges
     | ReadSubtree
     | ReadDirectory
     | ReadLog
     | ReadDifferences
-    | AddUp
+    | ReadWriteStats
     | ReadSessions
     | ReadSpan
     | ReadProtection
 )
 
-WRITES = Add | Listed | Compare | Ruled | Fill
+WriteRequest = Append | SnapshotChunk | Reconcile | FillMetadata | FillValues
 
-LONG = AddUp | ReadSessions | ReadSpan
-"""Questions that can take seconds, because all rows of a long time are read."""
+# These scan all rows in a time range, which can take seconds.
+SlowRequest = ReadWriteStats | ReadSessions | ReadSpan
 
 
 class Done(msgspec.Struct, frozen=True, tag=True):
-    """It was done."""
+    """The response to a `WriteRequest`."""
 
 
 class Opened(msgspec.Struct, frozen=True, tag=True):
-    """The answer to `Setup`. ``place`` and ``since``: the last ones in `Add`, also of earlier runs. The history has
-    everything until that place. ``owners``: as in `zkbridge.model.transactions.Missed`, at that place."""
+    """The response to `Setup`: what the learner needs to resume where an earlier run stopped.
 
-    place: bytes = b""
+    ``resume_state`` and ``since_ms`` come from the last `Append`, and the history is complete up to that state.
+    ``owners`` maps the container and TTL znodes that existed then to their ephemeralOwner values.
+    """
+
+    resume_state: bytes = b""
     owners: dict[Path, int] = {}
-    since: int = 0
+    since_ms: int = 0
 
 
-class Found(msgspec.Struct, frozen=True, tag=True):
-    """The answer to `Read`, oldest first."""
+class ChangePage(msgspec.Struct, frozen=True, tag=True):
+    """The response to `ReadChanges`, oldest first."""
 
     rows: list[Row]
-    closed: dict[Path, int] = {}
-    """Paths of these at which there was a znode that Zooscope could not read in the end, and the last zxid before there
-    was another one. Anybody could have made that."""
+    # For each path whose znode ended up unreadable, the last zxid before another znode replaced it. Anyone could have
+    # created the replacement, so its ACL must not expose the values of its predecessor.
+    protected_until: dict[Path, int] = {}
+    # Client addresses by session, where known.
     clients: dict[int, str] = {}
-    """The addresses of the clients of their sessions, where they are known."""
 
 
 class Failed(msgspec.Struct, frozen=True, tag=True):
-    """The history cannot be used. ``why``: for people, in lower case and without a full stop."""
+    """The history is unusable. ``reason`` is shown to users, and is in lower case without a period."""
 
-    why: str
+    reason: str
 
 
 class QueryFailed(msgspec.Struct, frozen=True, tag=True):
-    """The answer to a read that failed. The process continues. ``is_long``: the read was one of `LONG`."""
+    """The response to a read that failed. The process continues. ``is_slow`` identifies the request's queue."""
 
     reason: str
-    is_long: bool
+    is_slow: bool
 
 
 class PastZnode(msgspec.Struct, frozen=True, gc=False):
-    """A znode as it was. ``zxid``, ``version``, ``data`` and ``missing`` are of the last write, as in `Row`."""
+    """A znode at a point in time. ``zxid``, ``version``, ``data`` and ``missing`` describe its last write."""
 
     path: Path
+    # '' if unknown.
     kind: ZnodeKind | Literal[""]
-    """'' if it is not known."""
+    # The session that created it.
     owner: int
-    """The session that created it."""
+    # As in `Row`.
     acl: str
-    """As in `Row`."""
-    ttl: int
-    """ms; 0 if it has none, or if it is not known."""
+    # 0 if there is no TTL or it is unknown.
+    ttl_ms: int
     zxid: int
     version: int
     data: bytes | None
     missing: MissingValue
+    # One more than the highest number of a recorded sequential child. Only set by `ReadSubtree`.
     sequence_counter: int = 0
-    """One more than the highest number of a recorded sequential child. Only set by `ReadSubtree`."""
 
 
 class PastSubtree(msgspec.Struct, frozen=True, tag=True):
-    """The answer to `ReadSubtree`: parents first, and sorted by the segments of their paths."""
+    """The response to `ReadSubtree`, sorted by path segments, so that parents come first."""
 
     znodes: list[PastZnode]
-    before: Place
-    """The moment that was chosen. Ask for the next znodes with it."""
-    more: bool
-    """Whether there are znodes after these."""
-    closed: dict[Path, int] = {}
-    """As in `Found`."""
+    # The position that the store chose. Pass it when requesting the next page.
+    before: Position
+    has_more: bool
+    # As in `ChangePage`.
+    protected_until: dict[Path, int] = {}
 
 
-class Logged(msgspec.Struct, frozen=True, gc=False):
-    """A row without its data, and whose the znode was if it was ephemeral: the session, and what that was called."""
+class LogEntry(msgspec.Struct, frozen=True, gc=False):
+    """A row without its value. ``owner`` and ``owner_name`` identify the session of an ephemeral znode."""
 
     row: Row
     owner: int = 0
-    holder: str = ""
+    owner_name: str = ""
 
 
-class Former(msgspec.Struct, frozen=True, gc=False):
-    """A znode as it was. ``missing``: as in `Row`."""
+class DirectoryEntry(msgspec.Struct, frozen=True, gc=False):
+    """A znode at a point in time, in the mirror's packed form. ``missing`` is as in `Row`."""
 
     path: Path
     packed: PackedZnode
@@ -380,172 +407,166 @@ class Former(msgspec.Struct, frozen=True, gc=False):
 
 
 class PastDirectory(msgspec.Struct, frozen=True, tag=True):
-    """The answer to `ReadDirectory`."""
+    """The response to `ReadDirectory`."""
 
-    znodes: list[Former]
-    """First the znode itself. If there is none, it did not exist."""
+    # The znode itself, then its children. Empty if the znode did not exist.
+    znodes: list[DirectoryEntry]
+    # The number of children that match the filter.
     total: int
-    """Children whose names have the text."""
-    log: list[Logged]
-    """Oldest first: the last change of each of these znodes, and of its children; and what was deleted shortly before
-    the moment."""
-    since: int = 0
-    """When the first of all recorded changes was heard (ms). What existed before is not known."""
-    kinds: int = 0
-    """As in `zkbridge.mirror.tree.Tree`."""
-    closed: dict[Path, int] = {}
-    """As in `Found`."""
+    # Oldest first: the last change to each of these znodes and to its list of children, plus recent deletions.
+    log: list[LogEntry]
+    # When the history begins.
+    since_ms: int = 0
+    # As in `zkbridge.mirror.tree.Tree`.
+    kinds_known_zxid: int = 0
+    # As in `ChangePage`.
+    protected_until: dict[Path, int] = {}
 
 
 class Differences(msgspec.Struct, frozen=True, tag=True):
-    """The answer to `ReadDifferences`: each znode at both moments, or None where it did not exist. They are sorted as
-    those of `PastSubtree`."""
+    """The response to `ReadDifferences`, sorted like `PastSubtree`.
+
+    Each pair has a znode at both points in time, or None where it did not exist.
+    """
 
     pairs: list[tuple[PastZnode | None, PastZnode | None]]
-    more: bool
-    since: int
-    """When the record begins."""
+    has_more: bool
+    # When the history begins.
+    since_ms: int
+    # The start and end of each gap that contains one of the two points in time.
     gaps: list[tuple[int, int]]
-    """Times in which Zooscope did not hear all changes, and in which one of the moments lies."""
-    closed: dict[Path, int] = {}
-    """As in `Found`."""
+    # As in `ChangePage`.
+    protected_until: dict[Path, int] = {}
 
 
 class Protection(msgspec.Struct, frozen=True, tag=True):
-    """The answer to `ReadProtection`."""
+    """The response to `ReadProtection`."""
 
+    # As in `ChangePage`. It also covers the ephemerals and their ancestors.
     protected_until: dict[Path, int]
-    """Like ``closed`` in `Found`. It also covers the ephemerals and their ancestors."""
+    # Session, path and czxid of ephemerals: every one that was ever unreadable, and one for each other parent.
     ephemerals: list[tuple[int, Path, int]]
-    """Session, path and czxid of ephemerals: every one that was ever unreadable, and one for each other parent."""
 
 
 class PastLog(msgspec.Struct, frozen=True, tag=True):
-    """The answer to `ReadLog`, oldest first."""
+    """The response to `ReadLog`, oldest first."""
 
-    log: list[Logged]
-    last: int
-    """How many changes there were until then, in the whole tree."""
+    log: list[LogEntry]
+    # The number of changes in the whole tree up to that time.
+    change_count: int
+    # The number of writes that those changes represent.
     writes: int
-    """How many writes these stand for."""
 
 
-class Writes(msgspec.Struct, frozen=True, gc=False):
-    """What one session wrote."""
+class SessionWrites(msgspec.Struct, frozen=True, gc=False):
+    """The number of writes that one session made."""
 
+    # 0 for writes whose session is unknown.
     session: int
-    """0 if it is not known whose these are."""
+    # The name recorded with the writes; '' if there was none, or more than one.
     name: str
-    """What it was called then; '' if nothing named it, or if several names did."""
     writes: int
 
 
-class Written(msgspec.Struct, frozen=True):
-    """What was written at and below ``path``."""
+class SubtreeWrites(msgspec.Struct, frozen=True):
+    """Write statistics for the subtree at ``path``."""
 
     path: Path
     writes: int
     created: int
     deleted: int
-    """Znodes."""
-    by: list[Writes]
-    """The sessions that wrote most there."""
-    grown: int = 0
-    """Bytes; less than 0 if it takes less now."""
+    # The most active sessions.
+    writers: list[SessionWrites]
+    # Negative if the subtree shrank.
+    growth_bytes: int = 0
 
 
-class AddedUp(msgspec.Struct, frozen=True, tag=True):
-    """The answer to `AddUp`. ``since``: from when on (ms) it is known; ``whole``: of everything."""
+class WriteStats(msgspec.Struct, frozen=True, tag=True):
+    """The response to `ReadWriteStats`. ``since_ms`` is the start of the range that the history covers."""
 
-    since: int
-    whole: Written
-    places: list[Written]
-    """Those where most was written, and those that grew most; see `zkbridge.model.subtree_sizes`."""
+    since_ms: int
+    total: SubtreeWrites
+    # The busiest and the fastest-growing subtrees; see `zkbridge.model.subtree_sizes`.
+    subtrees: list[SubtreeWrites]
 
 
 class PastSession(msgspec.Struct, frozen=True):
-    """One session, as far as it is known. Times are ms since 1970, or 0."""
+    """The recorded activity of one session. Unknown timestamps are 0."""
 
     session: int
     name: str
+    # Excludes the deletion of its ephemerals when it closed.
     writes: int
-    """Its own: without the deletions at its end."""
     created: int
     deleted: int
-    first: int
-    last: int
-    """Its first and its last write of those that were asked for."""
-    opened: int = 0
-    timeout: int = 0
-    """ms."""
-    closed: int = 0
-    zxid: int = 0
-    """The transaction that ended it."""
+    # The first and last write in the requested range.
+    first_ms: int
+    last_ms: int
+    opened_ms: int = 0
+    timeout_ms: int = 0
+    closed_ms: int = 0
+    close_zxid: int = 0
     expired: bool = False
-    """It was not closed by its client."""
+    # The client's address.
     client: str = ""
-    """Its address."""
-    by: str = ""
-    """The person who ended it."""
+    # The user who ended the session.
+    ended_by: str = ""
 
 
-class FoundSessions(msgspec.Struct, frozen=True, tag=True):
-    """The answer to `ReadSessions`. ``since``: as in `AddedUp`."""
+class SessionList(msgspec.Struct, frozen=True, tag=True):
+    """The response to `ReadSessions`. ``since_ms`` is as in `WriteStats`."""
 
-    since: int
+    since_ms: int
+    # The total for all sessions in this time range and subtree.
     writes: int
-    """Of everybody, in this time and place."""
-    unknown: int
-    """Those of which it is not known who made them."""
+    unattributed_writes: int
     sessions: list[PastSession]
 
 
+# The cversion, aversion and pzxid of a Stat.
 Counters = tuple[int, int, int]
-"""Of a Stat: cversion, aversion, pzxid."""
 
 
 class PastSpan(msgspec.Struct, frozen=True, tag=True):
-    """The answer to `ReadSpan`. All rows are in their order."""
+    """The response to `ReadSpan`. If either count exceeds its limit, all other fields are empty."""
 
-    znodes: int
-    changes: int
-    """How many there are. If these are too many, everything else is empty."""
+    znode_count: int
+    change_count: int
+    # The last row of each kind for every znode that existed at the start. `size` is always set.
     tree: list[Row] = []
-    """Of each znode that existed at the first moment: the last row of each kind. ``size`` is always known."""
     counters: dict[Path, Counters] = {}
-    """Of the same znodes."""
-    before: list[Logged] = []
-    """The last creation or deletion in each parent, and the deletions shortly before the first moment."""
+    # The last creation or deletion under each parent, and the deletions shortly before the start.
+    preceding_log: list[LogEntry] = []
+    # The changes and gaps after the start.
     rows: list[Row] = []
-    """The changes after it, and the gaps."""
-    closed: list[Path] = []
-    """Znodes of the day before whose ACL had nothing for everybody: other topics may still tell of them."""
+    # Znodes that had no `world` ACL entry during the preceding day. Other topics may still mention them.
+    restricted_paths: list[Path] = []
 
 
-Answer = (
+Response = (
     Done
     | Opened
-    | Found
+    | ChangePage
     | PastSubtree
     | PastDirectory
     | PastLog
     | Differences
-    | AddedUp
-    | FoundSessions
+    | WriteStats
+    | SessionList
     | PastSpan
     | Protection
     | Failed
     | QueryFailed
 )
 
-ANSWERS_TO_LONG = AddedUp | FoundSessions | PastSpan
+SlowResponse = WriteStats | SessionList | PastSpan
 
-questions: msgspec.msgpack.Decoder[Question] = msgspec.msgpack.Decoder(Question)
-answers: msgspec.msgpack.Decoder[Answer] = msgspec.msgpack.Decoder(Answer)
+request_decoder: msgspec.msgpack.Decoder[Request] = msgspec.msgpack.Decoder(Request)
+response_decoder: msgspec.msgpack.Decoder[Response] = msgspec.msgpack.Decoder(Response)
 
 _encoder = msgspec.msgpack.Encoder()
 
 
-def packed(message: Question | Answer) -> bytes:
+def encode(message: Request | Response) -> bytes:
     body = _encoder.encode(message)
-    return len(body).to_bytes(LENGTH, "big") + body
+    return len(body).to_bytes(LENGTH_PREFIX_BYTES, "big") + body

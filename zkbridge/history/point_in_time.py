@@ -1,7 +1,6 @@
-"""The call ``history.topic``: what pages showed of znodes at a moment.
+"""The command ``history.topic``: the value of a znode topic at a point in time.
 
-The history tells what existed then. A small tree and a small change log are made of that, and the value is made from
-these as that of the live topic is made from the whole ones.
+It builds a partial tree and change log from the history, and passes them to the same code that computes the live topic.
 """
 
 from __future__ import annotations
@@ -12,8 +11,8 @@ import msgspec
 from msgspec.structs import replace
 
 from zkbridge.applications.detector import Lines
-from zkbridge.history.messages import FOUND, Logged, PastDirectory, ReadDirectory, ReadLog, Row
-from zkbridge.history.queries import CHECK, Rights
+from zkbridge.history.messages import MIN_RECONCILED_NUMBER, LogEntry, PastDirectory, ReadDirectory, ReadLog, Row
+from zkbridge.history.queries import ACL_CHECK_TIMEOUT_SECONDS, ValueAccess
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.mirror.change_log import ChangeLog, Entry
 from zkbridge.mirror.tree import Tree, TreeReader
@@ -26,122 +25,146 @@ from zkbridge.protocol.topics import InvalidTopicError, Topic, parse_topic
 from zkbridge.znodes import changes_topic, children_topic, znode_topic
 from zkbridge.znodes.commands import Handler, Params, read_params
 
-SIBLINGS = 500
-"""Children of one znode that are looked at, to see whether they are a group, such as an election."""
+# The number of children that are loaded to detect groups, such as an election.
+MAX_CHILDREN_SCANNED = 500
 
 
-class MomentCommand:
-    """``lines`` finds elections and locks in a tree, and ``called`` what a session is called now, or ''."""
+class PointInTimeCommands:
+    """Compute past values of the ``children``, ``znode`` and ``changes`` topics.
+
+    Args:
+        create_detector: Returns a detector of elections and locks for a tree.
+        session_name: Returns the current name of a session, or ''.
+    """
 
     def __init__(
         self,
-        recorder: VisibleHistory,
-        rights: Rights,
-        lines: Callable[[TreeReader], Lines],
-        called: Callable[[Hex], str],
+        history: VisibleHistory,
+        access: ValueAccess,
+        create_detector: Callable[[TreeReader], Lines],
+        session_name: Callable[[Hex], str],
     ) -> None:
-        self._recorder, self._rights, self._lines, self._called = recorder, rights, lines, called
+        self._history = history
+        self._access = access
+        self._create_detector = create_detector
+        self._session_name = session_name
         self.calls: dict[str, Handler] = {"history.topic": self.topic}
 
     async def topic(self, params: Params) -> PastTopic:
-        wanted = read_params(params, ReadTopic)
-        at = int(min(max(wanted.at, 0.0), 1e15))
-        made = {"children": self._children, "znode": self._znode, "changes": self._changes}
+        request = read_params(params, ReadTopic)
+        at_ms = int(min(max(request.at, 0.0), 1e15))
+        builders = {"children": self._build_children, "znode": self._build_znode, "changes": self._build_changes}
         try:
-            topic = parse_topic(wanted.topic)
-            if topic.name not in made:
+            topic = parse_topic(request.topic)
+            if topic.name not in builders:
                 raise CommandError(
-                    "bad-request", f"The history has no topic {topic.name!r}.", f"Topics: {', '.join(made)}."
+                    "bad-request", f"The history has no topic {topic.name!r}.", f"Topics: {', '.join(builders)}."
                 )
-            value = await made[topic.name](topic, at)
-        except InvalidTopicError as bad:
-            raise CommandError("bad-request", bad.problem.message, bad.problem.hint) from None
-        return PastTopic(znode_topic.mark_redacted(value, self._rights.hidden))
+            value = await builders[topic.name](topic, at_ms)
+        except InvalidTopicError as error:
+            raise CommandError("bad-request", error.problem.message, error.problem.hint) from None
+        return PastTopic(znode_topic.mark_redacted(value, self._access.hidden))
 
-    async def _children(self, topic: Topic, at: int) -> Message:
-        asked = children_topic.parse_window(topic)
-        question = ReadDirectory(asked.path, at, asked.order, asked.name_filter, asked.offset, asked.limit)
-        found = await self._read(question)
-        names = [name_of(one.path) for one in found.znodes if one.path != asked.path]
-        tree, log, holder = self._tree([found]), ChangeLog(), self._holder(found.log)
-        then = children_topic.ChildrenTopic(tree, log, self._groups(tree, at, whole=len(names) == found.total), holder)
-        for one in found.log:
-            then.on_change(log.append(entry_of(one)))
-        return then.build_value(asked, names, found.total)
+    async def _build_children(self, topic: Topic, at_ms: int) -> Message:
+        window = children_topic.parse_window(topic)
+        request = ReadDirectory(window.path, at_ms, window.order, window.name_filter, window.offset, window.limit)
+        result = await self._read_directory(request)
+        names = [name_of(znode.path) for znode in result.znodes if znode.path != window.path]
+        tree = self._build_tree([result])
+        log = ChangeLog()
+        owner_name = self._build_name_lookup(result.log)
+        past_topic = children_topic.ChildrenTopic(
+            tree, log, self._detect_groups(tree, at_ms, is_complete=len(names) == result.total), owner_name
+        )
+        for entry in result.log:
+            past_topic.on_change(log.append(to_change_entry(entry)))
+        return past_topic.build_value(window, names, result.total)
 
-    async def _znode(self, topic: Topic, at: int) -> Message:
+    async def _build_znode(self, topic: Topic, at_ms: int) -> Message:
         path = topic.parameters["path"]
-        found = await self._read(ReadDirectory(path, at, limit=SIBLINGS, whole=True))
-        around = [found]
-        if path != "/" and found.znodes:
-            around.append(await self._read(ReadDirectory(parent_of(path), at, limit=SIBLINGS)))
-        tree, holder = self._tree(around[::-1]), self._holder([one for directory in around for one in directory.log])
-        groups = self._groups(tree, at, whole=all(one.total <= SIBLINGS for one in around))
-        value = znode_topic.build_znode(path, None, tree, groups, holder)
+        result = await self._read_directory(ReadDirectory(path, at_ms, limit=MAX_CHILDREN_SCANNED, include_data=True))
+        directories = [result]
+        if path != "/" and result.znodes:
+            directories.append(
+                await self._read_directory(ReadDirectory(parent_of(path), at_ms, limit=MAX_CHILDREN_SCANNED))
+            )
+        tree = self._build_tree(directories[::-1])
+        owner_name = self._build_name_lookup([entry for directory in directories for entry in directory.log])
+        groups = self._detect_groups(
+            tree, at_ms, is_complete=all(directory.total <= MAX_CHILDREN_SCANNED for directory in directories)
+        )
+        value = znode_topic.build_znode(path, None, tree, groups, owner_name)
         if not value.exists or value.locked:
             return value
-        live = await self._rights.checked([path], CHECK)
-        (former, *_) = found.znodes
-        zxid = unpack(former.packed).mzxid
-        unseen = self._rights.unseen(path, zxid, found.closed, missing=former.missing, live=live)
-        return msgspec.structs.replace(value, data="", preview=0, missing_reason=unseen) if unseen else value
+        is_live = await self._access.refresh([path], ACL_CHECK_TIMEOUT_SECONDS)
+        (past_znode, *_) = result.znodes
+        zxid = unpack(past_znode.packed).mzxid
+        missing_reason = self._access.get_missing_reason(
+            path, zxid, result.protected_until, missing=past_znode.missing, is_live=is_live
+        )
+        return (
+            msgspec.structs.replace(value, data="", preview=0, missing_reason=missing_reason)
+            if missing_reason
+            else value
+        )
 
-    async def _changes(self, topic: Topic, at: int) -> Message:
-        question = ReadLog(
+    async def _build_changes(self, topic: Topic, at_ms: int) -> Message:
+        request = ReadLog(
             topic.parameters.get("prefix", "/"),
-            at,
+            at_ms,
             changes_topic.parse_limit(topic) + changes_topic.BACKFILL_TARGET_ENTRIES,
         )
-        found = await self._recorder.read_log(question)
-        rows = [one for one in found.log if one.row.kind != "gap" or one.row.since]
-        heard = next((at for at, one in enumerate(rows) if not _is_found(one.row)), len(rows))
-        tree = grown({join(one.row.parent, one.row.name): _set(one.row) for one in rows[:heard]})
-        entries = [entry_of(one) for one in rows[heard:]]
+        result = await self._history.read_log(request)
+        past_log = [entry for entry in result.log if entry.row.kind != "gap" or entry.row.since_ms]
+        start = next((index for index, entry in enumerate(past_log) if not _is_reconciled(entry.row)), len(past_log))
+        baseline_rows = [entry.row for entry in past_log[:start]]
+        tree = build_partial_tree({join(row.parent, row.name): _znode_from_write(row) for row in baseline_rows})
+        entries = [to_change_entry(entry) for entry in past_log[start:]]
         writes = sum(entry.writes for entry in entries if entry.kind != "gap")
-        log, authors = (
-            ChangeLog(last=found.last - len(entries), writes=found.writes - writes),
-            changes_topic.ChangeAuthors(),
-        )
+        log = ChangeLog(last=result.change_count - len(entries), writes=result.writes - writes)
+        authors = changes_topic.ChangeAuthors()
         for entry in entries:
             log.append(entry)
-        authors.add_transactions([transaction_of(one.row) for one in rows[heard:] if one.row.session], "")
-        return changes_topic.build_changes(topic, log, tree, authors, self._holder(found.log))
+        authors.add_transactions([to_transaction(entry.row) for entry in past_log[start:] if entry.row.session], "")
+        return changes_topic.build_changes(topic, log, tree, authors, self._build_name_lookup(result.log))
 
-    async def _read(self, wanted: ReadDirectory) -> PastDirectory:
-        found = await self._recorder.read_directory(wanted)
-        if wanted.at < found.since:
+    async def _read_directory(self, request: ReadDirectory) -> PastDirectory:
+        result = await self._history.read_directory(request)
+        if request.at_ms < result.since_ms:
             raise CommandError("no-recording", "This time is before the beginning of the history.")
-        return found
+        return result
 
-    def _tree(self, directories: Iterable[PastDirectory]) -> Tree:
+    def _build_tree(self, directories: Iterable[PastDirectory]) -> Tree:
         directories = list(directories)
-        tree = grown(
+        tree = build_partial_tree(
             {
-                one.path: replace(then, locked=self._rights.locked(one.path, then.mzxid, directory.closed))
+                past.path: replace(
+                    znode, locked=self._access.is_unreadable(past.path, znode.mzxid, directory.protected_until)
+                )
                 for directory in directories
-                for one in directory.znodes
-                if not self._rights.hidden.hides(one.path)
-                for then in [unpack(one.packed)]
+                for past in directory.znodes
+                if not self._access.hidden.hides(past.path)
+                for znode in [unpack(past.packed)]
             }
         )
-        tree.kinds = min(directory.kinds for directory in directories)
+        tree.kinds = min(directory.kinds_known_zxid for directory in directories)
         return tree
 
-    def _groups(self, tree: Tree, at: int, *, whole: bool) -> Lines:
-        """The groups in a small tree; none if it may have only a part of one."""
-        finder = self._lines(tree if whole else Tree())
-        finder.rescan()
-        finder.refresh(at)
-        return finder
+    def _detect_groups(self, tree: Tree, at_ms: int, *, is_complete: bool) -> Lines:
+        """Detect the groups in a partial tree. An incomplete listing yields none, since members could be missing."""
+        detector = self._create_detector(tree if is_complete else Tree())
+        detector.rescan()
+        detector.refresh(at_ms)
+        return detector
 
-    def _holder(self, log: Iterable[Logged]) -> Callable[[int], str]:
-        """What a session is called now, or else what it was called then."""
-        names = {one.owner: one.holder for one in log}
-        return lambda session: self._called(format_hex(session)) or names.get(session, "")
+    def _build_name_lookup(self, log: Iterable[LogEntry]) -> Callable[[int], str]:
+        """Return a function that gives a session's current name, falling back to its recorded one."""
+        names = {entry.owner: entry.owner_name for entry in log}
+        return lambda session: self._session_name(format_hex(session)) or names.get(session, "")
 
 
-def grown(znodes: dict[Path, Znode]) -> Tree:
-    """A tree with these znodes. Nothing is known of others that are above them."""
+def build_partial_tree(znodes: dict[Path, Znode]) -> Tree:
+    """Return a tree with these znodes, and empty placeholders for their missing ancestors."""
     tree = Tree()
     for path in list(znodes):
         while (path := parent_of(path)) not in znodes:
@@ -150,35 +173,35 @@ def grown(znodes: dict[Path, Znode]) -> Tree:
     return tree
 
 
-def _is_found(row: Row) -> bool:
-    """Whether the first reading of the tree found it, or the one after a gap."""
-    return row.kind != "gap" and row.number >= FOUND
+def _is_reconciled(row: Row) -> bool:
+    """Return whether the row was inferred by reconciliation, at startup or after a gap."""
+    return row.kind != "gap" and row.number >= MIN_RECONCILED_NUMBER
 
 
-def _set(row: Row) -> Znode:
-    """What is known of a znode whose last write is this."""
-    return Znode(row.zxid if row.kind == "created" else 0, row.zxid, mtime=row.ms, version=max(row.version, 0))
+def _znode_from_write(row: Row) -> Znode:
+    """Return the part of a znode's Stat that its last write reveals."""
+    return Znode(row.zxid if row.kind == "created" else 0, row.zxid, mtime=row.time_ms, version=max(row.version, 0))
 
 
-def entry_of(one: Logged) -> Entry:
-    row = one.row
+def to_change_entry(log_entry: LogEntry) -> Entry:
+    row = log_entry.row
     if row.kind == "gap":
-        return Entry("gap", "/", row.ms, row.zxid, lost=float(row.ms - row.since))
+        return Entry("gap", "/", row.time_ms, row.zxid, lost=float(row.time_ms - row.since_ms))
     return Entry(
         row.kind,
         join(row.parent, row.name),
-        row.ms,
+        row.time_ms,
         row.zxid,
-        row.sure,
+        row.is_exact,
         None if row.version == -1 else row.version,
         row.writes,
-        one.owner,
-        found=_is_found(row),
-        lost=float(row.ms - row.since) if 0 < row.since < row.ms else None,
+        log_entry.owner,
+        found=_is_reconciled(row),
+        lost=float(row.time_ms - row.since_ms) if 0 < row.since_ms < row.time_ms else None,
     )
 
 
-def transaction_of(row: Row) -> Transaction:
-    """What the leader told of this change."""
+def to_transaction(row: Row) -> Transaction:
+    """Return a transaction that consists of this change."""
     assert row.kind != "gap"
-    return Transaction(row.zxid, row.ms, row.session, (Write(row.kind, join(row.parent, row.name)),))
+    return Transaction(row.zxid, row.time_ms, row.session, (Write(row.kind, join(row.parent, row.name)),))

@@ -1,7 +1,7 @@
-"""The history process: reads questions of its bridge from standard input, and answers on standard output.
+"""The history process, which reads the bridge's requests from stdin and writes responses to stdout.
 
-It is a process of its own, so that neither the work nor a broken file harms the bridge. It ends when the bridge does,
-after it has written everything that the bridge had sent.
+A separate process isolates the bridge from slow queries and corrupt files. It exits when the bridge does, after storing
+everything that it has received.
 """
 
 from __future__ import annotations
@@ -20,17 +20,15 @@ from typing import BinaryIO, NoReturn
 import duckdb
 
 from zkbridge.history import messages
-from zkbridge.history.change_store import Store
+from zkbridge.history.change_store import ChangeStore
 from zkbridge.history.messages import (
-    Add,
-    AddUp,
-    Compare,
+    Append,
     Done,
     Failed,
-    Fill,
-    Listed,
+    FillMetadata,
+    FillValues,
     QueryFailed,
-    Read,
+    ReadChanges,
     ReadDifferences,
     ReadDirectory,
     ReadLog,
@@ -39,59 +37,60 @@ from zkbridge.history.messages import (
     ReadSessions,
     ReadSpan,
     ReadSubtree,
-    Ruled,
+    ReadWriteStats,
+    Reconcile,
     Setup,
+    SnapshotChunk,
 )
-from zkbridge.history.time_series_store import UnusableFolder
+from zkbridge.history.time_series_store import StorageError
 
-PATIENCE = 10.0
-"""Seconds in which the process of an earlier bridge may still write."""
+# The previous bridge's history process may still be writing.
+LOCK_TIMEOUT_SECONDS = 10.0
 
-PERIOD = 5.0
-"""Seconds between two looks whether there is something to sort or to remove."""
+MAINTENANCE_INTERVAL_SECONDS = 5.0
 
 logger = logging.getLogger(__name__)
 
-_speaking = threading.Lock()
+_stdout_lock = threading.Lock()
 
-Questions = queue.SimpleQueue[messages.Question | None]
+RequestQueue = queue.SimpleQueue[messages.Request | None]
 
 
 def main() -> None:
     os.umask(0o077)
     os.nice(5)
-    questions: Questions = queue.SimpleQueue()
-    threading.Thread(target=_hear, args=(sys.stdin.buffer, questions), daemon=True).start()
-    setup = questions.get()
+    requests: RequestQueue = queue.SimpleQueue()
+    threading.Thread(target=_receive_requests, args=(sys.stdin.buffer, requests), daemon=True).start()
+    setup = requests.get()
     if not isinstance(setup, Setup):
-        return  # the bridge has ended already
-    store = Store(Path(setup.folder), setup.size, setup.days)
+        return  # The bridge has already exited.
+    store = ChangeStore(Path(setup.directory), setup.max_bytes, setup.retention_days)
     try:
-        _open(store, setup)
-        _say(store.opened)
-        Worker(store).run(questions)
-    except UnusableFolder as error:
+        _open_store(store, setup)
+        _respond(store.resume_info)
+        Worker(store).run(requests)
+    except StorageError as error:
         _exit_with(error)
-    os._exit(0)  # the interpreter would first write to a bridge that has gone
+    os._exit(0)  # A normal exit would flush stdout, which the bridge has closed.
 
 
 class Worker:
-    """Run requests, long reads and maintenance, each in its own thread.
+    """Run requests, slow reads and maintenance, each in its own thread.
 
     A failed read fails only that read. A failed write ends the process: the bridge then reports the problem, starts a
     new process, and records the lost interval as a gap.
     """
 
-    def __init__(self, store: Store) -> None:
+    def __init__(self, store: ChangeStore) -> None:
         self._store = store
-        self._long_reads: Questions = queue.SimpleQueue()
-        self._long_read_lock = threading.Lock()
+        self._slow_reads: RequestQueue = queue.SimpleQueue()
+        self._slow_read_lock = threading.Lock()
         self._request_lock = threading.Lock()
         self._maintenance_lock = threading.Lock()
         self._maintenance_wakeup = threading.Event()
         self._stopped = threading.Event()
 
-    def run(self, requests: Questions) -> None:
+    def run(self, requests: RequestQueue) -> None:
         """Answer requests until None arrives, then close the store.
 
         Raises:
@@ -99,7 +98,7 @@ class Worker:
         """
         maintenance = threading.Thread(target=self._run_maintenance, daemon=True)
         maintenance.start()
-        threading.Thread(target=self._run_long_reads, daemon=True).start()
+        threading.Thread(target=self._run_slow_reads, daemon=True).start()
         try:
             self._run_requests(requests)
         finally:
@@ -108,140 +107,140 @@ class Worker:
         maintenance.join()
         self._store.close()
 
-    def _run_requests(self, requests: Questions) -> None:
+    def _run_requests(self, requests: RequestQueue) -> None:
         while (request := requests.get()) is not None:
-            if isinstance(request, messages.LONG):
-                self._long_reads.put(request)
-            elif isinstance(request, messages.WRITES):
-                self._write(partial(_answer, self._store, request), self._request_lock)
-                _say(Done())
+            if isinstance(request, messages.SlowRequest):
+                self._slow_reads.put(request)
+            elif isinstance(request, messages.WriteRequest):
+                self._write(partial(_handle, self._store, request), self._request_lock)
+                _respond(Done())
                 if self._store.is_maintenance_due:
                     self._maintenance_wakeup.set()
             else:
                 with self._request_lock:
-                    _say(self._read(request))
+                    _respond(self._read(request))
 
     def _write(self, operation: Callable[[], object], thread_lock: threading.Lock) -> None:
         """Run a write. All threads share DuckDB's memory limit, so a write that fails is retried once, alone."""
         try:
             with thread_lock:
                 operation()
-        except UnusableFolder as error:
+        except StorageError as error:
             if _is_fatal(error):
                 raise
             logger.warning("retrying a write to the history: %s", error)
-            with self._long_read_lock, self._maintenance_lock, self._request_lock:
+            with self._slow_read_lock, self._maintenance_lock, self._request_lock:
                 operation()
 
-    def _read(self, request: messages.Question) -> messages.Answer:
+    def _read(self, request: messages.Request) -> messages.Response:
         try:
-            return _answer(self._store, request)
+            return _handle(self._store, request)
         except Exception as error:
-            if isinstance(error, UnusableFolder) and _is_fatal(error):
+            if isinstance(error, StorageError) and _is_fatal(error):
                 _exit_with(error)
             logger.exception("the history query %s failed", type(request).__name__)
             # Other messages can quote paths and values that the user is not allowed to see.
             is_memory_error = isinstance(error.__cause__ or error, duckdb.OutOfMemoryException | MemoryError)
             reason = "it exceeded the history's memory limit" if is_memory_error else "see Zooscope's log"
-            return QueryFailed(reason, isinstance(request, messages.LONG))
+            return QueryFailed(reason, isinstance(request, messages.SlowRequest))
 
-    def _run_long_reads(self) -> None:
-        while (request := self._long_reads.get()) is not None:
-            with self._long_read_lock:
-                _say(self._read(request))
+    def _run_slow_reads(self) -> None:
+        while (request := self._slow_reads.get()) is not None:
+            with self._slow_read_lock:
+                _respond(self._read(request))
 
     def _run_maintenance(self) -> None:
         while True:
-            self._maintenance_wakeup.wait(PERIOD)
+            self._maintenance_wakeup.wait(MAINTENANCE_INTERVAL_SECONDS)
             self._maintenance_wakeup.clear()
             if self._stopped.is_set():
                 return
             try:
-                self._write(self._store.keep_up, self._maintenance_lock)
+                self._write(self._store.run_maintenance, self._maintenance_lock)
             except Exception as error:
                 # Without maintenance, the files would outgrow the disk budget.
                 logger.exception("history maintenance failed")
                 _exit_with(error)
 
 
-def _is_fatal(error: UnusableFolder) -> bool:
+def _is_fatal(error: StorageError) -> bool:
     """Return whether DuckDB has invalidated the database, which must then be reopened."""
     return isinstance(error.__cause__, duckdb.FatalException)
 
 
 def _exit_with(error: Exception) -> NoReturn:
-    _say(Failed(str(error)))
-    os._exit(1)  # whatever the other threads do
+    _respond(Failed(str(error)))
+    os._exit(1)  # Do not wait for the other threads.
 
 
-def _open(store: Store, setup: Setup) -> None:
-    until = time.monotonic() + PATIENCE
+def _open_store(store: ChangeStore, setup: Setup) -> None:
+    deadline = time.monotonic() + LOCK_TIMEOUT_SECONDS
     while True:
         try:
             return store.open(setup.hidden, setup.redacted)
-        except UnusableFolder:
-            if time.monotonic() > until:
+        except StorageError:
+            if time.monotonic() > deadline:
                 raise
             time.sleep(0.2)
 
 
-def _hear(source: BinaryIO, questions: Questions) -> None:
-    """Take over all that the bridge sends at once, so that it is kept even if the bridge is killed."""
+def _receive_requests(source: BinaryIO, requests: RequestQueue) -> None:
+    """Queue requests as soon as they arrive, so that they are stored even if the bridge is killed."""
     try:
-        while head := source.read(messages.LENGTH):
-            body = source.read(int.from_bytes(head, "big"))
-            if len(body) < int.from_bytes(head, "big"):
+        while prefix := source.read(messages.LENGTH_PREFIX_BYTES):
+            body = source.read(int.from_bytes(prefix, "big"))
+            if len(body) < int.from_bytes(prefix, "big"):
                 break
-            questions.put(messages.questions.decode(body))
-    except ConnectionResetError:  # the bridge was killed before it had read all answers
+            requests.put(messages.request_decoder.decode(body))
+    except ConnectionResetError:  # The bridge was killed before it had read all responses.
         pass
     finally:
-        questions.put(None)  # without this, the process would stay, and keep the next one out
+        requests.put(None)  # Otherwise this process would never exit and release the directory lock.
 
 
-def _answer(store: Store, question: messages.Question) -> messages.Answer:
-    match question:
-        case Add(rows, until, anew, turns, place, since):
-            store.add(rows, until, anew, turns, place, since)
-        case Listed():
-            store.listed(question)
-        case Compare():
-            store.compare(question)
-        case Ruled():
-            store.rule(question)
-        case Fill(rows):
-            store.fill(rows)
+def _handle(store: ChangeStore, request: messages.Request) -> messages.Response:
+    match request:
+        case Append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms):
+            store.append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms)
+        case SnapshotChunk():
+            store.stage_snapshot(request)
+        case Reconcile():
+            store.reconcile(request)
+        case FillMetadata():
+            store.fill_metadata(request)
+        case FillValues(rows):
+            store.fill_values(rows)
         case ReadPending():
             return store.read_pending()
-        case Read():
-            return store.read(question)
+        case ReadChanges():
+            return store.read(request)
         case ReadSubtree():
-            return store.read_subtree(question)
+            return store.read_subtree(request)
         case ReadDirectory():
-            return store.read_directory(question)
+            return store.read_directory(request)
         case ReadLog():
-            return store.read_log(question)
+            return store.read_log(request)
         case ReadDifferences():
-            return store.read_differences(question)
-        case AddUp():
-            return store.add_up(question)
+            return store.read_differences(request)
+        case ReadWriteStats():
+            return store.read_write_stats(request)
         case ReadSessions():
-            return store.read_sessions(question)
+            return store.read_sessions(request)
         case ReadSpan():
-            return store.read_span(question)
+            return store.read_span(request)
         case ReadProtection():
-            return store.read_protection(question)
+            return store.read_protection(request)
         case Setup():
-            raise ValueError("there is one setup")
+            raise ValueError("the store is already set up")
     return Done()
 
 
-def _say(answer: messages.Answer) -> None:
+def _respond(response: messages.Response) -> None:
     try:
-        with _speaking:
-            sys.stdout.buffer.write(messages.packed(answer))
+        with _stdout_lock:
+            sys.stdout.buffer.write(messages.encode(response))
             sys.stdout.buffer.flush()
-    except BrokenPipeError:  # the bridge has ended; what it sent is still to be kept
+    except BrokenPipeError:  # The bridge has exited, but its remaining requests must still be stored.
         pass
 
 

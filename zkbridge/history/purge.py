@@ -21,7 +21,7 @@ _IN_SUBTREE = "starts_with(path(parent, name) || '/', rtrim($path, '/') || '/')"
 # Sessions are named after their ephemerals. Rows of Zooscope's own session carry the names of users instead.
 _OWNERS = f"""
 SELECT session FROM changes WHERE znode_kind = 'ephemeral' AND session <> 0 AND {_IN_SUBTREE}
-EXCEPT SELECT session FROM turns WHERE name = $own_name
+EXCEPT SELECT session FROM session_events WHERE name = $own_name
 """
 
 
@@ -59,9 +59,9 @@ def open_purged(
 def _erase(database: duckdb.DuckDBPyConnection, path: str, *, is_hidden: bool) -> None:
     # Names go first: once the rows are deleted, nothing shows which sessions owned them.
     owners = {"path": path, "own_name": OWN_SESSION_NAME}
-    database.execute(f"UPDATE turns SET name = '' WHERE name <> '' AND session IN ({_OWNERS})", owners)
+    database.execute(f"UPDATE session_events SET name = '' WHERE name <> '' AND session IN ({_OWNERS})", owners)
     for table in _CHANGE_TABLES:
-        database.execute(f"UPDATE {table} SET who = '' WHERE who <> '' AND session IN ({_OWNERS})", owners)
+        database.execute(f"UPDATE {table} SET author = '' WHERE author <> '' AND session IN ({_OWNERS})", owners)
     if is_hidden:
         for table in (*_CHANGE_TABLES, "counters"):
             database.execute(f"DELETE FROM {table} WHERE {_IN_SUBTREE}", {"path": path})

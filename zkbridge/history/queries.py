@@ -1,4 +1,4 @@
-"""The calls ``history.read`` and ``history.subtree``: what was recorded, as far as it may be seen now."""
+"""The commands ``history.read``, ``history.subtree`` and ``history.differences``."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 
 import msgspec
 
-from zkbridge.history.messages import END, PastZnode, Place, Read, ReadDifferences, ReadSubtree, Row
+from zkbridge.history.messages import GAP_NUMBER, PastZnode, Position, ReadChanges, ReadDifferences, ReadSubtree, Row
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
@@ -32,51 +32,57 @@ from zkbridge.protocol.znodes import MissingDataReason, MissingValue
 from zkbridge.sessions.commands import parse_session_id
 from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
 
-CHECK = 1.5
-"""Seconds to check the ACLs."""
+ACL_CHECK_TIMEOUT_SECONDS = 1.5
 
-CHECK_ALL = 20.0
-"""Seconds to check those of a page of a subtree."""
+SUBTREE_ACL_CHECK_TIMEOUT_SECONDS = 20.0
 
-_ID = re.compile(r"0x([0-9a-f]{1,16})|([0-9a-f]{1,16})-([0-9a-f]{1,8})")
-"""A zxid, or the id of a change."""
+# Matches a zxid or a change ID.
+_CHANGE_ID_PATTERN = re.compile(r"0x([0-9a-f]{1,16})|([0-9a-f]{1,16})-([0-9a-f]{1,8})")
 
 
-class Rights:
-    """Decides which recorded data may be shown today. ``look`` reads znodes again, with the right to read them; False
-    if there was no connection."""
+class ValueAccess:
+    """Decide which recorded values may be shown under the current ACLs.
 
-    def __init__(self, tree: Tree, hidden: PathFilter, look: Callable[[Collection[Path]], Awaitable[bool]]) -> None:
-        self.hidden, self._look = hidden, look
+    Args:
+        recheck: Rereads znodes to update their readability. Returns False if there is no connection.
+    """
+
+    def __init__(self, tree: Tree, hidden: PathFilter, recheck: Callable[[Collection[Path]], Awaitable[bool]]) -> None:
+        self.hidden = hidden
+        self._recheck = recheck
         self._visibility = Visibility(hidden, tree)
 
-    async def checked(self, paths: Collection[Path], seconds: float) -> bool:
-        """Whether it is known now which of these znodes Zooscope may read."""
+    async def refresh(self, paths: Collection[Path], timeout_seconds: float) -> bool:
+        """Recheck read access to the znodes, and return whether the check completed in time."""
         try:
-            async with asyncio.timeout(seconds):
-                return not paths or await self._look(paths)
+            async with asyncio.timeout(timeout_seconds):
+                return not paths or await self._recheck(paths)
         except TimeoutError:
             return False
 
-    def locked(self, path: Path, zxid: int, closed: Mapping[Path, int]) -> bool:
-        """Whether Zooscope may not read a znode today, or could not in the end. ``zxid``: of its data. There can be
-        another znode at this path today."""
-        return self._visibility.access(path, zxid, closed) in (Access.PROTECTED, Access.UNLISTED)
+    def is_unreadable(self, path: Path, zxid: int, protected_until: Mapping[Path, int]) -> bool:
+        """Return whether the znode written at ``zxid`` is unreadable now, or was when it was deleted.
 
-    def unseen(
-        self, path: Path, zxid: int, closed: Mapping[Path, int], *, missing: MissingValue, live: bool
+        A different znode may exist at the same path now.
+        """
+        return self._visibility.access(path, zxid, protected_until) in (Access.PROTECTED, Access.UNLISTED)
+
+    def get_missing_reason(
+        self, path: Path, zxid: int, protected_until: Mapping[Path, int], *, missing: MissingValue, is_live: bool
     ) -> MissingDataReason:
-        """Why its data are not shown; '' if they are. ``live``: from `checked`."""
+        """Return why a value is withheld, or '' if it may be shown. ``is_live`` is the result of `refresh`."""
         if self.hidden.redacts(path):
             return "redacted"
-        if self.locked(path, zxid, closed):
+        if self.is_unreadable(path, zxid, protected_until):
             return "acl-denied"
-        return missing or ("" if live else "not-live")
+        return missing or ("" if is_live else "not-live")
 
 
-class HistoryCommand:
-    def __init__(self, recorder: VisibleHistory, rights: Rights) -> None:
-        self._recorder, self._rights, self._hidden = recorder, rights, rights.hidden
+class HistoryCommands:
+    def __init__(self, history: VisibleHistory, access: ValueAccess) -> None:
+        self._history = history
+        self._access = access
+        self._hidden = access.hidden
         self.calls: dict[str, Handler] = {
             "history.read": self.read,
             "history.subtree": self.subtree,
@@ -84,145 +90,157 @@ class HistoryCommand:
         }
 
     async def read(self, params: Params) -> History:
-        wanted = read_params(params, ReadHistory)
-        validate_path(wanted.path)
-        if not 1 <= wanted.limit <= MAX_CHANGES_PER_PAGE:
+        request = read_params(params, ReadHistory)
+        validate_path(request.path)
+        if not 1 <= request.limit <= MAX_CHANGES_PER_PAGE:
             raise CommandError("bad-request", f"The limit must be from 1 to {MAX_CHANGES_PER_PAGE:,}.")
-        after, before = _place(wanted.after, END), _place(wanted.before, 0)
-        first, last = (int(min(max(ms, 0.0), 1e15)) for ms in (wanted.since, wanted.until))
-        question = Read(
-            wanted.path,
-            wanted.recursive,
-            wanted.kind,
-            wanted.text,
-            first,
-            last,
+        after = _parse_position(request.after, GAP_NUMBER)
+        before = _parse_position(request.before, 0)
+        first_ms, last_ms = (int(min(max(ms, 0.0), 1e15)) for ms in (request.since, request.until))
+        query = ReadChanges(
+            request.path,
+            request.recursive,
+            request.kind,
+            request.text,
+            first_ms,
+            last_ms,
             after,
             before,
-            wanted.limit,
-            wanted.latest,
-            wanted.gaps,
-            parse_session_id(wanted.session) if wanted.session else 0,
-            wanted.data,
+            request.limit,
+            request.latest,
+            request.gaps,
+            parse_session_id(request.session) if request.session else 0,
+            request.data,
         )
-        found = await self._recorder.read(question)
-        if not wanted.data:
-            rows = [msgspec.structs.replace(row, data=None, missing="") for row in found.rows]
-            found = msgspec.structs.replace(found, rows=rows)
-        read = {join(row.parent, row.name) for row in found.rows if row.data is not None}
-        live = await self._rights.checked(read, CHECK)
+        result = await self._history.read(query)
+        if not request.data:
+            rows = [msgspec.structs.replace(row, data=None, missing="") for row in result.rows]
+            result = msgspec.structs.replace(result, rows=rows)
+        paths_with_data = {join(row.parent, row.name) for row in result.rows if row.data is not None}
+        is_live = await self._access.refresh(paths_with_data, ACL_CHECK_TIMEOUT_SECONDS)
         changes: list[PastChange] = []
-        # Nothing hidden is recorded. It is asked for all the same, so that the answer is as for a path without a znode.
-        rows = [row for row in found.rows if row.kind == "gap" or not self._hidden.hides(join(row.parent, row.name))]
+        # Hidden paths are never recorded. They are still queried, so that they look like paths that do not exist.
+        rows = [row for row in result.rows if row.kind == "gap" or not self._hidden.hides(join(row.parent, row.name))]
         for row in rows:
-            told = self._told(row, found.closed, live=live)
-            changes.append(msgspec.structs.replace(told, client=found.clients.get(row.session, "")))
+            change = self._build_change(row, result.protected_until, is_live=is_live)
+            changes.append(msgspec.structs.replace(change, client=result.clients.get(row.session, "")))
         return History(changes)
 
     async def subtree(self, params: Params) -> PastSubtreePage:
-        wanted = read_params(params, ReadPastSubtree)
-        validate_path(wanted.path)
-        before = _place(wanted.before, 0)
+        request = read_params(params, ReadPastSubtree)
+        validate_path(request.path)
+        before = _parse_position(request.before, 0)
         if before is None:
             raise CommandError("bad-request", "'before' must be the id or zxid of a change.")
-        found = await self._recorder.read_subtree(ReadSubtree(wanted.path, before, wanted.after))
-        znodes = [znode for znode in found.znodes if not self._hidden.hides(znode.path)]
-        await self._check({znode.path for znode in znodes})
-        entries = [self._entry(znode, found.closed) for znode in znodes]
-        return PastSubtreePage(entries, _ident(*found.before), found.znodes[-1].path if found.more else "")
+        result = await self._history.read_subtree(ReadSubtree(request.path, before, request.after))
+        znodes = [znode for znode in result.znodes if not self._hidden.hides(znode.path)]
+        await self._refresh_access({znode.path for znode in znodes})
+        entries = [self._build_entry(znode, result.protected_until) for znode in znodes]
+        return PastSubtreePage(
+            entries, _format_change_id(*result.before), result.znodes[-1].path if result.has_more else ""
+        )
 
     async def differences(self, params: Params) -> DiffPage:
-        wanted = read_params(params, protocol.ReadDiff)
-        validate_path(wanted.path)
-        if not 0 <= wanted.since <= wanted.until <= 1e15:
+        request = read_params(params, protocol.ReadDiff)
+        validate_path(request.path)
+        if not 0 <= request.since <= request.until <= 1e15:
             raise CommandError("bad-request", "The start time must be before the end time.")
-        question = ReadDifferences(wanted.path, int(wanted.since), int(wanted.until), wanted.after)
-        found = await self._recorder.read_differences(question)
-        if wanted.since < found.since:
-            words = "The start time is before the beginning of the history."
-            raise CommandError("bad-request", words, "Choose a later start time.")
+        query = ReadDifferences(request.path, int(request.since), int(request.until), request.after)
+        result = await self._history.read_differences(query)
+        if request.since < result.since_ms:
+            message = "The start time is before the beginning of the history."
+            raise CommandError("bad-request", message, "Choose a later start time.")
         pairs = [
-            (path, then, now)
-            for then, now in found.pairs
-            if (some := then or now) is not None and not self._hidden.hides(path := some.path)
+            (path, old, new)
+            for old, new in result.pairs
+            if (either := old or new) is not None and not self._hidden.hides(path := either.path)
         ]
-        await self._check({path for path, *_ in pairs})
-        told = [
-            ZnodeDiff(path, *(None if znode is None else self._entry(znode, found.closed) for znode in (then, now)))
-            for path, then, now in pairs
+        await self._refresh_access({path for path, *_ in pairs})
+        entry_pairs = [
+            ZnodeDiff(
+                path,
+                *(None if znode is None else self._build_entry(znode, result.protected_until) for znode in (old, new)),
+            )
+            for path, old, new in pairs
         ]
-        gaps = [(float(first), float(last)) for first, last in found.gaps]
-        last = next((znode.path for znode in found.pairs[-1] if znode is not None), "") if found.more else ""
-        return DiffPage(told, gaps, last)
+        gaps = [(float(first_ms), float(last_ms)) for first_ms, last_ms in result.gaps]
+        cursor = next((znode.path for znode in result.pairs[-1] if znode is not None), "") if result.has_more else ""
+        return DiffPage(entry_pairs, gaps, cursor)
 
-    async def _check(self, paths: Collection[Path]) -> None:
-        """Raise `CommandError` if it is not known now which of these znodes Zooscope may read."""
-        if not await self._rights.checked(paths, CHECK_ALL):
-            words = "Zooscope cannot verify its read access to these znodes right now."
-            raise CommandError("not-live", words, "Try again when Zooscope has reconnected.")
+    async def _refresh_access(self, paths: Collection[Path]) -> None:
+        """Recheck read access to the znodes, and raise `Refused` if that is not possible."""
+        if not await self._access.refresh(paths, SUBTREE_ACL_CHECK_TIMEOUT_SECONDS):
+            message = "Zooscope cannot verify its read access to these znodes right now."
+            raise CommandError("not-live", message, "Try again when Zooscope has reconnected.")
 
-    def _entry(self, znode: PastZnode, closed: Mapping[Path, int]) -> SubtreeEntry:
-        path, data, ephemeral = znode.path, znode.data, znode.kind == "ephemeral"
-        without_ttl = znode.kind == "ttl" and not znode.ttl
-        unseen = self._rights.unseen(path, znode.zxid, closed, missing=znode.missing, live=True)
-        locked = bool(unseen) or len(data or b"") > MAX_DATA_BYTES
+    def _build_entry(self, znode: PastZnode, protected_until: Mapping[Path, int]) -> SubtreeEntry:
+        path = znode.path
+        data = znode.data
+        is_ephemeral = znode.kind == "ephemeral"
+        is_ttl_unknown = znode.kind == "ttl" and not znode.ttl_ms
+        missing_reason = self._access.get_missing_reason(
+            path, znode.zxid, protected_until, missing=znode.missing, is_live=True
+        )
+        is_withheld = bool(missing_reason) or len(data or b"") > MAX_DATA_BYTES
         acl = msgspec.json.decode(znode.acl, type=list[AclEntry]) if znode.acl else list(UNKNOWN_ACL)
         return SubtreeEntry(
             path,
-            "persistent" if znode.kind == "" or without_ttl else znode.kind,
+            "persistent" if znode.kind == "" or is_ttl_unknown else znode.kind,
             znode.version,
             -1,
             "",
             format_hex(znode.zxid),
-            owner=format_hex(znode.owner) if ephemeral else "",
-            ttl=znode.ttl,
-            data=None if locked else data,
-            acl=None if locked else acl,
-            locked=locked,
-            sequence_counter=0 if locked else znode.sequence_counter,
-            unseen=unseen,
+            owner=format_hex(znode.owner) if is_ephemeral else "",
+            ttl=znode.ttl_ms,
+            data=None if is_withheld else data,
+            acl=None if is_withheld else acl,
+            locked=is_withheld,
+            sequence_counter=0 if is_withheld else znode.sequence_counter,
+            unseen=missing_reason,
         )
 
-    def _told(self, row: Row, closed: Mapping[Path, int], *, live: bool) -> PastChange:
-        gap = row.kind == "gap"
-        path = "" if gap else join(row.parent, row.name)
-        unseen: MissingDataReason = ""
+    def _build_change(self, row: Row, protected_until: Mapping[Path, int], *, is_live: bool) -> PastChange:
+        is_gap = row.kind == "gap"
+        path = "" if is_gap else join(row.parent, row.name)
+        missing_reason: MissingDataReason = ""
         if row.kind in ("created", "data"):
-            unseen = self._rights.unseen(path, row.zxid, closed, missing=row.missing, live=live or row.data is None)
-        return past_change(row, unseen)
+            missing_reason = self._access.get_missing_reason(
+                path, row.zxid, protected_until, missing=row.missing, is_live=is_live or row.data is None
+            )
+        return to_past_change(row, missing_reason)
 
 
-def past_change(row: Row, unseen: MissingDataReason) -> PastChange:
-    """``unseen``: why its data are not shown; '' if they are."""
-    gap = row.kind == "gap"
+def to_past_change(row: Row, missing_reason: MissingDataReason) -> PastChange:
+    """Convert a row to its wire type. The value is omitted if there is a ``missing_reason``."""
+    is_gap = row.kind == "gap"
     return PastChange(
-        _ident(row.zxid, row.number),
+        _format_change_id(row.zxid, row.number),
         format_hex(row.zxid),
-        row.ms,
+        row.time_ms,
         row.kind,
-        "" if gap else join(row.parent, row.name) if row.name else "/",
+        "" if is_gap else join(row.parent, row.name) if row.name else "/",
         format_hex(row.session) if row.session else "",
-        row.who,
+        row.author,
         None if row.version == -1 else row.version,
         row.writes,
-        row.sure,
-        None if unseen else row.data,
-        unseen,
+        row.is_exact,
+        None if missing_reason else row.data,
+        missing_reason,
         msgspec.json.decode(row.acl, type=list[AclEntry]) if row.acl else None,
-        row.since if gap or 0 < row.since < row.ms else None,
+        row.since_ms if is_gap or 0 < row.since_ms < row.time_ms else None,
     )
 
 
-def _ident(zxid: int, number: int) -> str:
+def _format_change_id(zxid: int, number: int) -> str:
     return f"{zxid:x}-{number:x}"
 
 
-def _place(ident: str, whole: int) -> Place | None:
-    """Of the change with this id or zxid; None for ''. ``whole``: the number that stands for a whole transaction."""
-    if not ident:
+def _parse_position(change_id: str, default_number: int) -> Position | None:
+    """Parse a change ID, or a zxid, which gets ``default_number``. Return None for ''."""
+    if not change_id:
         return None
-    found = _ID.fullmatch(ident)
-    zxid = int(found[1] or found[2], 16) if found is not None else 0
-    if found is None or zxid >= 1 << 63:
+    match = _CHANGE_ID_PATTERN.fullmatch(change_id)
+    zxid = int(match[1] or match[2], 16) if match is not None else 0
+    if match is None or zxid >= 1 << 63:
         raise CommandError("bad-request", "Invalid change id.", "Use an 'id' or 'zxid' from an earlier response.")
-    return zxid, int(found[3], 16) if found[3] else whole
+    return zxid, int(match[3], 16) if match[3] else default_number

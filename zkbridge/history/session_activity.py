@@ -1,8 +1,8 @@
-"""The calls ``session.lives`` and ``session.life``: what sessions wrote, also those that have ended."""
+"""The commands ``session.lives`` and ``session.life``: the recorded activity of open and closed sessions."""
 
 from __future__ import annotations
 
-from zkbridge.history.messages import END, AddUp, PastSession, Read, ReadSessions
+from zkbridge.history.messages import GAP_NUMBER, PastSession, ReadChanges, ReadSessions, ReadWriteStats
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
@@ -22,68 +22,86 @@ from zkbridge.sessions.commands import parse_session_id
 from zkbridge.sessions.registry import SessionTopics
 from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
 
-WENT = 200
-"""Znodes that are listed of those that went with a session."""
+MAX_DELETED_EPHEMERALS = 200
 
 
-class LifeCommands:
-    def __init__(self, recorder: VisibleHistory, shown: SessionTopics, hidden: PathFilter) -> None:
-        self._recorder, self._shown, self._hidden = recorder, shown, hidden
-        self.calls: dict[str, Handler] = {"session.lives": self.lives, "session.life": self.life}
+class SessionActivityCommands:
+    def __init__(self, history: VisibleHistory, sessions: SessionTopics, hidden: PathFilter) -> None:
+        self._history = history
+        self._sessions = sessions
+        self._hidden = hidden
+        self.calls: dict[str, Handler] = {"session.lives": self.list_activity, "session.life": self.read_activity}
 
-    async def lives(self, params: Params) -> SessionActivityList:
-        wanted = read_params(params, ListSessionActivity)
-        validate_path(wanted.path)
-        if not 1 <= wanted.limit <= MAX_CHANGES_PER_PAGE:
+    async def list_activity(self, params: Params) -> SessionActivityList:
+        request = read_params(params, ListSessionActivity)
+        validate_path(request.path)
+        if not 1 <= request.limit <= MAX_CHANGES_PER_PAGE:
             raise CommandError("bad-request", f"The limit must be from 1 to {MAX_CHANGES_PER_PAGE:,}.")
-        first, last = (int(min(max(ms, 0.0), 1e15)) for ms in (wanted.since, wanted.until))
-        session, text = 0, wanted.text.strip()
+        first_ms, last_ms = (int(min(max(ms, 0.0), 1e15)) for ms in (request.since, request.until))
+        session = 0
+        text = request.text.strip()
         if text.startswith("0x"):
-            session, text = parse_session_id(text), ""
-        found = await self._recorder.read_sessions(
-            ReadSessions(first, last, wanted.path, session, text, limit=wanted.limit)
+            session = parse_session_id(text)
+            text = ""
+        result = await self._history.read_sessions(
+            ReadSessions(first_ms, last_ms, request.path, session, text, limit=request.limit)
         )
-        known = self._shown.known_sessions({one.session for one in found.sessions})
-        lives = [self._life(one, known.get(one.session)) for one in found.sessions]
-        return SessionActivityList(float(found.since), found.writes, found.unknown, lives)
+        live_sessions = self._sessions.known_sessions({past.session for past in result.sessions})
+        activities = [self._build_activity(past, live_sessions.get(past.session)) for past in result.sessions]
+        return SessionActivityList(float(result.since_ms), result.writes, result.unattributed_writes, activities)
 
-    async def life(self, params: Params) -> SessionActivityDetail:
+    async def read_activity(self, params: Params) -> SessionActivityDetail:
         session = parse_session_id(read_params(params, ReadSessionActivity).id)
-        found = await self._recorder.read_sessions(ReadSessions(session=session))
-        known = self._shown.known_sessions({session}).get(session)
-        if not found.sessions and known is None:
-            words = "The history has no record of this session."
-            raise CommandError("no-such-session", words, "It may have ended before Zooscope started recording.")
-        past = found.sessions[0] if found.sessions else PastSession(session, "", 0, 0, 0, 0, 0)
-        added = await self._recorder.add_up(AddUp(session=session))
-        places = [
-            SubtreeUsage(place.path, writes=place.writes, created=place.created, deleted=place.deleted)
-            for place in sorted(added.places, key=lambda place: -place.writes)
-            if not self._hidden.hides(place.path)
+        result = await self._history.read_sessions(ReadSessions(session=session))
+        live_session = self._sessions.known_sessions({session}).get(session)
+        if not result.sessions and live_session is None:
+            message = "The history has no record of this session."
+            raise CommandError("no-such-session", message, "It may have ended before Zooscope started recording.")
+        past = result.sessions[0] if result.sessions else PastSession(session, "", 0, 0, 0, 0, 0)
+        stats = await self._history.read_write_stats(ReadWriteStats(session=session))
+        subtrees = [
+            SubtreeUsage(subtree.path, writes=subtree.writes, created=subtree.created, deleted=subtree.deleted)
+            for subtree in sorted(stats.subtrees, key=lambda subtree: -subtree.writes)
+            if not self._hidden.hides(subtree.path)
         ]
-        went = []
-        if past.zxid:
-            its_end = Read("/", True, "deleted", after=(past.zxid - 1, END), before=(past.zxid + 1, 0), limit=WENT + 1)
-            rows = (await self._recorder.read(its_end)).rows
-            went = [path for row in rows if not self._hidden.hides(path := join(row.parent, row.name))]
-        return SessionActivityDetail(float(found.since), self._life(past, known), places, went[:WENT], len(went) > WENT)
+        deleted_paths = []
+        if past.close_zxid:
+            close_query = ReadChanges(
+                "/",
+                True,
+                "deleted",
+                after=(past.close_zxid - 1, GAP_NUMBER),
+                before=(past.close_zxid + 1, 0),
+                limit=MAX_DELETED_EPHEMERALS + 1,
+            )
+            rows = (await self._history.read(close_query)).rows
+            deleted_paths = [path for row in rows if not self._hidden.hides(path := join(row.parent, row.name))]
+        return SessionActivityDetail(
+            float(result.since_ms),
+            self._build_activity(past, live_session),
+            subtrees,
+            deleted_paths[:MAX_DELETED_EPHEMERALS],
+            len(deleted_paths) > MAX_DELETED_EPHEMERALS,
+        )
 
-    def _life(self, past: PastSession, known: Session | None) -> SessionActivity:
-        exists = True if known is not None else False if past.closed or self._shown.coverage == "all" else None
-        cause = "ended" if past.by else "expired" if past.expired else "closed"
+    def _build_activity(self, past: PastSession, live_session: Session | None) -> SessionActivity:
+        exists = (
+            True if live_session is not None else False if past.closed_ms or self._sessions.coverage == "all" else None
+        )
+        cause = "ended" if past.ended_by else "expired" if past.expired else "closed"
         return SessionActivity(
             format_hex(past.session),
-            (known.name if known is not None else "") or past.name,
-            (known.client if known is not None else "") or past.client,
+            (live_session.name if live_session is not None else "") or past.name,
+            (live_session.client if live_session is not None else "") or past.client,
             past.writes,
             past.created,
             past.deleted,
-            past.first or None,
-            past.last or None,
-            past.opened or None,
-            past.timeout or (known.timeout if known is not None else 0),
-            past.closed or None,
-            cause if past.closed else "",  # type: ignore[arg-type]
-            past.by,
+            past.first_ms or None,
+            past.last_ms or None,
+            past.opened_ms or None,
+            past.timeout_ms or (live_session.timeout if live_session is not None else 0),
+            past.closed_ms or None,
+            cause if past.closed_ms else "",  # type: ignore[arg-type]
+            past.ended_by,
             exists,
         )

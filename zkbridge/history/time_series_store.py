@@ -1,7 +1,7 @@
-"""Keeps plots on disk. Rows are added to files of a limited size, and are read when a bridge starts.
+"""File storage for chart time series, which are loaded when the bridge starts.
 
-The folder of a cluster has two files for each span, with rising numbers. When the newer one is full, a new one is
-started and the older one is deleted. A line has a checksum and a row in JSON. Damaged lines are skipped.
+A cluster's directory has two numbered files per time span. When the newer file is full, a new one is started and the
+older one is deleted. Each line holds a checksum and a JSON row. Corrupt lines are skipped.
 """
 
 from __future__ import annotations
@@ -26,39 +26,36 @@ from zkbridge.ensemble.time_series import MAX_SERIES, Row
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN
 
-PERIOD = 1.0
-"""Seconds between two writes."""
+FLUSH_INTERVAL_SECONDS = 1.0
 
-AGAIN = 30.0
-"""Seconds until the next attempt, if the folder could not be written."""
+RETRY_DELAY_SECONDS = 30.0
 
-MOST_LINE = 65_536
-"""Bytes of the longest line that can be valid."""
+MAX_LINE_BYTES = 65_536
 
-_NUMBER = re.compile(r"\.\d{1,12}")
+_FILE_SUFFIX_PATTERN = re.compile(r"\.\d{1,12}")
 
 logger = logging.getLogger(__name__)
 
 Rows = list[tuple[str, Row]]
 
 
-class UnusableFolder(Exception):
-    """Raised if a folder cannot be used. The text says why, without the path."""
+class StorageError(Exception):
+    """A history directory or file is unusable. The message gives the reason, without the path."""
 
 
-class Folder:
-    """``path`` is created if it does not exist. Only one process can use it."""
+class StorageDirectory:
+    """A directory that one process locks for exclusive use. Methods raise `StorageError`."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
         self._lock: int | None = None
 
     @property
-    def held(self) -> bool:
+    def is_locked(self) -> bool:
         return self._lock is not None
 
     def open(self) -> None:
-        """Create it, and lock it until `close`. Raise `UnusableFolder`."""
+        """Create the directory if necessary, and lock it until `close`."""
         if self._lock is not None:
             return
         try:
@@ -68,9 +65,9 @@ class Folder:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except OSError:
                 os.close(lock)
-                raise UnusableFolder("the directory is locked by another Zooscope instance") from None
+                raise StorageError("the directory is locked by another Zooscope instance") from None
         except OSError as error:
-            raise UnusableFolder((error.strerror or str(error)).lower()) from None
+            raise StorageError((error.strerror or str(error)).lower()) from None
         self._lock = lock
 
     def close(self) -> None:
@@ -79,176 +76,195 @@ class Folder:
             self._lock = None
 
     def read(self) -> Rows:
-        """All valid rows, from the oldest file on. Raise `UnusableFolder`."""
+        """Return all valid time series rows, oldest file first."""
         rows: Rows = []
         for span in BUCKET_MS_BY_SPAN:
-            for file in self._files(span).values():
+            for file in self._list_files(span).values():
                 try:
-                    rows += [(span, row) for row in _rows(file)]
+                    rows += [(span, row) for row in _read_rows(file)]
                 except FileNotFoundError:
                     continue
                 except OSError as error:
-                    raise UnusableFolder((error.strerror or str(error)).lower()) from None
+                    raise StorageError((error.strerror or str(error)).lower()) from None
         return rows
 
     def append(self, rows: Iterable[tuple[str, Row]]) -> None:
-        """Add rows. Raise `UnusableFolder` if some could not be written."""
-        texts: dict[str, list[bytes]] = {}
+        """Append time series rows. If this fails, some of them may have been written."""
+        lines_by_span: dict[str, list[bytes]] = {}
         for span, row in rows:
-            texts.setdefault(span, []).append(_line(row))
+            lines_by_span.setdefault(span, []).append(_encode_line(row))
         try:
-            for span, lines in texts.items():
+            for span, lines in lines_by_span.items():
                 self._write(span, lines)
         except OSError as error:
-            raise UnusableFolder((error.strerror or str(error)).lower()) from None
+            raise StorageError((error.strerror or str(error)).lower()) from None
 
     def _write(self, span: str, lines: list[bytes]) -> None:
-        files = self._files(span)
+        files = self._list_files(span)
         number = max(files, default=0)
-        if _count(self.path / f"{span}.{number}") >= DURATION_MS_BY_SPAN[span] // BUCKET_MS_BY_SPAN[span]:
+        if _count_lines(self.path / f"{span}.{number}") >= DURATION_MS_BY_SPAN[span] // BUCKET_MS_BY_SPAN[span]:
             number += 1
-        for older, file in files.items():
-            if older < number - 1:
+        for file_number, file in files.items():
+            if file_number < number - 1:
                 file.unlink(missing_ok=True)
         current = self.path / f"{span}.{number}"
         descriptor = os.open(current, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o600)
         try:
             end = os.lseek(descriptor, 0, os.SEEK_END)
-            # A line that was torn by an end of this process, or a full disk, ends here.
-            content = (b"" if end == 0 or _ends(current) else b"\n") + b"".join(lines)
+            # Terminate any partial line that a crash or a full disk left behind.
+            content = (b"" if end == 0 or _ends_with_newline(current) else b"\n") + b"".join(lines)
             written = os.write(descriptor, content)
             if written < len(content):
-                raise OSError(28, "no space left on device")
+                raise OSError(errno.ENOSPC, "no space left on device")
         finally:
             os.close(descriptor)
 
-    def _files(self, span: str) -> dict[int, Path]:
-        """By their numbers, the oldest first. Clocks may be set back, so no time of theirs is looked at."""
-        found = {int(file.suffix[1:]): file for file in self.path.glob(f"{span}.*") if _NUMBER.fullmatch(file.suffix)}
-        return dict(sorted(found.items()))
+    def _list_files(self, span: str) -> dict[int, Path]:
+        """Return a span's files by number, oldest first. File times are ignored, since clocks can be set back."""
+        files = {
+            int(file.suffix[1:]): file
+            for file in self.path.glob(f"{span}.*")
+            if _FILE_SUFFIX_PATTERN.fullmatch(file.suffix)
+        }
+        return dict(sorted(files.items()))
 
 
-def attempt(history: str, cluster: str) -> None:
-    """Create the folder of a cluster below ``history`` and write there. Raise `UnusableFolder` with the folder and the
-    reason. A full disk is not an error here, because it may have space again later, and the page says so."""
-    folder = folder_of(history, cluster).parent
+def check_writable(history_dir: str, cluster: str) -> None:
+    """Create a cluster's history directory, and check that it is writable.
+
+    A full disk is not an error here: space may become available later, and the dashboard reports the problem.
+
+    Raises:
+        StorageError: The message includes the directory and the reason.
+    """
+    directory = get_time_series_directory(history_dir, cluster).parent
     try:
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with tempfile.TemporaryFile(dir=folder) as file:
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with tempfile.TemporaryFile(dir=directory) as file:
             file.write(b"\n")
     except OSError as error:
         if error.errno in (errno.ENOSPC, errno.EDQUOT):
             return
-        raise UnusableFolder(
-            f"cannot write to the directory {history}: {(error.strerror or str(error)).lower()}"
+        raise StorageError(
+            f"cannot write to the directory {history_dir}: {(error.strerror or str(error)).lower()}"
         ) from None
 
 
-class PlotKeeper:
-    """Writes the rows from ``take`` to ``folder``. ``tell`` is told whether this works. ``load`` gets the existing rows
-    when they can be read."""
+class TimeSeriesStore:
+    """Persist chart rows in the background.
+
+    Args:
+        drain_rows: Returns the rows that are new since its last call.
+        report_problem: Called with the problem when writing fails, and with None when it recovers.
+        load: Receives the stored rows once they can be read.
+    """
 
     def __init__(
         self,
-        folder: Path,
-        take: Callable[[], Rows],
-        tell: Callable[[Problem | None], None],
+        directory: Path,
+        drain_rows: Callable[[], Rows],
+        report_problem: Callable[[Problem | None], None],
         load: Callable[[Rows], None],
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._folder, self._take, self._tell, self._monotonic = Folder(folder), take, tell, monotonic
+        self._directory = StorageDirectory(directory)
+        self._drain_rows = drain_rows
+        self._report_problem = report_problem
+        self._monotonic = monotonic
         self._load = load
-        # Of its own: names of servers are looked up in the usual threads, where each may hang for many seconds.
-        self._thread = ThreadPoolExecutor(1, "plots")
+        # The default executor also runs DNS lookups, each of which can block a thread for many seconds.
+        self._executor = ThreadPoolExecutor(1, "plots")
         self._problem: Problem | None = None
-        self._failed_at = -AGAIN
+        self._failed_at = -RETRY_DELAY_SECONDS
 
-    def read(self) -> None:
-        """Load the existing rows, before `run`. If that is not possible, it is reported, and is done later."""
+    def load(self) -> None:
+        """Load the stored rows before `run`. On failure, report the problem and leave it to a later `flush`."""
         try:
             rows = self._write([])
-        except UnusableFolder as unusable:
-            self._fail(unusable)
+        except StorageError as error:
+            self._report_failure(error)
             return
         self._load(rows)
 
     def close(self) -> None:
-        self._thread.shutdown(wait=False)
-        self._folder.close()
+        self._executor.shutdown(wait=False)
+        self._directory.close()
 
     async def run(self) -> None:
-        """Write once a second, until cancelled."""
+        """Flush periodically until canceled."""
         try:
             while True:
-                await asyncio.sleep(PERIOD)
+                await asyncio.sleep(FLUSH_INTERVAL_SECONDS)
                 try:
-                    await self.step()
+                    await self.flush()
                 except Exception:
                     logger.exception("Failed to save chart data")
         finally:
             self.close()
 
-    async def step(self) -> None:
+    async def flush(self) -> None:
         """Write new rows. Rows that cannot be written stay in memory only."""
-        rows = self._take()
-        if not rows or (self._problem is not None and self._monotonic() - self._failed_at < AGAIN):
+        rows = self._drain_rows()
+        if not rows or (self._problem is not None and self._monotonic() - self._failed_at < RETRY_DELAY_SECONDS):
             return
         try:
-            found = await asyncio.get_running_loop().run_in_executor(self._thread, self._write, rows)
-        except UnusableFolder as unusable:
-            self._fail(unusable)
+            existing_rows = await asyncio.get_running_loop().run_in_executor(self._executor, self._write, rows)
+        except StorageError as error:
+            self._report_failure(error)
             return
-        if found:
-            self._load(found)
+        if existing_rows:
+            self._load(existing_rows)
         if self._problem is not None:
-            logger.info("Saving chart data to %s again", self._folder.path)
+            logger.info("Saving chart data to %s again", self._directory.path)
             self._problem = None
-            self._tell(None)
+            self._report_problem(None)
 
     def _write(self, rows: Rows) -> Rows:
-        """Append ``rows``. Returns those of before, when the folder is first had."""
-        first = not self._folder.held
-        self._folder.open()
-        found = self._folder.read() if first else []
-        self._folder.append(rows)
-        return found
+        """Append ``rows``. If this call acquires the directory lock, return the rows that were already stored."""
+        is_first_open = not self._directory.is_locked
+        self._directory.open()
+        existing_rows = self._directory.read() if is_first_open else []
+        self._directory.append(rows)
+        return existing_rows
 
-    def _fail(self, unusable: UnusableFolder) -> None:
+    def _report_failure(self, error: StorageError) -> None:
         self._failed_at = self._monotonic()
-        words = f"Cannot save chart data: {unusable}. Keeping it in memory."
-        if self._problem is None or self._problem.message != words:
-            logger.warning("Cannot save chart data to %s: %s. Keeping it in memory.", self._folder.path, unusable)
-            self._problem = Problem("not-persisted", words, "Check the permissions and free space of history_dir.")
-            self._tell(self._problem)
+        message = f"Cannot save chart data: {error}. Keeping it in memory."
+        if self._problem is None or self._problem.message != message:
+            logger.warning("Cannot save chart data to %s: %s. Keeping it in memory.", self._directory.path, error)
+            self._problem = Problem("not-persisted", message, "Check the permissions and free space of history_dir.")
+            self._report_problem(self._problem)
 
 
-def folder_of(history: str, cluster: str, hidden: bool = False) -> Path:
-    """The folder for the plots of a cluster, below ``history``. If something is ``hidden``, it is another folder, so
-    that nobody sees plots from a time when nothing was hidden."""
-    return Path(history) / quote(cluster, safe="") / ("shown" if hidden else "all")
+def get_time_series_directory(history_dir: str, cluster: str, has_hidden_paths: bool = False) -> Path:
+    """Return the directory for a cluster's chart data.
+
+    A cluster with hidden paths uses a separate directory, so that charts recorded without them are not shown.
+    """
+    return Path(history_dir) / quote(cluster, safe="") / ("shown" if has_hidden_paths else "all")
 
 
-def _line(row: Row) -> bytes:
+def _encode_line(row: Row) -> bytes:
     body = msgspec.json.encode(row)
     return b"%08x %s\n" % (zlib.crc32(body), body)
 
 
-def _rows(file: Path) -> list[Row]:
-    """Of one file, as far as they are whole."""
+def _read_rows(file: Path) -> list[Row]:
+    """Return the valid rows of one file."""
     rows: list[Row] = []
-    most = max(DURATION_MS_BY_SPAN[span] // BUCKET_MS_BY_SPAN[span] for span in BUCKET_MS_BY_SPAN) * 2
+    max_lines = max(DURATION_MS_BY_SPAN[span] // BUCKET_MS_BY_SPAN[span] for span in BUCKET_MS_BY_SPAN) * 2
     with file.open("rb") as lines:
-        for _ in range(most):
-            line = lines.readline(MOST_LINE)
+        for _ in range(max_lines):
+            line = lines.readline(MAX_LINE_BYTES)
             if not line:
                 break
-            row = _parsed(line)
+            row = _parse_line(line)
             if row is not None:
                 rows.append(row)
     return rows
 
 
-def _parsed(line: bytes) -> Row | None:
+def _parse_line(line: bytes) -> Row | None:
     checksum, _, body = line.rstrip(b"\n").partition(b" ")
     try:
         if not line.endswith(b"\n") or int(checksum, 16) != zlib.crc32(body):
@@ -259,7 +275,7 @@ def _parsed(line: bytes) -> Row | None:
     return row if len(row.lines) <= MAX_SERIES else None
 
 
-def _count(file: Path) -> int:
+def _count_lines(file: Path) -> int:
     try:
         with file.open("rb") as lines:
             return sum(chunk.count(b"\n") for chunk in iter(lambda: lines.read(65_536), b""))
@@ -267,8 +283,7 @@ def _count(file: Path) -> int:
         return 0
 
 
-def _ends(file: Path) -> bool:
-    """Whether its last line was written to its end."""
+def _ends_with_newline(file: Path) -> bool:
     with file.open("rb") as content:
         content.seek(-1, os.SEEK_END)
         return content.read(1) == b"\n"

@@ -1,5 +1,4 @@
-"""Reads from the database of a `zkbridge.history.change_store.Store` what there was at a moment: a znode, a part of its
-children, and the changes before."""
+"""Queries that reconstruct the tree at a point in time from the change history."""
 
 from __future__ import annotations
 
@@ -12,10 +11,10 @@ import duckdb
 import msgspec
 
 from zkbridge.history.messages import (
-    FOUND,
+    MIN_RECONCILED_NUMBER,
     Counters,
-    Former,
-    Logged,
+    DirectoryEntry,
+    LogEntry,
     PastDirectory,
     PastSpan,
     ReadDirectory,
@@ -27,291 +26,322 @@ from zkbridge.model.znode import Znode, join, owner_of, pack, parent_of, unpack
 from zkbridge.protocol.base import Path
 from zkbridge.znodes.children_topic import TOMBSTONE_TTL_MS, sequence_sort_key
 
-KEPT = 500_000
-"""Names of children that are remembered, for whoever scrolls through them."""
+# Child listings are cached, because scrolling requests the same one repeatedly.
+MAX_CACHED_NAMES = 500_000
+MAX_CACHED_LISTINGS = 100
 
-MOST = 100
-"""Directories that are remembered."""
+DAY_MS = 86_400_000
 
-DAY = 86_400_000
+MAX_RECENT_DELETIONS = 50
 
-GONE = 50
-"""Children that were deleted shortly before the moment, at most."""
+_FROM_CHANGES_UNTIL = "FROM changes WHERE kind <> 'gap' AND time_ms <= $at"
 
-_AT = "FROM changes WHERE kind <> 'gap' AND ms <= $at"
+_SORT_KEY = "sort_key(zxid, number)"
 
-_PLACE = "place(zxid, number)"
+_CREATES_OR_DELETES = "kind IN ('created', 'deleted')"
 
-_MOVED = "kind IN ('created', 'deleted')"
+_EXISTS = f"arg_max(kind, {_SORT_KEY}) FILTER ({_CREATES_OR_DELETES}) = 'created'"
 
-_THERE = f"arg_max(kind, {_PLACE}) FILTER ({_MOVED}) = 'created'"
-
-_SORTED_BY = {
+# Implements `zkbridge.znodes.children_topic.ORDERS`. The 'number' order is applied in Python.
+_ORDER_BY = {
     "name": "name",
     "number": "name",
-    "newest": f"coalesce(arg_max(zxid, {_PLACE}) FILTER (kind = 'created'), 0) DESC, name",
+    "newest": f"coalesce(arg_max(zxid, {_SORT_KEY}) FILTER (kind = 'created'), 0) DESC, name",
     "size": f"""
-        greatest(coalesce(arg_max({DATA_LENGTH}, {_PLACE}) FILTER (kind IN ('created', 'data')), 0), 0) DESC, name""",
+        greatest(coalesce(arg_max({DATA_LENGTH}, {_SORT_KEY}) FILTER (kind IN ('created', 'data')), 0), 0) DESC, name""",
 }
-"""The orders of `zkbridge.znodes.children_topic.ORDERS`. Numbers are compared later."""
 
-_CHILDREN = "above = key($path) AND parent = $path AND name <> ''"
+_IS_CHILD = "parent_hash = hash_path($path) AND parent = $path AND name <> ''"
 
-_BELOW = f"""
-SELECT parent, count(*) FILTER (there), max(moved) FROM (
-    SELECT parent, {_THERE} AS there,
-        max({_PLACE}) FILTER (number < {FOUND}) AS moved
-    {_AT} AND {_MOVED} AND above IN ({{keys}}) AND name <> '' GROUP BY parent, name
+# For each parent: its number of children, and the sort key of the last creation or deletion of a child.
+_SELECT_CHILD_COUNTS = f"""
+SELECT parent, count(*) FILTER (is_present), max(last_key) FROM (
+    SELECT parent, {_EXISTS} AS is_present,
+        max({_SORT_KEY}) FILTER (number < {MIN_RECONCILED_NUMBER}) AS last_key
+    {_FROM_CHANGES_UNTIL} AND {_CREATES_OR_DELETES} AND parent_hash IN ({{keys}}) AND name <> '' GROUP BY parent, name
 ) GROUP BY parent
 """
-"""Of each parent: how many children it had, and the place of the row that created or deleted one last."""
 
-_TREE = f"""
-SELECT unnest([made, written, acl]) FROM (
-    SELECT max({_PLACE}) FILTER (kind = 'created') AS made, max({_PLACE}) FILTER (kind = 'data') AS written,
-        max({_PLACE}) FILTER (kind = 'acl') AS acl
-    {_AT} GROUP BY parent, name HAVING {_THERE}
+# The sort keys of the last row of each kind, for every znode that existed.
+_SELECT_TREE_KEYS = f"""
+SELECT unnest([creation, written, acl]) FROM (
+    SELECT max({_SORT_KEY}) FILTER (kind = 'created') AS creation, max({_SORT_KEY}) FILTER (kind = 'data') AS written,
+        max({_SORT_KEY}) FILTER (kind = 'acl') AS acl
+    {_FROM_CHANGES_UNTIL} GROUP BY parent, name HAVING {_EXISTS}
 )
 """
-"""The places of the last row of each kind, of every znode that existed."""
 
-_BEFORE = f"""
-SELECT max({_PLACE}) {_AT} AND kind IN ('created', 'deleted') AND number < {FOUND} GROUP BY parent
-UNION SELECT {_PLACE} {_AT} AND kind = 'deleted' AND number < {FOUND} AND ms > $at - {TOMBSTONE_TTL_MS}
+_SELECT_PRECEDING_KEYS = f"""
+SELECT max({_SORT_KEY}) {_FROM_CHANGES_UNTIL} AND kind IN ('created', 'deleted') AND number < {MIN_RECONCILED_NUMBER} GROUP BY parent
+UNION SELECT {_SORT_KEY} {_FROM_CHANGES_UNTIL} AND kind = 'deleted' AND number < {MIN_RECONCILED_NUMBER} AND time_ms > $at - {TOMBSTONE_TTL_MS}
 """
 
-_COUNTED = f"""
+# The `Counters` of the znodes with the given paths and czxids; see `PastTreeReader._load_details`.
+_SELECT_COUNTERS = f"""
 SELECT path, coalesce(any_value(cversion), 0) + count(changes.zxid), coalesce(any_value(aversion), 0),
     coalesce(max(changes.zxid), any_value(start))
 FROM (
-    SELECT made.path, cversion, aversion, coalesce(pzxid, czxid) AS start, coalesce(pzxid, czxid - 1) AS counted
-    FROM (SELECT unnest($paths::VARCHAR[]) AS path, unnest($zxids::BIGINT[]) AS czxid) AS made
+    SELECT creation.path, cversion, aversion, coalesce(pzxid, czxid) AS start, coalesce(pzxid, czxid - 1) AS counted
+    FROM (SELECT unnest($paths::VARCHAR[]) AS path, unnest($zxids::BIGINT[]) AS czxid) AS creation
     LEFT JOIN (
-        SELECT path(parent, name) AS path, czxid, arg_max(cversion, ms) AS cversion, arg_max(aversion, ms) AS aversion,
-            arg_max(pzxid, ms) AS pzxid
-        FROM counters WHERE ms <= $at GROUP BY parent, name, czxid
+        SELECT path(parent, name) AS path, czxid, arg_max(cversion, time_ms) AS cversion, arg_max(aversion, time_ms) AS aversion,
+            arg_max(pzxid, time_ms) AS pzxid
+        FROM counters WHERE time_ms <= $at GROUP BY parent, name, czxid
     ) AS counters USING (path, czxid)
 ) AS znodes
 LEFT JOIN changes ON changes.parent = path AND changes.name <> '' AND changes.kind IN ('created', 'deleted')
-    AND changes.zxid > counted AND changes.ms <= $at AND changes.number < {FOUND}
+    AND changes.zxid > counted AND changes.time_ms <= $at AND changes.number < {MIN_RECONCILED_NUMBER}
 GROUP BY path
 """
-"""The `Counters` of each of these znodes, which the transactions ``zxids`` created; see `Moments._whole`."""
 
-_OWNERS = """
-SELECT one.zxid, one.number, session, who FROM (
-    SELECT *, place(zxid, number) AS place FROM (
+# For each given row, the session that owned its ephemeral znode at that time.
+_SELECT_OWNERS = """
+SELECT target.zxid, target.number, session, author FROM (
+    SELECT *, sort_key(zxid, number) AS sort_key FROM (
         SELECT unnest($paths::VARCHAR[]) AS path, unnest($zxids::BIGINT[]) AS zxid, unnest($numbers::BIGINT[]) AS number
     )
-) AS one ASOF JOIN (
-    SELECT path(parent, name) AS path, place(zxid, number) AS place, session, who, znode_kind FROM changes
-    WHERE own IN ({keys}) AND kind = 'created'
-) AS made ON one.path = made.path AND one.place >= made.place
+) AS target ASOF JOIN (
+    SELECT path(parent, name) AS path, sort_key(zxid, number) AS sort_key, session, author, znode_kind FROM changes
+    WHERE path_hash IN ({keys}) AND kind = 'created'
+) AS creation ON target.path = creation.path AND target.sort_key >= creation.sort_key
 WHERE znode_kind = 'ephemeral'
 """
-"""Whose the znodes of some rows were, at the time of each row."""
 
 
-class _Asked(NamedTuple):
+class _ListingKey(NamedTuple):
     path: Path
-    at: int
+    at_ms: int
     order: str
     text: str
 
 
-class Moments:
-    """``columns``: those of a `Row`."""
+class PastTreeReader:
+    """Read past states of the tree. ``columns`` are the column names of a `Row`."""
 
     def __init__(self, database: duckdb.DuckDBPyConnection, values: ValueStore, columns: Iterable[str]) -> None:
         self._database = database
         self._values = values
-        short = {"data": "NULL", "size": DATA_LENGTH}
-        self._names = tuple(columns)
-        self._columns = ", ".join(short.get(column, column) for column in columns)
-        self._listings: OrderedDict[_Asked, tuple[int, list[str]]] = OrderedDict()
-        """The number of all children, and the names of those that were asked for."""
+        overrides = {"data": "NULL", "size": DATA_LENGTH}
+        self._column_names = tuple(columns)
+        self._columns_without_data = ", ".join(overrides.get(column, column) for column in columns)
+        # Each value has the total number of children, and the names that match the filter.
+        self._listings: OrderedDict[_ListingKey, tuple[int, list[str]]] = OrderedDict()
 
-    def renew(self, since: int = 0) -> None:
-        """Other changes are known now, of this time and later (ms)."""
-        for key in [key for key in self._listings if key.at >= since]:
+    def invalidate(self, since_ms: int = 0) -> None:
+        """Drop the cached listings for ``since_ms`` and later, because their rows have changed."""
+        for key in [key for key in self._listings if key.at_ms >= since_ms]:
             del self._listings[key]
 
-    def directory(self, wanted: ReadDirectory) -> PastDirectory:
-        """Read this, without ``closed``."""
-        path, at = wanted.path, wanted.at
-        count, names = self._listing(wanted)
-        children = [join(path, name) for name in names[wanted.offset : wanted.offset + wanted.limit]]
-        states = self._states(parent_of(path), [path], at) | self._states(path, children, at)
-        below = self._below(children, at) | {path: (count, None)}
-        znodes = [_former(one, states[one], below.get(one, (0, None))[0]) for one in (path, *children) if one in states]
-        if wanted.whole and path in states:
-            znodes[0] = self._whole(znodes[0], last_write(states[path]), at)
-        deleted = f"SELECT max({_PLACE}) {_AT} AND {_CHILDREN} AND kind = 'deleted' AND number < {FOUND}"
-        gone = self._asked(f"{deleted} AND ms > $at - {TOMBSTONE_TTL_MS} GROUP BY name LIMIT {GONE}", path=path, at=at)
-        log = [
-            *(row for state in states.values() if (row := last_write(state)).number < FOUND),
-            *self._rows(f"above IN ({_keys([path])})", {place for (place,) in gone}),
-            *self._rows(f"above IN ({_keys(children)})", {place for _, place in below.values() if place is not None}),
+    def read_directory(self, request: ReadDirectory) -> PastDirectory:
+        """Read a znode and a page of its children. The caller sets ``protected_until``."""
+        path = request.path
+        at_ms = request.at_ms
+        count, names = self._list_children(request)
+        children = [join(path, name) for name in names[request.offset : request.offset + request.limit]]
+        states = self._read_states(parent_of(path), [path], at_ms) | self._read_states(path, children, at_ms)
+        child_counts = self._count_children(children, at_ms) | {path: (count, None)}
+        znodes = [
+            _pack_state(member, states[member], child_counts.get(member, (0, None))[0])
+            for member in (path, *children)
+            if member in states
         ]
-        ((since,),) = self._asked("SELECT max(ms) FROM changes WHERE above = key('') AND kind = 'gap' AND since = 0")
-        kinds = kinds_of(state["created"] for state in states.values() if "created" in state)
-        return PastDirectory(znodes, len(names), self.logged(log), since or 0, kinds)
+        if request.include_data and path in states:
+            znodes[0] = self._load_details(znodes[0], get_last_write(states[path]), at_ms)
+        deleted = f"SELECT max({_SORT_KEY}) {_FROM_CHANGES_UNTIL} AND {_IS_CHILD} AND kind = 'deleted' AND number < {MIN_RECONCILED_NUMBER}"
+        deletion_keys = self._query(
+            f"{deleted} AND time_ms > $at - {TOMBSTONE_TTL_MS} GROUP BY name LIMIT {MAX_RECENT_DELETIONS}",
+            path=path,
+            at=at_ms,
+        )
+        log = [
+            *(row for state in states.values() if (row := get_last_write(state)).number < MIN_RECONCILED_NUMBER),
+            *self._read_rows(f"parent_hash IN ({_format_hashes([path])})", {sort_key for (sort_key,) in deletion_keys}),
+            *self._read_rows(
+                f"parent_hash IN ({_format_hashes(children)})",
+                {sort_key for _, sort_key in child_counts.values() if sort_key is not None},
+            ),
+        ]
+        ((since_ms,),) = self._query(
+            "SELECT max(time_ms) FROM changes WHERE parent_hash = hash_path('') AND kind = 'gap' AND since_ms = 0"
+        )
+        kinds_known_zxid = get_kinds_known_zxid(state["created"] for state in states.values() if "created" in state)
+        return PastDirectory(znodes, len(names), self.build_log(log), since_ms or 0, kinds_known_zxid)
 
-    def span(self, wanted: ReadSpan) -> PastSpan:
+    def read_span(self, request: ReadSpan) -> PastSpan:
         """Read a span. Rows with large values have their digests as ``data``."""
-        at, within = wanted.first, "FROM changes WHERE ms > $at AND if(kind = 'gap', since, ms) <= $last"
-        ((znodes,),) = self._asked(
-            f"SELECT count(*) FROM (SELECT 1 {_AT} GROUP BY parent, name HAVING {_THERE})", at=at
+        at_ms = request.first_ms
+        from_range = "FROM changes WHERE time_ms > $at AND if(kind = 'gap', since_ms, time_ms) <= $last"
+        ((znode_count,),) = self._query(
+            f"SELECT count(*) FROM (SELECT 1 {_FROM_CHANGES_UNTIL} GROUP BY parent, name HAVING {_EXISTS})", at=at_ms
         )
-        ((changes,),) = self._asked(f"SELECT count(*) {within}", at=at, last=wanted.last)
-        if znodes > wanted.znodes or changes > wanted.changes:
-            return PastSpan(znodes, changes)
-        sized = ", ".join(DATA_LENGTH if column == "size" else column for column in self._names)
-        tree, before = (
-            self._ordered(f"SELECT {sized} {_AT} AND {_PLACE} IN ({places})", at=at) for places in (_TREE, _BEFORE)
+        ((change_count,),) = self._query(f"SELECT count(*) {from_range}", at=at_ms, last=request.last_ms)
+        if znode_count > request.max_znodes or change_count > request.max_changes:
+            return PastSpan(znode_count, change_count)
+        sized_columns = ", ".join(DATA_LENGTH if column == "size" else column for column in self._column_names)
+        tree, preceding = (
+            self._query_rows(f"SELECT {sized_columns} {_FROM_CHANGES_UNTIL} AND {_SORT_KEY} IN ({sort_keys})", at=at_ms)
+            for sort_keys in (_SELECT_TREE_KEYS, _SELECT_PRECEDING_KEYS)
         )
-        made = {join(row.parent, row.name) if row.name else "/": row.zxid for row in tree if row.kind == "created"}
-        counted = self._asked(_COUNTED, paths=list(made), zxids=list(made.values()), at=at)
+        czxids = {join(row.parent, row.name) if row.name else "/": row.zxid for row in tree if row.kind == "created"}
+        counter_records = self._query(_SELECT_COUNTERS, paths=list(czxids), zxids=list(czxids.values()), at=at_ms)
         counters: dict[Path, Counters] = {
-            path: (cversion, aversion, pzxid) for path, cversion, aversion, pzxid in counted
+            path: (cversion, aversion, pzxid) for path, cversion, aversion, pzxid in counter_records
         }
-        rows = self._ordered(f"SELECT {sized} {within}", at=at, last=wanted.last)
-        words = f"SELECT DISTINCT path(parent, name) {_AT} AND ms > $at - {DAY} AND acl <> ''"
-        closed = [path for (path,) in self._asked(f"{words} AND NOT contains(acl, '\"world\"')", at=at)]
-        return PastSpan(znodes, changes, tree, counters, self.logged(before), rows, closed)
+        rows = self._query_rows(f"SELECT {sized_columns} {from_range}", at=at_ms, last=request.last_ms)
+        query = f"SELECT DISTINCT path(parent, name) {_FROM_CHANGES_UNTIL} AND time_ms > $at - {DAY_MS} AND acl <> ''"
+        restricted_paths = [path for (path,) in self._query(f"{query} AND NOT contains(acl, '\"world\"')", at=at_ms)]
+        return PastSpan(znode_count, change_count, tree, counters, self.build_log(preceding), rows, restricted_paths)
 
-    def _ordered(self, words: str, **values: Any) -> list[Row]:
-        return sorted((Row(*row) for row in self._asked(words, **values)), key=_place)
+    def _query_rows(self, query: str, **values: Any) -> list[Row]:
+        return sorted((Row(*row) for row in self._query(query, **values)), key=_position_of)
 
-    def logged(self, rows: Iterable[Row]) -> list[Logged]:
-        """These rows in their order, with the owners of their znodes."""
-        log = sorted(rows, key=_place)
+    def build_log(self, rows: Iterable[Row]) -> list[LogEntry]:
+        """Sort the rows, and add the owner of each ephemeral znode."""
+        log = sorted(rows, key=_position_of)
         paths = [join(row.parent, row.name) for row in log]
-        zxids, numbers = [row.zxid for row in log], [row.number for row in log]
-        found = self._asked(_OWNERS.format(keys=_keys(paths)), paths=paths, zxids=zxids, numbers=numbers)
-        owners = {(zxid, number): owner for zxid, number, *owner in found}
-        return [Logged(row, *owners.get(_place(row), (0, ""))) for row in log]
+        zxids = [row.zxid for row in log]
+        numbers = [row.number for row in log]
+        records = self._query(
+            _SELECT_OWNERS.format(keys=_format_hashes(paths)), paths=paths, zxids=zxids, numbers=numbers
+        )
+        owners = {(zxid, number): owner for zxid, number, *owner in records}
+        return [LogEntry(row, *owners.get(_position_of(row), (0, ""))) for row in log]
 
-    def count(self, at: int) -> tuple[int, int]:
-        """Changes and gaps until then, and the writes that the changes stand for."""
-        words = "SELECT count(*), coalesce(sum(writes) FILTER (kind <> 'gap'), 0)::BIGINT FROM changes WHERE ms <= $at"
-        ((changes, writes),) = self._asked(words, at=at)
+    def count_changes(self, at_ms: int) -> tuple[int, int]:
+        """Return the number of rows up to a point in time, and the number of writes that they represent."""
+        query = (
+            "SELECT count(*), coalesce(sum(writes) FILTER (kind <> 'gap'), 0)::BIGINT FROM changes WHERE time_ms <= $at"
+        )
+        ((changes, writes),) = self._query(query, at=at_ms)
         return changes, writes
 
-    def _listing(self, wanted: ReadDirectory) -> tuple[int, list[str]]:
-        key = _Asked(wanted.path, wanted.at, wanted.order, wanted.text)
+    def _list_children(self, request: ReadDirectory) -> tuple[int, list[str]]:
+        key = _ListingKey(request.path, request.at_ms, request.order, request.text)
         if key not in self._listings:
-            where = _CHILDREN if wanted.order == "size" else f"{_CHILDREN} AND {_MOVED}"
-            words = f"SELECT name {_AT} AND {where} GROUP BY name HAVING {_THERE} ORDER BY {_SORTED_BY[wanted.order]}"
-            names = [name for (name,) in self._asked(words, path=wanted.path, at=wanted.at)]
-            if wanted.order == "number":
+            where = _IS_CHILD if request.order == "size" else f"{_IS_CHILD} AND {_CREATES_OR_DELETES}"
+            query = f"SELECT name {_FROM_CHANGES_UNTIL} AND {where} GROUP BY name HAVING {_EXISTS} ORDER BY {_ORDER_BY[request.order]}"
+            names = [name for (name,) in self._query(query, path=request.path, at=request.at_ms)]
+            if request.order == "number":
                 names.sort(key=sequence_sort_key)
-            found = [name for name in names if wanted.text in name] if wanted.text else names
-            self._listings[key] = len(names), found
+            matches = [name for name in names if request.text in name] if request.text else names
+            self._listings[key] = len(names), matches
             while len(self._listings) > 1 and (
-                len(self._listings) > MOST or sum(count for count, _ in self._listings.values()) > KEPT
+                len(self._listings) > MAX_CACHED_LISTINGS
+                or sum(count for count, _ in self._listings.values()) > MAX_CACHED_NAMES
             ):
                 self._listings.popitem(last=False)
         self._listings.move_to_end(key)
         return self._listings[key]
 
-    def _states(self, parent: Path, paths: Sequence[Path], at: int) -> dict[Path, dict[str, Row]]:
-        """Of the ``paths`` that existed: the last row of each kind. They have the same ``parent``."""
-        where = f"above = {_keys([parent])} AND own IN ({_keys(paths)})"
-        places = self._asked(f"SELECT max({_PLACE}) {_AT} AND {where} GROUP BY parent, name, kind", at=at)
+    def _read_states(self, parent: Path, paths: Sequence[Path], at_ms: int) -> dict[Path, dict[str, Row]]:
+        """Return the last row of each kind for the ``paths`` that existed. All must be children of ``parent``."""
+        where = f"parent_hash = {_format_hashes([parent])} AND path_hash IN ({_format_hashes(paths)})"
+        sort_keys = self._query(
+            f"SELECT max({_SORT_KEY}) {_FROM_CHANGES_UNTIL} AND {where} GROUP BY parent, name, kind", at=at_ms
+        )
         states: dict[Path, dict[str, Row]] = {path: {} for path in paths}
-        for row in self._rows(where, {place for (place,) in places}):
+        for row in self._read_rows(where, {sort_key for (sort_key,) in sort_keys}):
             if (path := join(row.parent, row.name) if row.name else "/") in states:
                 states[path][row.kind] = row
         return {
             path: state
             for path, state in states.items()
-            if state and ("deleted" not in state or _place(state["deleted"]) < _place(last_write(state)))
+            if state
+            and ("deleted" not in state or _position_of(state["deleted"]) < _position_of(get_last_write(state)))
         }
 
-    def _below(self, parents: Sequence[Path], at: int) -> dict[Path, tuple[int, int | None]]:
+    def _count_children(self, parents: Sequence[Path], at_ms: int) -> dict[Path, tuple[int, int | None]]:
         return {
-            parent: (count, moved) for parent, count, moved in self._asked(_BELOW.format(keys=_keys(parents)), at=at)
+            parent: (count, last_key)
+            for parent, count, last_key in self._query(
+                _SELECT_CHILD_COUNTS.format(keys=_format_hashes(parents)), at=at_ms
+            )
         }
 
-    def _rows(self, where: str, places: set[int]) -> list[Row]:
-        """The rows at these places. ``where`` says which znodes they are of, for one transaction can have changed very
-        many."""
-        zxids = ", ".join({str(place >> 32) for place in places}) or "NULL"
-        found = self._asked(f"SELECT {self._columns} FROM changes WHERE {where} AND zxid IN ({zxids})")
-        return [row for one in found if (row := Row(*one)) and (row.zxid << 32) + row.number in places]
+    def _read_rows(self, where: str, sort_keys: set[int]) -> list[Row]:
+        """Return the rows with these sort keys. ``where`` narrows the paths, since one transaction can change many."""
+        zxids = ", ".join({str(sort_key >> 32) for sort_key in sort_keys}) or "NULL"
+        records = self._query(f"SELECT {self._columns_without_data} FROM changes WHERE {where} AND zxid IN ({zxids})")
+        return [row for record in records if (row := Row(*record)) and (row.zxid << 32) + row.number in sort_keys]
 
-    def _whole(self, former: Former, written: Row, at: int) -> Former:
-        """With its data, and with the counters of its Stat."""
-        znode, row = unpack(former.packed), {"parent": written.parent, "name": written.name}
+    def _load_details(self, past_znode: DirectoryEntry, write: Row, at_ms: int) -> DirectoryEntry:
+        """Add the znode's value and its Stat counters."""
+        znode = unpack(past_znode.packed)
+        path_values = {"parent": write.parent, "name": write.name}
         query = """SELECT data, size FROM changes
-            WHERE above = key($parent) AND name = $name AND zxid = $zxid AND number = $number"""
-        ((stored, size),) = self._asked(query, **row, zxid=written.zxid, number=written.number)
+            WHERE parent_hash = hash_path($parent) AND name = $name AND zxid = $zxid AND number = $number"""
+        ((stored, size),) = self._query(query, **path_values, zxid=write.zxid, number=write.number)
         data = self._values.resolve(stored, size)
-        missing = "expired" if data is None and stored is not None else written.missing
-        words = "FROM counters WHERE parent = $parent AND name = $name AND czxid = $czxid AND ms <= $at"
-        counted = self._asked(
-            f"SELECT cversion, aversion, pzxid {words} ORDER BY ms DESC LIMIT 1", **row, czxid=znode.czxid, at=at
+        missing = "expired" if data is None and stored is not None else write.missing
+        query = "FROM counters WHERE parent = $parent AND name = $name AND czxid = $czxid AND time_ms <= $at"
+        counter_records = self._query(
+            f"SELECT cversion, aversion, pzxid {query} ORDER BY time_ms DESC LIMIT 1",
+            **path_values,
+            czxid=znode.czxid,
+            at=at_ms,
         )
-        # Without counters, all of its children came after it, maybe with the same transaction.
-        cversion, aversion, pzxid = counted[0] if counted else (0, 0, znode.czxid - 1)
-        words = f"SELECT count(*), max(zxid) {_AT} AND {_CHILDREN} AND {_MOVED} AND zxid > $pzxid"
-        ((more, last),) = self._asked(f"{words} AND number < {FOUND}", path=former.path, at=at, pzxid=pzxid)
+        # Without stored counters, count all child changes, including those in the transaction that created the znode.
+        cversion, aversion, pzxid = counter_records[0] if counter_records else (0, 0, znode.czxid - 1)
+        query = f"SELECT count(*), max(zxid) {_FROM_CHANGES_UNTIL} AND {_IS_CHILD} AND {_CREATES_OR_DELETES} AND zxid > $pzxid"
+        ((child_changes, last_zxid),) = self._query(
+            f"{query} AND number < {MIN_RECONCILED_NUMBER}", path=past_znode.path, at=at_ms, pzxid=pzxid
+        )
         znode = msgspec.structs.replace(
             znode,
             data=data or b"",
             is_null=data is None and not missing,
-            cversion=cversion + more,
+            cversion=cversion + child_changes,
             aversion=max(aversion, znode.aversion),
-            pzxid=last or max(pzxid, znode.czxid),
+            pzxid=last_zxid or max(pzxid, znode.czxid),
         )
-        return msgspec.structs.replace(former, packed=pack(znode), missing=missing)
+        return msgspec.structs.replace(past_znode, packed=pack(znode), missing=missing)
 
-    def _asked(self, words: str, **values: Any) -> list[tuple[Any, ...]]:
-        return self._database.execute(words, values).fetchall()
+    def _query(self, query: str, **values: Any) -> list[tuple[Any, ...]]:
+        return self._database.execute(query, values).fetchall()
 
 
-def _keys(paths: Iterable[Path]) -> str:
-    """Their hashes, as the macro ``key`` of the database makes them, for a list of numbers in a query: so DuckDB finds
-    few rows much faster than by a join."""
+def _format_hashes(paths: Iterable[Path]) -> str:
+    """Return the paths' hashes as an SQL list, computed like the macro ``hash_path``.
+
+    DuckDB finds a few rows much faster by literals than by a join.
+    """
     hashes = {hashlib.md5(path.encode(), usedforsecurity=False).digest() for path in paths}
-    return ", ".join(str(int.from_bytes(one[8:12], "little")) for one in hashes) or "NULL"
+    return ", ".join(str(int.from_bytes(digest[8:12], "little")) for digest in hashes) or "NULL"
 
 
-def _place(row: Row) -> tuple[int, int]:
+def _position_of(row: Row) -> tuple[int, int]:
     return row.zxid, row.number
 
 
-def last_write(state: Mapping[str, Row]) -> Row:
-    """The last write of a znode."""
-    return max((row for kind, row in state.items() if kind in ("created", "data")), key=_place)
+def get_last_write(state: Mapping[str, Row]) -> Row:
+    """Return the later of a znode's 'created' and 'data' rows."""
+    return max((row for kind, row in state.items() if kind in ("created", "data")), key=_position_of)
 
 
-def kinds_of(rows: Iterable[Row]) -> int:
-    """Up to which transaction the kinds of all znodes are known that these rows created; see
-    `zkbridge.mirror.tree.Tree`."""
+def get_kinds_known_zxid(rows: Iterable[Row]) -> int:
+    """Return the highest zxid up to which every creation in ``rows`` has a known znode kind."""
     return min((row.zxid for row in rows if row.kind == "created" and not row.znode_kind), default=1 << 63) - 1
 
 
-def _former(path: Path, state: Mapping[str, Row], children: int) -> Former:
-    return Former(path, pack(znode_of(state, children)), last_write(state).missing)
+def _pack_state(path: Path, state: Mapping[str, Row], children: int) -> DirectoryEntry:
+    return DirectoryEntry(path, pack(build_znode(state, children)), get_last_write(state).missing)
 
 
-def znode_of(state: Mapping[str, Row], children: int) -> Znode:
-    """A znode without its data, from the last row of each kind."""
-    written = last_write(state)
-    made = state.get("created", written)
+def build_znode(state: Mapping[str, Row], children: int) -> Znode:
+    """Build a znode, without its value, from its last row of each kind."""
+    write = get_last_write(state)
+    creation = state.get("created", write)
     acl = state.get("acl")
     return Znode(
-        made.zxid,
-        written.zxid,
-        made.zxid,
-        made.stamp or made.ms,
-        written.stamp or written.ms,
-        max(written.version, 0),
+        creation.zxid,
+        write.zxid,
+        creation.zxid,
+        creation.leader_time_ms or creation.time_ms,
+        write.leader_time_ms or write.time_ms,
+        max(write.version, 0),
         0,
-        acl.version if acl is not None and _place(acl) > _place(made) else 0,
-        owner_of(made.znode_kind, made.session, made.ttl),
-        max(written.size, 0),
+        acl.version if acl is not None and _position_of(acl) > _position_of(creation) else 0,
+        owner_of(creation.znode_kind, creation.session, creation.ttl_ms),
+        max(write.size, 0),
         children,
     )

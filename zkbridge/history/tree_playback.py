@@ -1,7 +1,7 @@
-"""The call ``recording.tree``: what pages showed of znodes over a span of time, for a file that is given away.
+"""The command ``recording.tree``: znode topics over a time range, for a recording file that can be shared.
 
-The recorded changes are made again, one after the other, on a tree of its own. So the values of the topics come from
-the same code as those of live pages. Only znodes are in it that everybody may read.
+Recorded changes are replayed on a separate tree, so the topic values come from the same code as the live ones. Only
+world-readable znodes are included.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ from typing import Literal
 import msgspec
 
 from zkbridge.applications.detector import Lines
-from zkbridge.history.change_recorder import Recorder
-from zkbridge.history.messages import Counters, Logged, PastSpan, ReadSpan, Row
-from zkbridge.history.point_in_time import entry_of, grown, transaction_of
-from zkbridge.history.queries import past_change
-from zkbridge.history.tree_at import kinds_of, last_write, znode_of
+from zkbridge.history.change_recorder import ChangeRecorder
+from zkbridge.history.messages import Counters, LogEntry, PastSpan, ReadSpan, Row
+from zkbridge.history.point_in_time import build_partial_tree, to_change_entry, to_transaction
+from zkbridge.history.queries import to_past_change
+from zkbridge.history.tree_at import build_znode, get_kinds_known_zxid, get_last_write
 from zkbridge.mirror.change_log import ChangeLog, Entry
 from zkbridge.mirror.tree import Tree, TreeReader
 from zkbridge.model.hidden import PathFilter
@@ -43,121 +43,132 @@ from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.requests import NO_NODE, ReadAcl
 from zkbridge.zookeeper.session import ZooKeeperError
 
-MOST_ZNODES = 20_000
+MAX_ZNODES = 20_000
 
-MOST_CHANGES = 20_000
+MAX_CHANGES = 20_000
 
-MOST_DATA = 20_000_000
-"""Bytes."""
+MAX_DATA_BYTES = 20_000_000
 
-Verdict = Literal["open", "closed", "unknown"]
-OPEN: Verdict = "open"
-CLOSED: Verdict = "closed"
+Verdict = Literal["public", "restricted", "unknown"]
+PUBLIC: Verdict = "public"
+RESTRICTED: Verdict = "restricted"
 UNKNOWN: Verdict = "unknown"
 
 END_OF_TIME_MS = 10**15
 
-PART = 500
-"""ACLs that are read at once."""
+ACL_BATCH_SIZE = 500
 
-LISTED = 1_000
-"""Entries of the list of changes, as pages ask for it."""
+# Must match the limit that the front end subscribes with.
+CHANGES_TOPIC_LIMIT = 1_000
 
-CHANGES = format_topic("changes", limit=LISTED)
+CHANGES_TOPIC = format_topic("changes", limit=CHANGES_TOPIC_LIMIT)
 
 
-class PastTreeCommand:
-    """``lines`` finds elections and locks in a tree, and ``called`` what a session is called now, or ''."""
+class TreePlaybackCommands:
+    """Export the znode topics for a time range.
+
+    Args:
+        create_detector: Returns a detector of elections and locks for a tree.
+        session_name: Returns the current name of a session, or ''.
+        name_sources: Returns the znodes that a session's name is derived from.
+    """
 
     def __init__(
         self,
-        recorder: Recorder,
-        asker: CommandClient,
+        recorder: ChangeRecorder,
+        client: CommandClient,
         hidden: PathFilter,
-        lines: Callable[[TreeReader], Lines],
-        called: Callable[[Hex], str],
+        create_detector: Callable[[TreeReader], Lines],
+        session_name: Callable[[Hex], str],
         name_sources: Callable[[Hex], Sources],
     ) -> None:
-        self._recorder, self._asker, self._hidden = recorder, asker, hidden
-        self._lines, self._called = lines, called
+        self._recorder = recorder
+        self._client = client
+        self._hidden = hidden
+        self._create_detector = create_detector
+        self._session_name = session_name
         self._name_sources = name_sources
         self.calls: dict[str, Handler] = {"recording.tree": self.read}
 
     async def read(self, params: Params) -> RecordedTree:
-        wanted = read_params(params, ReadTree)
-        first, last = (int(min(max(ms, 0.0), END_OF_TIME_MS)) for ms in (wanted.since, wanted.until))
+        request = read_params(params, ReadTree)
+        first_ms, last_ms = (int(min(max(time_ms, 0.0), END_OF_TIME_MS)) for time_ms in (request.since, request.until))
         span = await self._recorder.read_span(
-            ReadSpan(first, last, MOST_ZNODES, MOST_CHANGES, znode_topic.MAX_PREVIEW_BYTES, MOST_DATA)
+            ReadSpan(first_ms, last_ms, MAX_ZNODES, MAX_CHANGES, znode_topic.MAX_PREVIEW_BYTES, MAX_DATA_BYTES)
         )
-        for what, count, most in (
-            ("znodes", span.znodes, MOST_ZNODES),
-            ("changes", span.changes, MOST_CHANGES),
+        for noun, count, limit in (
+            ("znodes", span.znode_count, MAX_ZNODES),
+            ("changes", span.change_count, MAX_CHANGES),
         ):
-            if count > most:
-                # Without the tree, nobody could tell what of the rest is public.
-                words = f"This time range has {count:,} {what}. The limit for a recording file is {most:,}."
-                raise CommandError("too-large", words, "Choose a shorter time range." if what != "znodes" else "")
-        verdicts = await self._judge(span, last)
+            if count > limit:
+                # The tree cannot be omitted: it determines which parts of the other topics are public.
+                message = f"This time range has {count:,} {noun}. The limit for a recording file is {limit:,}."
+                raise CommandError("too-large", message, "Choose a shorter time range." if noun != "znodes" else "")
+        verdicts = await self._classify_paths(span, last_ms)
         sessions = {row.session: format_hex(row.session) for row in (*span.tree, *span.rows) if row.session}
-        names = {session: (self._called(key), self._name_sources(key)) for session, key in sessions.items()}
-        # So it delays nothing else that the bridge does.
-        return await asyncio.to_thread(self._played, span, verdicts, names, first)
+        names = {session: (self._session_name(key), self._name_sources(key)) for session, key in sessions.items()}
+        # Replaying is CPU-bound, and would block the event loop.
+        return await asyncio.to_thread(self._replay, span, verdicts, names, first_ms)
 
-    async def _judge(self, span: PastSpan, until: int) -> dict[Path, Verdict]:
+    async def _classify_paths(self, span: PastSpan, until_ms: int) -> dict[Path, Verdict]:
         """Decide for each znode whether it has been world-readable from the start of the span until now."""
         # A znode may have been protected after the span and then deleted. If there are too many later changes to read,
         # the result is empty, and the ACL of every znode that was deleted since then counts as unknown.
-        later = await self._recorder.read_span(ReadSpan(until, END_OF_TIME_MS, MOST_ZNODES, MOST_CHANGES, 0, 0))
+        later = await self._recorder.read_span(ReadSpan(until_ms, END_OF_TIME_MS, MAX_ZNODES, MAX_CHANGES, 0, 0))
         histories = _collect_acl_histories(span.tree, (*span.rows, *later.rows))
-        paths = list({_path(row) for row in (*span.tree, *span.rows) if row.kind != "gap"})
+        paths = list({_path_of(row) for row in (*span.tree, *span.rows) if row.kind != "gap"})
         verdicts: dict[Path, Verdict] = {}
-        for at in range(0, len(paths), PART):
-            part = paths[at : at + PART]
-            answers = await self._asker.read(*(ReadAcl(self._asker.session.hosts.to_absolute(path)) for path in part))
-            for path, answer in zip(part, answers, strict=True):
-                verdicts[path] = CLOSED if self._hidden.redacts(path) else _judge_path(histories[path], answer)
+        for start in range(0, len(paths), ACL_BATCH_SIZE):
+            batch = paths[start : start + ACL_BATCH_SIZE]
+            replies = await self._client.read(
+                *(ReadAcl(self._client.session.hosts.to_absolute(path)) for path in batch)
+            )
+            for path, reply in zip(batch, replies, strict=True):
+                verdicts[path] = RESTRICTED if self._hidden.redacts(path) else _classify_path(histories[path], reply)
         return verdicts
 
-    def _played(
-        self, span: PastSpan, verdicts: Mapping[Path, Verdict], names: Mapping[int, tuple[str, Sources]], at: int
+    def _replay(
+        self, span: PastSpan, verdicts: Mapping[Path, Verdict], names: Mapping[int, tuple[str, Sources]], at_ms: int
     ) -> RecordedTree:
-        closed = _closed(span, verdicts, self._lines)
+        excluded = _find_excluded_paths(span, verdicts, self._create_detector)
 
         def is_included(row: Row) -> bool:
-            return row.kind == "gap" or closed.isdisjoint((_path(row), *ancestors(_path(row))))
+            return row.kind == "gap" or excluded.isdisjoint((_path_of(row), *ancestors(_path_of(row))))
 
         tree = list(filter(is_included, span.tree))
         rows = list(filter(is_included, span.rows))
-        before = [
-            entry for entry in span.before if is_included(entry.row) and verdicts.get(entry.row.parent or "/") == OPEN
+        preceding_log = [
+            entry
+            for entry in span.preceding_log
+            if is_included(entry.row) and verdicts.get(entry.row.parent or "/") == PUBLIC
         ]
-        readable = [row for row in (*tree, *rows) if row.kind != "gap" and verdicts[_path(row)] == OPEN]
+        readable = [row for row in (*tree, *rows) if row.kind != "gap" and verdicts[_path_of(row)] == PUBLIC]
         scope = ExportScope(
             paths=frozenset(
-                _path(row) for row in (*tree, *rows, *(entry.row for entry in before)) if row.kind != "gap"
+                _path_of(row) for row in (*tree, *rows, *(entry.row for entry in preceding_log)) if row.kind != "gap"
             ),
-            readable_paths=frozenset(map(_path, readable)),
+            readable_paths=frozenset(map(_path_of, readable)),
             sessions=frozenset(format_hex(row.session) for row in readable if row.znode_kind == "ephemeral"),
-            excluded_roots=frozenset(path for path in closed if closed.isdisjoint(ancestors(path))),
+            excluded_roots=frozenset(path for path in excluded if excluded.isdisjoint(ancestors(path))),
         )
         public_names = {session: name for session, (name, sources) in names.items() if scope.allows(sources)}
 
         def export(row: Row) -> Row:
             # A recorded name does not say where it came from. Only for Zooscope's own sessions is it a user's name.
-            name = row.who if self._recorder.is_own_session(row.session) else public_names.get(row.session, "")
-            if row.kind == "gap" or _path(row) in scope.readable_paths:
-                return msgspec.structs.replace(row, who=name)
-            return msgspec.structs.replace(row, who=name, data=None, missing="not-in-file", acl="")
+            name = row.author if self._recorder.is_own_session(row.session) else public_names.get(row.session, "")
+            if row.kind == "gap" or _path_of(row) in scope.readable_paths:
+                return msgspec.structs.replace(row, author=name)
+            return msgspec.structs.replace(row, author=name, data=None, missing="not-in-file", acl="")
 
         tree = list(map(export, tree))
         rows = list(map(export, rows))
-        player = _Player(self._lines, public_names, span.counters)
-        player.begin(tree, before, at)
-        for ms, together in groupby(rows, lambda row: row.ms):
-            player.make(list(together), ms)
-        player.fade(at + 1_000_000_000_000)
-        body = gzip.compress(b'{"frames":[' + b",".join(player.frames) + b"]}", mtime=0)
-        log = [past_change(row, row.missing) for row in (*tree, *rows)]
+        replayer = _TreeReplayer(self._create_detector, public_names, span.counters)
+        replayer.start(tree, preceding_log, at_ms)
+        for time_ms, batch in groupby(rows, lambda row: row.time_ms):
+            replayer.apply_changes(list(batch), time_ms)
+        replayer.expire_deleted(at_ms + 1_000_000_000_000)
+        body = gzip.compress(b'{"frames":[' + b",".join(replayer.frames) + b"]}", mtime=0)
+        log = [to_past_change(row, row.missing) for row in (*tree, *rows)]
         return RecordedTree(body, log, scope)
 
 
@@ -166,8 +177,8 @@ class _AclHistory:
     """The recorded ACLs of one znode. Successive znodes at the same path each have their own."""
 
     creation: Row | None
+    # JSON by ACL version; '' if the version was seen but its content was not recorded.
     acls: dict[int, str]
-    """JSON by ACL version; '' if the version was seen but its content was not recorded."""
     deletion: Row | None = None
 
 
@@ -178,7 +189,7 @@ def _collect_acl_histories(initial_rows: Iterable[Row], changes: Iterable[Row]) 
         for row in rows:
             if row.kind not in ("created", "acl", "deleted"):
                 continue
-            znodes = histories[_path(row)]
+            znodes = histories[_path_of(row)]
             if row.kind == "created":
                 znodes.append(_AclHistory(row, {0: row.acl}))
                 continue
@@ -186,7 +197,7 @@ def _collect_acl_histories(initial_rows: Iterable[Row], changes: Iterable[Row]) 
                 znodes.append(_AclHistory(None, {0: ""}))
             history = znodes[-1]
             # The learner's snapshot supplies ACLs that were already in effect when the baseline was recorded.
-            is_from_snapshot = row.acl and not row.sure and not any(history.acls.values())
+            is_from_snapshot = row.acl and not row.is_exact and not any(history.acls.values())
             if row.kind == "deleted":
                 history.deletion = row
             elif is_initial or is_from_snapshot:
@@ -196,18 +207,18 @@ def _collect_acl_histories(initial_rows: Iterable[Row], changes: Iterable[Row]) 
     return histories
 
 
-def _judge_path(histories: Sequence[_AclHistory], reply: Answer | ZooKeeperError) -> Verdict:
+def _classify_path(histories: Sequence[_AclHistory], reply: Answer | ZooKeeperError) -> Verdict:
     """Decide whether every znode at one path was always world-readable. ``reply`` is the result of getACL now."""
     if isinstance(reply, Answer):
         if not is_world_readable(reply.value[0]):
-            return CLOSED
+            return RESTRICTED
     elif reply.code != NO_NODE:
-        return CLOSED
+        return RESTRICTED
     recorded = {acl for history in histories for acl in history.acls.values() if acl}
     if not all(is_world_readable(msgspec.json.decode(acl, type=list[AclEntry])) for acl in recorded):
-        return CLOSED
+        return RESTRICTED
     current = unpack(reply.value[1]) if isinstance(reply, Answer) else None
-    return OPEN if histories and all(_is_complete(history, current) for history in histories) else UNKNOWN
+    return PUBLIC if histories and all(_is_complete(history, current) for history in histories) else UNKNOWN
 
 
 def _is_complete(history: _AclHistory, current: Znode | None) -> bool:
@@ -226,209 +237,232 @@ def _is_complete(history: _AclHistory, current: Znode | None) -> bool:
     return known_versions == versions and len(versions) == max(versions) - min(versions) + 1
 
 
-def _path(row: Row) -> Path:
+def _path_of(row: Row) -> Path:
     return join(row.parent, row.name) if row.name else "/"
 
 
-def _closed(span: PastSpan, verdicts: Mapping[Path, Verdict], lines: Callable[[TreeReader], Lines]) -> frozenset[Path]:
-    """What is left out, with everything below it: ZooKeeper lists children only to those who may read the parent.
+def _find_excluded_paths(
+    span: PastSpan, verdicts: Mapping[Path, Verdict], create_detector: Callable[[TreeReader], Lines]
+) -> frozenset[Path]:
+    """Return the roots of the subtrees to omit. Listing children requires read access to the parent.
 
-    Of a znode that is gone, often nobody knows the ACL. Its name is public if its parent is. So it stays without its
-    data, unless there were znodes below it, or a closed one beside it.
+    The ACL of a deleted znode is often unknown. Its name is public if its parent is, so it is included without its
+    value, unless it had children or a restricted sibling.
 
-    What a system tells is made from the data of its znodes. So it is left out as a whole if one of these is closed."""
-    closed = {path for path, verdict in verdicts.items() if verdict == CLOSED} | set(span.closed)
-    beside, parents = set(map(parent_of, closed)), set(map(parent_of, verdicts))
-    closed |= {
+    An application's state is derived from the values of its znodes, so it is omitted entirely if any of them is.
+    """
+    excluded = {path for path, verdict in verdicts.items() if verdict == RESTRICTED} | set(span.restricted_paths)
+    parents_of_excluded = set(map(parent_of, excluded))
+    parents = set(map(parent_of, verdicts))
+    excluded |= {
         path
         for path, verdict in verdicts.items()
-        if verdict == UNKNOWN and (path in parents or parent_of(path) in beside)
+        if verdict == UNKNOWN and (path in parents or parent_of(path) in parents_of_excluded)
     }
-    groups = _groups((*span.tree, *span.rows), lines)
-    return frozenset(closed | {group.path for group, sources in groups if not closed.isdisjoint(sources)})
+    groups = _detect_groups((*span.tree, *span.rows), create_detector)
+    return frozenset(excluded | {group.path for group, sources in groups if not excluded.isdisjoint(sources)})
 
 
-def _groups(rows: Iterable[Row], lines: Callable[[TreeReader], Lines]) -> list[tuple[Group, set[Path]]]:
-    """The systems in a tree with all znodes of these rows, each with the znodes that it is told from."""
+def _detect_groups(
+    rows: Iterable[Row], create_detector: Callable[[TreeReader], Lines]
+) -> list[tuple[Group, set[Path]]]:
+    """Detect the groups among all znodes in ``rows``, and return each with the paths it is derived from."""
     states: dict[Path, dict[str, Row]] = {}
     for row in rows:
         if row.kind not in ("gap", "deleted"):
-            states.setdefault(_path(row), {})[row.kind] = row
+            states.setdefault(_path_of(row), {})[row.kind] = row
     znodes = {
-        path: msgspec.structs.replace(znode_of(state, 0), data=last_write(state).data or b"")
+        path: msgspec.structs.replace(build_znode(state, 0), data=get_last_write(state).data or b"")
         for path, state in states.items()
         if state.keys() & {"created", "data"}
     }
-    tree = grown(znodes)
-    finder = lines(tree)
-    finder.rescan()
-    finder.refresh(0)
-    return [(group, finder.sources(group)) for group in finder.all()]
+    tree = build_partial_tree(znodes)
+    detector = create_detector(tree)
+    detector.rescan()
+    detector.refresh(0)
+    return [(group, detector.sources(group)) for group in detector.all()]
 
 
-class _Player:
-    """Makes changes on a tree of its own, and ``frames`` of the topics that they change, like those of a recording.
+class _TreeReplayer:
+    """Apply changes to a separate tree, and append the resulting topic frames to ``frames``.
 
-    The topic ``children`` has all children of a znode, and no order: a page makes the parts that it shows."""
+    The ``children`` topic contains all children of a znode, unordered. The front end sorts and pages them.
+    """
 
     def __init__(
-        self, lines: Callable[[TreeReader], Lines], names: Mapping[int, str], counters: Mapping[Path, Counters]
+        self,
+        create_detector: Callable[[TreeReader], Lines],
+        names: Mapping[int, str],
+        counters: Mapping[Path, Counters],
     ) -> None:
         self.frames: list[bytes] = []
-        self._names, self._counters = names, dict(counters)
-        self._tree, self._known, self._log = Tree(), ChangeLog(), ChangeLog()
-        """``known`` has earlier changes too, for marks at znodes. The topic ``changes`` is made from ``log``."""
+        self._names = names
+        self._counters = dict(counters)
+        self._tree = Tree()
+        # Includes changes before the span, which the `children` topic needs to highlight znodes.
+        self._full_log = ChangeLog()
+        # The source of the `changes` topic.
+        self._span_log = ChangeLog()
         self._authors = changes.ChangeAuthors()
-        self._finder = lines(self._tree)
-        self._children = ChildrenTopic(self._tree, self._known, self._finder, self._holder)
+        self._detector = create_detector(self._tree)
+        self._children = ChildrenTopic(self._tree, self._full_log, self._detector, self._owner_name)
+        # The last row of each kind, for every existing znode.
         self._states: dict[Path, dict[str, Row]] = {}
-        """The last row of each kind, of all znodes that exist."""
-        self._rows: dict[Path, Json] = {}
-        """Of the children of each znode."""
+        self._child_rows: dict[Path, Json] = {}
+        # The last emitted value of each topic.
         self._latest: dict[str, Json] = {}
-        """The values of the topics."""
-        self._fading: deque[int] = deque()
-        """When children were deleted that are still shown."""
-        self._at = 0
+        # One entry for each deleted child that is still displayed.
+        self._deletion_times_ms: deque[int] = deque()
+        self._now_ms = 0
 
-    def begin(self, tree: Iterable[Row], before: Sequence[Logged], at: int) -> None:
-        """The tree was so ``at`` the first moment, after the changes ``before``."""
-        self._at = at
+    def start(self, tree: Iterable[Row], preceding_log: Sequence[LogEntry], at_ms: int) -> None:
+        """Load the initial tree and the changes that preceded it, and emit the first frames."""
+        self._now_ms = at_ms
         for row in tree:
-            self._states.setdefault(_path(row), {})[row.kind] = row
-        self._tree.kinds = kinds_of(row for state in self._states.values() for row in state.values())
+            self._states.setdefault(_path_of(row), {})[row.kind] = row
+        self._tree.kinds = get_kinds_known_zxid(row for state in self._states.values() for row in state.values())
         self._tree.apply({path: Znode() for path in self._states})
-        self._tree.apply({path: self._znode(path) for path in self._states})
-        self._finder.rescan()
-        self._finder.refresh(at)
-        writes = (Logged(row, *self._owner(row)) for row in map(last_write, self._states.values()))
-        heard = {(one.row.zxid, one.row.number): one for one in (*writes, *before)}
-        for _, one in sorted(heard.items()):
-            self._note(entry_of(one))
-        self._fading.extend(
-            one.row.ms for one in before if one.row.kind == "deleted" and one.row.ms > at - TOMBSTONE_TTL_MS
+        self._tree.apply({path: self._build_znode(path) for path in self._states})
+        self._detector.rescan()
+        self._detector.refresh(at_ms)
+        writes = (LogEntry(row, *self._find_owner(row)) for row in map(get_last_write, self._states.values()))
+        entries = {(entry.row.zxid, entry.row.number): entry for entry in (*writes, *preceding_log)}
+        for _, entry in sorted(entries.items()):
+            self._log_entry(to_change_entry(entry))
+        self._deletion_times_ms.extend(
+            entry.row.time_ms
+            for entry in preceding_log
+            if entry.row.kind == "deleted" and entry.row.time_ms > at_ms - TOMBSTONE_TTL_MS
         )
         for path in self._states:
-            self._tell_znode(path)
-            self._tell_children(path, self._tree.names(path))
-        value = changes.build_changes(parse_topic(CHANGES), self._log, self._tree, self._authors, self._holder)
-        self._tell(CHANGES, {"changes": {}} | msgspec.to_builtins(value))
+            self._emit_znode(path)
+            self._emit_children(path, self._tree.names(path))
+        value = changes.build_changes(
+            parse_topic(CHANGES_TOPIC), self._span_log, self._tree, self._authors, self._owner_name
+        )
+        self._emit(CHANGES_TOPIC, {"changes": {}} | msgspec.to_builtins(value))
 
-    def make(self, rows: Sequence[Row], ms: int) -> None:
-        """Make the changes of one moment."""
-        self.fade(ms)
-        self._at = max(self._at, ms)
-        self._tree.kinds = min(self._tree.kinds, kinds_of(rows))
+    def apply_changes(self, rows: Sequence[Row], time_ms: int) -> None:
+        """Apply changes that share a timestamp, and emit frames for the affected topics."""
+        self.expire_deleted(time_ms)
+        self._now_ms = max(self._now_ms, time_ms)
+        self._tree.kinds = min(self._tree.kinds, get_kinds_known_zxid(rows))
         touched = set[Path]()
         for row in rows:
-            entry = entry_of(Logged(row, *self._owner(row)))
+            entry = to_change_entry(LogEntry(row, *self._find_owner(row)))
             if row.kind != "gap":
                 self._apply(row)
-                touched |= {_path(row), row.parent}
-            self._finder.note([self._note(entry)])
-            self._log.append(entry)
-        for path, groups in self._finder.refresh(ms).items():
+                touched |= {_path_of(row), row.parent}
+            self._detector.note([self._log_entry(entry)])
+            self._span_log.append(entry)
+        for path, groups in self._detector.refresh(time_ms).items():
             touched |= {path, *(member.path for group in groups if group is not None for member in group.members)}
-        below = dict[Path, set[str]]()
+        changed_children = dict[Path, set[str]]()
         for path in touched:
-            self._tell_znode(path)
-            below.setdefault(path, set())
+            self._emit_znode(path)
+            changed_children.setdefault(path, set())
             if path != "/":
-                below.setdefault(parent_of(path), set()).add(name_of(path))
-        for path, names in below.items():
-            self._tell_children(path, names)
-        self._authors.add_transactions([transaction_of(row) for row in rows if row.session], "")
-        new = parse_topic(format_topic("changes", limit=min(len(rows), LISTED)))
-        self._tell_changes(changes.build_changes(new, self._log, self._tree, self._authors, self._holder))
+                changed_children.setdefault(parent_of(path), set()).add(name_of(path))
+        for path, names in changed_children.items():
+            self._emit_children(path, names)
+        self._authors.add_transactions([to_transaction(row) for row in rows if row.session], "")
+        topic = parse_topic(format_topic("changes", limit=min(len(rows), CHANGES_TOPIC_LIMIT)))
+        self._emit_changes(changes.build_changes(topic, self._span_log, self._tree, self._authors, self._owner_name))
 
-    def fade(self, until: int) -> None:
-        """Children that were deleted some time ago are not shown any more."""
-        while self._fading and self._fading[0] + TOMBSTONE_TTL_MS <= until:
-            self._at = max(self._at, self._fading.popleft() + TOMBSTONE_TTL_MS)
-            for parent in self._children.expire_deleted(self._at):
-                self._tell_children(parent, ())
+    def expire_deleted(self, until_ms: int) -> None:
+        """Emit frames that remove deleted children once they have faded out."""
+        while self._deletion_times_ms and self._deletion_times_ms[0] + TOMBSTONE_TTL_MS <= until_ms:
+            self._now_ms = max(self._now_ms, self._deletion_times_ms.popleft() + TOMBSTONE_TTL_MS)
+            for parent in self._children.expire_deleted(self._now_ms):
+                self._emit_children(parent, ())
 
-    def _holder(self, session: int) -> str:
+    def _owner_name(self, session: int) -> str:
         return self._names.get(session, "")
 
-    def _owner(self, row: Row) -> tuple[int, str]:
-        """The session of its znode, before this change, if that is ephemeral; and what it was called."""
-        made = row if row.kind == "created" else self._states.get(_path(row), {}).get("created")
-        return (made.session, made.who) if made is not None and made.znode_kind == "ephemeral" else (0, "")
+    def _find_owner(self, row: Row) -> tuple[int, str]:
+        """Return the session and session name that owned the row's ephemeral znode, or ``(0, "")``."""
+        creation = row if row.kind == "created" else self._states.get(_path_of(row), {}).get("created")
+        return (
+            (creation.session, creation.author)
+            if creation is not None and creation.znode_kind == "ephemeral"
+            else (0, "")
+        )
 
-    def _note(self, entry: Entry) -> Change:
-        change = self._known.append(entry)
+    def _log_entry(self, entry: Entry) -> Change:
+        change = self._full_log.append(entry)
         if entry.kind != "gap":
             self._children.on_change(change)
         return change
 
     def _apply(self, row: Row) -> None:
-        path = _path(row)
+        path = _path_of(row)
         if row.kind == "deleted":
             self._states.pop(path, None)
             self._tree.apply({path: None})
-            self._fading.append(row.ms)
+            self._deletion_times_ms.append(row.time_ms)
         elif row.kind == "created":
             self._states[path] = {row.kind: row}
             self._counters[path] = 0, 0, row.zxid
-            self._tree.apply({path: self._znode(path)})
+            self._tree.apply({path: self._build_znode(path)})
         elif path in self._states:
             self._states[path][row.kind] = row
-            self._tree.apply({path: self._znode(path)})
+            self._tree.apply({path: self._build_znode(path)})
         if row.kind in ("created", "deleted") and row.parent in self._states:
             cversion, aversion, _ = self._counters.get(row.parent, (0, 0, 0))
             self._counters[row.parent] = cversion + 1, aversion, row.zxid
-            self._tree.apply({row.parent: self._znode(row.parent)})
+            self._tree.apply({row.parent: self._build_znode(row.parent)})
 
-    def _znode(self, path: Path) -> Znode:
+    def _build_znode(self, path: Path) -> Znode:
         state = self._states[path]
-        found, written = znode_of(state, self._tree.count_children(path)), last_write(state)
-        cversion, aversion, pzxid = self._counters.get(path, (0, 0, found.czxid))
+        znode = build_znode(state, self._tree.count_children(path))
+        write = get_last_write(state)
+        cversion, aversion, pzxid = self._counters.get(path, (0, 0, znode.czxid))
         return msgspec.structs.replace(
-            found,
-            data=written.data or b"",
-            is_null=written.data is None and not written.missing,
+            znode,
+            data=write.data or b"",
+            is_null=write.data is None and not write.missing,
             cversion=cversion,
-            aversion=max(aversion, found.aversion),
+            aversion=max(aversion, znode.aversion),
             pzxid=pzxid,
         )
 
     # Frames
 
-    def _tell_znode(self, path: Path) -> None:
-        value = znode_topic.build_znode(path, None, self._tree, self._finder, self._holder)
-        if value.exists and (missing := last_write(self._states[path]).missing):
+    def _emit_znode(self, path: Path) -> None:
+        value = znode_topic.build_znode(path, None, self._tree, self._detector, self._owner_name)
+        if value.exists and (missing := get_last_write(self._states[path]).missing):
             value = msgspec.structs.replace(value, data="", preview=0, missing_reason=missing)
-        self._tell(format_topic("znode", path=path), msgspec.to_builtins(value))
+        self._emit(format_topic("znode", path=path), msgspec.to_builtins(value))
 
-    def _tell_children(self, path: Path, names: Collection[str]) -> None:
-        """Only the children with these ``names`` have changed."""
+    def _emit_children(self, path: Path, names: Collection[str]) -> None:
+        """Emit a frame in which only the children with these ``names`` have changed."""
         window = Window(path, 0, 0, "name", "")
         value = msgspec.to_builtins(self._children.build_value(window, list(names), self._tree.count_children(path)))
         del value["order"]
-        known, rows = self._rows.setdefault(path, {}), value.pop("rows")
-        changed = create_patch({name: known[name] for name in names if name in known}, rows)
+        child_rows = self._child_rows.setdefault(path, {})
+        rows = value.pop("rows")
+        changed = create_patch({name: child_rows[name] for name in names if name in child_rows}, rows)
         for name in names:
-            known.pop(name, None)
-        known |= rows
-        self._tell(format_topic("children", path=path), value, {"rows": changed})
+            child_rows.pop(name, None)
+        child_rows |= rows
+        self._emit(format_topic("children", path=path), value, {"rows": changed})
 
-    def _tell_changes(self, new: Changes) -> None:
-        """Only these are new."""
-        before = self._latest[CHANGES]
-        told = {**before["changes"], **msgspec.to_builtins(new.changes)}
-        for old in list(told)[:-LISTED]:
-            del told[old]
-        self._tell(CHANGES, {**before, "changes": told, "last": new.last, "writes": new.writes})
+    def _emit_changes(self, new: Changes) -> None:
+        """Emit a frame that appends the ``new`` changes."""
+        previous = self._latest[CHANGES_TOPIC]
+        merged = {**previous["changes"], **msgspec.to_builtins(new.changes)}
+        for old in list(merged)[:-CHANGES_TOPIC_LIMIT]:
+            del merged[old]
+        self._emit(CHANGES_TOPIC, {**previous, "changes": merged, "last": new.last, "writes": new.writes})
 
-    def _tell(self, key: str, value: Json, more: Json | None = None) -> None:
-        """``more``: what is new of fields that ``value`` lacks, because they are long."""
-        before = self._latest.get(key)
-        patch = value if before is None else create_patch(before, value)
-        for name, changed in (more or {}).items():
-            if changed or before is None:
+    def _emit(self, key: str, value: Json, field_patches: Json | None = None) -> None:
+        """Emit a frame if anything changed. ``field_patches`` covers large fields that ``value`` omits."""
+        previous = self._latest.get(key)
+        patch = value if previous is None else create_patch(previous, value)
+        for name, changed in (field_patches or {}).items():
+            if changed or previous is None:
                 patch = {**patch, name: changed}
         if patch:
-            frame = {"at": self._at, "topic": key, "patch" if before is not None else "data": patch}
+            frame = {"at": self._now_ms, "topic": key, "patch" if previous is not None else "data": patch}
             self.frames.append(msgspec.json.encode(frame))
             self._latest[key] = value

@@ -1,4 +1,4 @@
-"""The call ``usage.read``: which places fill an ensemble. Sizes come from the tree, and changes from the history."""
+"""The command ``usage.read``: storage usage by subtree. Sizes come from the tree, and writes from the history."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from itertools import repeat
 
 import msgspec
 
-from zkbridge.history.messages import AddUp, Writes, Written
+from zkbridge.history.messages import ReadWriteStats, SessionWrites, SubtreeWrites
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
@@ -22,157 +22,199 @@ from zkbridge.protocol.sessions import Session
 from zkbridge.protocol.usage import MAX_USAGE_HOURS, ReadUsage, SubtreeUsage, Usage, Writer
 from zkbridge.znodes.commands import Handler, Params, read_params
 
-RECORD = 76
-"""Bytes of a znode in a snapshot besides its path and data: two lengths, the number of its ACL, and the stored stat."""
+# The size of a znode in a snapshot, excluding its path and data: two lengths, an ACL reference and the Stat.
+ZNODE_OVERHEAD_BYTES = 76
 
-LARGE = 100
-"""Znodes that are looked at one by one. No more can have 1% of everything each."""
+# The largest znodes are reported individually. At most 100 can each hold 1% of the total.
+MAX_LARGE_ZNODES = 100
 
-WIDE, MANY = 20, 100
-"""Places that are listed because they have the most children, and how many these must be."""
+# Parents with the most children are reported regardless of their size.
+MAX_WIDE_PARENTS = 20
+MIN_WIDE_PARENT_CHILDREN = 100
 
-FRESH = 10.0
-"""Seconds for which an answer is given again, or `TIMES` as long as it took."""
-TIMES = 10
+# A result is cached for this long, or for the factor times its computation time if that is longer.
+MIN_CACHE_TTL_SECONDS = 10.0
+CACHE_TTL_COST_FACTOR = 10
 
-KEPT = 4
-"""Answers that are kept, each for another time."""
+MAX_CACHE_ENTRIES = 4
 
-HOUR = 3_600_000
+HOUR_MS = 3_600_000
 
 
-class UsageCommand:
-    """``known`` tells who sessions are that are there now. ``chroot``: the path of the root on the servers, or ''."""
+class UsageCommands:
+    """Report the largest, busiest and fastest-growing subtrees.
+
+    Args:
+        find_live_sessions: Returns those of the given sessions that are open now.
+        chroot: The path of the root on the servers, or ''.
+    """
 
     def __init__(
         self,
-        recorder: VisibleHistory,
+        history: VisibleHistory,
         tree: Tree,
         hidden: PathFilter,
         clock: Callable[[], Ms],
-        known: Callable[[set[int]], dict[int, Session]],
+        find_live_sessions: Callable[[set[int]], dict[int, Session]],
         chroot: Path,
     ) -> None:
-        self._recorder, self._tree, self._hidden, self._clock, self._known = recorder, tree, hidden, clock, known
-        self._chroot = len(chroot.encode())
-        self._turn = asyncio.Lock()
+        self._history = history
+        self._tree = tree
+        self._hidden = hidden
+        self._clock = clock
+        self._find_live_sessions = find_live_sessions
+        self._chroot_bytes = len(chroot.encode())
+        self._lock = asyncio.Lock()
         self._access_version = (0, 0)
-        self._kept: dict[int, tuple[float, Usage]] = {}
-        """By hours: until when it counts, and the answer."""
+        # Maps a number of hours to the expiry time and the result.
+        self._cache: dict[int, tuple[float, Usage]] = {}
         self.calls: dict[str, Handler] = {"usage.read": self.read}
 
     async def read(self, params: Params) -> Usage:
         hours = read_params(params, ReadUsage).hours
         if not 0 <= hours <= MAX_USAGE_HOURS:
             raise CommandError("bad-request", f"'hours' must be from 0 to {MAX_USAGE_HOURS:,}.")
-        async with self._turn:  # many may ask at once
+        async with self._lock:  # Concurrent requests share one computation.
             access_version = (self._tree.readings, len(self._tree.unreadable))
             if access_version != self._access_version:  # Cached answers may name znodes that are protected now.
                 self._access_version = access_version
-                self._kept.clear()
-            until, usage = self._kept.get(hours, (0.0, None))
-            if usage is None or until < time.monotonic():
-                began = time.monotonic()
-                usage = await self._read(hours)
+                self._cache.clear()
+            expires_at, usage = self._cache.get(hours, (0.0, None))
+            if usage is None or expires_at < time.monotonic():
+                started_at = time.monotonic()
+                usage = await self._compute(hours)
                 now = time.monotonic()
-                self._kept.pop(hours, None)
-                self._kept[hours] = now + max(FRESH, TIMES * (now - began)), usage
-                if len(self._kept) > KEPT:
-                    del self._kept[next(iter(self._kept))]
+                self._cache.pop(hours, None)
+                self._cache[hours] = now + max(MIN_CACHE_TTL_SECONDS, CACHE_TTL_COST_FACTOR * (now - started_at)), usage
+                if len(self._cache) > MAX_CACHE_ENTRIES:
+                    del self._cache[next(iter(self._cache))]
             return usage
 
-    async def _read(self, hours: int) -> Usage:
-        now, problem, added = self._clock(), None, None
-        sizes = Sizes(self._tree, self._chroot)
+    async def _compute(self, hours: int) -> Usage:
+        now = self._clock()
+        problem = None
+        stats = None
+        sizes = TreeSizes(self._tree, self._chroot_bytes)
         await sizes.measure()
         try:
-            first = int(now - hours * HOUR) if hours else 0
-            added = await self._recorder.add_up(AddUp(first, paths=list(sizes.heavy), each=RECORD + self._chroot))
-        except CommandError as refused:
-            problem = refused.problem
-        written = {place.path: place for place in added.places} if added else {}
-        known = self._known({writes.session for place in written.values() for writes in place.by})
-        places = [
-            self._place(path, sizes, written.get(path), known)
-            for path in sorted({*sizes.heavy, *written})
+            first_ms = int(now - hours * HOUR_MS) if hours else 0
+            stats = await self._history.read_write_stats(
+                ReadWriteStats(
+                    first_ms,
+                    paths=list(sizes.notable_paths),
+                    znode_overhead_bytes=ZNODE_OVERHEAD_BYTES + self._chroot_bytes,
+                )
+            )
+        except CommandError as error:
+            problem = error.problem
+        writes_by_path = {subtree.path: subtree for subtree in stats.subtrees} if stats else {}
+        live_sessions = self._find_live_sessions(
+            {writes.session for subtree in writes_by_path.values() for writes in subtree.writers}
+        )
+        subtrees = [
+            self._build_subtree_usage(path, sizes, writes_by_path.get(path), live_sessions)
+            for path in sorted({*sizes.notable_paths, *writes_by_path})
             if not self._hidden.hides(path)
         ]
-        since = max(float(added.since), now - hours * HOUR if hours else 0.0) if added else None
-        return Usage(now, self._place("/", sizes, added.whole if added else None, known), places, since, problem)
+        since_ms = max(float(stats.since_ms), now - hours * HOUR_MS if hours else 0.0) if stats else None
+        return Usage(
+            now,
+            self._build_subtree_usage("/", sizes, stats.total if stats else None, live_sessions),
+            subtrees,
+            since_ms,
+            problem,
+        )
 
-    def _place(self, path: Path, sizes: Sizes, written: Written | None, known: Mapping[int, Session]) -> SubtreeUsage:
+    def _build_subtree_usage(
+        self, path: Path, sizes: TreeSizes, subtree_writes: SubtreeWrites | None, live_sessions: Mapping[int, Session]
+    ) -> SubtreeUsage:
         znode = self._tree.get(path)
-        place = SubtreeUsage(path, exists=False)
+        subtree = SubtreeUsage(path, exists=False)
         if znode is not None:
             children = self._tree.count_children(path)
-            made = next_sequence_number(znode.cversion, znode.num_children)
-            told = path not in self._hidden.parents and made >= children
-            place = SubtreeUsage(path, True, *sizes.of(path, znode), children, made if told else None)
-        if written is None:
-            return place
-        by = [_writer(writes, known.get(writes.session)) for writes in written.by]
+            created_count = next_sequence_number(znode.cversion, znode.num_children)
+            is_count_shown = path not in self._hidden.parents and created_count >= children
+            subtree = SubtreeUsage(
+                path, True, *sizes.get_totals(path, znode), children, created_count if is_count_shown else None
+            )
+        if subtree_writes is None:
+            return subtree
+        writers = [_build_writer(writes, live_sessions.get(writes.session)) for writes in subtree_writes.writers]
         return msgspec.structs.replace(
-            place,
-            writes=written.writes,
-            created=written.created,
-            deleted=written.deleted,
-            growth_bytes=written.grown,
-            writers=by,
+            subtree,
+            writes=subtree_writes.writes,
+            created=subtree_writes.created,
+            deleted=subtree_writes.deleted,
+            growth_bytes=subtree_writes.growth_bytes,
+            writers=writers,
         )
 
 
-def _writer(writes: Writes, session: Session | None) -> Writer:
+def _build_writer(writes: SessionWrites, session: Session | None) -> Writer:
     name, client = (session.name, session.client) if session is not None else ("", "")
-    ident = format_hex(writes.session) if writes.session else ""
-    return Writer(ident, writes.writes, name or writes.name, client)
+    session_id = format_hex(writes.session) if writes.session else ""
+    return Writer(session_id, writes.writes, name or writes.name, client)
 
 
-class Sizes:
-    """What the places of ``tree`` take in a snapshot. `measure` it once. ``heavy``: those that hold most, and those
-    with the most children."""
+class TreeSizes:
+    """The snapshot size of each subtree. Call `measure` once before reading the results.
 
-    def __init__(self, tree: Tree, chroot: int) -> None:
-        self._tree, self._chroot = tree, chroot
-        self._bytes, self._znodes = SubtreeSizes(), SubtreeSizes()
-        self._apart: set[Path] = set()
-        """Large znodes. Of others, only what is below them is added up."""
-        self.heavy: set[Path] = set()
+    Attributes:
+        notable_paths: The largest subtrees, and the parents with the most children.
+    """
 
-    def of(self, path: Path, znode: Znode) -> tuple[int, int]:
-        """Its bytes and its znodes."""
-        size, znodes = self._bytes.totals.get(path, 0), self._znodes.totals.get(path, 0)
-        return (size, znodes) if path in self._apart else (size + self._weight(path, znode.data_length), znodes + 1)
+    def __init__(self, tree: Tree, chroot_bytes: int) -> None:
+        self._tree = tree
+        self._chroot_bytes = chroot_bytes
+        self._bytes = SubtreeSizes()
+        self._znodes = SubtreeSizes()
+        # The totals of these paths include the znode itself. All other totals cover only descendants.
+        self._large_paths: set[Path] = set()
+        self.notable_paths: set[Path] = set()
 
-    def _weight(self, path: Path, length: int) -> int:
-        return RECORD + self._chroot + len(path.encode()) + length
+    def get_totals(self, path: Path, znode: Znode) -> tuple[int, int]:
+        """Return the size in bytes and the number of znodes of the subtree at ``path``."""
+        size = self._bytes.totals.get(path, 0)
+        znodes = self._znodes.totals.get(path, 0)
+        return (
+            (size, znodes)
+            if path in self._large_paths
+            else (size + self._znode_bytes(path, znode.data_length), znodes + 1)
+        )
+
+    def _znode_bytes(self, path: Path, length: int) -> int:
+        return ZNODE_OVERHEAD_BYTES + self._chroot_bytes + len(path.encode()) + length
 
     async def measure(self) -> None:
-        tree, large, wide = self._tree, list[tuple[int, Path, str]](), list[tuple[int, Path]]()
-        seen = 0
+        tree = self._tree
+        largest = list[tuple[int, Path, str]]()
+        widest = list[tuple[int, Path]]()
+        scanned = 0
         for parent in tree.parents():
             children = tree.children(parent)
-            names, packed = list(children), list(children.values())
-            before = RECORD + self._chroot + len(join(parent, "").encode())
-            for first in range(0, len(names), PATHS_PER_STEP):
-                part = names[first : first + PATHS_PER_STEP]
-                lengths = list(map(length_of, packed[first : first + PATHS_PER_STEP]))
-                self._bytes.add(parent, sum(lengths) + len("".join(part).encode()) + len(part) * before)
-                if len(large) < LARGE or max(lengths) > large[-1][0]:
-                    large = nlargest(LARGE, [*large, *zip(lengths, repeat(parent), part, strict=False)])
-                seen += len(part)
-                if seen >= PATHS_PER_STEP:
-                    seen = 0
+            names = list(children)
+            packed = list(children.values())
+            overhead_bytes = ZNODE_OVERHEAD_BYTES + self._chroot_bytes + len(join(parent, "").encode())
+            for start in range(0, len(names), PATHS_PER_STEP):
+                batch = names[start : start + PATHS_PER_STEP]
+                lengths = list(map(length_of, packed[start : start + PATHS_PER_STEP]))
+                self._bytes.add(parent, sum(lengths) + len("".join(batch).encode()) + len(batch) * overhead_bytes)
+                if len(largest) < MAX_LARGE_ZNODES or max(lengths) > largest[-1][0]:
+                    largest = nlargest(MAX_LARGE_ZNODES, [*largest, *zip(lengths, repeat(parent), batch, strict=False)])
+                scanned += len(batch)
+                if scanned >= PATHS_PER_STEP:
+                    scanned = 0
                     await asyncio.sleep(0)
             self._znodes.add(parent, len(names))
-            if len(names) >= (MANY if len(wide) < WIDE else wide[-1][0]):
-                wide = nlargest(WIDE, [*wide, (len(names), parent)])
-        for length, parent, name in large:
+            if len(names) >= (MIN_WIDE_PARENT_CHILDREN if len(widest) < MAX_WIDE_PARENTS else widest[-1][0]):
+                widest = nlargest(MAX_WIDE_PARENTS, [*widest, (len(names), parent)])
+        for length, parent, name in largest:
             path = join(parent, name)
-            self._apart.add(path)
-            for weights, weight in ((self._bytes, self._weight(path, length)), (self._znodes, 1)):
+            self._large_paths.add(path)
+            for weights, weight in ((self._bytes, self._znode_bytes(path, length)), (self._znodes, 1)):
                 weights.add(path, weight)
                 weights.add(parent, -weight)
         for weights in (self._bytes, self._znodes):
             for _ in weights.aggregate():
                 await asyncio.sleep(0)
-        self.heavy = {*self._bytes.heavy_paths, *self._znodes.heavy_paths, *(path for _, path in wide)}
+        self.notable_paths = {*self._bytes.heavy_paths, *self._znodes.heavy_paths, *(path for _, path in widest)}

@@ -1,8 +1,8 @@
-"""The history as viewers may see it today.
+"""The history, filtered by what viewers are allowed to see now.
 
 Rows were recorded under the ACLs of their time, and the learner records changes regardless of ACLs. Commands read
 through `VisibleHistory`, which drops unlistable names, the ACLs of unreadable znodes, and the names of sessions that
-were derived from either. Values are withheld by `zkbridge.history.queries.Rights`, which also reports the reason.
+were derived from either. Values are withheld by `zkbridge.history.queries.ValueAccess`, which also reports the reason.
 """
 
 from __future__ import annotations
@@ -16,62 +16,63 @@ from itertools import islice
 from msgspec.structs import replace
 
 from zkbridge.history import messages
-from zkbridge.history.change_recorder import Recorder
-from zkbridge.history.messages import Logged, Row, Written
+from zkbridge.history.change_recorder import ChangeRecorder
+from zkbridge.history.messages import LogEntry, Row, SubtreeWrites
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import format_hex
 from zkbridge.model.visibility import ANY_ZXID, CURRENT_ZXID, Access, Visibility, ancestors, with_ancestors
 from zkbridge.model.znode import czxid_of, join
 from zkbridge.protocol.base import Hex, Path
 
+# After this, the ACLs that the mirror saw last apply.
 RECHECK_TIMEOUT_SECONDS = 1.5
-"""After this, the ACLs that the mirror saw last apply."""
 
+# Per session. A session can own many thousands, and only a few of them give it a name.
 MAX_RECHECKED_EPHEMERALS = 20
-"""Per session. A session can own many thousands, and only a few of them give it a name."""
 
 MAX_QUERIES_PER_PAGE = 8
 
 
 @dataclass(frozen=True)
 class _Filter:
-    """The policy, applied to the paths and sessions of one answer."""
+    """The visibility policy, applied to the paths and sessions of one response."""
 
     visibility: Visibility
     protected_until: Mapping[Path, int]
+    # Replaces the recorded name of each session that has owned an unreadable ephemeral.
     current_names: Mapping[int, str]
-    """What replaces the recorded name of each session that has owned an unreadable ephemeral."""
 
     def access(self, path: Path, zxid: int) -> Access:
         return self.visibility.access(path, zxid, self.protected_until)
 
     def shows(self, row: Row) -> bool:
-        # A deletion that was found by comparison has the zxid of the comparison, long after its znode was concealed.
-        zxid = ANY_ZXID if row.kind == "deleted" and row.number >= messages.FOUND else row.zxid
+        # A reconciled deletion has the zxid of the reconciliation, which can be long after its znode was concealed.
+        zxid = ANY_ZXID if row.kind == "deleted" and row.number >= messages.MIN_RECONCILED_NUMBER else row.zxid
         return row.kind == "gap" or self.access(_path_of(row), zxid).shows_name
 
-    def name(self, session: int, recorded: str) -> str:
+    def get_name(self, session: int, recorded: str) -> str:
         return self.current_names.get(session, recorded)
 
-    def row(self, row: Row) -> Row:
+    def filter_row(self, row: Row) -> Row:
         acl = row.acl if row.acl and self.access(_path_of(row), row.zxid).shows_acl else ""
-        return replace(row, acl=acl, who=self.name(row.session, row.who))
+        return replace(row, acl=acl, author=self.get_name(row.session, row.author))
 
-    def log(self, log: Iterable[Logged]) -> list[Logged]:
+    def filter_log(self, filter_log: Iterable[LogEntry]) -> list[LogEntry]:
         return [
-            Logged(self.row(entry.row), entry.owner, self.name(entry.owner, entry.holder))
-            for entry in log
+            LogEntry(self.filter_row(entry.row), entry.owner, self.get_name(entry.owner, entry.owner_name))
+            for entry in filter_log
             if self.shows(entry.row)
         ]
 
-    def written(self, branch: Written) -> Written:
+    def filter_writers(self, subtree: SubtreeWrites) -> SubtreeWrites:
         return replace(
-            branch, by=[replace(writer, name=self.name(writer.session, writer.name)) for writer in branch.by]
+            subtree,
+            writers=[replace(writer, name=self.get_name(writer.session, writer.name)) for writer in subtree.writers],
         )
 
 
 class VisibleHistory:
-    """Offer the read methods of `Recorder`, filtered by the visibility policy. They raise `Refused` like the originals.
+    """Offer the read methods of `ChangeRecorder`, filtered by the visibility policy. They raise `Refused` like the originals.
 
     Args:
         recheck: Rereads znodes and their ancestors, because no event reports a changed ACL.
@@ -80,7 +81,7 @@ class VisibleHistory:
 
     def __init__(
         self,
-        recorder: Recorder,
+        recorder: ChangeRecorder,
         tree: Tree,
         visibility: Visibility,
         recheck: Callable[[Collection[Path]], Awaitable[bool]],
@@ -92,11 +93,13 @@ class VisibleHistory:
         self._recheck = recheck
         self._current_name = current_name
 
-    async def read(self, query: messages.Read) -> messages.Found:
+    async def read(self, query: messages.ReadChanges) -> messages.ChangePage:
         # Unlistable subtrees are excluded in the next query, or a busy one would fill every page with dropped rows.
         for _ in range(MAX_QUERIES_PER_PAGE):
             result = await self._recorder.read(query)
-            policy = await self._filter_for(map(_path_of, result.rows), (row.session for row in result.rows if row.who))
+            policy = await self._filter_for(
+                map(_path_of, result.rows), (row.session for row in result.rows if row.author)
+            )
             concealing = {
                 self._visibility.unlistable_ancestor(_path_of(row), row.zxid, policy.protected_until)
                 for row in result.rows
@@ -109,14 +112,14 @@ class VisibleHistory:
             if not excluded:
                 break
             query = replace(query, excluded=query.excluded | excluded)
-        return replace(result, rows=[policy.row(row) for row in result.rows if policy.shows(row)])
+        return replace(result, rows=[policy.filter_row(row) for row in result.rows if policy.shows(row)])
 
     async def read_subtree(self, query: messages.ReadSubtree) -> messages.PastSubtree:
         while True:
             result = await self._recorder.read_subtree(query)
             policy = await self._filter_for(znode.path for znode in result.znodes)
             znodes = [znode for znode in result.znodes if policy.access(znode.path, znode.zxid).shows_name]
-            if znodes or not result.more:  # The last znode is the cursor for the next page.
+            if znodes or not result.has_more:  # The last znode is the cursor for the next page.
                 return replace(result, znodes=znodes)
             query = replace(query, before=result.before, after=result.znodes[-1].path)
 
@@ -130,7 +133,7 @@ class VisibleHistory:
                 for pair, znodes in zip(result.pairs, sides, strict=True)
                 if any(policy.access(znode.path, znode.zxid).shows_name for znode in znodes)
             ]
-            if pairs or not result.more:
+            if pairs or not result.has_more:
                 return replace(result, pairs=pairs)
             query = replace(query, after=sides[-1][0].path)
 
@@ -141,45 +144,51 @@ class VisibleHistory:
         paths = [*(znode.path for znode in result.znodes), *(_path_of(entry.row) for entry in result.log)]
         policy = await self._filter_for(paths, _named_sessions(result.log))
         znodes = [znode for znode in result.znodes if policy.access(znode.path, czxid_of(znode.packed)).shows_name]
-        # The number of matches for a filter would spell out the names.
+        # The number of matches for a filter would reveal the names.
         is_listable = policy.access(query.path, czxid_of(result.znodes[0].packed)).shows_acl
         total = result.total if is_listable else len(znodes[1:])
-        return replace(result, znodes=znodes, total=total, log=policy.log(result.log))
+        return replace(result, znodes=znodes, total=total, log=policy.filter_log(result.log))
 
     async def read_log(self, query: messages.ReadLog) -> messages.PastLog:
         result = await self._recorder.read_log(query)
         policy = await self._filter_for((_path_of(entry.row) for entry in result.log), _named_sessions(result.log))
-        return replace(result, log=policy.log(result.log))
+        return replace(result, log=policy.filter_log(result.log))
 
-    async def add_up(self, query: messages.AddUp) -> messages.AddedUp:
-        result = await self._recorder.add_up(query)
-        writers = (writer.session for branch in (result.whole, *result.places) for writer in branch.by if writer.name)
-        policy = await self._filter_for((branch.path for branch in result.places), writers)
-        branches = [
-            policy.written(branch) for branch in result.places if policy.access(branch.path, ANY_ZXID).shows_name
+    async def read_write_stats(self, query: messages.ReadWriteStats) -> messages.WriteStats:
+        result = await self._recorder.read_write_stats(query)
+        writers = (
+            writer.session for subtree in (result.total, *result.subtrees) for writer in subtree.writers if writer.name
+        )
+        policy = await self._filter_for((subtree.path for subtree in result.subtrees), writers)
+        subtrees = [
+            policy.filter_writers(subtree)
+            for subtree in result.subtrees
+            if policy.access(subtree.path, ANY_ZXID).shows_name
         ]
-        return replace(result, whole=policy.written(result.whole), places=branches)
+        return replace(result, total=policy.filter_writers(result.total), subtrees=subtrees)
 
-    async def read_sessions(self, query: messages.ReadSessions) -> messages.FoundSessions:
+    async def read_sessions(self, query: messages.ReadSessions) -> messages.SessionList:
         result = await self._recorder.read_sessions(query)
         policy = await self._filter_for([query.path], (past.session for past in result.sessions if past.name))
         if not policy.access(query.path, ANY_ZXID).shows_name:
-            return replace(result, writes=0, unknown=0, sessions=[])
-        sessions = [replace(past, name=policy.name(past.session, past.name)) for past in result.sessions]
+            return replace(result, writes=0, unattributed_writes=0, sessions=[])
+        sessions = [replace(past, name=policy.get_name(past.session, past.name)) for past in result.sessions]
         # A match on a withheld name would confirm a guess.
         text = query.text.lower()
         return replace(result, sessions=[past for past in sessions if text in f"{past.name} {past.client}".lower()])
 
     async def _filter_for(self, paths: Iterable[Path], sessions: Iterable[int] = ()) -> _Filter:
         lineage = with_ancestors(paths)
-        named = set(sessions) - {0}
+        named_sessions = set(sessions) - {0}
         parents = {ancestor for path in lineage for ancestor in islice(ancestors(path), 1) if ancestor in self._tree}
         owners = self._tree.owners
-        ephemerals = {path for session in named for path in islice(owners.get(session, ()), MAX_RECHECKED_EPHEMERALS)}
+        ephemerals = {
+            path for session in named_sessions for path in islice(owners.get(session, ()), MAX_RECHECKED_EPHEMERALS)
+        }
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(RECHECK_TIMEOUT_SECONDS):
                 await self._recheck(parents | ephemerals)
-        protection = await self._recorder.read_protection(messages.ReadProtection(list(lineage), list(named)))
+        protection = await self._recorder.read_protection(messages.ReadProtection(list(lineage), list(named_sessions)))
         withheld = {
             session
             for session, path, zxid in protection.ephemerals
@@ -193,5 +202,5 @@ def _path_of(row: Row) -> Path:
     return join(row.parent, row.name) if row.name else "/"
 
 
-def _named_sessions(log: Collection[Logged]) -> set[int]:
-    return {entry.row.session for entry in log if entry.row.who} | {entry.owner for entry in log if entry.holder}
+def _named_sessions(log: Collection[LogEntry]) -> set[int]:
+    return {entry.row.session for entry in log if entry.row.author} | {entry.owner for entry in log if entry.owner_name}

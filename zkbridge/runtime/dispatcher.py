@@ -14,14 +14,14 @@ import msgspec
 
 from zkbridge.applications.detector import Lines
 from zkbridge.ensemble.reconfig import ReconfigCommands
-from zkbridge.history.change_recorder import Recorder
-from zkbridge.history.frame_recorder import Recording
-from zkbridge.history.playback_queries import RecordingCommands
-from zkbridge.history.point_in_time import MomentCommand
-from zkbridge.history.queries import CHECK, HistoryCommand, Rights
-from zkbridge.history.session_activity import LifeCommands
-from zkbridge.history.tree_playback import PastTreeCommand
-from zkbridge.history.usage import UsageCommand
+from zkbridge.history.change_recorder import ChangeRecorder
+from zkbridge.history.frame_recorder import FrameRecorder
+from zkbridge.history.playback_queries import PlaybackCommands
+from zkbridge.history.point_in_time import PointInTimeCommands
+from zkbridge.history.queries import ACL_CHECK_TIMEOUT_SECONDS, HistoryCommands, ValueAccess
+from zkbridge.history.session_activity import SessionActivityCommands
+from zkbridge.history.tree_playback import TreePlaybackCommands
+from zkbridge.history.usage import UsageCommands
 from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.lab.bridge_commands import LabCommands, check_param_names, sanitize_username
 from zkbridge.lab.client import LabError
@@ -72,8 +72,8 @@ class Dependencies(msgspec.Struct, frozen=True):
     catch_up: Callable[[], Awaitable[None]]
     look: Callable[[Collection[str]], Awaitable[bool]]
     """Reads znodes again; see `Mirror.recheck`."""
-    recorder: Recorder
-    recording: Recording
+    recorder: ChangeRecorder
+    recording: FrameRecorder
     name_sources: Callable[[], Collection[str]]
     """Returns the znodes whose data names the members of groups."""
     lines: Callable[[TreeReader], Lines]
@@ -116,7 +116,7 @@ class Commands:
             tls=dependencies.tls,
             identity=dependencies.identity,
         )
-        rights = Rights(dependencies.tree, hidden, dependencies.look)
+        rights = ValueAccess(dependencies.tree, hidden, dependencies.look)
         visibility = Visibility(hidden, dependencies.tree)
         history = VisibleHistory(
             dependencies.recorder, dependencies.tree, visibility, dependencies.look, dependencies.called
@@ -132,9 +132,9 @@ class Commands:
             **self.members.calls,
             **self.ordering.calls,
             **ending.calls,
-            **HistoryCommand(history, rights).calls,
-            **MomentCommand(history, rights, dependencies.lines, dependencies.called).calls,
-            **PastTreeCommand(
+            **HistoryCommands(history, rights).calls,
+            **PointInTimeCommands(history, rights, dependencies.lines, dependencies.called).calls,
+            **TreePlaybackCommands(
                 dependencies.recorder,
                 asker,
                 hidden,
@@ -142,10 +142,10 @@ class Commands:
                 dependencies.called,
                 dependencies.get_name_sources,
             ).calls,
-            **RecordingCommands(
-                dependencies.recording, lambda: rights.checked(dependencies.name_sources(), CHECK)
+            **PlaybackCommands(
+                dependencies.recording, lambda: rights.refresh(dependencies.name_sources(), ACL_CHECK_TIMEOUT_SECONDS)
             ).calls,
-            **UsageCommand(
+            **UsageCommands(
                 history,
                 dependencies.tree,
                 hidden,
@@ -153,7 +153,7 @@ class Commands:
                 dependencies.shown.known_sessions,
                 asker.session.hosts.chroot,
             ).calls,
-            **LifeCommands(history, dependencies.shown, hidden).calls,
+            **SessionActivityCommands(history, dependencies.shown, hidden).calls,
             **WatchCommands(asker, dependencies.lists, dependencies.shown, visibility).calls,
             ACCEPT: _accepting(dependencies.accept),
         }

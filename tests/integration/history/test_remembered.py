@@ -16,7 +16,7 @@ from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
 from tests.support.proxy import Proxy
 from tests.support.receiver import Receiver
 from zkbridge.ensemble.time_series import Row
-from zkbridge.history.time_series_store import Folder, folder_of
+from zkbridge.history.time_series_store import StorageDirectory, get_time_series_directory
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN
 
@@ -43,7 +43,7 @@ def start(tmp_path: Path) -> Iterator[Start]:
 
 def numbers(folder: Path) -> list[int]:
     """Buckets of which the files hold a line, as they stand there."""
-    kept = Folder(folder)
+    kept = StorageDirectory(folder)
     return [row.number for span, row in kept.read() if span == "10m"]
 
 
@@ -72,7 +72,7 @@ async def test_what_serve_keeps_outlives_it_and_is_bounded(
     (port,) = free_ports(1)
     config = tmp_path / "zooscope.toml"
     config.write_text(CLUSTERS.format(hosts=shared_ensemble.hosts, port=port, url=receiver.url))
-    folder = folder_of(str(tmp_path / "kept"), "here")
+    folder = get_time_series_directory(str(tmp_path / "kept"), "here")
     old = fill(folder)
 
     def fresh() -> list[int]:
@@ -111,7 +111,7 @@ def fill(folder: Path) -> int:
     """As after a long time: two full files, of which the older has to go. Returns the number of the first bucket."""
     old = int(time.time()) - 10_000
     for number in (7, 8):
-        draft = Folder(folder)
+        draft = StorageDirectory(folder)
         draft.path.mkdir(parents=True, exist_ok=True)
         (folder / f"10m.{number}").touch()
         draft.append(("10m", Row(old + one, (("rate", ""),), "1")) for one in range(FULL))

@@ -22,7 +22,7 @@ from tests.support.person import Person
 from tests.support.recorded import compare
 from tests.support.stack import Page
 from zkbridge.events.sentence import format_plain
-from zkbridge.history.frame_recorder import TOPICS
+from zkbridge.history.frame_recorder import RECORDED_TOPICS
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
 from zkbridge.lab.scenario_cli import CannotPlay, Player
@@ -89,10 +89,10 @@ async def player(demo: Command) -> AsyncIterator[Player]:
 
 async def seen_again(person: Person, player: Player, name: str, told: list[ScenarioRun]) -> ScenarioRun:
     """How it ended. What a page showed meanwhile is the same in the recording, frame by frame."""
-    async with Page(person, *TOPICS) as page:  # type: ignore[arg-type]
+    async with Page(person, *RECORDED_TOPICS) as page:  # type: ignore[arg-type]
         began = time.time() * 1000
         ended = await player.play(name, told.append, slow=name in SLOW)
-    assert await asyncio.to_thread(compare, page, person, began) > len(TOPICS)
+    assert await asyncio.to_thread(compare, page, person, began) > len(RECORDED_TOPICS)
     return ended
 
 
