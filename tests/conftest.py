@@ -31,9 +31,9 @@ def pytest_configure(config: pytest.Config) -> None:
     worker = getattr(config, "workerinput", None)
     if worker is not None:
         worker_index, worker_count = int(worker["workerid"].removeprefix("gw")), int(worker["workercount"])
-        port_count = min(PORTS_PER_WORKER, len(readiness.PORTS) // (2 * worker_count))
-        first_port = readiness.PORTS[0] + 2 * port_count * worker_index
-        os.environ[readiness.SETTING] = f"{first_port}-{first_port + port_count - 1}"
+        port_count = min(PORTS_PER_WORKER, len(readiness.DEFAULT_PORT_RANGE) // (2 * worker_count))
+        first_port = readiness.DEFAULT_PORT_RANGE[0] + 2 * port_count * worker_index
+        os.environ[readiness.PORT_RANGE_VARIABLE] = f"{first_port}-{first_port + port_count - 1}"
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

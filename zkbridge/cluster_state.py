@@ -152,7 +152,7 @@ class ClusterState:
         """The mirror has these ``changes``. Changes that were ``found`` after a gap count in no second's rate, because
         their time is not known."""
         self._finder.note(changes)
-        self._workload.note(changes)
+        self._workload.apply_changes(changes)
         seen = (change for change in changes if not change.inferred and change.kind not in ("gap", "children"))
         self._rates.add(sum(change.writes for change in seen), now)
         held = any(change.overloaded for change in changes)
@@ -611,8 +611,8 @@ class ClusterState:
 
     def _tell_tasks(self) -> None:
         """What is new of the workload, for the story."""
-        for report in self._workload.news():
-            self._chronicle.on_workload(report, self._stages.leader, self._workload.alive)
+        for report in self._workload.drain_reports():
+            self._chronicle.on_workload(report, self._stages.leader, self._workload.worker_count)
             self._stamps.touch("timeline")
 
     def _touch(self, change: Change) -> None:

@@ -147,7 +147,7 @@ def render() -> str:
         max_clusters=clusters.MAX_CLUSTERS,
         cluster=_render_cluster_table(clusters.Cluster, "", flags),
         subtables="\n\n".join(subtables),
-        lab_ports=f"{readiness.PORTS[0]}-{readiness.PORTS[-1]}",
+        lab_ports=f"{readiness.DEFAULT_PORT_RANGE[0]}-{readiness.DEFAULT_PORT_RANGE[-1]}",
     )
 
 

@@ -8,7 +8,7 @@ from django.conf import settings
 from django.core.management.base import CommandError
 
 from dashboard.management.base import ZooscopeCommand
-from zkbridge.launcher.run_dir import webs
+from zkbridge.launcher.run_dir import find_web_dirs
 
 
 class RunCommand(ZooscopeCommand):
@@ -19,7 +19,7 @@ class RunCommand(ZooscopeCommand):
 
     def execute(self, *arguments: Any, **options: Any) -> str | None:
         if "ZOOSCOPE_STATE_DIR" not in os.environ:
-            found, running = webs(settings.HOME)
+            found, running = find_web_dirs(settings.HOME)
             if len(found) > 1:
                 listed = "\n".join(f"  ZOOSCOPE_STATE_DIR={path}" for path in found)
                 state = "running" if running else "stopped"

@@ -80,24 +80,26 @@ class SiteCommand(ZooscopeCommand):
             run, ended = run_dir.create(settings.HOME, self.kind)
             try:
                 # Only now: the processes that an earlier run left hold the port that people have the links of.
-                address = site.listen(read_host(host), requested_port, terminal, named, moves=not is_port_fixed)
+                address = site.listen(
+                    read_host(host), requested_port, terminal, named, allow_next_port=not is_port_fixed
+                )
                 if self.keeps:
-                    run.keep_web(address.port)
-            except (site.Failed, run_dir.BadHome):
+                    run.use_persistent_state(address.port)
+            except (site.StartupError, run_dir.DataDirectoryError):
                 run.remove()
                 raise
         except (
             ConfigError,
-            run_dir.BadHome,
+            run_dir.DataDirectoryError,
             connect_string.ConnectStringError,
-            options.BadOption,
-            java.JavaMissing,
-            site.Failed,
+            options.OptionError,
+            java.JavaMissingError,
+            site.StartupError,
         ) as error:
             self.stderr.write(str(error))
             raise SystemExit(2) from None
         if ended:
-            terminal.say(f"  Stopped {len(ended)} processes left over from a previous run.")
+            terminal.print_line(f"  Stopped {len(ended)} processes left over from a previous run.")
 
         async def main() -> int:
             return await make(run, address, settings.BASE_DIR / "manage.py", terminal).run()
@@ -186,7 +188,7 @@ def one(
     allow_changes: bool = False,
     **_: Any,
 ) -> Cluster:
-    """The cluster from the options and the environment. Raise `ConfigError`, `ConnectStringError` or `BadOption`."""
+    """The cluster from the options and the environment. Raise `ConfigError`, `ConnectStringError` or `OptionError`."""
     where = connect_string.parse_connect_string(zookeeper)
     kept = options.parse_integer("--preview-bytes", preview_bytes, PREVIEW_BYTES_RANGE) if preview_bytes else None
     title = (name or os.environ.get("ZOOSCOPE_NAME", "").strip() or format_address(*where.servers[0]))[:60]
@@ -229,7 +231,7 @@ def reject_cluster_options(given: Mapping[str, Any], beside: str) -> None:
 
 def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]:
     """The clusters from the file, or the one from the options and the environment. All their settings have been
-    checked. Raise `ConfigError`, `ConnectStringError` or `BadOption`."""
+    checked. Raise `ConfigError`, `ConnectStringError` or `OptionError`."""
     file = config or ("" if zookeeper else os.environ.get("ZOOSCOPE_CONFIG", "").strip())
     if file:
         reject_cluster_options({"zookeeper": zookeeper, **others}, "--config")

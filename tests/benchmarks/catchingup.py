@@ -22,7 +22,7 @@ from tests.benchmarks.figures import Figure
 from tests.benchmarks.forest import fell, forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from zkbridge.launcher.readiness import statuses
+from zkbridge.launcher.readiness import follow_status
 from zkbridge.protocol.status import Status
 
 BEFORE = 80_000
@@ -72,7 +72,7 @@ async def until_live(znodes: int, news: AsyncIterator[Status]) -> list[Told]:
 
 
 async def follow(socket: Path, client: KazooClient) -> tuple[list[Told], list[Acknowledged]]:
-    news = statuses(str(socket))
+    news = follow_status(str(socket))
     before = (await until_live(BEFORE, news))[-1].status.znodes
     loading = asyncio.create_task(asyncio.to_thread(load, client, before))
     return await until_live(before + len(LOAD), news), await loading

@@ -33,8 +33,8 @@ def describe() -> dict[str, str | int | float]:
 def servers() -> dict[str, str]:
     try:
         found = java.find()
-    except java.JavaMissing as missing:
-        return {"java": missing.what}
+    except java.JavaMissingError as missing:
+        return {"java": missing.reason}
     zookeeper = first_line(found.java, "-cp", found.classpath, "org.apache.zookeeper.version.VersionInfoMain")
     return {"java": first_line(found.java, "-version"), "zookeeper": zookeeper}
 

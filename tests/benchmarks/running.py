@@ -18,7 +18,7 @@ from types import FrameType
 
 from tests.benchmarks.figures import Figure, Summary, save, summarize, table
 from tests.benchmarks.machine import describe
-from zkbridge.launcher.options import BadOption, parse_integer
+from zkbridge.launcher.options import OptionError, parse_integer
 
 Rounds = Generator[list[Figure], None, None]
 Part = Callable[[], Rounds]
@@ -31,7 +31,7 @@ def main(parts: dict[str, Part]) -> None:
     """Run all parts, print the table and where it is written. Exit code 1: a goal was missed or a part failed."""
     try:
         runs = parse_integer("RUNS", os.environ.get("RUNS", "").strip() or str(RUNS), range(1, 100))
-    except BadOption as error:
+    except OptionError as error:
         raise SystemExit(f"{error}") from None
     for ending in (signal.SIGINT, signal.SIGTERM):
         signal.signal(ending, interrupt)

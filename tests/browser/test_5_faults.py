@@ -16,7 +16,7 @@ from tests.browser.page import Page, Response
 from tests.browser.test_3_servers import in_role, roles
 from tests.support import latency_targets
 from tests.support.ensemble import SCALE, wait_for
-from zkbridge.launcher.process_log import Tail
+from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.model.process_log import ProcessRecord
 
 pytestmark = pytest.mark.timeout(180 * SCALE)
@@ -52,7 +52,7 @@ class Lab:
 
     def __init__(self, page: Page, demo: Demo) -> None:
         self.page, self.demo = page, demo
-        self._tail = Tail(demo.lab.records)
+        self._tail = ProcessLogReader(demo.lab.records)
         self._records: list[ProcessRecord] = []
 
     def topic(self, name: str) -> Any:

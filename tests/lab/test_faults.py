@@ -14,7 +14,7 @@ from zkbridge.lab import faults
 from zkbridge.lab.faults import ENSEMBLE, FaultInjector
 from zkbridge.lab.links import LinkState
 from zkbridge.lab.network import Network, RelayError
-from zkbridge.launcher.readiness import until
+from zkbridge.launcher.readiness import poll_until
 from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord
 from zkbridge.protocol.base import CommandError
 
@@ -93,7 +93,7 @@ async def undone(keeper: Keeper) -> None:
     async def over() -> bool:
         return not keeper.faults.active
 
-    assert await until(over, 5 * SCALE)
+    assert await poll_until(over, 5 * SCALE)
     assert time.monotonic() - began > 0.95
 
 
@@ -228,7 +228,7 @@ async def test_a_start_that_fails_is_tried_once_more(keeper: Keeper, monkeypatch
     async def over() -> bool:
         return not keeper.faults.active
 
-    assert await until(over, 5 * SCALE) and "server-2" in keeper.running
+    assert await poll_until(over, 5 * SCALE) and "server-2" in keeper.running
 
 
 async def test_the_newest_word_on_a_process_holds(keeper: Keeper) -> None:

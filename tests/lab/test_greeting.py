@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import pytest
 
 from zkbridge.lab.credentials import SIGNATURE_HEADER, sign
-from zkbridge.lab.node import LeaderListener, greet
+from zkbridge.lab.node import LeaderListener, announce_leader
 
 FIRST, SECOND = "/election/c_0000000001", "/election/c_0000000002"
 
@@ -19,19 +19,23 @@ def heard() -> list[str]:
 @pytest.fixture
 def listener(heard: list[str]) -> Iterator[LeaderListener]:
     listener = LeaderListener(heard.append)
-    listener.open(0.01)
+    listener.start(0.01)
     yield listener
     listener.close()
 
 
 def test_a_worker_hears_of_each_new_leader(listener: LeaderListener, heard: list[str]) -> None:
-    assert greet(listener.address, FIRST) and greet(listener.address, FIRST) and greet(listener.address, SECOND)
+    assert (
+        announce_leader(listener.address, FIRST)
+        and announce_leader(listener.address, FIRST)
+        and announce_leader(listener.address, SECOND)
+    )
     assert heard == [FIRST, FIRST, SECOND]
 
 
 def test_a_leader_of_the_past_is_turned_away(listener: LeaderListener, heard: list[str]) -> None:
-    assert greet(listener.address, SECOND)
-    assert not greet(listener.address, FIRST)
+    assert announce_leader(listener.address, SECOND)
+    assert not announce_leader(listener.address, FIRST)
     assert heard == [SECOND]
 
 
@@ -46,11 +50,15 @@ def test_nonsense_is_refused(listener: LeaderListener, heard: list[str], body: b
 
 def test_only_the_lab_tells_who_leads_and_a_signature_is_for_one_worker_alone(heard: list[str]) -> None:
     listener = LeaderListener(heard.append, "secret")
-    listener.open(0.01)
+    listener.start(0.01)
     try:
-        assert not greet(listener.address, SECOND) and not greet(listener.address, SECOND, "guessed") and heard == []
-        assert listener.greeted(SECOND.encode(), sign("secret", "127.0.0.1:1", SECOND.encode())) == 403
-        assert greet(listener.address, SECOND, "secret") and heard == [SECOND]
+        assert (
+            not announce_leader(listener.address, SECOND)
+            and not announce_leader(listener.address, SECOND, "guessed")
+            and heard == []
+        )
+        assert listener.handle_announcement(SECOND.encode(), sign("secret", "127.0.0.1:1", SECOND.encode())) == 403
+        assert announce_leader(listener.address, SECOND, "secret") and heard == [SECOND]
     finally:
         listener.close()
 
@@ -59,4 +67,4 @@ def test_only_the_lab_tells_who_leads_and_a_signature_is_for_one_worker_alone(he
     "address", ["", "http://10.0.0.1:80", "http://127.0.0.1:80@evil", "http://127.0.0.1:99999", "ftp://x"]
 )
 def test_only_loopback_is_called(address: str) -> None:
-    assert not greet(address, FIRST)
+    assert not announce_leader(address, FIRST)

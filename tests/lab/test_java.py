@@ -10,8 +10,8 @@ from zkbridge.lab import java
 @pytest.fixture
 def runtime(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
     """A machine with Java and nothing else."""
-    monkeypatch.setattr(java, "DEBIAN", tmp_path / "debian")
-    monkeypatch.setattr(java, "HOMEBREW", (tmp_path / "brew",))
+    monkeypatch.setattr(java, "DEBIAN_JAR_DIR", tmp_path / "debian")
+    monkeypatch.setattr(java, "HOMEBREW_PREFIXES", (tmp_path / "brew",))
     (tmp_path / "jre/bin").mkdir(parents=True)
     (tmp_path / "jre/bin/java").touch()
     return {"JAVA_HOME": str(tmp_path / "jre"), "PATH": "/nowhere"}
@@ -24,7 +24,7 @@ def put(path: Path) -> None:
 
 def test_debian(runtime: dict[str, str], tmp_path: Path) -> None:
     put(tmp_path / "debian/zookeeper.jar")
-    with pytest.raises(java.JavaMissing, match=r"servlet-api\.jar is not"):
+    with pytest.raises(java.JavaMissingError, match=r"servlet-api\.jar is not"):
         java.find(runtime)
     put(tmp_path / "debian/servlet-api.jar")
     assert "servlet-api.jar" in java.find(runtime).classpath
@@ -53,7 +53,7 @@ def test_homebrew(runtime: dict[str, str], tmp_path: Path) -> None:
     ],
 )
 def test_what_is_missing_is_said_in_one_line(runtime: dict[str, str], change: dict[str, str], words: str) -> None:
-    with pytest.raises(java.JavaMissing) as missing:
+    with pytest.raises(java.JavaMissingError) as missing:
         java.find(runtime | change)
     assert words in str(missing.value) and "apt-get install" in str(missing.value) and "\n" not in str(missing.value)
 
@@ -73,4 +73,4 @@ def test_tables_of_names_need_jdk_9(tmp_path: Path, release: str | None, knows: 
     if release is not None:
         (tmp_path / "release").write_text(release)
     (tmp_path / "link").symlink_to(tmp_path / "bin/java")
-    assert java.has_name_tables(str(tmp_path / "link")) is knows
+    assert java.supports_hosts_file(str(tmp_path / "link")) is knows

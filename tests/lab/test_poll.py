@@ -27,7 +27,7 @@ def test_an_answer_can_be_changed_until_it_happens_and_only_then_the_right_one_i
         poll.answer(AnswerQuestion(login, ident, option))
     question = asked(poll)
     assert (question.answers, question.participant_count, question.open) == ({"a": 1, "b": 2}, 4, True)
-    assert poll.answer_of("ann") == (ident, "b") and poll.answer_of("cem") == ("", "")
+    assert poll.get_answer("ann") == (ident, "b") and poll.get_answer("cem") == ("", "")
 
     poll.close(CloseVoting())
     with pytest.raises(CommandError, match="closed"):

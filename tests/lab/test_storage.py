@@ -14,8 +14,8 @@ from hypothesis import strategies as st
 from tests.support.ensemble import SCALE
 from zkbridge.lab import node
 from zkbridge.lab.fenced_storage import MAX_ELECTIONS, Storage, build_handler
-from zkbridge.lab.node import Storing, Token
-from zkbridge.lab.node_programs import NodeMaker
+from zkbridge.lab.node import StorageWriter, Token
+from zkbridge.lab.node_programs import NodeFactory
 from zkbridge.lab.variants import CHAIN, HERD
 from zkbridge.launcher.supervisor import Program
 from zkbridge.model.process_log import ProcessRecord
@@ -79,7 +79,7 @@ def test_a_unit_that_was_begun_ends_with_its_write_and_learns_of_the_refusal(
 ) -> None:
     """As after a freeze: the leader was replaced between the beginning of a unit and its write."""
     storage, address = served
-    monkeypatch.setattr(node, "UNIT", 0.05)
+    monkeypatch.setattr(node, "WORK_UNIT_SECONDS", 0.05)
     refused: list[tuple[Token, str]] = []
     heard = threading.Event()
 
@@ -87,19 +87,19 @@ def test_a_unit_that_was_begun_ends_with_its_write_and_learns_of_the_refusal(
         refused.append((token, held))
         heard.set()
 
-    old = Storing(address, "node-1", "/election", fenced)
-    old.open()
+    old = StorageWriter(address, "node-1", "/election", fenced)
+    old.start()
     storage.write(write(7, "node-2"))
-    old.begin("/election/c_1", "0x5")
-    assert old.works_as("/election/c_1") and not old.works_as("/election/c_2")
-    old.end()  # too late: the unit is under way
+    old.start_writing("/election/c_1", "0x5")
+    assert old.is_writing_as("/election/c_1") and not old.is_writing_as("/election/c_2")
+    old.stop_writing()  # too late: the unit is under way
     assert heard.wait(10 * SCALE)
     assert refused == [(("/election/c_1", "0x5"), "0x7")]
-    assert storage.values["/election"].by == "node-2" and not old.works_as("/election/c_1")
+    assert storage.values["/election"].by == "node-2" and not old.is_writing_as("/election/c_1")
 
 
 def test_a_storage_that_is_not_there_is_no_refusal() -> None:
-    assert Storing("127.0.0.1:1", "node-1", "/election", lambda token, held: None)._write(("/e/c_1", "0x1")) == ""
+    assert StorageWriter("127.0.0.1:1", "node-1", "/election", lambda token, held: None)._write(("/e/c_1", "0x1")) == ""
 
 
 def test_whom_a_variant_watches() -> None:
@@ -108,13 +108,13 @@ def test_whom_a_variant_watches() -> None:
 
 
 def test_a_maker_of_nodes_knows_variants(tmp_path) -> None:  # type: ignore[no-untyped-def]
-    maker = NodeMaker(Program("node", "node", ["python"], tmp_path), 5, lambda: "h:1")
-    (usual,) = maker.next(0, 1, None)
-    (herd,) = maker.next(1, 1, None, "herd")
+    maker = NodeFactory(Program("node", "node", ["python"], tmp_path), 5, lambda: "h:1")
+    (usual,) = maker.create(0, 1, None)
+    (herd,) = maker.create(1, 1, None, "herd")
     assert (usual.group, herd.group) == ("", HERD.election)
     assert "--variant" not in usual.command and herd.command[-2:] == ["--variant", "herd"]
     with pytest.raises(CommandError, match="Unknown node variant 'flock'"):
-        maker.next(2, 1, None, "flock")
+        maker.create(2, 1, None, "flock")
 
 
 def test_one_that_is_started_anew_refuses_what_the_one_before_it_did() -> None:

@@ -14,16 +14,16 @@ from zkbridge.launcher.terminal import Terminal
 
 @pytest.mark.parametrize("text", ["2", "-3", "three", "3.0", "٣", "999999999", "3 5"])
 def test_invalid_value_error_names_its_source(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    with pytest.raises(options.BadOption, match=f"^--servers must be one of 1, 3, 5, 7, not '{text}'"):
+    with pytest.raises(options.OptionError, match=f"^--servers must be one of 1, 3, 5, 7, not '{text}'"):
         options.read_integer("--servers", text, ENSEMBLE_SIZES, 3)
     monkeypatch.setenv("ZOOSCOPE_SERVERS", text)
-    with pytest.raises(options.BadOption, match="^ZOOSCOPE_SERVERS must be"):
+    with pytest.raises(options.OptionError, match="^ZOOSCOPE_SERVERS must be"):
         options.read_integer("--servers", "", ENSEMBLE_SIZES, 3)
 
 
 def test_kubernetes_service_variable_is_explained(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ZOOSCOPE_PORT", "tcp://10.0.0.1:80")
-    with pytest.raises(options.BadOption, match="from 1 to 65535.*enableServiceLinks"):
+    with pytest.raises(options.OptionError, match="from 1 to 65535.*enableServiceLinks"):
         options.read_integer("--port", "", options.PORT_RANGE, 8000)
 
 
@@ -54,27 +54,27 @@ def test_a_busy_port_is_named_and_another_one_taken() -> None:
 
 @pytest.mark.parametrize("host", ["192.0.2.1", "no-such-host.invalid", "2001:db8::1"])
 def test_a_host_of_another_machine_is_refused(host: str) -> None:
-    with pytest.raises(site.Failed, match=f"Cannot listen on '{host}'"):
+    with pytest.raises(site.StartupError, match=f"Cannot listen on '{host}'"):
         site.listen(host, 8000, Terminal(io.StringIO()))
 
 
 def test_origins() -> None:
     with socket.socket() as unused:
         assert site.Address("127.0.0.1", 80, unused).origins == "http://127.0.0.1:80,http://localhost:80"
-        assert site.Address("::1", 80, unused).base == "http://[::1]:80"
+        assert site.Address("::1", 80, unused).public_origin == "http://[::1]:80"
         every = site.Address("0.0.0.0", 80, unused)
-    assert every.base in every.origins.split(",") and "http://127.0.0.1:80" in every.origins.split(",")
+    assert every.public_origin in every.origins.split(",") and "http://127.0.0.1:80" in every.origins.split(",")
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0"])
 def test_origins_that_are_named_are_respected(host: str) -> None:
     with socket.socket() as unused:
         address = site.Address(host, 80, unused, ["https://zoo.example", "http://zoo:9000"])
-    assert address.base == "https://zoo.example"
+    assert address.public_origin == "https://zoo.example"
     assert address.origins == "https://zoo.example,http://zoo:9000,http://127.0.0.1:80,http://localhost:80"
 
 
 def test_a_terminal_that_was_closed_is_no_failure() -> None:
     out = io.StringIO()
     out.close()
-    Terminal(out).say("nobody reads this")
+    Terminal(out).print_line("nobody reads this")

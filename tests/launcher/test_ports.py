@@ -10,7 +10,7 @@ from collections.abc import Iterator
 import pytest
 
 from zkbridge.launcher import readiness
-from zkbridge.launcher.options import BadOption
+from zkbridge.launcher.options import OptionError
 
 
 @pytest.fixture
@@ -32,15 +32,15 @@ def test_the_next_free_port_is_taken(busy: int) -> None:
 
 
 def test_when_none_is_free_the_words_say_which(busy: int) -> None:
-    with pytest.raises(readiness.NoFreePort, match=f"{busy}"):
-        readiness.listen_from("127.0.0.1", busy, moves=False)
+    with pytest.raises(readiness.NoFreePortError, match=f"{busy}"):
+        readiness.listen_from("127.0.0.1", busy, allow_next_port=False)
 
 
 def test_servers_get_ports_that_outgoing_connections_do_not_use() -> None:
-    assert readiness.PORTS[-1] < 32_768
+    assert readiness.DEFAULT_PORT_RANGE[-1] < 32_768
     found = readiness.free_ports(28)
-    assert len(set(found)) == 28 and all(port in readiness.allowed(os.environ) for port in found)
-    with pytest.raises(readiness.NoFreePort):
+    assert len(set(found)) == 28 and all(port in readiness.read_port_range(os.environ) for port in found)
+    with pytest.raises(readiness.NoFreePortError):
         readiness.free_ports(65_536)
 
 
@@ -55,7 +55,7 @@ def test_no_two_labs_are_given_the_same_ports_though_nobody_listens_on_them_yet(
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
-            env=os.environ | {readiness.SETTING: "19100-19999"},
+            env=os.environ | {readiness.PORT_RANGE_VARIABLE: "19100-19999"},
         )
         for _ in range(3)
     ]
@@ -76,25 +76,25 @@ def some(count: int) -> range:
 def test_nobody_is_given_a_port_twice_while_there_are_others() -> None:
     """A port of a server that was killed is free too, and is still its own."""
     few = some(31)
-    pool = readiness.Pool(few)
-    given = [port for _ in range(5) for port in pool.take(6)]
+    pool = readiness.PortPool(few)
+    given = [port for _ in range(5) for port in pool.allocate(6)]
     assert len(set(given)) == 30
-    assert set(pool.take(30)) == set(given), "when all are used up they are given again"
-    with pytest.raises(readiness.NoFreePort):
-        readiness.Pool(few).take(1)
+    assert set(pool.allocate(30)) == set(given), "when all are used up they are given again"
+    with pytest.raises(readiness.NoFreePortError):
+        readiness.PortPool(few).allocate(1)
 
 
 def test_servers_get_ports_out_of_those_that_are_allowed(monkeypatch: pytest.MonkeyPatch) -> None:
     few = some(10)
-    monkeypatch.setenv(readiness.SETTING, f"{few[0]}-{few[-1]}")
+    monkeypatch.setenv(readiness.PORT_RANGE_VARIABLE, f"{few[0]}-{few[-1]}")
     assert all(port in few for port in readiness.free_ports(3))
-    with pytest.raises(readiness.NoFreePort, match=f"{few[0]} and {few[-1]}"):
+    with pytest.raises(readiness.NoFreePortError, match=f"{few[0]} and {few[-1]}"):
         readiness.free_ports(11)
-    monkeypatch.setenv(readiness.SETTING, " ")
-    assert readiness.allowed(os.environ) == readiness.PORTS
+    monkeypatch.setenv(readiness.PORT_RANGE_VARIABLE, " ")
+    assert readiness.read_port_range(os.environ) == readiness.DEFAULT_PORT_RANGE
 
 
 @pytest.mark.parametrize("text", ["21000", "21000-", "21009-21000", "80-90", "65530-65536", "-1-5", "21000-21000 x"])
 def test_ports_that_cannot_be_are_refused(text: str) -> None:
-    with pytest.raises(BadOption, match="two ports"):
-        readiness.allowed({readiness.SETTING: text})
+    with pytest.raises(OptionError, match="two ports"):
+        readiness.read_port_range({readiness.PORT_RANGE_VARIABLE: text})

@@ -7,7 +7,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from zkbridge.launcher import process_log
-from zkbridge.launcher.process_log import Tail, Writer
+from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.model.process_log import ProcessRecord, encode_record
 
 ANY_RECORD = st.builds(
@@ -21,9 +21,9 @@ ANY_RECORD = st.builds(
 
 
 def test_a_file_that_is_not_there_yet_has_nothing_new(tmp_path: Path) -> None:
-    tail = Tail(tmp_path / "records")
+    tail = ProcessLogReader(tmp_path / "records")
     assert tail.read_new() == []
-    Writer(tmp_path / "records").write(ProcessRecord(1.0, "node-1", "starting", pid=7))
+    ProcessLogWriter(tmp_path / "records").write(ProcessRecord(1.0, "node-1", "starting", pid=7))
     assert [record.pid for record in tail.read_new()] == [7]
     assert tail.read_new() == []
 
@@ -39,7 +39,7 @@ def test_however_the_bytes_arrive_the_records_come_whole_and_in_order(
         for line in lines
     )
     path.write_bytes(b"")
-    tail = Tail(path)
+    tail = ProcessLogReader(path)
     found: list[ProcessRecord] = []
     edges = [0, *sorted(min(cut, len(whole)) for cut in cuts), len(whole)]
     with path.open("ab", buffering=0) as file:
@@ -51,10 +51,10 @@ def test_however_the_bytes_arrive_the_records_come_whole_and_in_order(
 
 
 def test_a_line_without_end_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(process_log, "LONGEST", 100)
+    monkeypatch.setattr(process_log, "MAX_LINE_BYTES", 100)
     path = tmp_path / "records"
     path.write_bytes(b"x" * 200)
-    tail = Tail(path)
+    tail = ProcessLogReader(path)
     assert tail.read_new() == []
     with path.open("ab") as file:
         file.write(b"\n" + encode_record(ProcessRecord(1.0, "node-1", "joined")))
@@ -62,11 +62,11 @@ def test_a_line_without_end_is_given_up(tmp_path: Path, monkeypatch: pytest.Monk
 
 
 def test_a_long_file_is_read_in_parts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(process_log, "CHUNK", 100)
-    writer = Writer(tmp_path / "records")
+    monkeypatch.setattr(process_log, "READ_CHUNK_BYTES", 100)
+    writer = ProcessLogWriter(tmp_path / "records")
     for number in range(50):
         writer.write(ProcessRecord(float(number), "node-1", "members", count=number))
-    tail = Tail(tmp_path / "records")
+    tail = ProcessLogReader(tmp_path / "records")
     parts = [tail.read_new() for _ in range(200)]
     assert [record.count for part in parts for record in part] == list(range(50))
     assert max(len(part) for part in parts) < 5

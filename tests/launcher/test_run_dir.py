@@ -13,7 +13,7 @@ import pytest
 from tests.support.ensemble import SCALE
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.readiness import is_free
-from zkbridge.launcher.run_dir import Registry, Started, end, start_of
+from zkbridge.launcher.run_dir import ProcessIdentity, ProcessRegistry, read_start_time, signal_processes
 
 
 def sleeper() -> subprocess.Popen[bytes]:
@@ -23,13 +23,13 @@ def sleeper() -> subprocess.Popen[bytes]:
 def test_a_process_has_one_start_and_a_dead_one_has_none() -> None:
     process = sleeper()
     try:
-        assert start_of(process.pid) == start_of(process.pid) != start_of(os.getpid())
+        assert read_start_time(process.pid) == read_start_time(process.pid) != read_start_time(os.getpid())
     finally:
         process.kill()
     os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
-    assert start_of(process.pid) == "", "a zombie runs no more"
+    assert read_start_time(process.pid) == "", "a zombie runs no more"
     process.wait()
-    assert start_of(process.pid) == ""
+    assert read_start_time(process.pid) == ""
 
 
 HEADLESS = """
@@ -52,23 +52,23 @@ def test_a_process_whose_first_thread_alone_has_ended_still_holds_its_port() -> 
             assert time.monotonic() < deadline
             time.sleep(0.01)
         assert not is_free("127.0.0.1", port)
-        assert start_of(process.pid), "it has not ended yet"
+        assert read_start_time(process.pid), "it has not ended yet"
     finally:
         process.kill()
     os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
-    assert start_of(process.pid) == "" and is_free("127.0.0.1", port)
+    assert read_start_time(process.pid) == "" and is_free("127.0.0.1", port)
     process.wait()
 
 
 def test_only_the_very_process_is_ended(tmp_path: Path) -> None:
     ours, foreign = sleeper(), sleeper()
     try:
-        registry = Registry(tmp_path / "processes")
+        registry = ProcessRegistry(tmp_path / "processes")
         registry.add("node-1", ours.pid)
-        assert end([Started("node-2", foreign.pid, "another start")]) == []
-        assert [started.name for started in end(registry.alive())] == ["node-1"]
+        assert signal_processes([ProcessIdentity("node-2", foreign.pid, "another start")]) == []
+        assert [started.name for started in signal_processes(registry.list_alive())] == ["node-1"]
         ours.wait(5 * SCALE)
-        assert registry.alive() == [] and foreign.poll() is None
+        assert registry.list_alive() == [] and foreign.poll() is None
     finally:
         for process in (ours, foreign):
             process.kill()
@@ -76,12 +76,12 @@ def test_only_the_very_process_is_ended(tmp_path: Path) -> None:
 
 
 def test_a_registry_that_was_cut_short_is_read_as_far_as_it_goes(tmp_path: Path) -> None:
-    registry = Registry(tmp_path / "processes")
-    assert registry.alive() == []
+    registry = ProcessRegistry(tmp_path / "processes")
+    assert registry.list_alive() == []
     registry.add("node-1", os.getpid())
     with registry.path.open("ab") as file:
         file.write(b'{"name":"node-2","pi')
-    assert [started.pid for started in registry.alive()] == [os.getpid()]
+    assert [started.pid for started in registry.list_alive()] == [os.getpid()]
 
 
 def test_two_live_side_by_side_and_what_is_not_ours_stays(tmp_path: Path) -> None:
@@ -106,14 +106,14 @@ def test_a_directory_whose_lock_nobody_holds_is_removed(tmp_path: Path) -> None:
 
 
 def test_logs_of_failed_runs_are_kept_but_not_for_ever(tmp_path: Path) -> None:
-    for _ in range(run_dir.KEPT_LOGS + 2):
+    for _ in range(run_dir.MAX_FAILED_RUNS + 2):
         run, _ = run_dir.create(tmp_path, "demo")
         (run.logs / "web.log").write_text("why")
         (run.path / "lab.json").touch()
         run.remove(keep_logs=True)
     assert [entry.name for entry in run.path.iterdir()] == ["logs"]
     run_dir.create(tmp_path, "demo")[0].remove()
-    assert sum(entry.is_dir() for entry in tmp_path.iterdir()) == run_dir.KEPT_LOGS
+    assert sum(entry.is_dir() for entry in tmp_path.iterdir()) == run_dir.MAX_FAILED_RUNS
 
 
 def test_sockets_have_paths_that_the_system_takes(tmp_path: Path) -> None:
@@ -130,20 +130,22 @@ def test_sockets_have_paths_that_the_system_takes(tmp_path: Path) -> None:
 
 def test_what_the_web_process_keeps_is_held_by_one_run_and_outlives_it(tmp_path: Path) -> None:
     one, _ = run_dir.create(tmp_path, "serve")
-    one.keep_web(8000)
+    one.use_persistent_state(8000)
     (one.web / "secret-key").write_text("of one")
     two, _ = run_dir.create(tmp_path, "serve")
-    with pytest.raises(run_dir.BadHome, match="Another Zooscope instance is using .*kept-8000. Use a different --port"):
-        two.keep_web(8000)
-    two.keep_web(8001)
+    with pytest.raises(
+        run_dir.DataDirectoryError, match="Another Zooscope instance is using .*kept-8000. Use a different --port"
+    ):
+        two.use_persistent_state(8000)
+    two.use_persistent_state(8001)
     (two.web / "secret-key").write_text("of two")
-    assert run_dir.webs(tmp_path) == ([one.web, two.web], True)
+    assert run_dir.find_web_dirs(tmp_path) == ([one.web, two.web], True)
     one.remove()
-    assert run_dir.webs(tmp_path) == ([two.web], True), "the one that lives"
+    assert run_dir.find_web_dirs(tmp_path) == ([two.web], True), "the one that lives"
     two.remove()
-    assert run_dir.webs(tmp_path) == ([tmp_path / "kept-8000/web", tmp_path / "kept-8001/web"], False)
+    assert run_dir.find_web_dirs(tmp_path) == ([tmp_path / "kept-8000/web", tmp_path / "kept-8001/web"], False)
     three, ended = run_dir.create(tmp_path, "serve")
-    three.keep_web(8000)
+    three.use_persistent_state(8000)
     assert ended == [] and (three.web / "secret-key").read_text() == "of one"
     three.remove()
 
@@ -151,6 +153,8 @@ def test_what_the_web_process_keeps_is_held_by_one_run_and_outlives_it(tmp_path:
 def test_a_place_where_nothing_can_be_kept_is_named(tmp_path: Path) -> None:
     run, _ = run_dir.create(tmp_path, "serve")
     (tmp_path / "kept-8000").write_text("")
-    with pytest.raises(run_dir.BadHome, match="Cannot store the database in .*kept-8000: .*Set ZOOSCOPE_HOME"):
-        run.keep_web(8000)
+    with pytest.raises(
+        run_dir.DataDirectoryError, match="Cannot store the database in .*kept-8000: .*Set ZOOSCOPE_HOME"
+    ):
+        run.use_persistent_state(8000)
     run.remove()

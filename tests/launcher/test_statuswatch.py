@@ -6,8 +6,8 @@ from pathlib import Path
 import msgspec
 from websockets.asyncio.server import ServerConnection, unix_serve
 
-from zkbridge.launcher.readiness import statuses
-from zkbridge.launcher.serve import describe
+from zkbridge.launcher.readiness import follow_status
+from zkbridge.launcher.serve import format_status
 from zkbridge.protocol.base import Message, Problem
 from zkbridge.protocol.frames import Delta, Heartbeat, Hello, Snapshot
 from zkbridge.protocol.status import Status
@@ -32,7 +32,7 @@ async def test_statuses_come_through_deltas_and_a_bridge_that_is_started_again(t
             await connection.send(msgspec.json.encode(frame), text=True)
 
     path = str(tmp_path / "b.sock")
-    found = statuses(path)
+    found = follow_status(path)
     first = asyncio.ensure_future(anext(found))
     await asyncio.sleep(0)
     async with unix_serve(answer, path):
@@ -44,10 +44,10 @@ async def test_statuses_come_through_deltas_and_a_bridge_that_is_started_again(t
 
 
 def test_words() -> None:
-    assert describe(msgspec.convert(status(server="zoo:2181"), Status)) == "live, connected to zoo:2181"
+    assert format_status(msgspec.convert(status(server="zoo:2181"), Status)) == "live, connected to zoo:2181"
     refused = Problem("refused", "Nothing listens on zoo:2181.", "Start it.")
-    words = describe(Status("connecting", 1.0, "demo", 0, problem=refused))
+    words = format_status(Status("connecting", 1.0, "demo", 0, problem=refused))
     assert words == "connecting: Nothing listens on zoo:2181. Start it."
     lost = Problem("no-quorum", "The ensemble has no quorum: it needs 2 of 3, has 1.", "It serves again soon.")
-    words = describe(Status("no-quorum", 1.0, "demo", 0, problem=lost))
+    words = format_status(Status("no-quorum", 1.0, "demo", 0, problem=lost))
     assert words == "The ensemble has no quorum: it needs 2 of 3, has 1. It serves again soon."

@@ -11,10 +11,10 @@ def test_a_terminal_that_was_closed_is_gone() -> None:
     ours, theirs = pty.openpty()
     with open(theirs, "w") as out:
         terminal = Terminal(out)
-        assert not terminal.gone()
+        assert not terminal.is_closed()
         os.close(ours)
-        assert terminal.gone()
+        assert terminal.is_closed()
 
 
 def test_what_is_no_terminal_never_goes() -> None:
-    assert not Terminal(io.StringIO()).gone()
+    assert not Terminal(io.StringIO()).is_closed()

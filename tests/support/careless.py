@@ -13,7 +13,7 @@ from kazoo.exceptions import NodeExistsError
 
 from zkbridge.lab import node
 from zkbridge.lab.workload import worker
-from zkbridge.lab.workload.worker import Sent, Worker
+from zkbridge.lab.workload.worker import PendingTransaction, Worker
 from zkbridge.model.workload import STATUS_PATH, TaskResult, encode_json
 from zkbridge.model.znode import join, name_of
 
@@ -24,21 +24,21 @@ BETWEEN = 1.0 * float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
 class Careless(Worker):
     _pauses = True
 
-    def _commit(self, tasks: list[str]) -> Sent:
+    def _commit(self, tasks: list[str]) -> PendingTransaction:
         result = encode_json(TaskResult(self._node, name_of(self._entry)))
         for task in tasks:
             try:
                 self._client.create(join(STATUS_PATH, task), result)
             except NodeExistsError:
                 self._client.set(join(STATUS_PATH, task), result)
-        self._note("done", tasks)
+        self._record_outcome("done", tasks)
         if self._pauses:
             self._pauses = False
             time.sleep(BETWEEN)
-        return Sent(self._client, [("delete", join(self._place, task), -1) for task in tasks])
+        return PendingTransaction(self._client, [("delete", join(self._assign_path, task), -1) for task in tasks])
 
-    def _end(self, flight: Sent, tasks: list[str]) -> bool:
-        flight.settle()
+    def _await_outcome(self, flight: PendingTransaction, tasks: list[str]) -> bool:
+        flight.wait()
         return True
 
 

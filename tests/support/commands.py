@@ -18,7 +18,7 @@ from pathlib import Path
 
 from tests.support.ensemble import SCALE, wait_for
 from zkbridge.launcher import readiness, run_dir
-from zkbridge.launcher.run_dir import Registry, Started, end
+from zkbridge.launcher.run_dir import ProcessIdentity, ProcessRegistry, signal_processes
 
 MANAGE = Path(__file__).parents[2] / "manage.py"
 CHECKOUT = (sys.executable, str(MANAGE))
@@ -33,9 +33,9 @@ def own_ports() -> str:
     """Ports for one more command, as a value for its environment. Commands that run at the same time must get different
     ports, because each takes any port that is free at the moment. The ports come after those of this process. The
     result is '' if this process has no ports of its own."""
-    if not os.environ.get(readiness.SETTING):
+    if not os.environ.get(readiness.PORT_RANGE_VARIABLE):
         return ""
-    mine = readiness.allowed(os.environ)
+    mine = readiness.read_port_range(os.environ)
     first = mine[-1] + 1 + next(_slices) % (len(mine) // MOST) * MOST
     return f"{first}-{first + MOST - 1}"
 
@@ -76,7 +76,7 @@ class Command:
         own = {key: value for key, value in os.environ.items() if not key.startswith("ZOOSCOPE_")}
         # Unlike demo, these commands fail if their port is in use.
         port = readiness.free_ports(1)[0] if {"serve", "trace"} & set(arguments) else 18600
-        own |= {readiness.SETTING: own_ports(), "ZOOSCOPE_HOME": str(home), "ZOOSCOPE_PORT": str(port)}
+        own |= {readiness.PORT_RANGE_VARIABLE: own_ports(), "ZOOSCOPE_HOME": str(home), "ZOOSCOPE_PORT": str(port)}
         self.process = subprocess.Popen(
             [*on_terminal, *program, *arguments],
             stdin=theirs if terminal else subprocess.DEVNULL,
@@ -131,8 +131,8 @@ class Command:
         """The pid of each running process that it has started, by name."""
         return {started.name: started.pid for started in self.alive()}
 
-    def alive(self) -> list[Started]:
-        return Registry(self.path / "processes").alive()
+    def alive(self) -> list[ProcessIdentity]:
+        return ProcessRegistry(self.path / "processes").list_alive()
 
     def link(self, whose: str) -> str:
         return next(line.split()[-1] for line in self.said.splitlines() if line.strip().startswith(whose))
@@ -164,5 +164,5 @@ class Command:
         """End the command and everything that it has started, whatever their states are."""
         self.kill()
         for path in self.home.glob("*/processes"):
-            end(Registry(path).alive())
-        run_dir.sweep(self.home)
+            signal_processes(ProcessRegistry(path).list_alive())
+        run_dir.remove_abandoned(self.home)

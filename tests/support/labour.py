@@ -21,8 +21,8 @@ from zkbridge.lab.client import LabClient
 from zkbridge.lab.servers import TICK_TIME_MS
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.launcher import run_dir
-from zkbridge.launcher.process_log import Tail
-from zkbridge.launcher.run_dir import Registry, end
+from zkbridge.launcher.process_log import ProcessLogReader
+from zkbridge.launcher.run_dir import ProcessRegistry, signal_processes
 from zkbridge.model.observations import LabInfo
 from zkbridge.protocol.events import Summary
 from zkbridge.protocol.groups import Diagram
@@ -71,7 +71,7 @@ class Labour:
         self.cluster_state = ClusterState(made.tree, made.log, "demo", LabInfo(TICK_TIME_MS), clock())
         self.broken: list[tuple[str, str, str]] = []
         """The actions so far, each with its node."""
-        self._tail = Tail(self.path / "records.jsonl")
+        self._tail = ProcessLogReader(self.path / "records.jsonl")
         made.mirror.on_session = lambda facts: self.cluster_state.on_session(facts, clock())
         made.mirror.on_changes = self._changed
         asker = CommandClient(
@@ -137,9 +137,9 @@ class Labour:
     def end(self) -> None:
         self.process.kill()
         self.process.wait()
-        end(Registry(self.path / "processes").alive())
+        signal_processes(ProcessRegistry(self.path / "processes").list_alive())
         if self.path.exists():
-            run_dir.sweep(self.path.parent)
+            run_dir.remove_abandoned(self.path.parent)
 
 
 @contextlib.asynccontextmanager

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from tests.support.ensemble import wait_for
-from zkbridge.launcher.process_log import Tail
+from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.model.process_log import ProcessRecord
 
 
@@ -19,7 +19,7 @@ class Nodes:
         self.hosts = hosts
         self.records = folder / "records.jsonl"
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
-        self._tail = Tail(self.records)
+        self._tail = ProcessLogReader(self.records)
         self._said: list[ProcessRecord] = []
 
     def start(self, name: str) -> None:

@@ -14,7 +14,9 @@ from zkbridge.lab import java
 from zkbridge.lab.servers import HOST, JVM_FLAGS, MAIN_CLASS
 from zkbridge.launcher.readiness import free_ports
 
-NETTY = tuple(java.DEBIAN / f"netty-{part}.jar" for part in ("codec", "resolver", "transport-native-unix-common"))
+NETTY = tuple(
+    java.DEBIAN_JAR_DIR / f"netty-{part}.jar" for part in ("codec", "resolver", "transport-native-unix-common")
+)
 """The parts of netty that Debian's zookeeper.jar does not name. A release of ZooKeeper contains all of them."""
 
 JAAS = """Server {

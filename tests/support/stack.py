@@ -26,7 +26,7 @@ from websockets.exceptions import ConnectionClosed
 
 from tests.support.ensemble import SCALE, Running, wait_for
 from zkbridge.launcher.readiness import free_ports
-from zkbridge.launcher.site import MAX_SENT
+from zkbridge.launcher.site import MAX_WEBSOCKET_MESSAGE_BYTES
 from zkbridge.protocol.patch import apply_patch
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -93,7 +93,7 @@ class Stack(Running):
             "-v",
             "0",
             "--websocket-max-message-size",
-            str(MAX_SENT),
+            str(MAX_WEBSOCKET_MESSAGE_BYTES),
             self.application,
         )
 

@@ -17,7 +17,7 @@ from dashboard.api import actions
 from dashboard.models import AuditEntry
 from tests.live.support import FakeBridge
 from tests.web.support import FakeHub, Person, on_cluster, problem
-from zkbridge.launcher.site import watched, write
+from zkbridge.launcher.site import plan_bridges, write_config
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import ACCEPT
 from zkbridge.protocol.frames import Result
@@ -128,7 +128,7 @@ async def test_the_command_accepts_too_and_says_why_not(
     monkeypatch.chdir(tmp_path)
     settings.RUN, bridge = tmp_path, FakeBridge(Path("bridge.sock"))
     on_cluster(monkeypatch, zookeeper="host")
-    write(tmp_path, watched(settings.CLUSTERS, Path()))
+    write_config(tmp_path, plan_bridges(settings.CLUSTERS, Path()))
     await bridge.start()
     try:
         out = io.StringIO()

@@ -287,7 +287,7 @@ class LabCommands:
         return self._server_commands
 
     def _check_quorum_without(self, ensemble: Ensemble, server: Server) -> None:
-        """Raise `Refused` if taking ``server`` down would lose the quorum."""
+        """Raise `CommandError` if taking ``server`` down would lose the quorum."""
         serving = self._serving_voters(ensemble)
         partitions = self._partitioned_pairs()
         leader = ensemble.leader
@@ -309,7 +309,7 @@ class LabCommands:
             )
 
     def _check_quorum_after_partition(self, origin: str, to: str, both: bool) -> None:
-        """Raise `Refused` if partitioning this link would lose the quorum."""
+        """Raise `CommandError` if partitioning this link would lose the quorum."""
         ensemble = self._cluster_state.value(_ENSEMBLE, self._clock())
         assert isinstance(ensemble, Ensemble)
         rule = QuorumRule.from_members(ensemble.servers.values())
@@ -349,7 +349,7 @@ class LabCommands:
         return self._lab
 
     def _record_request(self, process_name: str, call: Call, to: str = "") -> None:
-        """Record the request in the process log. If that fails, raise `Refused` so that the action does not run."""
+        """Record the request in the process log. If that fails, raise `CommandError` so that the action does not run."""
         record = ProcessRecord(
             self._clock(), process_name or "lab", "asked", action=call.method, by=sanitize_username(call.by), to=to
         )

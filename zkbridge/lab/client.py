@@ -15,7 +15,7 @@ import psutil
 
 from zkbridge.lab import credentials, description
 from zkbridge.lab.description import LabDescription
-from zkbridge.launcher.process_log import Tail, Writer
+from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.model.connect_string import ConnectString, ConnectStringError, parse_connect_string
 from zkbridge.model.observations import LabInfo, Member, ResourceUsage
 from zkbridge.model.process_log import ProcessRecord
@@ -213,7 +213,7 @@ class BridgeLab:
         self._on_hosts = on_hosts
         self._guarded = lab.guarded
         self.trace_socket = Path(lab.trace_socket) if lab.trace_socket else None
-        self._tail = Tail(lab.records)
+        self._tail = ProcessLogReader(lab.records)
         self._usage_meter = UsageMeter()
         self.classroom = LabClient(lab.classroom_socket, peer_name="The classroom")
         self._classroom_socket = lab.classroom_socket
@@ -237,7 +237,7 @@ class BridgeLab:
 
     def write(self, record: ProcessRecord) -> None:
         """Append a record to the process log. Raise `OSError` on failure."""
-        writer = Writer(self._records_path)
+        writer = ProcessLogWriter(self._records_path)
         try:
             writer.write(record)
         finally:

@@ -49,7 +49,7 @@ class ServerProvisioner:
         self._require_lab_servers()
         self._require_server(name)
         with self._reserve(name):
-            await self._supervisor.end(name)
+            await self._supervisor.terminate(name)
             self._supervisor.forget(name)
             await self._discard(name)
         return name
@@ -60,7 +60,7 @@ class ServerProvisioner:
         lab_servers = self._require_lab_servers()
         self._require_server(name)
         with self._reserve(name):
-            await supervisor.end(name)
+            await supervisor.terminate(name)
             lab_servers.wipe(parse_process_number(name))
             supervisor.restart(name)
         return name

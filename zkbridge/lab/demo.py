@@ -1,4 +1,4 @@
-"""`make demo`: an ensemble, nodes, the bridge and the web process on this machine."""
+"""``zooscope demo``: run an ensemble, nodes, the bridge and the web process on this machine."""
 
 from __future__ import annotations
 
@@ -7,24 +7,30 @@ import sys
 from pathlib import Path
 
 from zkbridge.lab import credentials, description, fenced_storage, network
-from zkbridge.lab.java import Java, has_name_tables
-from zkbridge.lab.node_programs import NodeMaker
+from zkbridge.lab.java import Java, supports_hosts_file
+from zkbridge.lab.node_programs import NodeFactory
 from zkbridge.lab.servers import EnsemblePlan, LabServers, plan_ensemble
 from zkbridge.lab.supervisor import LabSupervisor
 from zkbridge.launcher import readiness
-from zkbridge.launcher.process_log import Tail, Writer
+from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.launcher.run_dir import RunDirectory
-from zkbridge.launcher.site import DATABASE, DEFAULT_TRACE_PORT, Address, Failed, Site
-from zkbridge.launcher.supervisor import SERVER_GRACE, Program
+from zkbridge.launcher.site import DATABASE_VARIABLE, DEFAULT_TRACE_PORT, Address, Site, StartupError
+from zkbridge.launcher.supervisor import SERVER_GRACE_SECONDS, Program
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.zookeeper.srvr import mode_of
 
-MOST_NODES = 40
+MAX_NODES = 40
 
 
 class Demo(Site):
-    """``servers`` is one of `SIZES`; ``nodes`` is at most `MOST_NODES`; ``preview`` is the bridge's."""
+    """Run a lab with the dashboard.
+
+    Args:
+        servers: The ensemble size, one of `ENSEMBLE_SIZES`.
+        nodes: The initial node count, at most `MAX_NODES`.
+        preview: How many bytes of each znode's data the bridge keeps.
+    """
 
     def __init__(
         self,
@@ -38,121 +44,127 @@ class Demo(Site):
         terminal: Terminal,
         trace_port: int = DEFAULT_TRACE_PORT,
     ) -> None:
-        relayed = network.is_supported() and has_name_tables(java.java)
-        self._owner = credentials.generate_superuser()
-        self._identity = str(credentials.write(run.path, self._owner))
+        relayed = network.is_supported() and supports_hosts_file(java.java)
+        self._superuser = credentials.generate_superuser()
+        self._identity_path = str(credentials.write(run.path, self._superuser))
         self.ensemble = plan_ensemble(
-            run.path, servers, relayed=relayed, super_digest=self._owner.digest, password=self._owner.password
+            run.path, servers, relayed=relayed, super_digest=self._superuser.digest, password=self._superuser.password
         )
         cluster = Cluster(
-            "demo", self.ensemble.hosts, "demo", allow_changes=True, preview_bytes=preview, digest_file=self._identity
+            "demo",
+            self.ensemble.hosts,
+            "demo",
+            allow_changes=True,
+            preview_bytes=preview,
+            digest_file=self._identity_path,
         )
         self.records = run.path / "records.jsonl"
-        lan = network.Network(run.path, run.sockets) if relayed else None
-        self.lab = LabSupervisor(run, Writer(self.records), lan)
+        lab_network = network.Network(run.path, run.sockets) if relayed else None
+        self.lab = LabSupervisor(run, ProcessLogWriter(self.records), lab_network)
         super().__init__(self.lab, address, manage, (cluster,), terminal, trace_port)
         self.java = java
         self.nodes = nodes
         self.storage = f"{fenced_storage.HOST}:{readiness.free_ports(1)[0]}"
 
-    async def steps(self) -> None:
-        """Start everything. What can start at the same time does so. The terminal shows it in a fixed order."""
-        await self.begin()
-        # People may change this ensemble, because it belongs to the demo.
-        permitted = ("--permit", "ensemble.reconfig", "--permit", "alerts.change")
-        permit = (*permitted, "--on", self.watched[0].cluster.name)
-        web = asyncio.create_task(self.start_web(*permit))
+    async def start_and_serve(self) -> None:
+        """Start everything, concurrently where possible, and report the steps in a fixed order."""
+        await self.launch_processes()
+        # The ensemble belongs to the demo, so operators are allowed to reconfigure it.
+        permissions = ("--permit", "ensemble.reconfig", "--permit", "alerts.change")
+        permission_options = (*permissions, "--on", self.bridges[0].cluster.name)
+        web = asyncio.create_task(self.start_web(*permission_options))
         try:
-            await self.settle()
+            await self.wait_until_ready()
             await web
         finally:
             web.cancel()
-        self.terminal.step("web", f"listening on {self.address.own}")
+        self.terminal.print_step("web", f"listening on {self.address.direct_origin}")
         self.print_links()
-        self.terminal.say(f"  ZooKeeper clients:      {self.clients_at}  (traced on the Lab page)")
-        self.terminal.say("\n  Press Ctrl-C to stop.\n")
+        self.terminal.print_line(f"  ZooKeeper clients:      {self.trace_address}  (traced on the Lab page)")
+        self.terminal.print_line("\n  Press Ctrl-C to stop.\n")
         await asyncio.Event().wait()
 
-    async def begin(self) -> None:
-        """Start servers, storage and bridge. They need not be ready yet."""
+    async def launch_processes(self) -> None:
+        """Launch the servers, the helper processes and the bridge, without waiting for them."""
         self.ensemble.write()
-        lab_servers = LabServers(self.ensemble, self._server, self._describe)
-        self._describe(lab_servers)
+        lab_servers = LabServers(self.ensemble, self._build_server_program, self._write_description)
+        self._write_description(lab_servers)
         self.lab.servers = lab_servers
-        self.lab.nodes = NodeMaker(self._node(), MOST_NODES, lambda: lab_servers.hosts)
+        self.lab.nodes = NodeFactory(self._build_node_template(), MAX_NODES, lambda: lab_servers.hosts)
         if self.lab.network is not None:
             await self._start_network(self.lab.network)
         for number in range(1, len(self.ensemble.ports) + 1):
             self.lab.launch(lab_servers.program(number))
-        self.lab.launch(self._storage())
-        self.lab.launch(self._phones())
+        self.lab.launch(self._build_storage_program())
+        self.lab.launch(self._build_classroom_program())
         await self.start_bridges("--lab", str(self.run_dir.path), *self.start_tracing_proxy(self.ensemble.hosts))
 
-    async def settle(self) -> None:
+    async def wait_until_ready(self) -> None:
         """Wait for the quorum, start the nodes, and wait until they and the bridge are ready."""
         await self._wait_for_servers()
         await asyncio.gather(
             self._start_nodes(),
-            asyncio.to_thread(credentials.set_acl, self.ensemble.hosts, self._owner, "/", credentials.ROOT_ACL),
+            asyncio.to_thread(credentials.set_acl, self.ensemble.hosts, self._superuser, "/", credentials.ROOT_ACL),
         )
         status = await self.wait_for_status("live")
-        self.terminal.step("bridge", f"live, {status.znodes} znodes")
+        self.terminal.print_step("bridge", f"live, {status.znodes} znodes")
 
-    async def _start_network(self, lan: network.Network) -> None:
-        command = [sys.executable, "-m", "zkbridge.lab.relay", *lan.initialize(self.ensemble)]
+    async def _start_network(self, lab_network: network.Network) -> None:
+        command = [sys.executable, "-m", "zkbridge.lab.relay", *lab_network.initialize(self.ensemble)]
         log = self.run_dir.logs / "relay.log"
-        relay = Program("relay", "network", command, log, without=(DATABASE,), folder=self.manage.parent, respawn=True)
+        relay = Program(
+            "relay", "network", command, log, excluded_env=(DATABASE_VARIABLE,), cwd=self.manage.parent, respawn=True
+        )
         self.lab.launch(relay)
         try:
-            await lan.wait_until_ready()
+            await lab_network.wait_until_ready()
         except network.RelayError as error:
-            raise Failed(str(error)) from None
+            raise StartupError(str(error)) from None
 
     async def _wait_for_servers(self) -> None:
         members = self.ensemble.members
         for member in members:
             name = f"server-{member.id}"
 
-            async def answers(host: str = member.host, port: int = member.port) -> bool:
+            async def responds(host: str = member.host, port: int = member.port) -> bool:
                 return bool(await mode_of(host, port))
 
-            await self.wait(name, answers)
+            await self.wait_for(name, responds)
         ports = ", ".join(str(member.port) for member in members)
-        self.terminal.step("servers", f"{len(members)} running on {ports}")
+        self.terminal.print_step("servers", f"{len(members)} running on {ports}")
         modes = {}
         for member in members:
 
-            async def serves(host: str = member.host, port: int = member.port, id: str = member.id) -> bool:
+            async def is_serving(host: str = member.host, port: int = member.port, id: str = member.id) -> bool:
                 modes[id] = await mode_of(host, port)
                 return modes[id] not in ("", "looking")
 
-            await self.wait(f"server-{member.id}", serves)
+            await self.wait_for(f"server-{member.id}", is_serving)
         leader = next((id for id, mode in modes.items() if mode == "leader"), "")
-        self.terminal.step("quorum", f"server-{leader} is the leader")
+        self.terminal.print_step("quorum", f"server-{leader} is the leader")
 
     async def _start_nodes(self) -> None:
-        tail = Tail(self.records)
-        waiting = set()
+        tail = ProcessLogReader(self.records)
+        pending_nodes = set()
         if self.nodes:
-            waiting.update(await self.lab.add_nodes(self.nodes))
+            pending_nodes.update(await self.lab.add_nodes(self.nodes))
         leader = ""
 
-        async def settled() -> bool:
+        async def have_all_joined() -> bool:
             nonlocal leader
             for record in tail.read_new():
                 if record.kind == "acknowledged":
-                    waiting.discard(record.who)
+                    pending_nodes.discard(record.who)
                 if record.kind == "elected":
                     leader = record.who
-            return not waiting
+            return not pending_nodes
 
-        await self.wait("node-1", settled)
+        await self.wait_for("node-1", have_all_joined)
         tail.close()
         if self.nodes:
-            self.terminal.step("nodes", f"{self.nodes} joined; {leader} is the leader")
+            self.terminal.print_step("nodes", f"{self.nodes} joined; {leader} is the leader")
 
-    def _describe(self, lab_servers: LabServers) -> None:
-        """Write the servers into the lab's description, for other processes."""
+    def _write_description(self, lab_servers: LabServers) -> None:
         description.write(
             self.run_dir.path,
             description.LabDescription(
@@ -162,7 +174,7 @@ class Demo(Site):
                 members=lab_servers.members,
                 records=str(self.records),
                 endpoint=self.lab.endpoint,
-                max_nodes=MOST_NODES,
+                max_nodes=MAX_NODES,
                 network=self.lab.network is not None,
                 trace_socket=str(self.lab.network.trace_socket) if self.lab.network is not None else "",
                 guarded=True,
@@ -170,23 +182,29 @@ class Demo(Site):
             ),
         )
 
-    def _server(self, ensemble: EnsemblePlan, number: int) -> Program:
+    def _build_server_program(self, ensemble: EnsemblePlan, number: int) -> Program:
         name = f"server-{number}"
         log = self.run_dir.logs / f"{name}.log"
         command = ensemble.command(number, self.java)
-        return Program(name, "server", command, log, without=(DATABASE,), grace=SERVER_GRACE)
+        return Program(
+            name, "server", command, log, excluded_env=(DATABASE_VARIABLE,), grace_seconds=SERVER_GRACE_SECONDS
+        )
 
-    def _node(self) -> Program:
+    def _build_node_template(self) -> Program:
         command = [sys.executable, "-m", "zkbridge.lab.node", "--records", str(self.records), "--storage", self.storage]
-        command += ["--identity", self._identity]
-        return Program("node", "node", command, self.run_dir.logs, without=(DATABASE,), folder=self.manage.parent)
+        command += ["--identity", self._identity_path]
+        return Program(
+            "node", "node", command, self.run_dir.logs, excluded_env=(DATABASE_VARIABLE,), cwd=self.manage.parent
+        )
 
-    def _phones(self) -> Program:
+    def _build_classroom_program(self) -> Program:
         command = [sys.executable, "-m", "zkbridge.lab.classroom.phones", "--lab", str(self.run_dir.path)]
         log = self.run_dir.logs / "phones.log"
-        return Program("phones", "helper", command, log, without=(DATABASE,), folder=self.manage.parent, respawn=True)
+        return Program(
+            "phones", "helper", command, log, excluded_env=(DATABASE_VARIABLE,), cwd=self.manage.parent, respawn=True
+        )
 
-    def _storage(self) -> Program:
+    def _build_storage_program(self) -> Program:
         command = [
             sys.executable,
             "-m",
@@ -196,7 +214,9 @@ class Demo(Site):
             "--records",
             str(self.records),
             "--identity",
-            self._identity,
+            self._identity_path,
         ]
         log = self.run_dir.logs / "storage.log"
-        return Program("storage", "helper", command, log, without=(DATABASE,), folder=self.manage.parent, respawn=True)
+        return Program(
+            "storage", "helper", command, log, excluded_env=(DATABASE_VARIABLE,), cwd=self.manage.parent, respawn=True
+        )

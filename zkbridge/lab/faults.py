@@ -126,7 +126,7 @@ class FaultInjector:
         return await self._add_link_fault("link.slow", origin, target, both, seconds, by, state)
 
     async def heal(self, origin: str, target: str, both: bool, by: str) -> None:
-        """Heal one link and leave the others as they are. Raise `Refused` if the link has no fault."""
+        """Heal one link and leave the others as they are. Raise `CommandError` if the link has no fault."""
         self._validate_link(origin, target)
         directions = set(self.directions(origin, target, both))
         affected = [fault for fault in self._link_faults() if directions & set(self._directions_of(fault))]
@@ -202,7 +202,7 @@ class FaultInjector:
             The count of each.
 
         Raises:
-            Refused: The first failure, after everything else has been attempted.
+            CommandError: The first failure, after everything else has been attempted.
         """
         errors: list[CommandError] = []
         links = self._link_faults()

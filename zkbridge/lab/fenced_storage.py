@@ -30,7 +30,7 @@ from typing import Any
 import msgspec
 
 from zkbridge.lab import credentials
-from zkbridge.launcher.process_log import Tail, Writer
+from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Hex
@@ -159,8 +159,8 @@ def main() -> None:
     parser.add_argument("--records", required=True, help="file to which it appends its records")
     parser.add_argument("--identity", required=True, type=Path, help="file with the lab's credentials")
     options = parser.parse_args()
-    storage = Storage(Writer(options.records).write)
-    tail = Tail(options.records)
+    storage = Storage(ProcessLogWriter(options.records).write)
+    tail = ProcessLogReader(options.records)
     while records := tail.read_new():
         storage.restore(records)
     tail.close()

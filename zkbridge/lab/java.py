@@ -1,4 +1,7 @@
-"""Finds a Java runtime and ZooKeeper's jars on this machine."""
+"""Find a Java runtime and ZooKeeper's jars on this machine.
+
+This module uses only the standard library, because `.ci/need` runs it before any packages are installed.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,8 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-DEBIAN = Path("/usr/share/java")
+DEBIAN_JAR_DIR = Path("/usr/share/java")
+# The jars that the server and AdminServer need. Their manifests pull in the rest.
 DEBIAN_JARS = (
     "zookeeper",
     "zookeeper-jute",
@@ -21,33 +25,32 @@ DEBIAN_JARS = (
     "jetty9-util-ajax",
     "jackson-databind",
 )
-"""The jars that the server and AdminServer need. The manifests of some of them name others."""
 
-HOMEBREW = (Path("/opt/homebrew"), Path("/usr/local"), Path("/home/linuxbrew/.linuxbrew"))
+HOMEBREW_PREFIXES = (Path("/opt/homebrew"), Path("/usr/local"), Path("/home/linuxbrew/.linuxbrew"))
 
-ELSEWHERE = "Install a Java runtime, unpack ZooKeeper 3.6 or newer and set ZOOKEEPER_HOME to its directory"
-INSTALL = f"{ELSEWHERE}; on Debian: apt-get install default-jre-headless libzookeeper-java libservlet-api-java"
+MANUAL_INSTALL_HINT = "Install a Java runtime, unpack ZooKeeper 3.6 or newer and set ZOOKEEPER_HOME to its directory"
+INSTALL_HINT = (
+    f"{MANUAL_INSTALL_HINT}; on Debian: apt-get install default-jre-headless libzookeeper-java libservlet-api-java"
+)
 
 
-class JavaMissing(Exception):
-    """Raised if Java or ZooKeeper is not installed. The text is one line that says what to install."""
+class JavaMissingError(Exception):
+    """Java or ZooKeeper is not installed. The one-line message says what to install."""
 
-    def __init__(self, what: str) -> None:
-        super().__init__(f"{what} {INSTALL}")
-        self.what = what
+    def __init__(self, reason: str) -> None:
+        super().__init__(f"{reason} {INSTALL_HINT}")
+        self.reason = reason
 
 
 class Java(NamedTuple):
-    """``java`` runs a class of ``classpath``. This module imports no other packages, because `.ci/need` runs it before
-    any are installed."""
+    """The path of the ``java`` executable and ZooKeeper's classpath."""
 
     java: str
     classpath: str
 
 
-def has_name_tables(java: str) -> bool:
-    """Whether this Java can read host names from a file (``jdk.net.hosts.file``), which is possible since JDK 9. A Java
-    that does not say its version counts as new."""
+def supports_hosts_file(java: str) -> bool:
+    """Return whether Java supports ``jdk.net.hosts.file`` (JDK 9 and later). An unknown version counts as recent."""
     with contextlib.suppress(OSError):
         release = Path(java).resolve().parents[1].joinpath("release").read_text(errors="replace")
         return 'JAVA_VERSION="1.' not in release
@@ -55,45 +58,45 @@ def has_name_tables(java: str) -> bool:
 
 
 def find(environ: Mapping[str, str] = os.environ) -> Java:
-    """Look in JAVA_HOME and the path for Java; in ZOOKEEPER_HOME, Debian's folder and Homebrew for ZooKeeper."""
-    return Java(_java(environ), _classpath(environ))
+    """Locate Java through JAVA_HOME, Homebrew or PATH, and ZooKeeper through ZOOKEEPER_HOME, Debian or Homebrew."""
+    return Java(_find_java(environ), _find_classpath(environ))
 
 
-def _java(environ: Mapping[str, str]) -> str:
+def _find_java(environ: Mapping[str, str]) -> str:
     home = environ.get("JAVA_HOME")
     if home:
         java = Path(home, "bin", "java")
         if java.exists():
             return str(java)
-        raise JavaMissing(f"JAVA_HOME is {home!r}, but this directory has no bin/java.")
-    for prefix in HOMEBREW:
+        raise JavaMissingError(f"JAVA_HOME is {home!r}, but this directory has no bin/java.")
+    for prefix in HOMEBREW_PREFIXES:
         java = prefix / "opt/openjdk/bin/java"
         if java.exists():
             return str(java)
-    found = shutil.which("java", path=environ.get("PATH"))
-    if found is None:
-        raise JavaMissing("Java is not installed.")
-    return found
+    path = shutil.which("java", path=environ.get("PATH"))
+    if path is None:
+        raise JavaMissingError("Java is not installed.")
+    return path
 
 
-def _classpath(environ: Mapping[str, str]) -> str:
+def _find_classpath(environ: Mapping[str, str]) -> str:
     home = environ.get("ZOOKEEPER_HOME")
     if home:
-        for folder in _homes(Path(home)):
-            return str(folder / "*")
-        raise JavaMissing(f"ZOOKEEPER_HOME is {home!r}, but its lib directory has no zookeeper-*.jar.")
-    if (DEBIAN / "zookeeper.jar").exists():
-        if not (DEBIAN / "servlet-api.jar").exists():
-            raise JavaMissing("ZooKeeper is installed, but servlet-api.jar is not.")
-        return ":".join(str(DEBIAN / f"{name}.jar") for name in DEBIAN_JARS)
-    for prefix in HOMEBREW:
-        for folder in _homes(prefix / "opt/zookeeper/libexec"):
-            return str(folder / "*")
-    raise JavaMissing("ZooKeeper is not installed.")
+        for directory in _iter_jar_dirs(Path(home)):
+            return str(directory / "*")
+        raise JavaMissingError(f"ZOOKEEPER_HOME is {home!r}, but its lib directory has no zookeeper-*.jar.")
+    if (DEBIAN_JAR_DIR / "zookeeper.jar").exists():
+        if not (DEBIAN_JAR_DIR / "servlet-api.jar").exists():
+            raise JavaMissingError("ZooKeeper is installed, but servlet-api.jar is not.")
+        return ":".join(str(DEBIAN_JAR_DIR / f"{name}.jar") for name in DEBIAN_JARS)
+    for prefix in HOMEBREW_PREFIXES:
+        for directory in _iter_jar_dirs(prefix / "opt/zookeeper/libexec"):
+            return str(directory / "*")
+    raise JavaMissingError("ZooKeeper is not installed.")
 
 
-def _homes(home: Path) -> Iterator[Path]:
-    """Folders of a ZooKeeper release that hold its jars."""
-    for folder in (home / "lib", home / "libexec/lib", home):
-        if any(folder.glob("zookeeper-[0-9]*.jar")):
-            yield folder
+def _iter_jar_dirs(home: Path) -> Iterator[Path]:
+    """Yield the directories of a ZooKeeper installation that contain its jars."""
+    for directory in (home / "lib", home / "libexec/lib", home):
+        if any(directory.glob("zookeeper-[0-9]*.jar")):
+            yield directory

@@ -1,27 +1,27 @@
-"""A node of the application cluster: the program that every node of the lab runs.
+"""The program that every application node of the lab runs.
 
     python -m zkbridge.lab.node --zookeeper 127.0.0.1:2181 --name node-2 --records FILE
 
-It takes part in a leader election and in a service registry. When it learns something, it writes this to the file of
-records (`zkbridge.model.process_log`). The tree can show it earlier: a node can be the first in line and not know it
-yet.
+A node takes part in a leader election and a service registry, and writes what it observes to the process log
+(`zkbridge.model.process_log`). The tree can be ahead of that log: a node can be first in line without knowing it yet.
 
-The election. Every node creates an ephemeral sequential znode /election/c_N. The node with the lowest number leads.
-Every other node watches only the one just ahead of it. So when a node dies, one other node wakes up.
+Election: every node creates an ephemeral sequential znode /election/c_N, and the lowest number is the leader. Every
+other node
+watches only its predecessor, so a failure wakes up one node. In the 'herd' variant, which uses a separate election, all
+nodes
+watch the leader instead (`zkbridge.lab.variants`).
 
-This is the chain. In the variant 'herd', all nodes watch the leader, and they use another election (`Variant` in
-`zkbridge.lab.variants`).
+Registry: every worker creates an ephemeral znode /service_registry/n_N that holds its address. A node that becomes the
+leader
+deletes its own entry, watches the others, and announces itself to them (`LeaderListener`).
 
-The registry. Every worker creates an ephemeral znode /service_registry/n_N with its address. A node that becomes the
-leader deletes its own entry, watches the others, and calls them (`LeaderListener`).
+Storage: the leader writes to a storage service that rejects earlier leaders (`StorageWriter`).
 
-The storage. The leader writes to a storage that refuses earlier leaders (`Storing`).
+Workload: see `zkbridge.lab.workload.worker`.
 
-The workload, if there is one: see `zkbridge.lab.workload.worker`.
+With ``--identity``, the node authenticates and other clients cannot change its znodes (`zkbridge.lab.credentials`).
 
-With `--identity`, a node authenticates itself, and others cannot change its znodes (`zkbridge.lab.credentials`).
-
-Everything else runs on one thread, one event after another. kazoo's threads only put events into a queue.
+The election and the registry run on one thread, one event at a time. kazoo's threads only enqueue events.
 """
 
 from __future__ import annotations
@@ -52,53 +52,58 @@ from zkbridge.lab.credentials import SIGNATURE_HEADER, sign, verify_signature
 from zkbridge.lab.links import HOST
 from zkbridge.lab.variants import CHAIN, VARIANTS, Variant
 from zkbridge.lab.workload.worker import FileJournal, NodeTasks
-from zkbridge.launcher.process_log import Writer
+from zkbridge.launcher.process_log import ProcessLogWriter
 from zkbridge.model.observations import format_hex
 from zkbridge.model.process_log import ProcessRecord, RecordKind
 from zkbridge.model.znode import join, name_of
 from zkbridge.protocol.base import Hex
 from zkbridge.protocol.znodes import get_sequence_number
 
-CALL_TIMEOUT = 1.0
-"""Seconds to wait for a worker. The leader tries again later."""
+# The leader retries a worker that does not respond within this time.
+ANNOUNCE_TIMEOUT_SECONDS = 1.0
 
 _CANDIDATE = re.compile(r"/[\w/-]{1,200}\d{10}")
 _ADDRESS = re.compile(r"http://127\.0\.0\.1:(\d{1,5})")
 
 
 class LeaderListener:
-    """An HTTP server of a worker, at which the leader says that it leads.
+    """A worker's HTTP server, on a free loopback port, that receives the leader's announcement.
 
-    The leader finds the addresses of the workers in the registry. It sends ``PUT /leader`` with the path of its
-    candidate to a free loopback port. ``heard(path)`` is called for each call that is accepted, on another thread.
-    ``secret`` is the lab's.
+    The leader finds the workers' addresses in the registry and sends ``PUT /leader`` with the path of its candidate
+    znode. Workers
+    therefore need no watch on the leader. When the leader dies, only its successor wakes up, and it notifies the others
+    a few
+    milliseconds after the tree shows the change.
 
-    So workers need no watch to learn who leads. When a leader dies, only its successor wakes up, and the others hear
-    from it when it has taken over. A worker learns this some milliseconds after the tree shows it.
+    The candidate's sequence number acts as a fencing token: the worker rejects numbers below the highest one it has
+    seen. This stops
+    a leader that was paused until its session expired and still believes that it leads. Requests are signed
+    (`zkbridge.lab.credentials`), because otherwise anyone could send a very high number and lock out all future
+    leaders.
 
-    A worker remembers the highest candidate number that has called, and refuses lower ones. Such a number is called a
-    fencing token. If a leader was paused until its session expired, it still believes that it leads when it continues;
-    it is refused here. Calls are signed (`zkbridge.lab.credentials`). Otherwise anybody could send a very high number,
-    and all later leaders would be refused.
+    Args:
+        on_leader: Called on another thread with the candidate path of each accepted announcement.
+        secret: The lab's signing secret.
     """
 
-    def __init__(self, heard: Callable[[str], None], secret: str = "") -> None:
-        self._heard, self._secret = heard, secret
-        self._token = -1
+    def __init__(self, on_leader: Callable[[str], None], secret: str = "") -> None:
+        self._on_leader = on_leader
+        self._secret = secret
+        self._highest_token = -1
         self._lock = threading.Lock()
-        self._server = ThreadingHTTPServer(("127.0.0.1", 0), self._handler())
+        self._server = ThreadingHTTPServer(("127.0.0.1", 0), self._build_handler())
         self.address = f"http://127.0.0.1:{self._server.server_port}"
 
-    def open(self, attention: float = 0.5) -> None:
-        """``attention``: seconds after which `close` takes effect."""
-        threading.Thread(target=self._server.serve_forever, args=(attention,), daemon=True).start()
+    def start(self, poll_interval_seconds: float = 0.5) -> None:
+        """Serve on a background thread. `close` takes up to ``poll_interval_seconds`` to take effect."""
+        threading.Thread(target=self._server.serve_forever, args=(poll_interval_seconds,), daemon=True).start()
 
     def close(self) -> None:
         self._server.shutdown()
         self._server.server_close()
 
-    def greeted(self, body: bytes, signature: str | None) -> int:
-        """Check one call, and return the HTTP status."""
+    def handle_announcement(self, body: bytes, signature: str | None) -> int:
+        """Validate an announcement and return the HTTP status."""
         if not verify_signature(self._secret, self.address.removeprefix("http://"), body, signature):
             return 403
         path = body.decode("utf-8", "replace")
@@ -106,39 +111,41 @@ class LeaderListener:
         if token is None:
             return 400
         with self._lock:
-            if token < self._token:
+            if token < self._highest_token:
                 return 409
-            self._token = token
-        self._heard(path)
+            self._highest_token = token
+        self._on_leader(path)
         return 204
 
-    def _handler(self) -> type[BaseHTTPRequestHandler]:
-        greeted = self.greeted
+    def _build_handler(self) -> type[BaseHTTPRequestHandler]:
+        handle_announcement = self.handle_announcement
 
         class Handler(BaseHTTPRequestHandler):
-            timeout = CALL_TIMEOUT
+            timeout = ANNOUNCE_TIMEOUT_SECONDS
 
             def do_PUT(self) -> None:  # noqa: N802 - the name that http.server calls
                 size = self.headers.get("Content-Length", "")
-                known = self.path == "/leader" and size.isdigit() and int(size) <= 300
+                is_valid = self.path == "/leader" and size.isdigit() and int(size) <= 300
                 self.send_response(
-                    greeted(self.rfile.read(int(size)), self.headers[SIGNATURE_HEADER]) if known else 400
+                    handle_announcement(self.rfile.read(int(size)), self.headers[SIGNATURE_HEADER]) if is_valid else 400
                 )
                 self.end_headers()
 
             def log_message(self, format: str, *arguments: Any) -> None:
-                """No log, because the records have everything that matters."""
+                """Suppress the access log. The process log has the relevant events."""
 
         return Handler
 
 
-def greet(address: str, candidate: str, secret: str = "") -> bool:
-    """Tell the worker at ``address`` that ``candidate`` leads; True if it has accepted this. Anybody may have written
-    the address, so only loopback addresses are called."""
-    found = _ADDRESS.fullmatch(address)
-    if found is None:
+def announce_leader(address: str, candidate: str, secret: str = "") -> bool:
+    """Announce ``candidate`` as the leader to the worker at ``address``, and return whether it accepted.
+
+    Any client can write an address to the registry, so only loopback addresses are contacted.
+    """
+    match = _ADDRESS.fullmatch(address)
+    if match is None:
         return False
-    connection = http.client.HTTPConnection("127.0.0.1", int(found[1]), timeout=CALL_TIMEOUT)
+    connection = http.client.HTTPConnection("127.0.0.1", int(match[1]), timeout=ANNOUNCE_TIMEOUT_SECONDS)
     try:
         body = candidate.encode()
         signature = sign(secret, address.removeprefix("http://"), body)
@@ -150,143 +157,164 @@ def greet(address: str, candidate: str, secret: str = "") -> bool:
         connection.close()
 
 
-UNIT = 0.5
-"""Seconds for a unit of work, which ends with a write."""
+# Each unit of work ends with a write to the storage.
+WORK_UNIT_SECONDS = 0.5
 
-TIMEOUT = 1.0
-"""Seconds to wait for the storage. The next unit tries again."""
+STORAGE_TIMEOUT_SECONDS = 1.0
 
+# The path and the czxid of a candidate znode.
 Token = tuple[str, Hex]
-"""A candidate's path, and its czxid."""
 
 
-class Storing:
-    """The writes of a leader to the lab's storage, on a thread of their own.
+class StorageWriter:
+    """Write to the lab's storage on a background thread while the node is the leader.
 
-    ``address`` is host:port of the storage, or '' if there is none. ``refused(token, held)`` is called on this thread
-    if the storage refused a write with ``token`` because it already has the later token ``held``. Then the writes end.
-    ``secret`` is the lab's.
+    The leader reads its fencing token once, when it is elected, and then works in units, as real programs do. If the
+    process is
+    paused during a unit, that unit still ends with a write, even if there is a new leader by then.
 
-    The leader reads its fencing token once, when it is elected. Then it works unit by unit, as real programs do. If the
-    process is paused during a unit, this unit ends with a write, though there may be another leader by then.
+    Args:
+        address: The host:port of the storage, or '' if there is none.
+        on_rejected: Called on the background thread with the rejected token and the storage's newer one. Writing then
+            stops.
+        secret: The lab's signing secret.
     """
 
     def __init__(
-        self, address: str, name: str, election: str, refused: Callable[[Token, Hex], None], secret: str = ""
+        self, address: str, name: str, election: str, on_rejected: Callable[[Token, Hex], None], secret: str = ""
     ) -> None:
-        self._address, self._name, self._election, self._refused = address, name, election, refused
+        self._address = address
+        self._name = name
+        self._election = election
+        self._on_rejected = on_rejected
         self._secret = secret
-        self._token: Token | None = None
-        self._leads = threading.Event()
-        self._count = 0
+        self._fencing_token: Token | None = None
+        self._is_leading = threading.Event()
+        self._write_count = 0
 
-    def open(self) -> None:
+    def start(self) -> None:
         if self._address:
             threading.Thread(target=self._work, daemon=True).start()
 
-    def works_as(self, candidate: str) -> bool:
-        return self._leads.is_set() and self._token is not None and self._token[0] == candidate
+    def is_writing_as(self, candidate: str) -> bool:
+        return self._is_leading.is_set() and self._fencing_token is not None and self._fencing_token[0] == candidate
 
-    def begin(self, candidate: str, token: Hex) -> None:
-        self._token = (candidate, token)
-        self._leads.set()
+    def start_writing(self, candidate: str, token: Hex) -> None:
+        self._fencing_token = (candidate, token)
+        self._is_leading.set()
 
-    def end(self) -> None:
-        """Start no new unit. A running one still ends with its write, because nobody can stop it."""
-        self._leads.clear()
+    def stop_writing(self) -> None:
+        """Start no further units. A unit in progress still ends with its write."""
+        self._is_leading.clear()
 
     def _work(self) -> None:
         while True:
-            self._leads.wait()
-            token = self._token
+            self._is_leading.wait()
+            token = self._fencing_token
             assert token is not None
-            time.sleep(UNIT)
-            held = self._write(token)
-            if held:
-                if self._token == token:
-                    self._leads.clear()
-                self._refused(token, held)
+            time.sleep(WORK_UNIT_SECONDS)
+            newer_token = self._write(token)
+            if newer_token:
+                if self._fencing_token == token:
+                    self._is_leading.clear()
+                self._on_rejected(token, newer_token)
 
     def _write(self, token: Token) -> Hex:
-        """Write once. Returns '' or, if the storage refused the write, the later token that it has."""
-        self._count += 1
+        """Write once. Return the storage's newer token if it rejected the write, and '' otherwise."""
+        self._write_count += 1
         body = msgspec.json.encode(
             {
                 "election": self._election,
                 "candidate": token[0],
                 "token": token[1],
                 "by": self._name,
-                "value": f"unit {self._count} of {self._name}",
+                "value": f"unit {self._write_count} of {self._name}",
             }
         )
         host, _, port = self._address.rpartition(":")
-        connection = http.client.HTTPConnection(host, int(port), timeout=TIMEOUT)
+        connection = http.client.HTTPConnection(host, int(port), timeout=STORAGE_TIMEOUT_SECONDS)
         try:
             connection.request("PUT", "/value", body, {SIGNATURE_HEADER: sign(self._secret, self._address, body)})
-            answer = connection.getresponse()
-            text = answer.read(1_000)
-            return str(msgspec.json.decode(text)["held"]) if answer.status == 409 else ""
+            response = connection.getresponse()
+            text = response.read(1_000)
+            return str(msgspec.json.decode(text)["held"]) if response.status == 409 else ""
         except (OSError, http.client.HTTPException, msgspec.DecodeError, KeyError, TypeError):
             return ""
         finally:
             connection.close()
 
 
-CANDIDATE, ENTRY = "c_", "n_"
-SESSION_TIMEOUT = 4.0
-"""Seconds that the node asks for. The znodes of a dead node stay for about this time."""
-GRACE = 2.0
-"""Seconds to close the session when the node is told to stop."""
+CANDIDATE_PREFIX = "c_"
+ENTRY_PREFIX = "n_"
+# The requested timeout. The znodes of a dead node remain for about this long.
+SESSION_TIMEOUT_SECONDS = 4.0
+# The time allowed for closing the session after SIGTERM.
+SHUTDOWN_TIMEOUT_SECONDS = 2.0
 
-log = logging.getLogger("node")
+logger = logging.getLogger("node")
 
 
 class Node:
-    """``step`` handles one event. Events are ('state', KazooState), ('fired', path), ('members', path),
-    ('greeted', path of the leader's candidate), ('fenced', a token and the later one that is held) and ('stop', None).
+    """An application node, driven by a queue of (event, value) pairs.
 
-    ``storage``: host:port of the lab's storage, '' for none; ``secret``: what the lab's processes sign with."""
+    `step` dispatches each event to its ``on_<event>`` method: 'state', 'tick', 'fired', 'members', 'announced',
+    'fenced' or 'stop'.
+
+    Args:
+        storage: The host:port of the lab's storage, or '' if there is none.
+        secret: The lab's signing secret.
+    """
 
     def __init__(
         self,
         client: KazooClient,
         name: str,
-        records: Writer,
+        records: ProcessLogWriter,
         variant: Variant = CHAIN,
         storage: str = "",
         journal: FileJournal | None = None,
         secret: str = "",
     ) -> None:
-        self.client, self.name, self.records, self.variant = client, name, records, variant
-        self.tasks = NodeTasks(client, name, self.say, journal, idle=variant is not CHAIN)
+        self.client = client
+        self.name = name
+        self.records = records
+        self.variant = variant
+        self.tasks = NodeTasks(client, name, self.record, journal, idle=variant is not CHAIN)
         self.inbox: SimpleQueue[tuple[str, Any]] = SimpleQueue()
         self.secret = secret
-        self.listener = LeaderListener(lambda leader: self.inbox.put(("greeted", leader)), secret)
-        self.callers = ThreadPoolExecutor(8)
-        self.storing = Storing(
-            storage, name, variant.election, lambda token, held: self.inbox.put(("fenced", (token, held))), secret
+        self.listener = LeaderListener(lambda leader: self.inbox.put(("announced", leader)), secret)
+        self.announce_pool = ThreadPoolExecutor(8)
+        self.storage_writer = StorageWriter(
+            storage,
+            name,
+            variant.election,
+            lambda token, newer_token: self.inbox.put(("fenced", (token, newer_token))),
+            secret,
         )
         self.session = 0
         self.running = True
-        self.forget()
+        self.reset()
 
-    def forget(self) -> None:
-        """Start with a new session, which owns nothing yet."""
-        self.candidate = self.watched = self.entry = self.acknowledged = ""
-        self.leads = False
-        self.storing.end()
-        self.settled = False
-        self.tasks.forget()
+    def reset(self) -> None:
+        """Reset all state that belongs to a session."""
+        self.candidate = ""
+        self.watched_path = ""
+        self.registry_entry = ""
+        self.acknowledged = ""
+        self.is_leader = False
+        self.storage_writer.stop_writing()
+        self.is_settled = False
+        self.tasks.clear_role()
         self.workers: list[str] = []
-        self.greeted: set[str] = set()
-        """Entries of the registry whose workers have accepted this leader."""
-        self.unsure: set[str] = set()
-        """Parents below which a znode may have been created though the answer was lost."""
+        # The registry entries of workers that have accepted this node as the leader.
+        self.notified_workers: set[str] = set()
+        # Parents under which a create request is unanswered, so the znode may or may not exist.
+        self.unconfirmed_parents: set[str] = set()
 
     def run(self) -> None:
-        self.say("starting", pid=os.getpid())
-        self.listener.open()
-        self.storing.open()
+        self.record("starting", pid=os.getpid())
+        self.listener.start()
+        self.storage_writer.start()
         self.client.add_listener(lambda state: self.inbox.put(("state", state)))
         self.client.start_async()
         while self.running:
@@ -300,181 +328,182 @@ class Node:
         try:
             getattr(self, f"on_{event}")(value)
         except KazooException as error:
-            # Most often, the connection was lost during the step. `settled` is False, so the next event or tick repeats
-            # it.
-            log.warning("%s: %r", event, error)
+            # Usually a connection loss. `is_settled` is still False, so the next event or tick retries.
+            logger.warning("%s: %r", event, error)
 
     # The session
 
     def on_state(self, state: str) -> None:
         if state == KazooState.SUSPENDED:
-            self.say("suspended")
+            self.record("suspended")
         elif state == KazooState.LOST:
-            self.say("lost")
-            self.forget()
+            self.record("lost")
+            self.reset()
         elif self.client.client_id is not None:
-            again = self.session not in (0, self.client.client_id[0])
+            is_new_session = self.session not in (0, self.client.client_id[0])
             self.session = self.client.client_id[0]
-            self.say(
+            self.record(
                 "connected",
                 session=format_hex(self.session),
-                server=self.server(),
-                again=again,
+                server=self.get_server_address(),
+                again=is_new_session,
                 timeout=self.client._session_timeout,
-                asked=int(SESSION_TIMEOUT * 1000),
+                asked=int(SESSION_TIMEOUT_SECONDS * 1000),
             )
-            if again:
-                self.forget()
-            # kazoo forgets all watches when a connection breaks. So look again even if nothing else has changed.
-            self.settle()
+            if is_new_session:
+                self.reset()
+            # kazoo drops all watches on a connection loss, so they must be set again even within the same session.
+            self.run_election()
 
     def on_tick(self, _: None) -> None:
-        if not self.settled and self.client.connected:
-            self.settle()
-        elif self.leads:
-            self.greet_workers()
+        if not self.is_settled and self.client.connected:
+            self.run_election()
+        elif self.is_leader:
+            self.announce_to_workers()
 
     def on_stop(self, _: None) -> None:
-        """Close the session: ZooKeeper deletes the ephemeral znodes at once."""
-        self.say("stopping")
+        """Close the session, so that ZooKeeper deletes the ephemeral znodes immediately."""
+        self.record("stopping")
         self.running = False
-        self.tasks.forget()
+        self.tasks.clear_role()
         self.client.stop()
         self.client.close()
 
     # The election
 
-    def settle(self) -> None:
-        """Find the place of this node. Create its candidate if it has none. Then lead, or watch the one just ahead."""
-        self.settled = False
+    def run_election(self) -> None:
+        """Create this node's candidate if needed, and then lead or watch another candidate."""
+        self.is_settled = False
         if not self.candidate:
-            self.candidate = self.make(self.variant.election, CANDIDATE)
-            self.say("joined", path=self.candidate)
+            self.candidate = self.create_sequential(self.variant.election, CANDIDATE_PREFIX)
+            self.record("joined", path=self.candidate)
         while True:
-            queue = self.in_order(self.variant.election)
-            if name_of(self.candidate) not in queue:
-                # Somebody deleted it: join again, at the end.
-                self.candidate, self.leads = "", False
-                self.storing.end()
-                return self.settle()
-            place = queue.index(name_of(self.candidate))
-            if place == 0:
+            candidates = self.list_in_sequence(self.variant.election)
+            if name_of(self.candidate) not in candidates:
+                # Another client deleted the candidate. Rejoin at the end of the line.
+                self.candidate = ""
+                self.is_leader = False
+                self.storage_writer.stop_writing()
+                return self.run_election()
+            position = candidates.index(name_of(self.candidate))
+            if position == 0:
                 self.lead()
                 break
-            ahead = join(self.variant.election, queue[self.variant.get_watched_position(place)])
-            if self.client.exists(ahead, watch=self.on_watch):
-                self.follow(ahead)
+            watch_target = join(self.variant.election, candidates[self.variant.get_watched_position(position)])
+            if self.client.exists(watch_target, watch=self.on_watch):
+                self.follow(watch_target)
                 break
-            # The node ahead was deleted after the children were listed. Its watch would never fire, so list them again.
-        self.settled = True
+            # The watch target was deleted after the listing. Its watch would never fire, so list the children again.
+        self.is_settled = True
         return None
 
     def on_watch(self, event: WatchedEvent) -> None:
-        """Runs on kazoo's thread. A watch also fires with NONE when the connection breaks, which says nothing about the
-        znode."""
+        """Enqueue a watch event from kazoo's thread. The NONE event only signals a connection loss and is ignored."""
         if event.type != EventType.NONE:
             self.inbox.put(("fired", event.path))
 
     def on_fired(self, path: str) -> None:
-        if path == self.watched:
-            self.say("fired", path=path)
-            self.watched = ""
-            self.settle()
+        if path == self.watched_path:
+            self.record("fired", path=path)
+            self.watched_path = ""
+            self.run_election()
 
     def lead(self) -> None:
-        if not self.leads:
-            self.leads = True
-            self.watched = ""
-            self.say("elected", path=self.candidate)
+        if not self.is_leader:
+            self.is_leader = True
+            self.watched_path = ""
+            self.record("elected", path=self.candidate)
             self.acknowledge(self.candidate)
-        if not self.storing.works_as(self.candidate):
-            self.storing.begin(self.candidate, self.token())
-        if self.entry:
+        if not self.storage_writer.is_writing_as(self.candidate):
+            self.storage_writer.start_writing(self.candidate, self.read_fencing_token())
+        if self.registry_entry:
             with contextlib.suppress(NoNodeError):
-                self.client.delete(self.entry)
-            self.say("unregistered", path=self.entry)
-            self.entry = ""
+                self.client.delete(self.registry_entry)
+            self.record("unregistered", path=self.registry_entry)
+            self.registry_entry = ""
         self.on_members(self.variant.registry)
 
-    def follow(self, ahead: str) -> None:
-        self.watched = ahead
-        self.say("watching", path=ahead)
-        if not self.entry:
-            self.entry = self.make(self.variant.registry, ENTRY, self.listener.address.encode())
-            self.say("registered", path=self.entry)
-            self.tasks.work(self.entry)
+    def follow(self, watch_target: str) -> None:
+        self.watched_path = watch_target
+        self.record("watching", path=watch_target)
+        if not self.registry_entry:
+            self.registry_entry = self.create_sequential(
+                self.variant.registry, ENTRY_PREFIX, self.listener.address.encode()
+            )
+            self.record("registered", path=self.registry_entry)
+            self.tasks.work(self.registry_entry)
 
     # The registry
 
     def on_members(self, _: str) -> None:
-        """The children of the registry have changed. Only the leader watches them."""
-        if self.leads:
+        """Reload the workers from the registry. Only the leader watches it."""
+        if self.is_leader:
             registry = self.variant.registry
             credentials.ensure_shared_parent(self.client, registry)
             self.workers = self.client.get_children(registry, watch=self.on_registry)
-            self.say("members", count=len(self.workers))
+            self.record("members", count=len(self.workers))
             self.tasks.lead(self.candidate, self.workers)
-            self.greet_workers()
+            self.announce_to_workers()
 
     def on_registry(self, event: WatchedEvent) -> None:
-        """Runs on kazoo's thread."""
+        """Enqueue a registry change from kazoo's thread."""
         if event.type != EventType.NONE:
             self.inbox.put(("members", event.path))
 
-    def greet_workers(self) -> None:
-        """Call the workers that have not answered yet, on other threads, so that a paused worker delays nobody."""
-        self.greeted.intersection_update(self.workers)
-        for entry in set(self.workers) - self.greeted:
+    def announce_to_workers(self) -> None:
+        """Notify the workers that have not accepted yet, in a thread pool so that a paused worker delays no others."""
+        self.notified_workers.intersection_update(self.workers)
+        for registry_entry in set(self.workers) - self.notified_workers:
             with contextlib.suppress(NoNodeError):
-                address = self.client.get(join(self.variant.registry, entry))[0].decode("utf-8", "replace")
-                self.callers.submit(self.call, entry, address, self.candidate)
+                address = self.client.get(join(self.variant.registry, registry_entry))[0].decode("utf-8", "replace")
+                self.announce_pool.submit(self.announce_to_worker, registry_entry, address, self.candidate)
 
-    def call(self, entry: str, address: str, candidate: str) -> None:
-        if greet(address, candidate, self.secret):
-            self.greeted.add(entry)
+    def announce_to_worker(self, registry_entry: str, address: str, candidate: str) -> None:
+        if announce_leader(address, candidate, self.secret):
+            self.notified_workers.add(registry_entry)
 
-    def on_greeted(self, leader: str) -> None:
-        """The leader has called."""
+    def on_announced(self, leader: str) -> None:
         self.acknowledge(leader)
 
     def acknowledge(self, leader: str) -> None:
         if leader != self.acknowledged:
             self.acknowledged = leader
-            self.say("acknowledged", path=leader)
+            self.record("acknowledged", path=leader)
 
-    # The work
+    # The storage
 
-    def token(self) -> Hex:
-        """The czxid of this node's candidate, which is higher than that of every earlier leader."""
+    def read_fencing_token(self) -> Hex:
+        """Return the czxid of this node's candidate, which is higher than that of every earlier leader."""
         stat = self.client.exists(self.candidate)
         if stat is None:
             raise NoNodeError
         return format_hex(stat.czxid)
 
-    def on_fenced(self, what: tuple[Token, Hex]) -> None:
-        """The storage refused a write, so there is a later leader. Find the place of this node again."""
-        (candidate, token), held = what
-        self.say("fenced", path=candidate, token=token, held=held)
+    def on_fenced(self, rejection: tuple[Token, Hex]) -> None:
+        """Step down after the storage rejected a write, and rerun the election on the next tick."""
+        (candidate, token), newer_token = rejection
+        self.record("fenced", path=candidate, token=token, held=newer_token)
         if candidate == self.candidate:
-            self.leads = self.settled = False
+            self.is_leader = False
+            self.is_settled = False
 
     # Helpers
 
-    def make(self, parent: str, prefix: str, data: bytes = b"") -> str:
-        """Create this session's znode under ``parent``, or find it if the connection broke before the answer came."""
-        if parent in self.unsure:
-            for name in self.in_order(parent):
+    def create_sequential(self, parent: str, prefix: str, data: bytes = b"") -> str:
+        """Create an ephemeral sequential znode, or find the one that an interrupted attempt created."""
+        if parent in self.unconfirmed_parents:
+            for name in self.list_in_sequence(parent):
                 stat = self.client.exists(join(parent, name))
                 if stat is not None and stat.ephemeralOwner == self.session:
                     return join(parent, name)
         credentials.ensure_shared_parent(self.client, parent)
-        self.unsure.add(parent)
+        self.unconfirmed_parents.add(parent)
         path = self.client.create(join(parent, prefix), data, ephemeral=True, sequence=True)
-        self.unsure.discard(parent)
+        self.unconfirmed_parents.discard(parent)
         return str(path)
 
-    def in_order(self, parent: str) -> list[str]:
-        """The sequential children of ``parent``, lowest number first. Their names alone would sort differently."""
+    def list_in_sequence(self, parent: str) -> list[str]:
+        """Return the sequential children of ``parent``, ordered by sequence number rather than by name."""
         numbers = {
             name: number
             for name in self.client.get_children(parent)
@@ -482,23 +511,25 @@ class Node:
         }
         return sorted(numbers, key=numbers.__getitem__)
 
-    def server(self) -> str:
-        """host:port of the server to which this node is connected. kazoo has no public way to ask. The node has its own
-        address for the server, but the port is the server's."""
+    def get_server_address(self) -> str:
+        """Return the host:port of the connected server, for which kazoo has no public API.
+
+        The node's relay address is replaced with the server's own. The port is the same.
+        """
         try:
             host, port = self.client._connection._socket.getpeername()[:2]
         except (AttributeError, OSError):
             return ""
         return f"{HOST if host.startswith('127.') else host}:{port}"
 
-    def say(self, kind: RecordKind, **fields: Any) -> None:
+    def record(self, kind: RecordKind, **fields: Any) -> None:
         self.records.write(ProcessRecord(at=time.time() * 1000, who=self.name, kind=kind, **fields))
 
     def stop(self, *_: object) -> None:
-        """For SIGTERM. If the ensemble does not answer, the session expires later."""
-        last_resort = threading.Timer(GRACE, os._exit, (1,))
-        last_resort.daemon = True
-        last_resort.start()
+        """Handle SIGTERM. If the session cannot be closed in time, exit and let it expire."""
+        kill_timer = threading.Timer(SHUTDOWN_TIMEOUT_SECONDS, os._exit, (1,))
+        kill_timer.daemon = True
+        kill_timer.start()
         self.inbox.put(("stop", None))
 
 
@@ -519,13 +550,14 @@ def main() -> None:
     secret = credentials.read(options.identity) if options.identity else ""
     client = KazooClient(
         options.zookeeper,
-        timeout=SESSION_TIMEOUT,
+        timeout=SESSION_TIMEOUT_SECONDS,
         connection_retry=retry,
         auth_data=[("digest", secret)] if secret else None,
         default_acl=credentials.READ_ONLY_ACL if secret else None,
     )
     journal = FileJournal(options.journal, options.name) if options.journal else None
-    records, variant = Writer(options.records), VARIANTS[options.variant]
+    records = ProcessLogWriter(options.records)
+    variant = VARIANTS[options.variant]
     node = Node(client, options.name, records, variant, options.storage, journal, secret)
     signal.signal(signal.SIGTERM, node.stop)
     signal.signal(signal.SIGINT, node.stop)

@@ -1,4 +1,4 @@
-"""The programs of a lab's nodes: their names, their servers, and how many can run."""
+"""Build the command lines of the lab's nodes, and enforce the node limit."""
 
 from __future__ import annotations
 
@@ -12,49 +12,66 @@ from zkbridge.lab.variants import CHAIN, VARIANTS
 from zkbridge.launcher.supervisor import Program
 from zkbridge.protocol.base import CommandError
 
-HOSTS = "--zookeeper"
-"""The option with the connect string."""
+HOSTS_OPTION = "--zookeeper"
 
 
-class NodeMaker:
-    """Makes the programs of new nodes. Their ids count up from node-1 and are never used again. ``template`` has
-    neither a name nor a connect string. If the lab has no network, the connect string is ``hosts``."""
+class NodeFactory:
+    """Create node programs, named node-1, node-2 and so on. Names are never reused.
 
-    def __init__(self, template: Program, most: int, hosts: Callable[[], str]) -> None:
+    Args:
+        template: A program without a node name or connect string.
+        get_hosts: Returns the connect string for a lab without a network.
+    """
+
+    def __init__(self, template: Program, max_nodes: int, get_hosts: Callable[[], str]) -> None:
         self._template = template
-        self.most = most
-        self._hosts = hosts
-        self._last = 0
+        self.max_nodes = max_nodes
+        self._get_hosts = get_hosts
+        self._last_number = 0
 
-    def next(self, running: int, count: int, network: Network | None, variant: str = CHAIN.name) -> list[Program]:
-        """The next ``count`` programs, while ``running`` nodes are running. Raise `CommandError` if that would be too
-        many."""
+    def create(
+        self, running_count: int, count: int, network: Network | None, variant: str = CHAIN.name
+    ) -> list[Program]:
+        """Return the programs of ``count`` new nodes. Raise `CommandError` if that would exceed the limit."""
         if variant not in VARIANTS:
-            known = ", ".join(VARIANTS)
-            raise CommandError("bad-request", f"Unknown node variant {variant[:40]!r}.", f"Available: {known}.")
-        own, group = ([], "") if variant == CHAIN.name else (["--variant", variant], VARIANTS[variant].election)
-        self._check(running, count)
+            variant_names = ", ".join(VARIANTS)
+            raise CommandError("bad-request", f"Unknown node variant {variant[:40]!r}.", f"Available: {variant_names}.")
+        is_default = variant == CHAIN.name
+        variant_options = [] if is_default else ["--variant", variant]
+        group = "" if is_default else VARIANTS[variant].election
+        self._check_capacity(running_count, count)
         programs = []
         for _ in range(count):
-            self._last += 1
-            name = f"node-{self._last}"
-            command = [*self._template.command, HOSTS, self._hosts_of(self._last, network), "--name", name, *own]
+            self._last_number += 1
+            name = f"node-{self._last_number}"
+            command = [
+                *self._template.command,
+                HOSTS_OPTION,
+                self._get_connect_string(self._last_number, network),
+                "--name",
+                name,
+                *variant_options,
+            ]
             log = self._template.log / f"{name}.log"
             programs.append(msgspec.structs.replace(self._template, name=name, command=command, log=log, group=group))
         return programs
 
-    def again(self, program: Program, running: int, network: Network | None) -> Program:
-        """``program`` of a node that has ended, with the current servers. Raises like `next`."""
-        self._check(running, 1)
-        at = program.command.index(HOSTS) + 1
-        hosts = self._hosts_of(parse_process_number(program.name), network)
-        return msgspec.structs.replace(program, command=[*program.command[:at], hosts, *program.command[at + 1 :]])
+    def recreate(self, program: Program, running_count: int, network: Network | None) -> Program:
+        """Return an exited node's program with the current connect string. Raise `CommandError` if the lab is full."""
+        self._check_capacity(running_count, 1)
+        hosts_index = program.command.index(HOSTS_OPTION) + 1
+        hosts = self._get_connect_string(parse_process_number(program.name), network)
+        return msgspec.structs.replace(
+            program, command=[*program.command[:hosts_index], hosts, *program.command[hosts_index + 1 :]]
+        )
 
-    def _check(self, running: int, count: int) -> None:
-        room = self.most - running
-        if count > room:
-            hint = "Stop one first." if room <= 0 else f"Add at most {room}, or stop some first."
-            raise CommandError("too-many", f"{running} nodes are running, and the limit is {self.most}.", hint)
+    def _check_capacity(self, running_count: int, count: int) -> None:
+        free_slots = self.max_nodes - running_count
+        if count > free_slots:
+            hint = "Stop one first." if free_slots <= 0 else f"Add at most {free_slots}, or stop some first."
+            raise CommandError(
+                "too-many", f"{running_count} nodes are running, and the limit is {self.max_nodes}.", hint
+            )
 
-    def _hosts_of(self, number: int, network: Network | None) -> str:
-        return network.hosts(number) if network is not None else self._hosts()
+    def _get_connect_string(self, number: int, network: Network | None) -> str:
+        return network.hosts(number) if network is not None else self._get_hosts()

@@ -1,4 +1,4 @@
-"""Starts a lab without pages for the scenarios of one command, runs them, and ends it."""
+"""``zooscope scenario``: run scenarios from the command line, on a running lab or a temporary one."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from websockets.exceptions import ConnectionClosed, InvalidHandshake
 from zkbridge.lab.demo import Demo
 from zkbridge.lab.java import Java
 from zkbridge.launcher.run_dir import RunDirectory
-from zkbridge.launcher.site import Address, Failed
-from zkbridge.launcher.terminal import Terminal, entered
+from zkbridge.launcher.site import Address, StartupError
+from zkbridge.launcher.terminal import Terminal, wait_for_enter
 from zkbridge.protocol import patch
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
@@ -25,34 +25,33 @@ from zkbridge.protocol.frames import Call, Delta, ErrorFrame, Heartbeat, Hello, 
 from zkbridge.protocol.scenarios import Check, ScenarioRun, Scenarios, Step, Table
 
 TOPIC = "scenario"
-OPEN = ("running", "holding", "resetting")
+ACTIVE_STATES = ("running", "holding", "resetting")
 
-_frames = msgspec.json.Decoder(Hello | Heartbeat | Snapshot | Delta | ErrorFrame | Result)
+_frame_decoder = msgspec.json.Decoder(Hello | Heartbeat | Snapshot | Delta | ErrorFrame | Result)
 
 
-class CannotPlay(Exception):
-    """Raised if a scenario was refused, or if the bridge is gone. The text says why."""
+class ScenarioUnavailableError(Exception):
+    """The bridge refused the scenario or is unreachable."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(f"{problem.message} {problem.hint}".rstrip())
         self.problem = problem
 
 
-class Player:
-    """Runs scenarios on a bridge, over its Unix socket, and follows topic ``scenario``. Use it as ``async with
-    Player(socket) as player``."""
+class ScenarioClient:
+    """An async context manager that runs scenarios over a bridge's Unix socket and follows the ``scenario`` topic."""
 
     def __init__(self, socket: str) -> None:
         self._socket = socket
         self._connection: ClientConnection | None = None
         self._value: dict[str, Any] = {}
-        self._call = 0
+        self._last_call_id = 0
 
-    async def __aenter__(self) -> Player:
+    async def __aenter__(self) -> ScenarioClient:
         try:
             self._connection = await unix_connect(self._socket, max_size=1 << 22)
-        except (OSError, InvalidHandshake) as error:  # InvalidHandshake: the bridge has just ended
-            raise CannotPlay(
+        except (OSError, InvalidHandshake) as error:  # InvalidHandshake means that the bridge has just exited.
+            raise ScenarioUnavailableError(
                 Problem("bridge-unavailable", f"Cannot connect to Zooscope at {self._socket}: {error}.")
             ) from None
         await self._connection.send(msgspec.json.encode(Subscribe(TOPIC)), text=True)
@@ -62,75 +61,84 @@ class Player:
         if self._connection is not None:
             await self._connection.close()
 
-    async def known(self, ready: Callable[[Scenarios], bool] = lambda value: bool(value.available)) -> Scenarios:
-        """The scenarios, when ``ready`` accepts them."""
-        if self._value and ready(now := msgspec.convert(self._value, Scenarios)):
-            return now
-        async for value, _ in self._values():
-            if value is not None and ready(value):
+    async def wait_for_topic(
+        self, predicate: Callable[[Scenarios], bool] = lambda value: bool(value.available)
+    ) -> Scenarios:
+        """Return the first value of the topic that satisfies ``predicate``."""
+        if self._value and predicate(scenarios := msgspec.convert(self._value, Scenarios)):
+            return scenarios
+        async for value, _ in self._receive():
+            if value is not None and predicate(value):
                 return value
-        raise _gone()
+        raise _bridge_stopped_error()
 
-    async def play(
-        self, name: str, tell: Callable[[ScenarioRun], None], *, hold: bool = False, slow: bool = False
+    async def run_scenario(
+        self, name: str, on_update: Callable[[ScenarioRun], None], *, hold: bool = False, slow: bool = False
     ) -> ScenarioRun:
-        """Start a scenario, give each change to ``tell`` until it has ended, and return the run. Raise `CannotPlay`.
-        With ``hold``, the final state stays until `put_back`. With ``slow``, there are pauses for people."""
-        asked = await self._ask("scenario.run", {"name": name, "hold": hold, "slow": slow})
-        run = ""
-        async for value, result in self._values():
-            if result is not None and result.id == asked:
+        """Start a scenario, pass each change to ``on_update``, and return the finished run.
+
+        Args:
+            hold: Keep the final state until `reset` is called.
+            slow: Pause between steps for an audience.
+
+        Raises:
+            ScenarioUnavailableError: The scenario was refused, or the bridge stopped.
+        """
+        call_id = await self._send_call("scenario.run", {"name": name, "hold": hold, "slow": slow})
+        run_id = ""
+        async for value, result in self._receive():
+            if result is not None and result.id == call_id:
                 if result.problem is not None:
-                    raise CannotPlay(result.problem)
-                run = str((result.value or {})["run"])
-            play = value.current if value is not None else self._play()
-            if play is None or not run or play.run != run:
+                    raise ScenarioUnavailableError(result.problem)
+                run_id = str((result.value or {})["run"])
+            current = value.current if value is not None else self._current_run()
+            if current is None or not run_id or current.run != run_id:
                 continue
-            tell(play)
-            if play.state not in OPEN:
-                return play
-        raise _gone()
+            on_update(current)
+            if current.state not in ACTIVE_STATES:
+                return current
+        raise _bridge_stopped_error()
 
     async def cancel(self) -> None:
-        """End the current run. `play` continues until everything is put back."""
-        await self._ask("scenario.cancel", {})
+        """Cancel the current run. `run_scenario` returns once the lab has been reset."""
+        await self._send_call("scenario.cancel", {})
 
-    async def put_back(self) -> None:
-        """Put everything back after a hold."""
-        await self._ask("scenario.reset", {})
+    async def reset(self) -> None:
+        """Reset the lab after a hold."""
+        await self._send_call("scenario.reset", {})
 
-    async def _ask(self, method: str, params: dict[str, Any]) -> int:
+    async def _send_call(self, method: str, params: dict[str, Any]) -> int:
         assert self._connection is not None
-        self._call += 1
-        call = Call(self._call, method, params, f"{getpass.getuser()} (command line)")
+        self._last_call_id += 1
+        call = Call(self._last_call_id, method, params, f"{getpass.getuser()} (command line)")
         await self._connection.send(msgspec.json.encode(call), text=True)
-        return self._call
+        return self._last_call_id
 
-    def _play(self) -> ScenarioRun | None:
+    def _current_run(self) -> ScenarioRun | None:
         return msgspec.convert(self._value, Scenarios).current if self._value else None
 
-    async def _values(self) -> AsyncIterator[tuple[Scenarios | None, Result | None]]:
-        """The topic's value at each change, and results as they come."""
+    async def _receive(self) -> AsyncIterator[tuple[Scenarios | None, Result | None]]:
+        """Yield ``(value, None)`` for each change of the topic and ``(None, result)`` for each call result."""
         assert self._connection is not None
         with contextlib.suppress(ConnectionClosed):
             while True:
-                frame = _frames.decode(await self._connection.recv())
+                frame = _frame_decoder.decode(await self._connection.recv())
                 if isinstance(frame, Result):
                     yield None, frame
                 elif isinstance(frame, Snapshot):
-                    self._value = _plain(frame.data)
+                    self._value = _decode_raw(frame.data)
                     yield msgspec.convert(self._value, Scenarios), None
                 elif isinstance(frame, Delta):
-                    self._value = patch.apply_patch(self._value, _plain(frame.patch))
+                    self._value = patch.apply_patch(self._value, _decode_raw(frame.patch))
                     yield msgspec.convert(self._value, Scenarios), None
 
 
-def _plain(data: Any) -> dict[str, Any]:
+def _decode_raw(data: Any) -> dict[str, Any]:
     return msgspec.json.decode(data, type=dict[str, Any]) if isinstance(data, msgspec.Raw) else data
 
 
-def _gone() -> CannotPlay:
-    return CannotPlay(
+def _bridge_stopped_error() -> ScenarioUnavailableError:
+    return ScenarioUnavailableError(
         Problem(
             "bridge-unavailable",
             "Zooscope stopped during the scenario.",
@@ -139,90 +147,95 @@ def _gone() -> CannotPlay:
     )
 
 
-_ENDS = {"passed": "PASSED", "failed": "FAILED", "cancelled": "CANCELED"}
+_FINAL_STATE_LABELS = {"passed": "PASSED", "failed": "FAILED", "cancelled": "CANCELED"}
 
 
 class RunPrinter:
-    """Prints the progress of a scenario to the terminal: each step when it is done, and each fact when it was checked.
-    Call it with the run after each change."""
+    """Print a scenario's steps and checks as they complete. Call the instance with the run after each change."""
 
     def __init__(self, terminal: Terminal) -> None:
         self._terminal = terminal
-        self._steps = self._facts = self._tables = 0
-        """How many of each were printed."""
-        self._begun = self._held = self._ended = False
+        self._printed_steps = 0
+        self._printed_checks = 0
+        self._printed_tables = 0
+        self._has_printed_title = False
+        self._has_printed_hold = False
+        self._has_printed_result = False
 
-    def __call__(self, play: ScenarioRun) -> None:
-        say = self._terminal.say
-        if not self._begun:
-            self._begun = True
-            say(f"\n{play.title}")
-        while self._tell_one(play):
+    def __call__(self, run: ScenarioRun) -> None:
+        print_line = self._terminal.print_line
+        if not self._has_printed_title:
+            self._has_printed_title = True
+            print_line(f"\n{run.title}")
+        while self._print_next(run):
             pass
-        if play.state == "holding" and not self._held:
-            self._held = True
-            say(f"  {play.message}")
-            say("  Holding the final state for up to ten minutes. Press Enter to reset the lab.")
-        if play.state in _ENDS and not self._ended:
-            self._ended = True
-            say(f"  {_ENDS[play.state]}  {play.message}")
+        if run.state == "holding" and not self._has_printed_hold:
+            self._has_printed_hold = True
+            print_line(f"  {run.message}")
+            print_line("  Holding the final state for up to ten minutes. Press Enter to reset the lab.")
+        if run.state in _FINAL_STATE_LABELS and not self._has_printed_result:
+            self._has_printed_result = True
+            print_line(f"  {_FINAL_STATE_LABELS[run.state]}  {run.message}")
 
-    def _tell_one(self, play: ScenarioRun) -> bool:
-        """Print the next step that is done, or the next fact that belongs to a printed step."""
-        steps, facts, tables = self._steps, self._facts, self._tables
-        if facts < len(play.checks) and play.checks[facts].step < steps:
-            self._terminal.say(_fact(play.checks[facts]))
-            self._facts += 1
-        elif tables < len(play.tables) and play.tables[tables].step < steps:
-            self._lines(_table(play.tables[tables]))
-            self._tables += 1
-        elif steps < len(play.steps) and play.steps[steps].state != "running":
-            self._steps += 1
-            self._lines(_step(self._steps, play.steps[steps]))
+    def _print_next(self, run: ScenarioRun) -> bool:
+        """Print the next check or table of a printed step, or else the next finished step. Return False if there is
+        none.
+        """
+        steps = self._printed_steps
+        checks = self._printed_checks
+        tables = self._printed_tables
+        if checks < len(run.checks) and run.checks[checks].step < steps:
+            self._terminal.print_line(_format_check(run.checks[checks]))
+            self._printed_checks += 1
+        elif tables < len(run.tables) and run.tables[tables].step < steps:
+            self._print_lines(_format_table(run.tables[tables]))
+            self._printed_tables += 1
+        elif steps < len(run.steps) and run.steps[steps].state != "running":
+            self._printed_steps += 1
+            self._print_lines(_format_step(self._printed_steps, run.steps[steps]))
         else:
             return False
         return True
 
-    def _lines(self, lines: list[str]) -> None:
+    def _print_lines(self, lines: list[str]) -> None:
         for line in lines:
-            self._terminal.say(line)
+            self._terminal.print_line(line)
 
 
-def _step(number: int, step: Step) -> list[str]:
-    took = "" if step.duration_ms is None else f"  [{step.duration_ms / 1000:.2f} s]"
-    lines = [f"  {number:>2}. {step.description}{'  (failed)' if step.state == 'failed' else ''}{took}"]
+def _format_step(number: int, step: Step) -> list[str]:
+    duration = "" if step.duration_ms is None else f"  [{step.duration_ms / 1000:.2f} s]"
+    lines = [f"  {number:>2}. {step.description}{'  (failed)' if step.state == 'failed' else ''}{duration}"]
     return [*lines, f"      {step.result}"] if step.result else lines
 
 
-def _fact(fact: Check) -> str:
-    if fact.passed:
-        same = fact.expected == fact.actual
-        return f"      ✓ {fact.description}: {fact.actual}{'' if same else f' (expected {fact.expected})'}"
-    return f"      ✗ {fact.description}: {fact.actual}, but expected {fact.expected}"
+def _format_check(check: Check) -> str:
+    if check.passed:
+        is_exact = check.expected == check.actual
+        return f"      ✓ {check.description}: {check.actual}{'' if is_exact else f' (expected {check.expected})'}"
+    return f"      ✗ {check.description}: {check.actual}, but expected {check.expected}"
 
 
-def _table(table: Table) -> list[str]:
+def _format_table(table: Table) -> list[str]:
     rows = [table.columns, *table.rows]
     widths = [max(len(row[column]) for row in rows) for column in range(len(table.columns))]
     lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
     return [f"      {table.title}", *(f"        {line}" for line in lines)]
 
 
-READY = 60.0
-"""Seconds until a lab that was just started or healed is ready for a scenario."""
+# How long to wait for a lab that was just started or healed.
+READY_TIMEOUT_SECONDS = 60.0
 
 
-class Score(NamedTuple):
-    """The result of a scenario: 'passed', 'failed', 'cancelled', or 'refused' if it could not start."""
+class ScenarioOutcome(NamedTuple):
+    """The result of a scenario. ``state`` is 'passed', 'failed', 'cancelled', or 'refused' if it could not start."""
 
     name: str
     state: str
-    words: str
+    message: str
 
 
-class ScenarioRuns(Demo):
-    """Runs the scenarios ``names`` one after another, on a lab with ``servers`` servers and ``nodes`` nodes. ``scores``
-    has the results."""
+class ScenarioDemo(Demo):
+    """Start a lab without the web process, run the scenarios ``names`` in order, and collect their ``outcomes``."""
 
     def __init__(
         self,
@@ -238,69 +251,76 @@ class ScenarioRuns(Demo):
         hold: bool = False,
     ) -> None:
         super().__init__(run, address, manage, java, servers, nodes, DEFAULT_PREVIEW_BYTES, terminal)
-        self.names, self.hold = names, hold
-        self.scores: list[Score] = []
+        self.names = names
+        self.hold = hold
+        self.outcomes: list[ScenarioOutcome] = []
 
-    async def steps(self) -> None:
-        await self.begin()
-        await self.settle()
-        self.scores = await play_all(self.watched[0].cluster.socket, self.names, self.terminal, hold=self.hold)
-        failed = [score.name for score in self.scores if score.state == "failed"]
+    async def start_and_serve(self) -> None:
+        await self.launch_processes()
+        await self.wait_until_ready()
+        self.outcomes = await run_scenarios(self.bridges[0].cluster.socket, self.names, self.terminal, hold=self.hold)
+        failed = [outcome.name for outcome in self.outcomes if outcome.state == "failed"]
         if failed:
-            raise Failed(f"Failed: {', '.join(failed)}.")
+            raise StartupError(f"Failed: {', '.join(failed)}.")
 
 
-async def play_all(socket: str, names: Sequence[str], terminal: Terminal, *, hold: bool = False) -> list[Score]:
-    """Run scenarios one after another on the bridge at ``socket``. If this is cancelled, it cancels the scenario, and
-    waits until everything is put back. With ``hold``, each final state stays until Enter is pressed."""
-    scores = []
+async def run_scenarios(
+    socket: str, names: Sequence[str], terminal: Terminal, *, hold: bool = False
+) -> list[ScenarioOutcome]:
+    """Run scenarios in order on the bridge at ``socket``.
+
+    Canceling this coroutine cancels the current scenario and waits for the lab to reset. With ``hold``, each final
+    state is kept
+    until the user presses Enter.
+    """
+    outcomes = []
     for name in names:
-        score = await _play(socket, name, terminal, hold)
-        scores.append(score)
-        if score.state == "cancelled":
+        outcome = await _run_one(socket, name, terminal, hold)
+        outcomes.append(outcome)
+        if outcome.state == "cancelled":
             break
-    return scores
+    return outcomes
 
 
-async def _play(socket: str, name: str, terminal: Terminal, hold: bool) -> Score:
-    letting_go: list[asyncio.Task[None]] = []
-    teller = RunPrinter(terminal)
+async def _run_one(socket: str, name: str, terminal: Terminal, hold: bool) -> ScenarioOutcome:
+    reset_tasks: list[asyncio.Task[None]] = []
+    printer = RunPrinter(terminal)
 
-    def tell(play: ScenarioRun) -> None:
-        teller(play)
-        if play.state == "holding" and not letting_go:
-            letting_go.append(asyncio.create_task(_let_go(player)))
+    def on_update(run: ScenarioRun) -> None:
+        printer(run)
+        if run.state == "holding" and not reset_tasks:
+            reset_tasks.append(asyncio.create_task(_reset_on_enter(client)))
 
     try:
-        async with Player(socket) as player:
-            await _ready(player, name)
-            play = asyncio.create_task(player.play(name, tell, hold=hold))
+        async with ScenarioClient(socket) as client:
+            await _wait_until_runnable(client, name)
+            run_task = asyncio.create_task(client.run_scenario(name, on_update, hold=hold))
             try:
-                ended: ScenarioRun = await asyncio.shield(play)
+                final_run: ScenarioRun = await asyncio.shield(run_task)
             except asyncio.CancelledError:
-                terminal.say("  Canceling and resetting the lab …")
-                await player.cancel()
-                ended = await play
-            return Score(name, ended.state, ended.message)
-    except CannotPlay as error:
-        terminal.say(f"\n{name}\n  REFUSED  {error}")
-        return Score(name, "refused", str(error))
+                terminal.print_line("  Canceling and resetting the lab …")
+                await client.cancel()
+                final_run = await run_task
+            return ScenarioOutcome(name, final_run.state, final_run.message)
+    except ScenarioUnavailableError as error:
+        terminal.print_line(f"\n{name}\n  REFUSED  {error}")
+        return ScenarioOutcome(name, "refused", str(error))
     finally:
-        for task in letting_go:
+        for task in reset_tasks:
             task.cancel()
-        await asyncio.gather(*letting_go, return_exceptions=True)
+        await asyncio.gather(*reset_tasks, return_exceptions=True)
 
 
-async def _let_go(player: Player) -> None:
-    await entered()
-    await player.put_back()
+async def _reset_on_enter(client: ScenarioClient) -> None:
+    await wait_for_enter()
+    await client.reset()
 
 
-async def _ready(player: Player, name: str) -> None:
-    """Wait for some time until the scenario can start. If it still cannot, the bridge says why."""
+async def _wait_until_runnable(client: ScenarioClient, name: str) -> None:
+    """Wait until the scenario can start. After a timeout, return anyway so that the bridge reports the reason."""
     try:
-        async with asyncio.timeout(READY):
-            await player.known(
+        async with asyncio.timeout(READY_TIMEOUT_SECONDS):
+            await client.wait_for_topic(
                 lambda value: (
                     bool(value.available) and (name not in value.available or not value.available[name].blocked_reason)
                 )

@@ -13,10 +13,10 @@ from zkbridge.lab.commands import SupervisorCommands
 from zkbridge.lab.faults import FaultInjector
 from zkbridge.lab.links import parse_process_number
 from zkbridge.lab.network import Network, RelayError
-from zkbridge.lab.node_programs import NodeMaker
+from zkbridge.lab.node_programs import NodeFactory
 from zkbridge.lab.servers import LabServers
 from zkbridge.lab.variants import CHAIN
-from zkbridge.launcher.process_log import Writer
+from zkbridge.launcher.process_log import ProcessLogWriter
 from zkbridge.launcher.run_dir import RunDirectory
 from zkbridge.launcher.supervisor import Program, Supervisor
 from zkbridge.protocol.base import CommandError, Problem
@@ -40,11 +40,11 @@ class LabSupervisor(Supervisor):
     ``network`` is None if the platform does not support network faults.
     """
 
-    def __init__(self, run_dir: RunDirectory, records: Writer, network: Network | None = None) -> None:
+    def __init__(self, run_dir: RunDirectory, records: ProcessLogWriter, network: Network | None = None) -> None:
         super().__init__(run_dir, records)
         self.endpoint = str(run_dir.sockets / "supervisor.sock")
         self.network = network
-        self.nodes: NodeMaker | None = None
+        self.nodes: NodeFactory | None = None
         self.servers: LabServers | None = None
         self.faults = FaultInjector(self, network)
         # Servers that are being wiped or removed. Only that operation may start them.
@@ -78,7 +78,7 @@ class LabSupervisor(Supervisor):
             await writer.drain()
         writer.close()
 
-    def exited(self, name: str) -> None:
+    def process_exited(self, name: str) -> None:
         self.faults.on_exited(name)
 
     async def add_nodes(self, count: int, variant: str = CHAIN.name) -> list[str]:
@@ -88,7 +88,7 @@ class LabSupervisor(Supervisor):
             CommandError: The limit would be exceeded, the variant is unknown, or no node could be started.
         """
         async with self._node_lock:
-            programs = self._node_factory.next(len(self.names("node")), count, self.network, variant)
+            programs = self._node_factory.create(len(self.names("node")), count, self.network, variant)
             await self._add_to_network(programs)
             started: list[str] = []
             try:
@@ -107,7 +107,7 @@ class LabSupervisor(Supervisor):
         """Restart an exited node under the same name. Raise `CommandError` if it is running or the lab is full."""
         async with self._node_lock:
             program = self._find_exited(name, "node")
-            program = self._node_factory.again(program, len(self.names("node")), self.network)
+            program = self._node_factory.recreate(program, len(self.names("node")), self.network)
             await self._add_to_network([program])
             try:
                 self.launch(program)
@@ -124,7 +124,7 @@ class LabSupervisor(Supervisor):
             # A process that was just killed may not have exited yet.
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(EXIT_TIMEOUT_SECONDS):
-                    await self.ended(name)
+                    await self.wait_for_exit(name)
         return self.restart(name)
 
     def restart(self, name: str) -> str:
@@ -134,7 +134,7 @@ class LabSupervisor(Supervisor):
         return name
 
     def _find_exited(self, name: str, kind: str) -> Program:
-        """Return the program of an exited process. Raise `Refused` if it is still running."""
+        """Return the program of an exited process. Raise `CommandError` if it is still running."""
         program = self.find(name)
         if program.kind != kind:
             raise CommandError(f"no-such-{kind}", f"{name} is not a {kind}.")
@@ -145,7 +145,7 @@ class LabSupervisor(Supervisor):
         return program
 
     @property
-    def _node_factory(self) -> NodeMaker:
+    def _node_factory(self) -> NodeFactory:
         if self.nodes is None:
             raise CommandError("no-lab", "This supervisor has no nodes.")
         return self.nodes

@@ -1,1 +1,5 @@
-"""Starts and watches processes, for the commands serve and demo."""
+"""Start and supervise the processes of the ``serve``, ``trace`` and ``demo`` commands.
+
+`site` launches the bridges and the web process, `supervisor` restarts and stops processes, and `run_dir` manages each
+run's files.
+"""

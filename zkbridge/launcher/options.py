@@ -8,7 +8,7 @@ from collections.abc import Collection
 PORT_RANGE = range(1, 65_536)
 
 
-class BadOption(ValueError):
+class OptionError(ValueError):
     """An option has an invalid value. The message names the option, the value and what is allowed."""
 
 
@@ -22,14 +22,14 @@ def read_text(flag: str, flag_value: str) -> str:
 
 
 def read_integer(flag: str, flag_value: str, allowed: Collection[int], default: int) -> int:
-    """Return the flag's value, or else its variable's, or else ``default``. Raise `BadOption` if it is invalid."""
+    """Return the flag's value, or else its variable's, or else ``default``. Raise `OptionError` if it is invalid."""
     text = read_text(flag, flag_value)
     source = flag if flag_value.strip() else get_variable_name(flag)
     return parse_integer(source, text, allowed) if text else default
 
 
 def parse_integer(source: str, text: str, allowed: Collection[int]) -> int:
-    """Parse the value of the flag or variable ``source``. Raise `BadOption` if it is not in ``allowed``."""
+    """Parse the value of the flag or variable ``source``. Raise `OptionError` if it is not in ``allowed``."""
     if text.isascii() and text.isdigit() and len(text) < 10 and int(text) in allowed:
         return int(text)
     if isinstance(allowed, range):
@@ -39,4 +39,4 @@ def parse_integer(source: str, text: str, allowed: Collection[int]) -> int:
     message = f"{source} must be {expected}, not {text[:40]!r}."
     if text.startswith("tcp://"):
         message += " Kubernetes sets this variable for a Service of the same name; set enableServiceLinks to false."
-    raise BadOption(message)
+    raise OptionError(message)

@@ -1,4 +1,4 @@
-"""Writes and follows the file of records, to which all processes of a lab add lines."""
+"""Write and follow the process log, a JSON Lines file that all processes of a run append to."""
 
 from __future__ import annotations
 
@@ -11,18 +11,16 @@ import msgspec
 
 from zkbridge.model.process_log import ProcessRecord, decode_record, encode_record
 
-log = logging.getLogger(__name__)
+logger = logging.getLogger(__name__)
 
-CHUNK = 1 << 20
-"""Bytes read at a time. A reader that is far behind needs several calls."""
+# A reader that is further behind than this needs several calls to catch up.
+READ_CHUNK_BYTES = 1 << 20
 
-LONGEST = 1 << 16
-"""Bytes of the longest line that can be a record."""
+MAX_LINE_BYTES = 1 << 16
 
 
-class Writer:
-    """Adds records. Each is a single write to a file that is opened for appending, so lines of several processes never
-    mix."""
+class ProcessLogWriter:
+    """Append records. Each is one write in append mode, so lines from different processes never interleave."""
 
     def __init__(self, path: Path | str) -> None:
         self._file = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
@@ -34,28 +32,28 @@ class Writer:
         os.close(self._file)
 
 
-class Tail:
-    """Follows the file from its beginning. The file need not exist yet."""
+class ProcessLogReader:
+    """Follow the process log from its beginning. The file need not exist yet."""
 
     def __init__(self, path: Path | str) -> None:
         self._path = path
         self._file: BinaryIO | None = None
-        self._rest = b""
+        self._partial_line = b""
 
     def read_new(self) -> list[ProcessRecord]:
-        """The records since the last call; [] if there are none. Never blocks.
+        """Return the records written since the last call, without blocking.
 
-        A last line without a newline waits for the next call. A line that is not a record is logged and skipped.
+        An incomplete last line is kept for the next call. An invalid line is logged and skipped.
         """
         if self._file is None:
             try:
                 self._file = open(self._path, "rb", buffering=0)  # noqa: SIM115 - kept open between calls
             except FileNotFoundError:
                 return []
-        *lines, self._rest = (self._rest + self._file.read(CHUNK)).split(b"\n")
-        if len(self._rest) > LONGEST:
-            log.warning("%s: dropped %d bytes without a newline", self._path, len(self._rest))
-            self._rest = b""
+        *lines, self._partial_line = (self._partial_line + self._file.read(READ_CHUNK_BYTES)).split(b"\n")
+        if len(self._partial_line) > MAX_LINE_BYTES:
+            logger.warning("%s: dropped %d bytes without a newline", self._path, len(self._partial_line))
+            self._partial_line = b""
         return [record for line in lines if line and (record := self._decode(line)) is not None]
 
     def close(self) -> None:
@@ -67,5 +65,5 @@ class Tail:
         try:
             return decode_record(line)
         except (msgspec.DecodeError, UnicodeDecodeError) as error:
-            log.warning("%s: skipped an invalid record: %s", self._path, error)
+            logger.warning("%s: skipped an invalid record: %s", self._path, error)
             return None

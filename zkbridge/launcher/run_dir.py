@@ -1,13 +1,15 @@
-"""Run directories: each supervisor has one of its own, and holds a lock on it for as long as it lives.
+"""Run directories. Each supervisor has its own and holds a lock on it while it lives.
 
     .run/<name>/  lock  processes  lab.json  records.jsonl  logs/  server-N/  web/  *.sock
     .run/kept-<port>/  held  web/  alerts/
 
-The lock, a file that holds its owner's pid, goes with its process, however that ends. A directory whose lock nobody
-holds was left behind: `sweep` ends the processes that its registry names, and removes it.
+The lock file contains its owner's pid, and the lock is released however the process exits. An unlocked directory is
+therefore
+abandoned: `remove_abandoned` kills the processes in its registry and deletes it.
 
-What the web process of a cluster that exists keeps (people, tokens, the audit log) outlives its run, in a directory of
-the port: whoever starts anew has the same address, and finds the same people.
+When Zooscope monitors an existing cluster, the web process's state (users, tokens, the audit log) outlives the run. It
+is stored
+per port, so that a restart on the same address finds the same users.
 """
 
 from __future__ import annotations
@@ -29,52 +31,51 @@ import psutil
 BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 
 
-class Started(msgspec.Struct, frozen=True):
-    """A process and its start, as `start_of` gives it."""
+class ProcessIdentity(msgspec.Struct, frozen=True):
+    """A pid with its start time from `read_start_time`, which together identify a process."""
 
     name: str
     pid: int
     start: str
 
 
-class Registry:
-    """Which processes a supervisor started, kept on disk so that they can be found when it did not end them itself.
+class ProcessRegistry:
+    """The processes that a supervisor started, stored on disk so that they can be found after it crashes.
 
-    A file of `Started`, one JSON line each.
-
-    A pid alone proves nothing, since it may belong to another process by now: the registry keeps each process's start
-    too.
+    The file has one `ProcessIdentity` per line, as JSON. It includes start times because pids are reused.
     """
 
     def __init__(self, path: Path) -> None:
         self.path = path
 
     def add(self, name: str, pid: int) -> None:
-        """Record a process, directly after its start. A process that has already ended is left out."""
-        start = start_of(pid)
+        """Record a process right after it has started, unless it has already exited."""
+        start = read_start_time(pid)
         if start:
             with self.path.open("ab") as file:
-                file.write(msgspec.json.encode(Started(name, pid, start)) + b"\n")
+                file.write(msgspec.json.encode(ProcessIdentity(name, pid, start)) + b"\n")
 
-    def alive(self) -> list[Started]:
-        """The recorded processes that still run. A new process with an old pid does not count."""
-        return [started for started in self._read() if start_of(started.pid) == started.start]
+    def list_alive(self) -> list[ProcessIdentity]:
+        """Return the recorded processes that are still running, ignoring reused pids."""
+        return [process for process in self._read() if read_start_time(process.pid) == process.start]
 
-    def _read(self) -> Iterable[Started]:
+    def _read(self) -> Iterable[ProcessIdentity]:
         with contextlib.suppress(FileNotFoundError):
             for line in self.path.read_bytes().splitlines():
                 with contextlib.suppress(msgspec.DecodeError):
-                    yield msgspec.json.decode(line, type=Started)
+                    yield msgspec.json.decode(line, type=ProcessIdentity)
 
 
-def start_of(pid: int) -> str:
-    """A text that identifies the process with this pid; '' if there is none or only a zombie. On Linux it is the boot
-    and the clock ticks since then, so changes of the clock do not matter."""
+def read_start_time(pid: int) -> str:
+    """Return an opaque start time for a process, or '' if it does not exist or is a zombie.
+
+    On Linux this is the boot ID and the clock ticks since boot, so it is unaffected by clock changes.
+    """
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-        # A process whose first thread has ended is called a zombie while others of its threads still hold its ports.
-        ended = fields[0] == "X" or fields[0] == "Z" and int(fields[17]) <= 1
-        return "" if ended else f"{BOOT_ID.read_text().strip()}:{fields[19]}"
+        # A process shows as a zombie once its main thread exits, even while other threads still hold its ports.
+        has_exited = fields[0] == "X" or fields[0] == "Z" and int(fields[17]) <= 1
+        return "" if has_exited else f"{BOOT_ID.read_text().strip()}:{fields[19]}"
     except ProcessLookupError:
         return ""
     except OSError:
@@ -87,136 +88,153 @@ def start_of(pid: int) -> str:
         return ""
 
 
-def end(processes: Iterable[Started], number: signal.Signals = signal.SIGKILL) -> list[Started]:
-    """Send a signal to those processes that still run. Returns them."""
-    ended = []
-    for started in processes:
-        if start_of(started.pid) == started.start:
+def signal_processes(
+    processes: Iterable[ProcessIdentity], signal_number: signal.Signals = signal.SIGKILL
+) -> list[ProcessIdentity]:
+    """Signal those of ``processes`` that are still running, and return them."""
+    signaled = []
+    for process in processes:
+        if read_start_time(process.pid) == process.start:
             with contextlib.suppress(ProcessLookupError, PermissionError):
-                os.kill(started.pid, number)
-                ended.append(started)
-    return ended
+                os.kill(process.pid, signal_number)
+                signaled.append(process)
+    return signaled
 
 
-LONGEST_SOCKET = 100
-"""Bytes of the path of a Unix socket. The limit of the system is 104 to 108."""
+# The operating system's limit is 104 to 108 bytes.
+MAX_SOCKET_PATH_BYTES = 100
 
-HELD = "held"
-"""The file in a kept directory that is locked by its run."""
+# A run locks this file in the persistent state directory that it uses.
+STATE_LOCK_FILE = "held"
 
-ELSEWHERE = "Set ZOOSCOPE_HOME to another directory."
+HOME_HINT = "Set ZOOSCOPE_HOME to another directory."
 
-KEPT_LOGS = 5
-"""How many folders with logs of failed runs are kept."""
+# The logs of this many failed runs are retained.
+MAX_FAILED_RUNS = 5
 
 
-class BadHome(Exception):
-    """Raised if run directories cannot be created there. The text says why."""
+class DataDirectoryError(Exception):
+    """The data directory cannot be used."""
 
 
 class RunDirectory:
-    """Made by `create`. ``sockets`` is a folder with a name that is short enough for Unix sockets."""
+    """A locked run directory, returned by `create`. ``sockets`` is a directory with a path short enough for Unix
+    sockets.
+    """
 
     def __init__(self, path: Path, lock: int) -> None:
         self.path = path
         self._lock = lock
-        self._held: int | None = None
-        self.registry = Registry(path / "processes")
+        self._state_lock: int | None = None
+        self.registry = ProcessRegistry(path / "processes")
         self.logs = path / "logs"
         self.web = path / "web"
         self.sockets = path
         self.logs.mkdir(mode=0o700)
         self.web.mkdir(mode=0o700)
-        if len(os.fsencode(path / "supervisor.sock")) > LONGEST_SOCKET:
+        if len(os.fsencode(path / "supervisor.sock")) > MAX_SOCKET_PATH_BYTES:
             self.sockets = Path(tempfile.mkdtemp(prefix="zooscope-"))
             (path / "sockets").write_text(str(self.sockets))
 
-    def keep_web(self, port: int) -> None:
-        """Keep the files of the web process where the next run with ``port`` finds them. Raise `BadHome` if another run
-        uses them, with the same port on another address."""
-        kept = self.path.parent / f"kept-{port}"
+    def use_persistent_state(self, port: int) -> None:
+        """Store the web process's files where the next run on ``port`` will find them.
+
+        Raises:
+            DataDirectoryError: The directory is unusable, or a run on the same port of another address has locked it.
+        """
+        state_dir = self.path.parent / f"kept-{port}"
         try:
-            kept.mkdir(mode=0o700, exist_ok=True)
-            held = os.open(kept / HELD, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
-            fcntl.flock(held, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            (kept / "web").mkdir(mode=0o700, exist_ok=True)
+            state_dir.mkdir(mode=0o700, exist_ok=True)
+            state_lock = os.open(state_dir / STATE_LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+            fcntl.flock(state_lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            (state_dir / "web").mkdir(mode=0o700, exist_ok=True)
         except BlockingIOError:
-            text = f"Another Zooscope instance is using {kept}. Use a different --port or ZOOSCOPE_HOME."
-            raise BadHome(text) from None
+            message = f"Another Zooscope instance is using {state_dir}. Use a different --port or ZOOSCOPE_HOME."
+            raise DataDirectoryError(message) from None
         except OSError as error:
-            raise BadHome(f"Cannot store the database in {kept}: {error.strerror}. {ELSEWHERE}") from None
+            raise DataDirectoryError(
+                f"Cannot store the database in {state_dir}: {error.strerror}. {HOME_HINT}"
+            ) from None
         self.web.rmdir()
-        self.web, self._held = kept / "web", held
+        self.web = state_dir / "web"
+        self._state_lock = state_lock
 
     def remove(self, keep_logs: bool = False) -> None:
-        """Delete everything except kept files, and with ``keep_logs`` also not the logs. Its processes must have
-        ended."""
+        """Delete the run's files, optionally except the logs. All its processes must have exited."""
         _delete(self.path, keep_logs)
-        for file in (self._lock, self._held):
+        for file in (self._lock, self._state_lock):
             if file is not None:
                 os.close(file)
 
 
-def create(home: Path, kind: str) -> tuple[RunDirectory, list[Started]]:
-    """A new run directory under ``home``, whose name begins with ``kind``. First it ends and removes what dead
-    supervisors have left. Also returns the processes that it ended. Raises `BadHome`."""
+def create(home: Path, kind: str) -> tuple[RunDirectory, list[ProcessIdentity]]:
+    """Clean up abandoned runs under ``home``, and create a run directory whose name starts with ``kind``.
+
+    Returns:
+        The directory, and the leftover processes that were killed.
+
+    Raises:
+        DataDirectoryError: ``home`` cannot be used.
+    """
     home = home.absolute()
     if not str(home).isprintable():
-        raise BadHome(f"The data directory {str(home)!r} contains unprintable characters. {ELSEWHERE}")
+        raise DataDirectoryError(f"The data directory {str(home)!r} contains unprintable characters. {HOME_HINT}")
     try:
         home.mkdir(mode=0o700, parents=True, exist_ok=True)
         return _create(home, kind)
     except OSError as error:
-        text = f"Cannot use the data directory {home}: {error.strerror}. {ELSEWHERE}"
-        raise BadHome(text) from None
+        message = f"Cannot use the data directory {home}: {error.strerror}. {HOME_HINT}"
+        raise DataDirectoryError(message) from None
 
 
-def _create(home: Path, kind: str) -> tuple[RunDirectory, list[Started]]:
-    with _locked(home / ".lock"):
-        ended = sweep(home)
+def _create(home: Path, kind: str) -> tuple[RunDirectory, list[ProcessIdentity]]:
+    with _hold_lock(home / ".lock"):
+        killed = remove_abandoned(home)
         path = home / f"{kind}-{time.strftime('%Y%m%d-%H%M%S')}-{secrets.token_hex(2)}"
         path.mkdir(mode=0o700)
         lock = os.open(path / "lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         os.write(lock, b"%d\n" % os.getpid())
-    return RunDirectory(path, lock), ended
+    return RunDirectory(path, lock), killed
 
 
-def sweep(home: Path) -> list[Started]:
-    """Clean up after supervisors that were killed. Returns the processes that it ended. Living supervisors have a lock
-    and are left alone. Only `create` should call this, unless nobody else creates directories."""
-    ended: list[Started] = []
-    failed = []
+def remove_abandoned(home: Path) -> list[ProcessIdentity]:
+    """Clean up after supervisors that were killed, and return the leftover processes that this killed.
+
+    The caller must ensure that no run directory is being created at the same time, as `create` does.
+    """
+    killed: list[ProcessIdentity] = []
+    failed_runs = []
     for path in sorted(home.iterdir()):
         if not (path / "lock").exists():
             if (path / "logs").is_dir():
-                failed.append(path)
+                failed_runs.append(path)
             continue
         with contextlib.suppress(BlockingIOError, PermissionError):
             lock = os.open(path / "lock", os.O_RDWR | os.O_CLOEXEC)
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                registry = Registry(path / "processes")
-                ended += end(registry.alive())
-                _wait_until_gone(registry)
+                registry = ProcessRegistry(path / "processes")
+                killed += signal_processes(registry.list_alive())
+                _wait_until_exited(registry)
                 _delete(path, keep_logs=False)
             finally:
                 os.close(lock)
-    for path in failed[:-KEPT_LOGS]:
+    for path in failed_runs[:-MAX_FAILED_RUNS]:
         _delete(path, keep_logs=False)
-    return ended
+    return killed
 
 
-def running(home: Path) -> list[Path]:
-    """Run directories of living supervisors, the latest last."""
+def list_running(home: Path) -> list[Path]:
+    """Return the run directories of live supervisors, oldest first."""
     return [lock.parent for lock in sorted(home.glob("*/lock")) if _is_locked(lock)]
 
 
-def webs(home: Path) -> tuple[list[Path], bool]:
-    """The directories of web processes, and whether they run: if none does, these are those that were left or kept."""
-    found = sorted(path.parent for path in home.glob("*/web/secret-key"))
-    alive = [web for web in found if _is_locked(web.parent / "lock") or _is_locked(web.parent / HELD)]
-    return alive or found, bool(alive)
+def find_web_dirs(home: Path) -> tuple[list[Path], bool]:
+    """Return the state directories of running web processes and True, or else all remaining ones and False."""
+    web_dirs = sorted(path.parent for path in home.glob("*/web/secret-key"))
+    live_dirs = [web for web in web_dirs if _is_locked(web.parent / "lock") or _is_locked(web.parent / STATE_LOCK_FILE)]
+    return live_dirs or web_dirs, bool(live_dirs)
 
 
 def _is_locked(path: Path) -> bool:
@@ -231,16 +249,16 @@ def _is_locked(path: Path) -> bool:
     return False
 
 
-def sockets(path: Path) -> Path:
-    """The folder of the Unix sockets for the run at ``path``."""
+def get_socket_dir(path: Path) -> Path:
+    """Return the Unix socket directory of the run at ``path``."""
     with contextlib.suppress(OSError):
         return Path((path / "sockets").read_text())
     return path
 
 
-def _wait_until_gone(registry: Registry) -> None:
+def _wait_until_exited(registry: ProcessRegistry) -> None:
     deadline = time.monotonic() + 5
-    while registry.alive() and time.monotonic() < deadline:
+    while registry.list_alive() and time.monotonic() < deadline:
         time.sleep(0.02)
 
 
@@ -261,8 +279,8 @@ def _delete(path: Path, keep_logs: bool) -> None:
 
 
 @contextlib.contextmanager
-def _locked(path: Path) -> Iterator[None]:
-    """Hold ``path`` for the time of the block: two starts at once must not sweep each other's new directory."""
+def _hold_lock(path: Path) -> Iterator[None]:
+    """Lock ``path``, so that concurrent starts do not remove each other's new directory."""
     file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         fcntl.flock(file, fcntl.LOCK_EX)

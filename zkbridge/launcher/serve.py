@@ -6,8 +6,8 @@ import asyncio
 import os
 import time
 
-from zkbridge.launcher.readiness import statuses
-from zkbridge.launcher.site import DATABASE, Site, Watched
+from zkbridge.launcher.readiness import follow_status
+from zkbridge.launcher.site import DATABASE_VARIABLE, BridgeSpec, Site
 from zkbridge.protocol.status import SERVED_STATES, MirrorStatus, Status
 
 # A problem that was seen within this time is not reported again, unless the state changed in between.
@@ -20,23 +20,23 @@ RECOVERY_HOLD_SECONDS = 10.0
 class Serve(Site):
     """Monitor existing clusters."""
 
-    async def steps(self) -> None:
+    async def start_and_serve(self) -> None:
         await self.start_bridges(*self.start_helpers())
-        reporters = [asyncio.create_task(self._report_status(watched)) for watched in self.watched]
+        reporters = [asyncio.create_task(self._report_status(bridge)) for bridge in self.bridges]
         try:
             await self.start_web()
-            self.terminal.step("web", f"listening on {self.address.own}")
+            self.terminal.print_step("web", f"listening on {self.address.direct_origin}")
             self.print_links()
-            read_only = [watched.cluster.title for watched in self.watched if not watched.cluster.allow_changes]
-            if len(self.watched) == 1 and read_only:
-                self.terminal.say("\n  Read-only mode. To enable writes, restart with --allow-changes.")
+            read_only = [bridge.cluster.title for bridge in self.bridges if not bridge.cluster.allow_changes]
+            if len(self.bridges) == 1 and read_only:
+                self.terminal.print_line("\n  Read-only mode. To enable writes, restart with --allow-changes.")
             elif read_only:
-                self.terminal.say(
+                self.terminal.print_line(
                     f"\n  Read-only clusters: {', '.join(read_only)}. To enable writes, set allow_changes for them."
                 )
-            if DATABASE not in os.environ:
-                self.terminal.say(f"\n  Users, API tokens and the audit log are stored in {self.run_dir.web}.")
-            self.terminal.say("\n  Press Ctrl-C to stop.\n")
+            if DATABASE_VARIABLE not in os.environ:
+                self.terminal.print_line(f"\n  Users, API tokens and the audit log are stored in {self.run_dir.web}.")
+            self.terminal.print_line("\n  Press Ctrl-C to stop.\n")
             await asyncio.gather(*reporters)
         finally:
             for reporter in reporters:
@@ -46,19 +46,19 @@ class Serve(Site):
         """Start the processes that the bridge depends on, and return the bridge's arguments for them."""
         return []
 
-    async def _report_status(self, watched: Watched) -> None:
+    async def _report_status(self, bridge: BridgeSpec) -> None:
         """Print the changes of a bridge's connection state."""
         status_filter = StatusFilter()
-        label = "bridge" if len(self.watched) == 1 else watched.cluster.name
+        label = "bridge" if len(self.bridges) == 1 else bridge.cluster.name
         latest: Status | None = None
 
         def report() -> None:
             if latest is not None and (message := status_filter.update(latest, time.monotonic())):
-                self.terminal.step(label, message)
+                self.terminal.print_step(label, message)
 
         async def receive() -> None:
             nonlocal latest
-            async for status in statuses(watched.cluster.socket):
+            async for status in follow_status(bridge.cluster.socket):
                 latest = status
                 report()
 
@@ -75,9 +75,9 @@ class Trace(Serve):
     """Monitor one cluster, and trace the clients that connect through the tracing proxy."""
 
     def start_helpers(self) -> list[str]:
-        bridge_arguments = self.start_tracing_proxy(self.watched[0].cluster.zookeeper)
-        self.terminal.step("trace", f"clients can connect to {self.clients_at}")
-        self.terminal.say(
+        bridge_arguments = self.start_tracing_proxy(self.bridges[0].cluster.zookeeper)
+        self.terminal.print_step("trace", f"clients can connect to {self.trace_address}")
+        self.terminal.print_line(
             "\n  ZooKeeper sees traced clients as coming from Zooscope's IP address, which"
             "\n  affects 'ip:' ACLs and maxClientCnxns. Anyone who can reach the proxy has the"
             "\n  same access as a client that connects to ZooKeeper from this host.\n"
@@ -100,7 +100,7 @@ class StatusFilter:
         if self._is_recovery_pending(status.state, now_seconds):
             return None
         self._has_been_live = status.state == "live" or (self._has_been_live and status.state in SERVED_STATES)
-        message = describe(status)
+        message = format_status(status)
         self._last_seen_seconds = {
             seen_message: seen_seconds
             for seen_message, seen_seconds in self._last_seen_seconds.items()
@@ -122,7 +122,7 @@ class StatusFilter:
         return now_seconds - self._live_since_seconds < RECOVERY_HOLD_SECONDS
 
 
-def describe(status: Status) -> str:
+def format_status(status: Status) -> str:
     """Format the state of the bridge's connection as one line."""
     if status.state == "no-quorum" and status.problem is not None:
         return f"{status.problem.message} {status.problem.hint}".rstrip()

@@ -1,4 +1,4 @@
-"""Prints one line for each step to the terminal."""
+"""Terminal output and input for the launcher's commands."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ from typing import TextIO
 
 
 class Terminal:
-    """Prints lines. If the terminal was closed, this is not an error, because the processes must still be ended."""
+    """Print progress. A closed terminal is not an error, because the processes must still be shut down."""
 
     def __init__(self, out: TextIO = sys.stdout) -> None:
         self._out = out
-        self._began = time.monotonic()
+        self._started_at = time.monotonic()
         self._interactive = self._is_terminal()
 
-    def gone(self) -> bool:
-        """Whether this was a terminal that somebody has closed."""
+    def is_closed(self) -> bool:
+        """Return whether the output was an interactive terminal that has since been closed."""
         return self._interactive and not self._is_terminal()
 
     def _is_terminal(self) -> bool:
@@ -26,24 +26,26 @@ class Terminal:
             return self._out.isatty()
         return False
 
-    def step(self, name: str, text: str) -> None:
-        """Print that something is ready or has changed, with the seconds since the start."""
-        time_taken = f" {time.monotonic() - self._began:5.1f} s" if len(text) <= 58 else ""
-        self.say(f"  {name:<8} {text:<58}{time_taken}".rstrip())
+    def print_step(self, name: str, text: str) -> None:
+        """Print a status line with the seconds since startup."""
+        elapsed = f" {time.monotonic() - self._started_at:5.1f} s" if len(text) <= 58 else ""
+        self.print_line(f"  {name:<8} {text:<58}{elapsed}".rstrip())
 
-    def say(self, text: str = "") -> None:
+    def print_line(self, text: str = "") -> None:
         with contextlib.suppress(OSError, ValueError):
             print(text, file=self._out, flush=True)
 
 
-async def entered() -> None:
-    """Return when somebody pressed Enter, or if no input is possible. It uses no thread, which would keep the command
-    from ending."""
+async def wait_for_enter() -> None:
+    """Wait until the user presses Enter, or return immediately if there is no interactive input.
+
+    This avoids a reader thread, which would keep the process from exiting.
+    """
     loop = asyncio.get_running_loop()
     ready = asyncio.Event()
     try:
         loop.add_reader(sys.stdin, ready.set)
-    except (OSError, ValueError):  # a file, or closed: nobody types there
+    except (OSError, ValueError):  # Standard input is a regular file or closed.
         return
     try:
         await ready.wait()

@@ -14,7 +14,7 @@ from dashboard.live.bridge_connection import BridgeConnection, CallFailed
 from dashboard.management.base import get_audit_actor
 from dashboard.management.find_run import RunCommand
 from dashboard.models import AuditEntry
-from zkbridge.launcher.site import NAME
+from zkbridge.launcher.site import CONFIG_FILE
 from zkbridge.protocol.calls import ACCEPT
 from zkbridge.protocol.clusters import Cluster
 
@@ -30,7 +30,7 @@ class Command(RunCommand):
         parser.add_argument("cluster", nargs="?", default="", help="cluster name; required if there are several")
 
     def handle(self, *, cluster: str, **_: Any) -> None:
-        watched = settings.RUN / NAME
+        watched = settings.RUN / CONFIG_FILE
         known = {
             one.name: one for one in (clusters.read_config_file(watched) if watched.exists() else settings.CLUSTERS)
         }

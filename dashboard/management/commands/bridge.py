@@ -106,7 +106,7 @@ class Command(ZooscopeCommand):
             asyncio.run(main())
         except (
             connect_string.ConnectStringError,
-            options.BadOption,
+            options.OptionError,
             ConfigError,
             BadSetting,
             description.NoLabError,

@@ -8,7 +8,7 @@ from django.core.management.base import CommandParser
 from dashboard.management import start
 from dashboard.management.start import Maker, SiteCommand
 from zkbridge.lab import java
-from zkbridge.lab.demo import MOST_NODES, Demo
+from zkbridge.lab.demo import MAX_NODES, Demo
 from zkbridge.lab.servers import ENSEMBLE_SIZES
 from zkbridge.launcher import options
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, PREVIEW_BYTES_RANGE, ConfigError, reject_cluster_variables
@@ -33,7 +33,7 @@ class Command(SiteCommand):
         super().add_arguments(parser)
         sizes = ", ".join(map(str, ENSEMBLE_SIZES))
         start.add_option(parser, "--servers", "N", f"number of ZooKeeper servers: {sizes}", DEFAULT_SERVERS)
-        start.add_option(parser, "--nodes", "N", f"number of nodes: 0 to {MOST_NODES}", DEFAULT_NODES)
+        start.add_option(parser, "--nodes", "N", f"number of nodes: 0 to {MAX_NODES}", DEFAULT_NODES)
         start.add_trace_port_argument(parser)
         start.add_preview_argument(parser)
 
@@ -44,7 +44,7 @@ class Command(SiteCommand):
         # The preview size is the one cluster setting that the demo applies.
         reject_cluster_variables({**os.environ, "ZOOSCOPE_PREVIEW_BYTES": ""}, "in the demo", advice)
         servers = options.read_integer("--servers", arguments["servers"], ENSEMBLE_SIZES, DEFAULT_SERVERS)
-        nodes = options.read_integer("--nodes", arguments["nodes"], range(MOST_NODES + 1), DEFAULT_NODES)
+        nodes = options.read_integer("--nodes", arguments["nodes"], range(MAX_NODES + 1), DEFAULT_NODES)
         preview = options.read_integer(
             "--preview-bytes", arguments["preview_bytes"], PREVIEW_BYTES_RANGE, DEFAULT_PREVIEW_BYTES
         )

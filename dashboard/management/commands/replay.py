@@ -32,7 +32,7 @@ class Command(ZooscopeCommand):
             server = replay.create_server((page_start + replay.read_data(file) + page_end).encode(), listen_port)
         except replay.InvalidRecording as error:
             raise CommandError(f"{file}: {error}") from None
-        except (NotBuilt, options.BadOption) as error:
+        except (NotBuilt, options.OptionError) as error:
             raise CommandError(str(error)) from None
         except OSError as error:
             raise CommandError(f"{error.filename or f'Port {port}'}: {error.strerror}.") from None

@@ -11,7 +11,7 @@ from django.core.management.base import CommandError, CommandParser
 
 from dashboard.management.base import ZooscopeCommand
 from zkbridge.lab import description, java
-from zkbridge.lab.scenario_cli import ScenarioRuns, Score, play_all
+from zkbridge.lab.scenario_cli import ScenarioDemo, ScenarioOutcome, run_scenarios
 from zkbridge.lab.scenarios.engine import SCENARIOS
 from zkbridge.lab.scenarios.script import Scenario
 from zkbridge.launcher import readiness, run_dir, site
@@ -54,19 +54,19 @@ class Command(ZooscopeCommand):
             raise CommandError("--hold cannot be used with --all.")
         terminal = Terminal()
         wanted = [KNOWN[name]] if name else [*SCENARIOS]
-        scores: list[Score] = []
+        scores: list[ScenarioOutcome] = []
         for servers, here, socket in self._places(wanted, own):
             names = [scenario.name for scenario in here]
             if socket:
-                scores += asyncio.run(_interrupted(play_all(socket, names, terminal, hold=hold)))
+                scores += asyncio.run(_interrupted(run_scenarios(socket, names, terminal, hold=hold)))
             else:
                 scores += self._on_its_own(servers, names, terminal, hold)
             if any(score.state == "cancelled" for score in scores):
                 break
         if len(wanted) > 1:
-            terminal.say()
+            terminal.print_line()
             for score in scores:
-                terminal.say(f"  {score.state:<10} {score.name}")
+                terminal.print_line(f"  {score.state:<10} {score.name}")
         done = len(scores) == len(wanted) and {score.state for score in scores} == {"passed"}
         raise SystemExit(0 if done else 1)
 
@@ -84,37 +84,42 @@ class Command(ZooscopeCommand):
             places.append((size, [one for one in rest if one.suits == size], ""))
         return places
 
-    def _on_its_own(self, servers: int, names: list[str], terminal: Terminal, hold: bool) -> list[Score]:
+    def _on_its_own(self, servers: int, names: list[str], terminal: Terminal, hold: bool) -> list[ScenarioOutcome]:
         try:
             runtime = java.find()
             run, _ = run_dir.create(settings.HOME, "scenario")
             # No page is served there; the port only fills the place of one that is.
             address = site.listen("127.0.0.1", readiness.free_ports(1)[0], terminal)
-        except (java.JavaMissing, run_dir.BadHome, site.Failed, readiness.NoFreePort) as error:
+        except (
+            java.JavaMissingError,
+            run_dir.DataDirectoryError,
+            site.StartupError,
+            readiness.NoFreePortError,
+        ) as error:
             raise CommandError(str(error)) from None
-        terminal.say(f"Starting a temporary lab with {servers} server{'s' * (servers > 1)} and {NODES} nodes.")
+        terminal.print_line(f"Starting a temporary lab with {servers} server{'s' * (servers > 1)} and {NODES} nodes.")
 
-        async def main() -> list[Score]:
+        async def main() -> list[ScenarioOutcome]:
             manage = settings.BASE_DIR / "manage.py"
-            lab = ScenarioRuns(run, address, manage, runtime, servers, NODES, terminal, names, hold=hold)
+            lab = ScenarioDemo(run, address, manage, runtime, servers, NODES, terminal, names, hold=hold)
             await lab.run()
-            return lab.scores
+            return lab.outcomes
 
         return asyncio.run(main())
 
 
 def _demo() -> tuple[int, str]:
     """How many servers the latest demo that runs has, and its bridge's socket; (0, '') where none runs."""
-    for path in reversed(run_dir.running(settings.HOME)):
+    for path in reversed(run_dir.list_running(settings.HOME)):
         with contextlib.suppress(description.NoLabError):
             lab = description.read(path)
-            socket = run_dir.sockets(path) / "bridge.sock"
+            socket = run_dir.get_socket_dir(path) / "bridge.sock"
             if path.name.startswith("demo-") and socket.exists():
                 return len(lab.members), str(socket)
     return 0, ""
 
 
-async def _interrupted(work: Coroutine[Any, Any, list[Score]]) -> list[Score]:
+async def _interrupted(work: Coroutine[Any, Any, list[ScenarioOutcome]]) -> list[ScenarioOutcome]:
     """``work``, cancelled by Ctrl-C and SIGTERM rather than broken off."""
     task = asyncio.ensure_future(work)
     loop = asyncio.get_running_loop()

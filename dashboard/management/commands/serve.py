@@ -6,7 +6,7 @@ from django.core.management.base import CommandParser
 
 from dashboard.management import start
 from dashboard.management.start import Maker, SiteCommand
-from zkbridge.launcher.process_log import Writer
+from zkbridge.launcher.process_log import ProcessLogWriter
 from zkbridge.launcher.serve import Serve
 from zkbridge.launcher.supervisor import Supervisor
 
@@ -33,5 +33,5 @@ class Command(SiteCommand):
     def prepare(self, **arguments: Any) -> Maker:
         clusters = start.chosen(**arguments)
         return lambda run, address, manage, terminal: Serve(
-            Supervisor(run, Writer(run.path / "records.jsonl")), address, manage, clusters, terminal
+            Supervisor(run, ProcessLogWriter(run.path / "records.jsonl")), address, manage, clusters, terminal
         )

@@ -7,7 +7,7 @@ from django.core.management.base import CommandParser
 from dashboard.management import start
 from dashboard.management.commands import serve
 from dashboard.management.start import Maker
-from zkbridge.launcher.process_log import Writer
+from zkbridge.launcher.process_log import ProcessLogWriter
 from zkbridge.launcher.serve import Trace
 from zkbridge.launcher.supervisor import Supervisor
 from zkbridge.protocol.clusters import ConfigError
@@ -34,5 +34,10 @@ class Command(serve.Command):
         if len(clusters) > 1:
             raise ConfigError("Client tracing supports only one cluster. Select it with --zookeeper.")
         return lambda run, address, manage, terminal: Trace(
-            Supervisor(run, Writer(run.path / "records.jsonl")), address, manage, clusters, terminal, proxy_port
+            Supervisor(run, ProcessLogWriter(run.path / "records.jsonl")),
+            address,
+            manage,
+            clusters,
+            terminal,
+            proxy_port,
         )

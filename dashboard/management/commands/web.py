@@ -9,8 +9,8 @@ from django.core.management.base import CommandError, CommandParser
 from dashboard.core import clusters, database
 from dashboard.management import start
 from dashboard.management.base import ZooscopeCommand
-from zkbridge.launcher.options import BadOption
-from zkbridge.launcher.site import web_process
+from zkbridge.launcher.options import OptionError
+from zkbridge.launcher.site import build_web_command
 
 
 class Command(ZooscopeCommand):
@@ -38,8 +38,8 @@ class Command(ZooscopeCommand):
             for cluster in settings.CLUSTERS:
                 clusters.resolve_redis_url(cluster)
             database.check()
-        except (BadOption, clusters.ConfigError, database.Unusable) as error:
+        except (OptionError, clusters.ConfigError, database.Unusable) as error:
             raise CommandError(str(error)) from None
-        command = web_process(*daphne_arguments)
+        command = build_web_command(*daphne_arguments)
         os.chdir(settings.BASE_DIR)
         os.execv(command[0], command)  # noqa: S606 - Runs this interpreter, without a shell.

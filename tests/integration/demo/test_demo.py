@@ -15,7 +15,7 @@ from tests.integration.conftest import Factory
 from tests.support import latency_targets
 from tests.support.commands import Command
 from tests.support.ensemble import SCALE, wait_for
-from zkbridge.launcher.run_dir import start_of
+from zkbridge.launcher.run_dir import read_start_time
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
 
@@ -61,7 +61,7 @@ def test_a_demo_shows_each_step_and_survives_the_loss_of_bridge_web_and_relay(ru
     assert {name for name in before if before[name] != after[name]} == {"bridge", "web", "relay", "trace"}
 
     assert demo.finish(signal.SIGINT) == 0
-    assert not any(start_of(pid) for pid in after.values())
+    assert not any(read_start_time(pid) for pid in after.values())
     assert [path.name for path in demo.home.iterdir()] == [".lock"]
 
 
@@ -76,11 +76,11 @@ def test_two_demos_side_by_side_what_kill_9_leaves_and_a_terminal_that_is_closed
     assert one.running() == first, "the second does not touch the first"
     second = two.running()
     one.kill()
-    assert all(start_of(pid) for pid in first.values())
+    assert all(read_start_time(pid) for pid in first.values())
     three = run("demo", terminal=True, ZOOSCOPE_SERVERS="1", ZOOSCOPE_NODES="1")
     three.wait_until_ready()
     assert f"Stopped {len(first)} processes" in three.said
-    assert not path.exists() and not any(start_of(pid) for pid in first.values())
+    assert not path.exists() and not any(read_start_time(pid) for pid in first.values())
     assert origin(three) == address and 0 < three.ask() < 500, "the port is free again"
     assert two.running() == second, "a living demo is not touched"
     assert two.finish(signal.SIGTERM) == 0
@@ -88,7 +88,7 @@ def test_two_demos_side_by_side_what_kill_9_leaves_and_a_terminal_that_is_closed
     assert third.keys() == {"server-1", "node-1", "relay", "storage", "phones", "trace", "bridge", "web"}
     three.hang_up()
     three.process.wait(5 * SCALE)
-    assert not any(start_of(pid) for pid in third.values())
+    assert not any(read_start_time(pid) for pid in third.values())
     assert [left.name for left in three.home.iterdir()] == [".lock"]
 
 
@@ -98,7 +98,7 @@ def test_a_demo_can_be_ended_while_it_starts(run: Run) -> None:
     demo.wait_for_words("  servers ")
     pids = demo.running().values()
     assert demo.finish(signal.SIGTERM) == 0
-    assert not any(start_of(pid) for pid in pids)
+    assert not any(read_start_time(pid) for pid in pids)
     assert [path.name for path in demo.home.iterdir()] == [".lock"]
 
 

@@ -17,8 +17,8 @@ import pytest
 from tests.support.ensemble import SCALE, wait_for
 from zkbridge.lab.client import LabClient, LabError
 from zkbridge.launcher import run_dir
-from zkbridge.launcher.process_log import Tail
-from zkbridge.launcher.run_dir import Registry, end, start_of
+from zkbridge.launcher.process_log import ProcessLogReader
+from zkbridge.launcher.run_dir import ProcessRegistry, read_start_time, signal_processes
 from zkbridge.model.process_log import ProcessRecord
 
 SCRIPT = """
@@ -63,7 +63,7 @@ class Lab:
         path, endpoint = self.process.stdout.readline().split()
         self.path = Path(path)
         self.client = LabClient(endpoint)
-        self._tail = Tail(self.path / "records.jsonl")
+        self._tail = ProcessLogReader(self.path / "records.jsonl")
         self._said: list[ProcessRecord] = []
 
     def said(self, who: str, kind: str) -> list[ProcessRecord]:
@@ -71,14 +71,14 @@ class Lab:
         return [record for record in self._said if record.who == who and record.kind == kind]
 
     def pids(self) -> set[int]:
-        return {started.pid for started in Registry(self.path / "processes").alive()}
+        return {started.pid for started in ProcessRegistry(self.path / "processes").list_alive()}
 
     def kill_all(self) -> None:
         self.process.kill()
         self.process.wait()
-        end(Registry(self.path / "processes").alive())
+        signal_processes(ProcessRegistry(self.path / "processes").list_alive())
         if self.path.exists():
-            run_dir.sweep(self.path.parent)
+            run_dir.remove_abandoned(self.path.parent)
 
 
 @pytest.fixture
@@ -206,7 +206,7 @@ async def test_what_cannot_be_started_is_refused_and_the_rest_goes_on(lab: Lab) 
 async def test_a_supervisor_that_does_not_answer_may_have_acted_and_one_that_is_gone_has_not(lab: Lab) -> None:
     async def code() -> str:
         with pytest.raises(LabError) as error:
-            await LabClient(str(run_dir.sockets(lab.path) / "supervisor.sock"), timeout_seconds=0.2).add_nodes()
+            await LabClient(str(run_dir.get_socket_dir(lab.path) / "supervisor.sock"), timeout_seconds=0.2).add_nodes()
         return error.value.problem.code
 
     lab.process.send_signal(signal.SIGSTOP)
@@ -258,7 +258,7 @@ async def test_what_a_killed_supervisor_left_is_ended_and_nothing_else(lab: Lab,
         third = Lab(tmp_path)
         try:
             assert third.swept == len(left)
-            assert not any(start_of(pid) for pid in left) and not lab.path.exists()
+            assert not any(read_start_time(pid) for pid in left) and not lab.path.exists()
             assert stranger.poll() is None and len(other.pids()) == 2 and other.path.exists()
         finally:
             third.kill_all()

@@ -23,7 +23,7 @@ from tests.support.labour import Labour, labour
 from tests.support.mirroring import mirroring
 from tests.support.reckoning import faults
 from zkbridge.lab.workload.commands import WorkloadCommands
-from zkbridge.lab.workload.worker import Master, NodeTasks, NoLongerLeads, Worker, commit
+from zkbridge.lab.workload.worker import LeadershipLostError, Master, NodeTasks, Worker, commit
 from zkbridge.model.workload import (
     ASSIGN_PATH,
     STATUS_PATH,
@@ -241,7 +241,7 @@ def test_a_deposed_leader_hands_out_nothing(client: KazooClient, made: type[Mast
         master.step()
         assert client.get_children(TASKS_PATH) != before[0]
         return
-    with pytest.raises(NoLongerLeads):
+    with pytest.raises(LeadershipLostError):
         master.step()
     assert [client.get_children(place) for place in places] == before
 
@@ -265,14 +265,14 @@ def test_nodes_that_meet_elsewhere_take_no_part(client: KazooClient, idle: bool)
     done = threading.Event()
     client.get_children(TASKS_PATH, watch=lambda _: done.set())
     assert done.wait(0.5 if idle else 10) is not idle
-    node.forget()
+    node.clear_role()
 
 
 class Notes:
     def __init__(self) -> None:
         self.lines: list[tuple[str, list[str]]] = []
 
-    def note(self, what: str, entry: str, tasks: list[str]) -> None:
+    def record(self, what: str, entry: str, tasks: list[str]) -> None:
         self.lines.append((what, tasks))
 
 
@@ -292,7 +292,7 @@ def test_a_task_that_another_has_is_not_completed(client: KazooClient) -> None:
         ("create", f"{ASSIGN_PATH}/n_0000000001/{task}", b""),
     )
     zombie._send()
-    zombie._settle()
+    zombie._finish_transaction()
     assert notes.lines == [("sent", [task]), ("refused", [task])]
     assert client.get_children(STATUS_PATH) == []
     other = Notes()

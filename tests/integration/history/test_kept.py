@@ -14,7 +14,7 @@ from tests.support.commands import Command, manage
 from tests.support.ensemble import SCALE
 from tests.support.person import Person
 from zkbridge.launcher.readiness import free_ports
-from zkbridge.launcher.run_dir import start_of
+from zkbridge.launcher.run_dir import read_start_time
 
 pytestmark = pytest.mark.timeout(90 * SCALE)
 
@@ -63,13 +63,13 @@ def test_people_and_who_is_signed_in_outlive_the_run_however_it_ends(tmp_path: P
         assert "Read-only mode" in second.said
         path, left = second.path, second.running()
         second.kill()
-        assert left.keys() == {"bridge", "web"} and all(start_of(pid) for pid in left.values())
+        assert left.keys() == {"bridge", "web"} and all(read_start_time(pid) for pid in left.values())
         shutil.copytree(web.parent, tmp_path / f"kept-{other}")
         third = serve(tmp_path, port, "--allow-changes", terminal=True)
     finally:
         second.destroy()
     try:
-        assert "Stopped 2 processes" in third.said and not any(start_of(pid) for pid in left.values())
+        assert "Stopped 2 processes" in third.said and not any(read_start_time(pid) for pid in left.values())
         assert not path.exists() and "Read-only mode" not in third.said
         me = person.get("/api/me")
         assert me["role"] == "operator" and "ann" in manage(tmp_path, "users", "list")
@@ -78,6 +78,6 @@ def test_people_and_who_is_signed_in_outlive_the_run_however_it_ends(tmp_path: P
         left = third.running()
         third.hang_up()
         third.process.wait(5 * SCALE)
-        assert not any(start_of(pid) for pid in left.values()), "a terminal that is closed ends it"
+        assert not any(read_start_time(pid) for pid in left.values()), "a terminal that is closed ends it"
     finally:
         third.destroy()

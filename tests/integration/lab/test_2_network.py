@@ -14,7 +14,7 @@ from tests.support.commands import Command
 from tests.support.ensemble import SCALE, wait_for
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
-from zkbridge.launcher.process_log import Tail
+from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord
 from zkbridge.zookeeper.srvr import mode_of
 
@@ -29,7 +29,7 @@ class Lab:
         self.command = command
         self.lab = description.read(command.path)
         self.client = LabClient(self.lab.endpoint)
-        self._tail = Tail(self.lab.records)
+        self._tail = ProcessLogReader(self.lab.records)
         self._said: list[ProcessRecord] = []
 
     def said(self, who: str, kind: str, since: float = 0.0) -> list[ProcessRecord]:

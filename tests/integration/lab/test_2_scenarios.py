@@ -25,7 +25,7 @@ from zkbridge.events.sentence import format_plain
 from zkbridge.history.frame_recorder import RECORDED_TOPICS
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
-from zkbridge.lab.scenario_cli import CannotPlay, Player
+from zkbridge.lab.scenario_cli import ScenarioClient, ScenarioUnavailableError
 from zkbridge.lab.scenarios.engine import SCENARIOS
 from zkbridge.lab.scenarios.script import PAUSE
 from zkbridge.launcher import run_dir
@@ -73,25 +73,27 @@ COURSE = (
 
 
 @contextlib.asynccontextmanager
-async def playing(demo: Command) -> AsyncIterator[Player]:
+async def playing(demo: Command) -> AsyncIterator[ScenarioClient]:
     """On a lab in which nothing hinders anything."""
-    async with Player(str(run_dir.sockets(demo.path) / "bridge.sock")) as player:
+    async with ScenarioClient(str(run_dir.get_socket_dir(demo.path) / "bridge.sock")) as player:
         async with asyncio.timeout(60 * SCALE):
-            await player.known(lambda value: "kinds" in value.available and not value.available["kinds"].blocked_reason)
+            await player.wait_for_topic(
+                lambda value: "kinds" in value.available and not value.available["kinds"].blocked_reason
+            )
         yield player
 
 
 @pytest.fixture
-async def player(demo: Command) -> AsyncIterator[Player]:
+async def player(demo: Command) -> AsyncIterator[ScenarioClient]:
     async with playing(demo) as player:
         yield player
 
 
-async def seen_again(person: Person, player: Player, name: str, told: list[ScenarioRun]) -> ScenarioRun:
+async def seen_again(person: Person, player: ScenarioClient, name: str, told: list[ScenarioRun]) -> ScenarioRun:
     """How it ended. What a page showed meanwhile is the same in the recording, frame by frame."""
     async with Page(person, *RECORDED_TOPICS) as page:  # type: ignore[arg-type]
         began = time.time() * 1000
-        ended = await player.play(name, told.append, slow=name in SLOW)
+        ended = await player.run_scenario(name, told.append, slow=name in SLOW)
     assert await asyncio.to_thread(compare, page, person, began) > len(RECORDED_TOPICS)
     return ended
 
@@ -198,7 +200,7 @@ TABLES = {
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=[pytest.mark.thorough] * (name not in SHORT)) for name in HERE]
 )
-async def test_what_a_class_must_see_is_so(demo: Command, operator: Person, player: Player, name: str) -> None:
+async def test_what_a_class_must_see_is_so(demo: Command, operator: Person, player: ScenarioClient, name: str) -> None:
     """Its headlines are about the lesson, and it can be seen again later."""
     before = await asyncio.to_thread(standing, demo)
     told: list[ScenarioRun] = []
@@ -218,7 +220,7 @@ async def test_what_a_class_must_see_is_so(demo: Command, operator: Person, play
         ends = [step.at + (step.duration_ms or 0.0) for step in ended.steps]
         assert all(step.at - end >= PAUSE * 1000 - 50 for step, end in zip(ended.steps[1:], ends, strict=False))
     assert await asyncio.to_thread(standing, demo) == before
-    known = await player.known()
+    known = await player.wait_for_topic()
     assert (known.past[0].run, known.past[0].state) == (ended.run, "passed")
     async with Page(operator, "summary") as page:  # type: ignore[arg-type]
         await page.until("the story is there", lambda: page.values.get("summary"))
@@ -244,7 +246,7 @@ async def test_the_end_of_a_single_server_can_be_seen_again(tmp_path: Path) -> N
 
 
 @pytest.mark.thorough
-async def test_without_an_heir_it_fails_and_says_why(demo: Command, player: Player) -> None:
+async def test_without_an_heir_it_fails_and_says_why(demo: Command, player: ScenarioClient) -> None:
     """The heir is killed while the leader's session runs out: whoever leads then did not watch that leader."""
     lab = LabClient(description.read(demo.path).endpoint)
     killing: list[asyncio.Task[None]] = []
@@ -256,7 +258,7 @@ async def test_without_an_heir_it_fails_and_says_why(demo: Command, player: Play
         killing.append(asyncio.create_task(_kill_next(lab, demo, heir)))
 
     before = await asyncio.to_thread(standing, demo)
-    ended = await player.play("kill-leader", at("Wait for its session to expire", kill_the_heir))
+    ended = await player.run_scenario("kill-leader", at("Wait for its session to expire", kill_the_heir))
     await asyncio.gather(*killing)
     assert ended.state == "failed", ended
     # Either session may end first; the one behind them is woken by the last.
@@ -274,23 +276,23 @@ async def _kill_next(lab: LabClient, demo: Command, leader: str) -> None:
     await lab.signal(min(alive, key=joined.__getitem__), "KILL")
 
 
-async def test_one_that_is_cancelled_puts_everything_back(demo: Command, player: Player) -> None:
+async def test_one_that_is_cancelled_puts_everything_back(demo: Command, player: ScenarioClient) -> None:
     before = await asyncio.to_thread(standing, demo)
     cancelling: list[asyncio.Task[None]] = []
     tell = at("Wait for the herd", lambda _: cancelling.append(asyncio.create_task(player.cancel())))
-    ended = await player.play("herd-chain", tell)
+    ended = await player.run_scenario("herd-chain", tell)
     assert (ended.state, ended.message) == ("cancelled", "The scenario was canceled.")
     assert [step.state for step in ended.steps[-2:]] == ["failed", "done"]
     assert await asyncio.to_thread(standing, demo) == before
 
 
 @pytest.mark.thorough
-async def test_what_a_killed_bridge_left_is_put_back_by_the_next(demo: Command, player: Player) -> None:
+async def test_what_a_killed_bridge_left_is_put_back_by_the_next(demo: Command, player: ScenarioClient) -> None:
     """Where there is no quorum: the bridge that comes next cannot even connect until it has started the servers."""
     before = await asyncio.to_thread(standing, demo)
-    with pytest.raises(CannotPlay, match="The lab is reset when the bridge restarts"):
+    with pytest.raises(ScenarioUnavailableError, match="The lab is reset when the bridge restarts"):
         tell = at("Restart 2 servers", lambda _: os.kill(demo.running()["bridge"], signal.SIGKILL))
-        ended = await player.play("quorum", tell)
+        ended = await player.run_scenario("quorum", tell)
         pytest.fail(f"it ended by itself: {ended.message}")
     ended = await past_run(demo)
     assert (ended.name, ended.state) == ("quorum", "failed")
@@ -299,7 +301,9 @@ async def test_what_a_killed_bridge_left_is_put_back_by_the_next(demo: Command, 
 
 
 @pytest.mark.thorough
-async def test_a_workload_goes_on_after_the_bridge_was_killed(demo: Command, operator: Person, player: Player) -> None:
+async def test_a_workload_goes_on_after_the_bridge_was_killed(
+    demo: Command, operator: Person, player: ScenarioClient
+) -> None:
     """The nodes finish what there is; the next bridge makes the rest, and not one task more or less."""
     status, started = await asyncio.to_thread(operator.post, "/api/workload", {"rate": 100, "seconds": 3, "work": 5})
     assert (status, started.get("tasks")) == (201, 300), started
@@ -342,11 +346,11 @@ def done(client: KazooClient) -> int:
     return decode_json(data, CompletedTasks).done + stat.numChildren
 
 
-async def reached(demo: Command) -> Player:
+async def reached(demo: Command) -> ScenarioClient:
     """The bridge that the supervisor starts in the place of one that was killed."""
     while True:
-        with contextlib.suppress(CannotPlay):
-            return await Player(str(run_dir.sockets(demo.path) / "bridge.sock")).__aenter__()
+        with contextlib.suppress(ScenarioUnavailableError):
+            return await ScenarioClient(str(run_dir.get_socket_dir(demo.path) / "bridge.sock")).__aenter__()
         await asyncio.sleep(0.1)
 
 
@@ -355,26 +359,26 @@ async def past_run(demo: Command) -> FinishedRun:
     async with asyncio.timeout(90 * SCALE):
         following = await reached(demo)
         try:
-            return (await following.known(lambda value: bool(value.past))).past[0]
+            return (await following.wait_for_topic(lambda value: bool(value.past))).past[0]
         finally:
             await following.__aexit__()
 
 
 @pytest.mark.thorough
-async def test_only_one_runs_and_none_while_something_is_broken(demo: Command, player: Player) -> None:
-    async with Player(str(run_dir.sockets(demo.path) / "bridge.sock")) as other:
-        refusals: list[CannotPlay] = []
+async def test_only_one_runs_and_none_while_something_is_broken(demo: Command, player: ScenarioClient) -> None:
+    async with ScenarioClient(str(run_dir.get_socket_dir(demo.path) / "bridge.sock")) as other:
+        refusals: list[ScenarioUnavailableError] = []
 
         async def meanwhile() -> None:
-            with pytest.raises(CannotPlay) as refused:
-                await other.play("kinds", lambda play: None)
+            with pytest.raises(ScenarioUnavailableError) as refused:
+                await other.run_scenario("kinds", lambda play: None)
             refusals.append(refused.value)
 
             await player.cancel()
 
         running: list[asyncio.Task[None]] = []
         tell = at("Start a node", lambda _: running.append(asyncio.create_task(meanwhile())))
-        assert (await player.play("chain", tell)).state == "cancelled"
+        assert (await player.run_scenario("chain", tell)).state == "cancelled"
         await asyncio.gather(*running)
         assert [refusal.problem.code for refusal in refusals] == ["invalid-state"]
         assert "The scenario 'Joining the election' is running." in str(refusals[0])
@@ -383,17 +387,19 @@ async def test_only_one_runs_and_none_while_something_is_broken(demo: Command, p
     await lab.signal(node, "STOP")
     try:
         async with asyncio.timeout(10 * SCALE):
-            await player.known(lambda value: bool(value.available["kinds"].blocked_reason))
-        with pytest.raises(CannotPlay, match=f"active faults on {node}"):
-            await player.play("kinds", lambda play: None)
+            await player.wait_for_topic(lambda value: bool(value.available["kinds"].blocked_reason))
+        with pytest.raises(ScenarioUnavailableError, match=f"active faults on {node}"):
+            await player.run_scenario("kinds", lambda play: None)
     finally:
         await lab.signal(node, "CONT")
-    with pytest.raises(CannotPlay, match="Unknown scenario 'nothing'"):
-        await player.play("nothing", lambda play: None)
+    with pytest.raises(ScenarioUnavailableError, match="Unknown scenario 'nothing'"):
+        await player.run_scenario("nothing", lambda play: None)
 
 
 @pytest.mark.thorough
-async def test_an_end_that_is_left_standing_is_as_it_was_until_it_is_put_back(demo: Command, player: Player) -> None:
+async def test_an_end_that_is_left_standing_is_as_it_was_until_it_is_put_back(
+    demo: Command, player: ScenarioClient
+) -> None:
     """The arrow that was linked anew stays the last that happened: no node is started in the dead one's place yet."""
     before = await asyncio.to_thread(standing, demo)
     held: list[tuple[set[str], int, set[str]]] = []
@@ -401,35 +407,37 @@ async def test_an_end_that_is_left_standing_is_as_it_was_until_it_is_put_back(de
 
     async def look() -> None:
         held.append(await asyncio.to_thread(standing, demo))
-        await player.put_back()
+        await player.reset()
 
     def tell(play: ScenarioRun) -> None:
         if play.state == "holding" and not looking:
             assert play.message.endswith("checks passed.") and play.until is not None
             looking.append(asyncio.create_task(look()))
 
-    ended = await player.play("middle", tell, hold=True)
+    ended = await player.run_scenario("middle", tell, hold=True)
     assert (ended.state, held[0][1]) == ("passed", before[1] - 1)
     assert await asyncio.to_thread(standing, demo) == before
 
 
 @pytest.mark.thorough
-async def test_what_is_left_standing_by_a_killed_bridge_is_put_back_by_the_next(demo: Command, player: Player) -> None:
+async def test_what_is_left_standing_by_a_killed_bridge_is_put_back_by_the_next(
+    demo: Command, player: ScenarioClient
+) -> None:
     before = await asyncio.to_thread(standing, demo)
 
     def tell(play: ScenarioRun) -> None:
         if play.state == "holding":
             os.kill(demo.running()["bridge"], signal.SIGKILL)
 
-    with pytest.raises(CannotPlay, match="The lab is reset when the bridge restarts"):
-        await player.play("kinds", tell, hold=True)
+    with pytest.raises(ScenarioUnavailableError, match="The lab is reset when the bridge restarts"):
+        await player.run_scenario("kinds", tell, hold=True)
     ended = await past_run(demo)
     assert (ended.name, ended.state) == ("kinds", "failed")
     assert await asyncio.to_thread(standing, demo) == before
 
 
 @pytest.mark.thorough
-def test_the_command_holds_until_enter(demo: Command, player: Player) -> None:
+def test_the_command_holds_until_enter(demo: Command, player: ScenarioClient) -> None:
     command = Command(demo.home, "scenario", "kinds", "--hold", terminal=True, ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
     command.wait_for_words("Press Enter to reset the lab")
     assert "/scenario" in {f"/{name}" for name in standing(demo)[2]} and "PASSED" not in command.said
@@ -439,7 +447,7 @@ def test_the_command_holds_until_enter(demo: Command, player: Player) -> None:
     assert "PASSED" in command.said and "scenario" not in standing(demo)[2]
 
 
-def test_the_command_plays_on_the_demo_that_runs(demo: Command, player: Player) -> None:
+def test_the_command_plays_on_the_demo_that_runs(demo: Command, player: ScenarioClient) -> None:
     command = Command(demo.home, "scenario", "kinds", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
     assert command.process.wait(60 * SCALE) == 0
     command._reader.join()
@@ -450,7 +458,7 @@ def test_the_command_plays_on_the_demo_that_runs(demo: Command, player: Player) 
 
 
 @pytest.mark.thorough
-def test_control_c_cancels_the_command(demo: Command, player: Player) -> None:
+def test_control_c_cancels_the_command(demo: Command, player: ScenarioClient) -> None:
     before = standing(demo)
     command = Command(demo.home, "scenario", "chain", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
     command.wait_for_words("1. Start a node")

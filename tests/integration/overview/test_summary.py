@@ -17,7 +17,7 @@ from tests.support.nodes import Nodes
 from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import format_plain
 from zkbridge.lab.servers import TICK_TIME_MS
-from zkbridge.launcher.process_log import Tail, Writer
+from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.model.observations import LabInfo
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.events import Summary, Timeline
@@ -34,7 +34,7 @@ class Watching:
     def __init__(self, made: Mirroring, ensemble: RunningEnsemble, nodes: Nodes) -> None:
         self.made, self.nodes = made, nodes
         self.cluster_state = ClusterState(made.tree, made.log, "demo", LabInfo(TICK_TIME_MS), clock())
-        self._tail, self._writer = Tail(nodes.records), Writer(nodes.records)
+        self._tail, self._writer = ProcessLogReader(nodes.records), ProcessLogWriter(nodes.records)
         self._ended: set[str] = set()
         made.mirror.on_session = lambda facts: self.cluster_state.on_session(facts, clock())
         made.mirror.on_changes = self._changed

@@ -5,7 +5,14 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zkbridge.lab.workload.invariant import PATIENCE, Places, TaskCheck, doubtful, numbers, read_ledger
+from zkbridge.lab.workload.invariant import (
+    GRACE_PERIOD_MS,
+    InvariantChecker,
+    TaskLocations,
+    find_suspects,
+    parse_task_numbers,
+    read_ledger,
+)
 from zkbridge.model.workload import (
     TASK_PREFIX,
     CompletedTasks,
@@ -75,7 +82,7 @@ def test_a_ledger_that_is_cut_off_is_believed_as_far_as_it_goes(entered: list[in
     assert all(part.contains(number) == whole.contains(number) for number in range(known))
 
 
-def places(**more: object) -> Places:
+def places(**more: object) -> TaskLocations:
     usual = {
         "first": 0,
         "next": 6,
@@ -85,43 +92,45 @@ def places(**more: object) -> Places:
         "ledger": CompletedTasks(2, 0, [(0, 1)]),
         "known_to": 6,
     }
-    return Places(**(usual | more))  # type: ignore[arg-type]
+    return TaskLocations(**(usual | more))  # type: ignore[arg-type]
 
 
 def test_each_task_in_one_place_is_well() -> None:
-    assert not doubtful(places())
-    assert list(doubtful(places(waiting={5}))) == [(4, "lost")]
-    assert list(doubtful(places(worked={"n_1": {3}, "n_2": {3}}))) == [(3, "double")]
-    assert list(doubtful(places(kept={1, 2}))) == [(1, "double")], "in the ledger, and still with a result"
-    assert list(doubtful(places(ledger=CompletedTasks(), kept={2}))) == [(0, "lost"), (1, "lost")]
-    assert not doubtful(places(ledger=CompletedTasks(), kept={2}, known_to=0)), "what is cut off is not known"
-    assert not doubtful(places(first=2, ledger=CompletedTasks())), "numbers of an earlier workload"
+    assert not find_suspects(places())
+    assert list(find_suspects(places(waiting={5}))) == [(4, "lost")]
+    assert list(find_suspects(places(worked={"n_1": {3}, "n_2": {3}}))) == [(3, "double")]
+    assert list(find_suspects(places(kept={1, 2}))) == [(1, "double")], "in the ledger, and still with a result"
+    assert list(find_suspects(places(ledger=CompletedTasks(), kept={2}))) == [(0, "lost"), (1, "lost")]
+    assert not find_suspects(places(ledger=CompletedTasks(), kept={2}, known_to=0)), "what is cut off is not known"
+    assert not find_suspects(places(first=2, ledger=CompletedTasks())), "numbers of an earlier workload"
 
 
 @given(st.permutations(range(30)), st.lists(st.integers(0, 29), min_size=4, max_size=4).map(sorted))
 def test_any_division_is_well_and_any_theft_is_found(order: list[int], cuts: list[int]) -> None:
     a, b, c, d = cuts
     ledger = CompletedTasks().with_numbers(order[d:])
-    made = Places(0, 30, set(order[:a]), {"n_1": set(order[a:b]), "n_2": set(order[b:c])}, set(order[c:d]), ledger, 30)
-    assert not doubtful(made)
+    made = TaskLocations(
+        0, 30, set(order[:a]), {"n_1": set(order[a:b]), "n_2": set(order[b:c])}, set(order[c:d]), ledger, 30
+    )
+    assert not find_suspects(made)
     if order[:a]:
         made.waiting = set(order[: a - 1])
-        assert list(doubtful(made)) == [(order[a - 1], "lost")]
+        assert list(find_suspects(made)) == [(order[a - 1], "lost")]
 
 
 def test_only_what_stays_wrong_is_a_violation() -> None:
-    placing = TaskCheck()
-    placing.look(places(waiting={5}), 0)
-    placing.look(places(), PATIENCE - 1)
-    placing.look(places(waiting={5}), PATIENCE)
-    assert placing.violated == 0 and placing.checked == 5
-    placing.look(places(waiting={5}), 2 * PATIENCE)
+    placing = InvariantChecker()
+    placing.check(places(waiting={5}), 0)
+    placing.check(places(), GRACE_PERIOD_MS - 1)
+    placing.check(places(waiting={5}), GRACE_PERIOD_MS)
+    assert placing.violation_count == 0 and placing.checked == 5
+    placing.check(places(waiting={5}), 2 * GRACE_PERIOD_MS)
     assert [(one.task, one.kind) for one in placing.violations] == [(4, "lost")]
-    placing.forget()
-    assert placing.violated == 1, "what was found stays found"
+    placing.clear_suspects()
+    assert placing.violation_count == 1, "what was found stays found"
     placing.clear()
-    assert placing.violated == 0
+    assert placing.violation_count == 0
 
 
 def test_numbers_of_names() -> None:
-    assert numbers([name(1), "else"]) == {1}
+    assert parse_task_numbers([name(1), "else"]) == {1}

@@ -203,7 +203,7 @@ def test_that_it_was_stopped_and_cleared_away_is_told() -> None:
 
 def test_one_that_was_under_way_already_is_told_as_such() -> None:
     world = Working()
-    world.cluster_state._workload._told = ""
+    world.cluster_state._workload._reported_run = ""
     world.put(f"/tasks/{name(6)}", encode_json(Task(20)))
     world.advance(1_000)
     assert world.headline == (

@@ -1,4 +1,4 @@
-"""Names of phones: short, easy to say aloud in a lecture hall, and an insult to nobody."""
+"""Nicknames for classroom participants: short, easy to say aloud, and inoffensive."""
 
 from __future__ import annotations
 

@@ -418,7 +418,7 @@ class Line:
     def named(self, login: str) -> ParticipantIdentity:
         """What belongs to this login."""
         phone = self._known.get(login)
-        return ParticipantIdentity(phone.name if phone is not None else "", *self.poll.answer_of(login))
+        return ParticipantIdentity(phone.name if phone is not None else "", *self.poll.get_answer(login))
 
     # what people do
 

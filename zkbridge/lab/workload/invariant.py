@@ -1,6 +1,7 @@
-"""Checks all the time that each task of the workload is in exactly one place. Pure.
+"""Check the workload's invariant: each task is in exactly one location.
 
-The mirror may see the two halves of a transaction at different times. So a task is wrong only if it stays wrong.
+The mirror may see the two halves of a transaction at different times, so only a persistent anomaly counts as a
+violation.
 """
 
 from __future__ import annotations
@@ -14,106 +15,111 @@ from zkbridge.model.workload import CompletedTasks, Span, decode_json, parse_tas
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.workload import Violation
 
-PATIENCE = 5_000
-"""ms for which a task may seem to be nowhere, or in two places. The mirror needs less time to read a move."""
+# How long a task may appear lost or duplicated. The mirror needs less time than this to read a move.
+GRACE_PERIOD_MS = 5_000
 
-MOST = 20
-"""Violations that are listed."""
+MAX_LISTED_VIOLATIONS = 20
 
-_DONE, _TWICE = re.compile(rb'"done":(\d+)'), re.compile(rb'"twice":(\d+)')
+_DONE = re.compile(rb'"done":(\d+)')
+_TWICE = re.compile(rb'"twice":(\d+)')
 _SPAN = re.compile(rb"\[(\d+),(\d+)\]")
 
 
-class Places(msgspec.Struct):
-    """The places of all tasks at one moment, by number. ``worked``: those of each worker. Tasks ``first`` to ``next`` -
-    1 exist."""
+class TaskLocations(msgspec.Struct):
+    """The task numbers in each location at one point in time. Tasks in ``range(first, next_number)`` exist."""
 
     first: int
-    next: int
+    next_number: int
     waiting: Collection[int]
-    worked: Mapping[str, Collection[int]]
-    kept: Collection[int]
+    assigned: Mapping[str, Collection[int]]
+    results: Collection[int]
     ledger: CompletedTasks
-    known_to: int
-    """The ledger is complete for numbers below this. The rest of it may be cut off."""
+    # The ledger's data may be truncated, so it is only reliable for numbers below this.
+    ledger_complete_below: int
 
 
-def numbers(names: Iterable[str]) -> set[int]:
+def parse_task_numbers(names: Iterable[str]) -> set[int]:
     return {number for name in names if (number := parse_task_number(name)) is not None}
 
 
-def read_ledger(data: bytes, whole: bool, beyond: int) -> tuple[CompletedTasks, int]:
-    """The ledger, and up to where it can be believed; ``beyond`` where it is ``whole``. The tree keeps the beginning
-    of long data only."""
-    if whole:
-        return decode_json(data, CompletedTasks), beyond
-    done, twice = _DONE.search(data), _TWICE.search(data)
+def read_ledger(data: bytes, is_complete: bool, next_number: int) -> tuple[CompletedTasks, int]:
+    """Parse the ledger, which the mirror truncates if it is long.
+
+    Returns:
+        The ledger, and the task number below which it is reliable (``next_number`` if the data is complete).
+    """
+    if is_complete:
+        return decode_json(data, CompletedTasks), next_number
+    done = _DONE.search(data)
+    twice = _TWICE.search(data)
     spans: list[Span] = [(int(low), int(high)) for low, high in _SPAN.findall(data)]
     ledger = CompletedTasks(int(done.group(1)) if done else 0, int(twice.group(1)) if twice else 0, spans)
     return ledger, spans[-1][1] + 1 if spans else 0
 
 
-def doubtful(places: Places) -> dict[tuple[int, str], None]:
-    """Tasks that are nowhere or in two places, with the problem, lowest number first."""
+def find_suspects(locations: TaskLocations) -> dict[tuple[int, str], None]:
+    """Return the tasks that appear lost or duplicated as (number, problem) keys, lowest number first."""
     seen: set[int] = set()
-    double: set[int] = set()
-    for one in (places.waiting, *places.worked.values(), places.kept):
-        double.update(seen.intersection(one))
-        seen.update(one)
-    double.update(number for number in seen if places.ledger.contains(number))
-    lost = [number for low, high in _holes(places) for number in range(low, high + 1) if number not in seen]
-    wrong = {(number, "double"): None for number in double} | {(number, "lost"): None for number in lost}
-    return dict.fromkeys(sorted(wrong))
+    duplicated: set[int] = set()
+    for task_numbers in (locations.waiting, *locations.assigned.values(), locations.results):
+        duplicated.update(seen.intersection(task_numbers))
+        seen.update(task_numbers)
+    duplicated.update(number for number in seen if locations.ledger.contains(number))
+    lost = [
+        number for low, high in _iter_ledger_gaps(locations) for number in range(low, high + 1) if number not in seen
+    ]
+    suspects = {(number, "double"): None for number in duplicated} | {(number, "lost"): None for number in lost}
+    return dict.fromkeys(sorted(suspects))
 
 
-def _holes(places: Places) -> Iterable[Span]:
-    """What was made and is not in the ledger, as far as that is known."""
-    at, end = places.first, min(places.next, places.known_to)
-    for low, high in places.ledger.spans:
-        if at < min(low, end):
-            yield at, min(low, end) - 1
-        at = max(at, high + 1)
-    if at < end:
-        yield at, end - 1
+def _iter_ledger_gaps(locations: TaskLocations) -> Iterable[Span]:
+    """Yield the ranges of created tasks that are known to be absent from the ledger."""
+    position = locations.first
+    end = min(locations.next_number, locations.ledger_complete_below)
+    for low, high in locations.ledger.spans:
+        if position < min(low, end):
+            yield position, min(low, end) - 1
+        position = max(position, high + 1)
+    if position < end:
+        yield position, end - 1
 
 
-class TaskCheck:
-    """Remembers since when each doubtful task is in doubt."""
+class InvariantChecker:
+    """Track suspect tasks, and report those that stay suspect beyond the grace period."""
 
     def __init__(self) -> None:
-        self._since: dict[tuple[int, str], Ms] = {}
-        self._found: dict[tuple[int, str], Ms] = {}
+        self._suspect_since: dict[tuple[int, str], Ms] = {}
+        self._violations: dict[tuple[int, str], Ms] = {}
         self.checked = 0
 
-    def forget(self) -> None:
-        """There was a gap, so moves during this time are not known to be wrong."""
-        self._since.clear()
+    def clear_suspects(self) -> None:
+        """Restart the grace periods after a gap in the observations."""
+        self._suspect_since.clear()
 
     def clear(self) -> None:
-        """Another workload."""
-        self.forget()
-        self._found.clear()
+        """Reset for a new workload."""
+        self.clear_suspects()
+        self._violations.clear()
         self.checked = 0
 
-    def look(self, places: Places, now: Ms) -> None:
-        """Call this about once a second while the tree is live."""
-        doubts = doubtful(places)
-        self._since = {doubt: self._since.get(doubt, now) for doubt in doubts}
-        for doubt, since in self._since.items():
-            if now - since >= PATIENCE:
-                self._found.setdefault(doubt, now)
-        unknown = max(0, places.next - max(places.first, places.known_to))
-        self.checked = max(0, places.next - places.first - unknown - len(doubts))
+    def check(self, locations: TaskLocations, now: Ms) -> None:
+        """Check all tasks. Call this about once a second while the mirror is live."""
+        suspects = find_suspects(locations)
+        self._suspect_since = {suspect: self._suspect_since.get(suspect, now) for suspect in suspects}
+        for suspect, since in self._suspect_since.items():
+            if now - since >= GRACE_PERIOD_MS:
+                self._violations.setdefault(suspect, now)
+        unknown = max(0, locations.next_number - max(locations.first, locations.ledger_complete_below))
+        self.checked = max(0, locations.next_number - locations.first - unknown - len(suspects))
 
-    def twice(self, number: int, now: Ms) -> None:
-        """A result was written that already existed."""
-        self._found.setdefault((number, "twice"), now)
+    def record_duplicate_result(self, number: int, now: Ms) -> None:
+        self._violations.setdefault((number, "twice"), now)
 
     @property
-    def violated(self) -> int:
-        return len(self._found)
+    def violation_count(self) -> int:
+        return len(self._violations)
 
     @property
     def violations(self) -> list[Violation]:
-        first = sorted(self._found.items(), key=lambda item: item[1])[:MOST]
-        return [Violation(task, what, at) for (task, what), at in first]  # type: ignore[arg-type]
+        oldest = sorted(self._violations.items(), key=lambda item: item[1])[:MAX_LISTED_VIOLATIONS]
+        return [Violation(task, kind, found_at) for (task, kind), found_at in oldest]  # type: ignore[arg-type]

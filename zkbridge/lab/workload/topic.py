@@ -1,4 +1,4 @@
-"""Topic ``workload``, made from the tree at most twice a second. Pure."""
+"""The ``workload`` topic, computed from the mirrored tree at most twice a second."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import msgspec
 
 from zkbridge.events.correlator import EventCorrelator
 from zkbridge.events.types import WorkloadPhase, WorkloadReport
-from zkbridge.lab.workload.invariant import Places, TaskCheck, numbers, read_ledger
+from zkbridge.lab.workload.invariant import InvariantChecker, TaskLocations, parse_task_numbers, read_ledger
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.workload import (
     ASSIGN_PATH,
@@ -29,26 +29,21 @@ from zkbridge.protocol.base import Ms
 from zkbridge.protocol.workload import Worker, Workload
 from zkbridge.protocol.znodes import Change
 
-EVERY = 500
-"""ms between two values."""
-CHECK = 1_000
-"""ms between two checks of all places."""
-SLOW = 7_000
-"""ms after which the end of a workload is reported even if the places of some tasks are not known."""
-WINDOW = 5
-"""Seconds for which a rate is computed."""
-SHOWN = 60
-"""Seconds whose rates are shown."""
-MOST = 200
-"""Workers that are listed."""
+REFRESH_INTERVAL_MS = 500
+CHECK_INTERVAL_MS = 1_000
+# After this time, a workload is reported as done even if some of its tasks have not been checked.
+COMPLETION_TIMEOUT_MS = 7_000
+RATE_WINDOW_SECONDS = 5
+RATE_HISTORY_SECONDS = 60
+MAX_LISTED_WORKERS = 200
 
 
-def is_part(path: str) -> bool:
+def is_workload_path(path: str) -> bool:
     return path in WORKLOAD_ROOTS or path.startswith((f"{TASKS_PATH}/", f"{ASSIGN_PATH}/", f"{STATUS_PATH}/"))
 
 
-class Counter(msgspec.Struct):
-    """Counts for each of the last `SHOWN` seconds."""
+class RateCounter(msgspec.Struct):
+    """A running total with per-second counts for the last `RATE_HISTORY_SECONDS`."""
 
     total: int = 0
     seconds: deque[list[int]] = msgspec.field(default_factory=deque)
@@ -60,239 +55,261 @@ class Counter(msgspec.Struct):
             self.seconds[-1][1] += count
         else:
             self.seconds.append([second, count])
-        while self.seconds and self.seconds[0][0] < second - SHOWN:
+        while self.seconds and self.seconds[0][0] < second - RATE_HISTORY_SECONDS:
             self.seconds.popleft()
 
     def rate(self, now: Ms) -> float:
-        """The average a second over the last full seconds."""
+        """Return the average per second over the last `RATE_WINDOW_SECONDS` complete seconds."""
         second = int(now // 1000)
-        return sum(count for at, count in self.seconds if second - WINDOW <= at < second) / WINDOW
+        return (
+            sum(count for bucket, count in self.seconds if second - RATE_WINDOW_SECONDS <= bucket < second)
+            / RATE_WINDOW_SECONDS
+        )
 
     def history(self, now: Ms) -> list[int]:
         second = int(now // 1000)
-        known: dict[int, int] = dict(self.seconds)  # type: ignore[arg-type]
-        counts = [known.get(at, 0) for at in range(second - SHOWN, second)]
+        counts_by_second: dict[int, int] = dict(self.seconds)  # type: ignore[arg-type]
+        counts = [counts_by_second.get(bucket, 0) for bucket in range(second - RATE_HISTORY_SECONDS, second)]
         return counts if any(counts) else []
 
 
 class WorkloadView:
-    """``registry`` is where workers have their entries. Without a lab it is '', and there is no workload."""
+    """Track the workload's progress. ``registry`` is the path of the workers' registry, or '' outside a lab."""
 
     def __init__(self, tree: TreeReader, chronicle: EventCorrelator, registry: str) -> None:
         self._tree, self._chronicle, self._registry = tree, chronicle, registry
-        self._placing = TaskCheck()
-        self._results = Counter()
-        self._by: dict[str, Counter] = {}
+        self._checker = InvariantChecker()
+        self._results = RateCounter()
+        self._results_by_entry: dict[str, RateCounter] = {}
         self._order = WorkloadSpec()
-        self._nodes: dict[str, str] = {}
-        """Entry to node, as long as its results or tasks are spoken of."""
+        # The node name of each registry entry that has produced a result.
+        self._node_names: dict[str, str] = {}
         self._value = Workload("")
-        self._news: list[WorkloadReport] = []
-        self._told = ""
-        """The run of which anything was told."""
-        self._ended = ""
-        """The run whose end was told."""
-        self._since: Ms | None = None
-        self._latest: Ms | None = None
-        """When its last result came."""
-        self._spoken: deque[str] = deque(maxlen=20)
-        """zxids of changes of /tasks that are news, and need no other telling."""
-        self._due = self._check_due = 0.0
+        self._reports: list[WorkloadReport] = []
+        self._reported_run = ""
+        self._finished_run = ""
+        self._started_at: Ms | None = None
+        self._last_result_at: Ms | None = None
+        # Changes of /tasks that a report already covers.
+        self._reported_zxids: deque[str] = deque(maxlen=20)
+        self._next_refresh_at = 0.0
+        self._next_check_at = 0.0
         self._dirty = True
 
-    def note(self, changes: Sequence[Change]) -> None:
-        """The tree already has these changes."""
+    def apply_changes(self, changes: Sequence[Change]) -> None:
+        """Process changes that have already been applied to the tree."""
         if not self._registry:
             return
         for change in changes:
             if change.kind == "gap":
-                self._placing.forget()
+                self._checker.clear_suspects()
                 self._dirty = True
-            elif is_part(change.path):
+            elif is_workload_path(change.path):
                 self._dirty = True
                 if change.path == TASKS_PATH:
-                    before = self._order
-                    self._note_order(change, before, self._take_order())
+                    previous = self._order
+                    self._report_order_change(change, previous, self._reload_order())
                 if parent_of(change.path) == STATUS_PATH and change.kind in ("created", "data"):
-                    self._result(change)
+                    self._apply_result(change)
 
     def owns(self, change: Change) -> bool:
-        """Whether ``change`` belongs to the workload. Such changes are too many to list, so `news` reports them
-        together."""
-        if not self._registry or not is_part(change.path):
+        """Return whether ``change`` belongs to the workload. Such changes are too many to list, so reports summarize
+        them.
+        """
+        if not self._registry or not is_workload_path(change.path):
             return False
         if change.path == TASKS_PATH:
-            return change.zxid in self._spoken
+            return change.zxid in self._reported_zxids
         return bool(self._order.run) or change.path in WORKLOAD_ROOTS and change.kind == "created"
 
-    def news(self) -> list[WorkloadReport]:
-        """The news since the last call."""
-        news, self._news = self._news, []
-        return news
+    def drain_reports(self) -> list[WorkloadReport]:
+        """Return the reports created since the last call."""
+        reports = self._reports
+        self._reports = []
+        return reports
 
     @property
-    def alive(self) -> int:
-        """How many workers there are."""
+    def worker_count(self) -> int:
         return len(self._tree.names(self._registry)) if self._registry else 0
 
     def rescan(self) -> None:
-        """The whole tree was read again."""
-        self._placing.forget()
+        """Handle a reload of the whole tree."""
+        self._checker.clear_suspects()
         self._dirty = True
 
     def refresh(self, live: bool, now: Ms) -> bool:
-        """Make a new value if it is time for one. True if it differs. ``live``: whether the tree is up to date."""
-        if not self._registry or not live or now < self._due:
+        """Recompute the value if it is due and the mirror is ``live``, and return whether it changed."""
+        if not self._registry or not live or now < self._next_refresh_at:
             return False
-        self._due = now + EVERY
+        self._next_refresh_at = now + REFRESH_INTERVAL_MS
         if not self._dirty and not self._value.state:
             return False
         self._dirty = False
-        before, self._value = self._value, self._make(now)
-        self._note_state(now)
-        return before != self._value
+        previous = self._value
+        self._value = self._build_value(now)
+        self._report_progress(now)
+        return previous != self._value
 
     def value(self) -> Workload:
         return self._value
 
-    def _result(self, change: Change) -> None:
-        found, number = self._tree.get(change.path), parse_task_number(change.path.rpartition("/")[2])
+    def _apply_result(self, change: Change) -> None:
+        znode = self._tree.get(change.path)
+        number = parse_task_number(change.path.rpartition("/")[2])
         if number is None or change.inferred or number < self._order.first:
             return
         self._results.add(1, change.at)
-        self._latest = change.at
-        if change.kind == "data" or found is not None and found.version:
-            self._placing.twice(number, change.at)
-        result = decode_json(found.data, TaskResult) if found is not None else TaskResult()
+        self._last_result_at = change.at
+        if change.kind == "data" or znode is not None and znode.version:
+            self._checker.record_duplicate_result(number, change.at)
+        result = decode_json(znode.data, TaskResult) if znode is not None else TaskResult()
         if result.entry:
-            self._nodes[result.entry] = result.node
-            self._by.setdefault(result.entry, Counter()).add(1, change.at)
+            self._node_names[result.entry] = result.node
+            self._results_by_entry.setdefault(result.entry, RateCounter()).add(1, change.at)
 
-    def _note_order(self, change: Change, before: WorkloadSpec, after: WorkloadSpec) -> None:
-        """/tasks was created, or its data changed."""
-        if change.inferred or change.kind not in ("created", "data") or before == after:
+    def _report_order_change(self, change: Change, previous: WorkloadSpec, current: WorkloadSpec) -> None:
+        """Report that a workload was started, stopped or cleared, as shown by a change of /tasks."""
+        if change.inferred or change.kind not in ("created", "data") or previous == current:
             return
-        if after.run and after.run != before.run:
+        if current.run and current.run != previous.run:
             kind: WorkloadPhase = "ordered"
-            self._told, self._since, self._latest = after.run, change.at, None
-        elif after.run and after.state == "stopped":
+            self._reported_run = current.run
+            self._started_at = change.at
+            self._last_result_at = None
+        elif current.run and current.state == "stopped":
             kind = "stopped"
-        elif before.run and not after.run:
+        elif previous.run and not current.run:
             kind = "cleared"
         else:
             return
-        self._spoken.append(change.zxid)
-        self._news.append(self._report(kind, change.at, after if after.run else before))
+        self._reported_zxids.append(change.zxid)
+        self._reports.append(self._build_report(kind, change.at, current if current.run else previous))
 
-    def _note_state(self, now: Ms) -> None:
-        """A new value was made."""
-        order, state = self._order, self._value.state
+    def _report_progress(self, now: Ms) -> None:
+        """Report a workload that was already running when first seen, or one that has just finished."""
+        order = self._order
+        state = self._value.state
         if not order.run:
             return
-        if order.run != self._told:
-            self._told, self._since = order.run, None
+        if order.run != self._reported_run:
+            self._reported_run = order.run
+            self._started_at = None
             if state in ("creating", "finishing"):
-                self._news.append(self._report("found", now, order))
+                self._reports.append(self._build_report("found", now, order))
             else:
-                self._ended = order.run
-        elif state == "done" and self._ended != order.run:
-            at = now if self._latest is None else self._latest
-            # What is said of all its tasks is said once all of them were looked at.
-            if self._value.checked >= self._value.created or now - at > SLOW:
-                self._ended = order.run
-                self._news.append(self._report("done", at, order))
+                self._finished_run = order.run
+        elif state == "done" and self._finished_run != order.run:
+            at = now if self._last_result_at is None else self._last_result_at
+            # The report makes a claim about all tasks, so wait until all of them have been checked.
+            if self._value.checked >= self._value.created or now - at > COMPLETION_TIMEOUT_MS:
+                self._finished_run = order.run
+                self._reports.append(self._build_report("done", at, order))
 
-    def _report(self, kind: WorkloadPhase, at: Ms, order: WorkloadSpec) -> WorkloadReport:
-        value, root = self._value, self._tree.get(TASKS_PATH)
-        made = value.created
+    def _build_report(self, kind: WorkloadPhase, at: Ms, order: WorkloadSpec) -> WorkloadReport:
+        value = self._value
+        root = self._tree.get(TASKS_PATH)
+        created_count = value.created
         if kind == "stopped" and root is not None:
-            made = max(0, next_sequence_number(root.cversion, root.num_children) - order.first)
+            created_count = max(0, next_sequence_number(root.cversion, root.num_children) - order.first)
         return WorkloadReport(
             kind,
             at,
             order.tasks,
             order.rate,
             order.work,
-            made,
+            created_count,
             value.done,
             value.reassigned,
             value.checked,
             value.violation_count,
-            self._since,
+            self._started_at,
         )
 
-    def _make(self, now: Ms) -> Workload:
-        tree, root = self._tree, self._tree.get(TASKS_PATH)
-        order = self._take_order()
+    def _build_value(self, now: Ms) -> Workload:
+        tree = self._tree
+        root = tree.get(TASKS_PATH)
+        order = self._reload_order()
         if root is None or not order.state:
             return Workload("")
-        status, assign = tree.get(STATUS_PATH) or Znode(), tree.get(ASSIGN_PATH) or Znode()
-        following = next_sequence_number(root.cversion, root.num_children)
-        made = max(0, following - order.first)
-        waiting, kept = tree.names(TASKS_PATH), tree.names(STATUS_PATH)
-        ledger, known = read_ledger(status.data, len(status.data) >= status.data_length, following)
-        if now >= self._check_due:
-            self._check_due = now + CHECK
-            self._check(order, following, ledger, known, now)
-        done = ledger.done + len(kept)
-        finishing = order.state == "stopped" or made >= order.tasks
+        status = tree.get(STATUS_PATH) or Znode()
+        assign = tree.get(ASSIGN_PATH) or Znode()
+        next_task_number = next_sequence_number(root.cversion, root.num_children)
+        created_count = max(0, next_task_number - order.first)
+        waiting = tree.names(TASKS_PATH)
+        results = tree.names(STATUS_PATH)
+        ledger, ledger_complete_below = read_ledger(
+            status.data, len(status.data) >= status.data_length, next_task_number
+        )
+        if now >= self._next_check_at:
+            self._next_check_at = now + CHECK_INTERVAL_MS
+            self._check(order, next_task_number, ledger, ledger_complete_below, now)
+        done = ledger.done + len(results)
+        finishing = order.state == "stopped" or created_count >= order.tasks
         oldest = min(sort_tasks(waiting), default="")
-        first = tree.get(join(TASKS_PATH, oldest)) if oldest else None
-        placing = self._placing
+        oldest_task = tree.get(join(TASKS_PATH, oldest)) if oldest else None
+        checker = self._checker
         return Workload(
-            state="done" if finishing and done >= made else "finishing" if finishing else "creating",
-            stopped=order.state == "stopped" and made < order.tasks,
+            state="done" if finishing and done >= created_count else "finishing" if finishing else "creating",
+            stopped=order.state == "stopped" and created_count < order.tasks,
             tasks=order.tasks,
             target_rate=order.rate,
             work=order.work,
-            created=made,
+            created=created_count,
             waiting=len(waiting),
             assigned=sum(len(tree.names(join(ASSIGN_PATH, name))) for name in tree.names(ASSIGN_PATH)),
             done=done,
             reassigned=decode_json(assign.data, Reassignments).again,
-            oldest=float(first.ctime) if first is not None else None,
+            oldest=float(oldest_task.ctime) if oldest_task is not None else None,
             rate=self._results.rate(now),
             rates=self._results.history(now),
-            workers=self._workers(now),
-            checked=placing.checked,
-            violations=placing.violations,
-            violation_count=placing.violated + ledger.twice,
+            workers=self._build_workers(now),
+            checked=checker.checked,
+            violations=checker.violations,
+            violation_count=checker.violation_count + ledger.twice,
         )
 
-    def _take_order(self) -> WorkloadSpec:
+    def _reload_order(self) -> WorkloadSpec:
         root = self._tree.get(TASKS_PATH)
         order = decode_json(root.data, WorkloadSpec) if root is not None else WorkloadSpec()
         if order.run != self._order.run:
-            self._placing.clear()
-            self._results, self._by, self._nodes = Counter(), {}, {}
+            self._checker.clear()
+            self._results = RateCounter()
+            self._results_by_entry = {}
+            self._node_names = {}
         self._order = order
         return order
 
-    def _check(self, order: WorkloadSpec, following: int, ledger: CompletedTasks, known: int, now: Ms) -> None:
+    def _check(
+        self, order: WorkloadSpec, next_task_number: int, ledger: CompletedTasks, ledger_complete_below: int, now: Ms
+    ) -> None:
         tree = self._tree
-        worked = {name: numbers(tree.names(join(ASSIGN_PATH, name))) for name in tree.names(ASSIGN_PATH)}
-        self._placing.look(
-            Places(
+        assigned = {name: parse_task_numbers(tree.names(join(ASSIGN_PATH, name))) for name in tree.names(ASSIGN_PATH)}
+        self._checker.check(
+            TaskLocations(
                 order.first,
-                following,
-                numbers(tree.names(TASKS_PATH)),
-                worked,
-                numbers(tree.names(STATUS_PATH)),
+                next_task_number,
+                parse_task_numbers(tree.names(TASKS_PATH)),
+                assigned,
+                parse_task_numbers(tree.names(STATUS_PATH)),
                 ledger,
-                known,
+                ledger_complete_below,
             ),
             now,
         )
 
-    def _workers(self, now: Ms) -> dict[str, Worker]:
-        """Those that have an entry, that have tasks, or that had some of the results."""
-        alive, places = self._tree.names(self._registry), self._tree.names(ASSIGN_PATH)
-        found: dict[str, Worker] = {}
-        for name in sorted({*alive, *places, *self._by})[-MOST:]:
-            queue, counter = len(self._tree.names(join(ASSIGN_PATH, name))), self._by.get(name, Counter())
-            if name in alive or queue or counter.total:
-                found[name] = Worker(self._node(name), queue, counter.total, counter.rate(now), gone=name not in alive)
-        return found
+    def _build_workers(self, now: Ms) -> dict[str, Worker]:
+        """List the workers that are registered, have tasks assigned, or have produced results."""
+        live_workers = self._tree.names(self._registry)
+        assigned_workers = self._tree.names(ASSIGN_PATH)
+        workers: dict[str, Worker] = {}
+        for name in sorted({*live_workers, *assigned_workers, *self._results_by_entry})[-MAX_LISTED_WORKERS:]:
+            queue = len(self._tree.names(join(ASSIGN_PATH, name)))
+            counter = self._results_by_entry.get(name, RateCounter())
+            if name in live_workers or queue or counter.total:
+                workers[name] = Worker(
+                    self._get_node_name(name), queue, counter.total, counter.rate(now), gone=name not in live_workers
+                )
+        return workers
 
-    def _node(self, entry: str) -> str:
-        return self._nodes.get(entry) or self._chronicle.owner_of(join(self._registry, entry))
+    def _get_node_name(self, entry: str) -> str:
+        return self._node_names.get(entry) or self._chronicle.owner_of(join(self._registry, entry))

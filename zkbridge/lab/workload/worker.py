@@ -1,6 +1,6 @@
-"""The part of a node in the workload. It leads, works, or does nothing.
+"""A node's role in the workload: master, worker or none.
 
-This has its own thread, which waits while there is no workload. So the election and the registry never wait for a task.
+The role runs on its own thread, so that a task never delays the election or the registry.
 """
 
 from __future__ import annotations
@@ -37,27 +37,28 @@ from zkbridge.model.workload import (
 )
 from zkbridge.model.znode import join, name_of
 
+# ('check', path, version), ('create', path, data), ('delete', path, version) or ('set', path, data, version).
 Operation = tuple[Any, ...]
-"""('check', path, version), ('create', path, data), ('delete', path, version) or ('set', path, data, version)."""
 
-LARGEST = 100
-"""Operations of one kind in a transaction."""
+# Tasks per transaction.
+MAX_BATCH_SIZE = 100
 
-PATIENCE = 10.0
-"""Seconds to wait for an answer. A session would be lost earlier."""
+# Longer than the session timeout.
+RESPONSE_TIMEOUT_SECONDS = 10.0
 
 
-class Rejected(Exception):
-    """Raised if the ensemble refused a transaction, so that nothing was done. ``at`` says which operation was wrong,
-    and why."""
+class TransactionRejectedError(Exception):
+    """The ensemble rejected a transaction because of the operation at ``index``. Nothing was changed."""
 
-    def __init__(self, at: int, operation: Operation, error: Exception) -> None:
+    def __init__(self, index: int, operation: Operation, error: Exception) -> None:
         super().__init__(f"{operation[0]} {operation[1]}: {error!r}")
-        self.at, self.operation, self.error = at, operation, error
+        self.index = index
+        self.operation = operation
+        self.error = error
 
 
-class Sent:
-    """A transaction that has been sent."""
+class PendingTransaction:
+    """A transaction that is sent on construction and awaited later."""
 
     def __init__(self, client: KazooClient, operations: list[Operation]) -> None:
         self.operations = operations
@@ -71,58 +72,69 @@ class Sent:
                 transaction.delete(path, *rest)
             else:
                 transaction.set_data(path, *rest)
-        self._answer: IAsyncResult = transaction.commit_async()
+        self._result: IAsyncResult = transaction.commit_async()
 
     @property
-    def ended(self) -> bool:
-        return bool(self._answer.ready())
+    def is_done(self) -> bool:
+        return bool(self._result.ready())
 
-    def settle(self) -> None:
-        """Wait for the result. Raise `Rejected` if it was refused, and kazoo's error if the result is not known."""
-        for at, result in enumerate(self._answer.get(timeout=PATIENCE)):
+    def wait(self) -> None:
+        """Wait for the result. Raise `TransactionRejectedError`, or a kazoo error if the outcome is unknown."""
+        for index, result in enumerate(self._result.get(timeout=RESPONSE_TIMEOUT_SECONDS)):
             if isinstance(result, Exception) and not isinstance(result, (RolledBackError, RuntimeInconsistency)):
-                raise Rejected(at, self.operations[at], result)
+                raise TransactionRejectedError(index, self.operations[index], result)
 
 
 def commit(client: KazooClient, *operations: Operation) -> None:
-    """Carry out all operations or none. Raises like `Sent.settle`."""
-    Sent(client, list(operations)).settle()
+    """Commit the operations atomically. Raises the same errors as `PendingTransaction.wait`."""
+    PendingTransaction(client, list(operations)).wait()
 
 
-BUSY, WAITING = 0.02, 0.2
-"""Seconds until the next step: while there is much to do, and while workers work."""
+# The delay between the master's steps while it has tasks to assign, and while it waits for the workers.
+BUSY_INTERVAL_SECONDS = 0.02
+POLL_INTERVAL_SECONDS = 0.2
 
-Tell = Callable[..., None]
+RecordCallback = Callable[..., None]
 
 
-class NoLongerLeads(Exception):
-    """Raised if this node no longer leads, because its candidate is gone. Nothing was done."""
+class LeadershipLostError(Exception):
+    """The node's candidate znode no longer exists, so the transaction was not applied."""
 
 
 class Master:
-    """The work of a leader in the workload. It gives tasks to workers, takes them back from dead workers, and moves old
-    results into the ledger.
+    """The leader's role: assign tasks, reassign those of dead workers, and compact old results into the ledger.
 
-    Call ``step`` again and again. ``candidate`` is the node's own. ``wake`` is called when a watch fires. ``tell``
-    writes a record: kind, path and count.
+    Call `step` repeatedly.
+
+    Args:
+        candidate: The path of the node's candidate znode.
+        wake: Called when a watch fires.
+        record: Writes a record with a kind, a path and a count.
     """
 
-    def __init__(self, client: KazooClient, candidate: str, wake: Callable[..., None], tell: Tell) -> None:
-        self._client, self.candidate, self._wake, self._tell = client, candidate, wake, tell
+    def __init__(self, client: KazooClient, candidate: str, wake: Callable[..., None], record: RecordCallback) -> None:
+        self._client = client
+        self.candidate = candidate
+        self._wake = wake
+        self._record = record
+        # The names of the registry's entries.
         self.workers: list[str] = []
-        """Names of the registry's entries."""
-        self._began = False
+        self._has_started = False
 
     def step(self) -> float | None:
-        """Do what is necessary now. Returns the seconds until the next step, or None to wait for a watch. Raises
-        `NoLongerLeads` and kazoo's errors."""
+        """Do the pending work, and return the seconds until the next step, or None to wait for a watch.
+
+        Raises:
+            LeadershipLostError: The node is no longer the leader.
+            KazooException: A request failed.
+        """
         try:
             return self._step(self.workers)
-        except Rejected as rejected:
-            if rejected.operation[:2] == ("check", self.candidate):
-                raise NoLongerLeads(self.candidate) from rejected
-            # Something else has changed the znodes, such as a new result. Repeat the step.
-            return BUSY
+        except TransactionRejectedError as error:
+            if error.operation[:2] == ("check", self.candidate):
+                raise LeadershipLostError(self.candidate) from error
+            # A concurrent change, such as a new result, invalidated the transaction. Retry the step.
+            return BUSY_INTERVAL_SECONDS
 
     def _step(self, workers: Sequence[str]) -> float | None:
         client = self._client
@@ -133,73 +145,73 @@ class Master:
         if not order.state:
             return None
         waiting = sort_tasks(client.get_children(TASKS_PATH, watch=self._wake))
-        queues = self._queues()
-        if not self._began:
-            self._began = True
-            self._tell("inherited", self.candidate, len(waiting) + sum(queues.values()))
+        queues = self._read_queue_lengths()
+        if not self._has_started:
+            self._has_started = True
+            self._record("inherited", self.candidate, len(waiting) + sum(queues.values()))
         missing = [worker for worker in workers if worker not in queues]
         self._commit([("create", join(ASSIGN_PATH, worker), b"") for worker in missing])
         alive = {worker: queues.get(worker, 0) for worker in workers}
-        again = self._take_back([worker for worker in queues if worker not in alive], alive)
-        given = self._hand_out(waiting, alive)
-        self._fold()
-        if given or again:
-            return BUSY
-        return WAITING if waiting or sum(queues.values()) else None
+        reassigned_count = self._reassign([worker for worker in queues if worker not in alive], alive)
+        assigned_count = self._assign(waiting, alive)
+        self._compact_results()
+        if assigned_count or reassigned_count:
+            return BUSY_INTERVAL_SECONDS
+        return POLL_INTERVAL_SECONDS if waiting or sum(queues.values()) else None
 
-    def _queues(self) -> dict[str, int]:
-        """The number of tasks that each worker still has, including dead workers."""
+    def _read_queue_lengths(self) -> dict[str, int]:
+        """Return the number of tasks assigned to each worker, including dead workers."""
         names = self._client.get_children(ASSIGN_PATH)
-        stats = self._all(self._client.exists_async(join(ASSIGN_PATH, name)) for name in names)
+        stats = self._gather(self._client.exists_async(join(ASSIGN_PATH, name)) for name in names)
         return {name: stat.numChildren for name, stat in zip(names, stats, strict=True) if stat is not None}
 
-    def _hand_out(self, waiting: Sequence[str], queues: dict[str, int]) -> int:
-        given = assign_tasks(waiting, queues, MAX_TASKS_PER_WORKER)
-        for worker, tasks in given.items():
+    def _assign(self, waiting: Sequence[str], queues: dict[str, int]) -> int:
+        assignments = assign_tasks(waiting, queues, MAX_TASKS_PER_WORKER)
+        for worker, tasks in assignments.items():
             for batch in _batches(tasks):
                 self._move(TASKS_PATH, join(ASSIGN_PATH, worker), batch)
             queues[worker] += len(tasks)
-        return sum(map(len, given.values()))
+        return sum(map(len, assignments.values()))
 
-    def _take_back(self, dead: Iterable[str], alive: dict[str, int]) -> int:
-        """Give the tasks of dead workers to others. While there are no other workers, the tasks stay where they are."""
+    def _reassign(self, dead: Iterable[str], alive: dict[str, int]) -> int:
+        """Move the tasks of dead workers to live ones. Without live workers, the tasks stay where they are."""
         total = 0
         for worker in dead:
-            place = join(ASSIGN_PATH, worker)
-            left = sort_tasks(self._client.get_children(place))
-            given = assign_tasks(left, alive)
-            for taker, tasks in given.items():
+            worker_path = join(ASSIGN_PATH, worker)
+            orphans = sort_tasks(self._client.get_children(worker_path))
+            assignments = assign_tasks(orphans, alive)
+            for new_worker, tasks in assignments.items():
                 for batch in _batches(tasks):
-                    self._count_again(place, join(ASSIGN_PATH, taker), batch)
-                    # One record for each batch. If this is interrupted, the records are still right.
-                    self._tell("reassigned", place, len(batch))
-                alive[taker] += len(tasks)
+                    self._move_and_count(worker_path, join(ASSIGN_PATH, new_worker), batch)
+                    # Record each batch separately, so that the log stays accurate if this loop is interrupted.
+                    self._record("reassigned", worker_path, len(batch))
+                alive[new_worker] += len(tasks)
                 total += len(tasks)
-            if not left or given:
-                self._commit([("delete", place, -1)])
+            if not orphans or assignments:
+                self._commit([("delete", worker_path, -1)])
         return total
 
-    def _count_again(self, here: str, there: str, tasks: Sequence[str]) -> None:
+    def _move_and_count(self, source: str, target: str, tasks: Sequence[str]) -> None:
         data, stat = self._client.get(ASSIGN_PATH)
-        counted = Reassignments(decode_json(data, Reassignments).again + len(tasks))
-        self._move(here, there, tasks, ("set", ASSIGN_PATH, encode_json(counted), stat.version))
+        reassignments = Reassignments(decode_json(data, Reassignments).again + len(tasks))
+        self._move(source, target, tasks, ("set", ASSIGN_PATH, encode_json(reassignments), stat.version))
 
-    def _move(self, here: str, there: str, tasks: Sequence[str], *more: Operation) -> None:
-        """Move tasks in one transaction, so that each task is always in exactly one place."""
-        found = self._all(self._client.get_async(join(here, task)) for task in tasks)
-        operations: list[Operation] = list(more)
-        for task, one in zip(tasks, found, strict=True):
-            if one is not None:
-                operations.append(("delete", join(here, task), one[1].version))
-                operations.append(("create", join(there, task), one[0]))
+    def _move(self, source: str, target: str, tasks: Sequence[str], *extra_operations: Operation) -> None:
+        """Move tasks in one transaction, so that each task is always in exactly one location."""
+        znodes = self._gather(self._client.get_async(join(source, task)) for task in tasks)
+        operations: list[Operation] = list(extra_operations)
+        for task, znode in zip(tasks, znodes, strict=True):
+            if znode is not None:
+                operations.append(("delete", join(source, task), znode[1].version))
+                operations.append(("create", join(target, task), znode[0]))
         self._commit(operations)
 
-    def _fold(self) -> None:
+    def _compact_results(self) -> None:
         """Move the oldest results from the tree into the ledger, so that the tree stays small."""
         data, stat = self._client.get(STATUS_PATH)
         if stat.numChildren <= MAX_RESULT_ZNODES:
             return
-        oldest = sort_tasks(self._client.get_children(STATUS_PATH))[:-MAX_RESULT_ZNODES][:LARGEST]
+        oldest = sort_tasks(self._client.get_children(STATUS_PATH))[:-MAX_RESULT_ZNODES][:MAX_BATCH_SIZE]
         ledger = decode_json(data, CompletedTasks).with_numbers(
             number for name in oldest if (number := parse_task_number(name)) is not None
         )
@@ -214,40 +226,43 @@ class Master:
         if operations:
             commit(self._client, ("check", self.candidate, -1), *operations)
 
-    def _all(self, asked: Iterable[IAsyncResult]) -> list[Any]:
-        """The answers to requests that were sent together. None for a znode that does not exist."""
-        answers: list[Any] = []
-        for one in list(asked):
+    def _gather(self, requests: Iterable[IAsyncResult]) -> list[Any]:
+        """Wait for pipelined requests. The response for a missing znode is None."""
+        responses: list[Any] = []
+        for request in list(requests):
             try:
-                answers.append(one.get(timeout=PATIENCE))
+                responses.append(request.get(timeout=RESPONSE_TIMEOUT_SECONDS))
             except NoNodeError:
-                answers.append(None)
-        return answers
+                responses.append(None)
+        return responses
 
 
 def _batches(tasks: Sequence[str]) -> Iterable[Sequence[str]]:
-    return (tasks[at : at + LARGEST] for at in range(0, len(tasks), LARGEST))
+    return (tasks[offset : offset + MAX_BATCH_SIZE] for offset in range(0, len(tasks), MAX_BATCH_SIZE))
 
 
-AHEAD = 32
-"""Tasks whose data are read at once."""
+# How many tasks are read with pipelined requests.
+PREFETCH_COUNT = 32
 
-
-SLICE = 0.1
-"""Seconds of work after which a worker checks whether it is still a worker."""
+# During a task, a worker checks this often whether it has lost its role.
+ROLE_CHECK_INTERVAL_SECONDS = 0.1
 
 
 class Journal(Protocol):
-    """Records what happens to a worker's tasks: 'sent', then 'done', 'refused' or 'unknown'."""
+    """A log of a worker's results: 'sent', followed by 'done', 'refused' or 'unknown'."""
 
-    def note(self, what: str, entry: str, tasks: list[str]) -> None: ...
+    def record(self, outcome: str, entry: str, tasks: list[str]) -> None: ...
 
 
 class Worker:
-    """The work of a worker in the workload: the tasks under /assign/<its entry>.
+    """The worker's role: process the tasks under ``/assign/<entry name>``.
 
-    Call ``step`` again and again. ``entry`` is the node's own znode in the registry. ``wake`` is called when a watch
-    fires. ``current`` says whether the node is still this worker.
+    Call `step` repeatedly.
+
+    Args:
+        entry: The path of the node's registry entry.
+        wake: Called when a watch fires.
+        is_current: Returns whether this is still the node's role.
     """
 
     def __init__(
@@ -256,162 +271,173 @@ class Worker:
         node: str,
         entry: str,
         wake: Callable[..., None],
-        current: Callable[[], bool],
+        is_current: Callable[[], bool],
         journal: Journal | None = None,
     ) -> None:
-        self._client, self._node, self._entry = client, node, entry
-        self._wake, self._current, self._journal = wake, current, journal
-        self._place = join(ASSIGN_PATH, name_of(entry))
+        self._client = client
+        self._node = node
+        self._entry = entry
+        self._wake = wake
+        self._is_current = is_current
+        self._journal = journal
+        self._assign_path = join(ASSIGN_PATH, name_of(entry))
         self._finished: list[str] = []
         self._sent: list[str] = []
-        self._flight: Sent | None = None
-        self._refused: set[str] = set()
+        self._transaction: PendingTransaction | None = None
+        self._rejected_tasks: set[str] = set()
 
     def step(self) -> float | None:
-        """Do all tasks. Returns 0 to continue at once, or None to wait for a watch. Raises kazoo's errors."""
+        """Process all assigned tasks. Return 0 to continue immediately, or None to wait for a watch."""
         try:
-            names = self._client.get_children(self._place, watch=self._wake)
+            names = self._client.get_children(self._assign_path, watch=self._wake)
         except NoNodeError:
-            self._refused.clear()
-            return 0.0 if self._client.exists(self._place, watch=self._wake) else None
-        tasks = [name for name in sort_tasks(names) if name not in self._refused]
-        # results that were lost with a connection are done again, because their tasks are still there
+            self._rejected_tasks.clear()
+            return 0.0 if self._client.exists(self._assign_path, watch=self._wake) else None
+        tasks = [name for name in sort_tasks(names) if name not in self._rejected_tasks]
+        # Results lost with a connection can be dropped: their tasks are still assigned and will be redone.
         self._finished = []
-        for at in range(0, len(tasks), AHEAD):
-            self._do(tasks[at : at + AHEAD])
-        self._settle()
+        for offset in range(0, len(tasks), PREFETCH_COUNT):
+            self._process(tasks[offset : offset + PREFETCH_COUNT])
+        self._finish_transaction()
         self._send()
-        self._settle()
+        self._finish_transaction()
         return 0.0 if tasks else None
 
-    def _do(self, tasks: list[str]) -> None:
-        asked = [self._client.get_async(join(self._place, task)) for task in tasks]
-        for name, answer in zip(tasks, asked, strict=True):
-            if not self._current():
+    def _process(self, tasks: list[str]) -> None:
+        requests = [self._client.get_async(join(self._assign_path, task)) for task in tasks]
+        for name, request in zip(tasks, requests, strict=True):
+            if not self._is_current():
                 return
             try:
-                task = decode_json(answer.get(timeout=PATIENCE)[0], Task)
+                task = decode_json(request.get(timeout=RESPONSE_TIMEOUT_SECONDS)[0], Task)
             except NoNodeError:
                 continue
-            self._work(task.work / 1000)
-            if not self._current():
+            self._simulate_work(task.work / 1000)
+            if not self._is_current():
                 return
             self._finished.append(name)
-            # Results that are ready while a transaction is running are sent together in the next one.
-            if self._flight is None or self._flight.ended or len(self._finished) >= LARGEST:
-                self._settle()
+            # Results that finish while a transaction is in flight are batched into the next one.
+            if self._transaction is None or self._transaction.is_done or len(self._finished) >= MAX_BATCH_SIZE:
+                self._finish_transaction()
                 self._send()
 
-    def _work(self, seconds: float) -> None:
-        """A task of the lab only takes time. It ends early if the node is no longer this worker."""
-        end = time.monotonic() + seconds
-        while self._current() and (left := end - time.monotonic()) > 0:
-            time.sleep(min(left, SLICE))
+    def _simulate_work(self, seconds: float) -> None:
+        """Sleep for the task's duration, or until the node loses this role."""
+        deadline = time.monotonic() + seconds
+        while self._is_current() and (remaining := deadline - time.monotonic()) > 0:
+            time.sleep(min(remaining, ROLE_CHECK_INTERVAL_SECONDS))
 
-    def operations(self, task: str) -> list[Operation]:
-        """The operations that complete ``task``. The result appears in the same transaction that removes the
-        assignment."""
+    def build_completion(self, task: str) -> list[Operation]:
+        """Return the operations that atomically replace the assignment of ``task`` with its result."""
         result = encode_json(TaskResult(self._node, name_of(self._entry)))
-        return [("delete", join(self._place, task), -1), ("create", join(STATUS_PATH, task), result)]
+        return [("delete", join(self._assign_path, task), -1), ("create", join(STATUS_PATH, task), result)]
 
     def _send(self) -> None:
-        self._sent, self._finished = self._finished, []
+        self._sent = self._finished
+        self._finished = []
         if self._sent:
-            self._note("sent", self._sent)
-            self._flight = self._commit(self._sent)
+            self._record_outcome("sent", self._sent)
+            self._transaction = self._commit(self._sent)
 
-    def _commit(self, tasks: list[str]) -> Sent:
+    def _commit(self, tasks: list[str]) -> PendingTransaction:
         operations: list[Operation] = [("check", self._entry, -1)]
         for task in tasks:
-            operations += self.operations(task)
-        return Sent(self._client, operations)
+            operations += self.build_completion(task)
+        return PendingTransaction(self._client, operations)
 
-    def _settle(self) -> None:
-        """Wait for the result of the last transaction. If it was refused, try each of its tasks alone."""
-        flight, tasks = self._flight, self._sent
-        self._flight, self._sent = None, []
-        if flight is None:
+    def _finish_transaction(self) -> None:
+        """Wait for the transaction in flight. If it was rejected, retry its tasks one by one."""
+        transaction = self._transaction
+        tasks = self._sent
+        self._transaction = None
+        self._sent = []
+        if transaction is None:
             return
-        if self._end(flight, tasks):
+        if self._await_outcome(transaction, tasks):
             return
         for task in tasks:
-            # If one task was taken away from this worker, the others can still be completed.
-            if not self._end(self._commit([task]), [task]):
-                self._refused.add(task)
-                self._note("refused", [task])
+            # If one task was reassigned, the others can still be completed.
+            if not self._await_outcome(self._commit([task]), [task]):
+                self._rejected_tasks.add(task)
+                self._record_outcome("refused", [task])
 
-    def _end(self, flight: Sent, tasks: list[str]) -> bool:
+    def _await_outcome(self, transaction: PendingTransaction, tasks: list[str]) -> bool:
         try:
-            flight.settle()
-        except Rejected:
+            transaction.wait()
+        except TransactionRejectedError:
             return False
         except (KazooException, TimeoutError, self._client.handler.timeout_exception):
-            self._note("unknown", tasks)
+            self._record_outcome("unknown", tasks)
             raise
-        self._note("done", tasks)
+        self._record_outcome("done", tasks)
         return True
 
-    def _note(self, what: str, tasks: list[str]) -> None:
+    def _record_outcome(self, outcome: str, tasks: list[str]) -> None:
         if self._journal is not None:
-            self._journal.note(what, name_of(self._entry), tasks)
+            self._journal.record(outcome, name_of(self._entry), tasks)
 
 
-AGAIN = 0.3
-"""Seconds until the next attempt, while the ensemble does not answer."""
+RETRY_DELAY_SECONDS = 0.3
 
-log = logging.getLogger("tasks")
+logger = logging.getLogger("tasks")
 
 
 class FileJournal:
-    """A file to which several workers add lines: the node, its entry, and what happened to which tasks."""
+    """A journal in a JSON Lines file that several workers append to."""
 
     def __init__(self, path: Path | str, node: str) -> None:
         self._file = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
         self._node = node
 
-    def note(self, what: str, entry: str, tasks: list[str]) -> None:
-        line = {"at": time.time() * 1000, "node": self._node, "entry": entry, "what": what, "tasks": tasks}
+    def record(self, outcome: str, entry: str, tasks: list[str]) -> None:
+        line = {"at": time.time() * 1000, "node": self._node, "entry": entry, "what": outcome, "tasks": tasks}
         os.write(self._file, json.dumps(line).encode() + b"\n")
 
 
 class NodeTasks:
-    """`forget`, `work` and `lead` set the role of the node, and return at once. ``say`` writes a record. There is one
-    workload for one election and one registry. Nodes in other elections are ``idle``."""
+    """Run the node's current role on a background thread. `work`, `lead` and `clear_role` switch it without blocking.
+
+    The workload uses only the default election and registry, so nodes of other variants are ``idle``.
+    """
 
     def __init__(
         self,
         client: KazooClient,
         node: str,
-        say: Callable[..., None],
+        write_record: Callable[..., None],
         journal: Journal | None = None,
         *,
         idle: bool = False,
     ) -> None:
-        self._client, self._node, self._say, self._journal, self._idle = client, node, say, journal, idle
+        self._client = client
+        self._node = node
+        self._write_record = write_record
+        self._journal = journal
+        self._idle = idle
         self._role: Master | Worker | None = None
-        self._woken = threading.Event()
-        self._problem = ""
-        """The last problem that was logged. If it repeats, it is not logged again."""
+        self._wakeup = threading.Event()
+        # A repeated error is logged only once.
+        self._last_error = ""
         self._thread: threading.Thread | None = None
 
-    def forget(self) -> None:
-        """The session is lost or has ended, so the node has no role."""
-        self._take(None)
+    def clear_role(self) -> None:
+        """Drop the role because the session has expired or closed."""
+        self._set_role(None)
 
     def work(self, entry: str) -> None:
-        """The node is a worker, and ``entry`` is its znode in the registry."""
+        """Become a worker with the registry entry ``entry``."""
         role = Worker(self._client, self._node, entry, self._wake, lambda: self._role is role, self._journal)
-        self._take(role)
+        self._set_role(role)
 
     def lead(self, candidate: str, workers: list[str]) -> None:
-        """The node leads with its ``candidate``. ``workers`` are the current entries of the registry."""
+        """Become or remain the master. ``workers`` are the current entries of the registry."""
         if not isinstance(self._role, Master) or self._role.candidate != candidate:
-            self._take(Master(self._client, candidate, self._wake, self._tell))
+            self._set_role(Master(self._client, candidate, self._wake, self._record_count))
         if isinstance(self._role, Master):
             self._role.workers = list(workers)
             self._wake()
 
-    def _take(self, role: Master | Worker | None) -> None:
+    def _set_role(self, role: Master | Worker | None) -> None:
         if self._idle:
             return
         self._role = role
@@ -421,34 +447,34 @@ class NodeTasks:
         self._wake()
 
     def _wake(self, *_: object) -> None:
-        """Wake the thread. Can be called on any thread; kazoo calls it for a watch."""
-        self._woken.set()
+        """Wake the background thread. This is thread-safe and doubles as a kazoo watch callback."""
+        self._wakeup.set()
 
     def _run(self) -> None:
         while True:
-            self._woken.clear()
-            self._woken.wait(self.step())
+            self._wakeup.clear()
+            self._wakeup.wait(self.step())
 
     def step(self) -> float | None:
-        """Do the work of the current role. Returns the seconds until the next step, or None to wait."""
+        """Run one step of the current role. Return the seconds until the next step, or None to wait."""
         role = self._role
         if role is None:
             return None
         try:
             return role.step()
-        except NoLongerLeads:
-            # The node itself will notice this, and then set its new role.
+        except LeadershipLostError:
+            # The node will notice the change itself and set its new role.
             if self._role is role:
                 self._role = None
             return None
         except Exception as error:
-            # Most often, the connection was lost during the step. The next attempt reads everything again.
-            if repr(error) != self._problem:
-                known = isinstance(error, (KazooException, self._client.handler.timeout_exception))
-                log.warning("%s: %r", type(role).__name__, error, exc_info=not known)
-            self._problem = repr(error)
-            return AGAIN
+            # Usually a connection loss. The next attempt rereads everything.
+            if repr(error) != self._last_error:
+                is_expected = isinstance(error, (KazooException, self._client.handler.timeout_exception))
+                logger.warning("%s: %r", type(role).__name__, error, exc_info=not is_expected)
+            self._last_error = repr(error)
+            return RETRY_DELAY_SECONDS
 
-    def _tell(self, kind: Any, path: str, count: int) -> None:
+    def _record_count(self, kind: Any, path: str, count: int) -> None:
         if count:
-            self._say(kind, path=path, count=count)
+            self._write_record(kind, path=path, count=count)
