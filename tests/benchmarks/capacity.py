@@ -100,7 +100,7 @@ def carried(web_processes: int) -> list[Step]:
         cookies = sessions(stack, STEPS[-1] // MAX_USER_CONNECTIONS)
 
         async def fed() -> list[Step]:
-            bridge = FakeBridge(stack.folder / "bridge.sock")
+            bridge = FakeBridge(stack.directory / "bridge.sock")
             await bridge.start()
             feeding = asyncio.create_task(feed(bridge, web_processes))
             try:

@@ -25,9 +25,9 @@ from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.forest import plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.support.caller import Caller
-from tests.support.person import Person
-from tests.support.stack import Page, Stack
+from tests.support.caller import ApiClient
+from tests.support.person import SignedInUser
+from tests.support.stack import LiveClient, Stack
 from tests.support.strangers import sending, unfinished
 from zkbridge.protocol.topics import format_topic
 
@@ -108,7 +108,7 @@ def slow_searches(page: int) -> list[str]:
 @contextlib.asynccontextmanager
 async def greedy(stack: Stack, people: int, wanted: list[list[str]]) -> AsyncIterator[None]:
     """Pages with what is ``wanted``, of so many people, which read and acknowledge all that they are sent."""
-    joined = [await asyncio.to_thread(Person, stack.links["viewer"]) for _ in range(people)]
+    joined = [await asyncio.to_thread(SignedInUser, stack.links["viewer"]) for _ in range(people)]
     async with contextlib.AsyncExitStack() as ends:
         tasks = []
         for number, topics in enumerate(wanted):
@@ -137,11 +137,11 @@ async def read(socket: ClientConnection) -> None:
                 await socket.send(json.dumps({"op": "ack", "n": taken}))
 
 
-async def watching(stack: Stack) -> Page:
-    return Page(await asyncio.to_thread(Person, stack.links["viewer"]), "status", SEEN)  # type: ignore[arg-type]
+async def watching(stack: Stack) -> LiveClient:
+    return LiveClient(await asyncio.to_thread(SignedInUser, stack.links["viewer"]), "status", SEEN)  # type: ignore[arg-type]
 
 
-async def timed(page: Page, client: KazooClient) -> list[float]:
+async def timed(page: LiveClient, client: KazooClient) -> list[float]:
     """ms from the end of each change to its arrival on ``page``, while other znodes change."""
     times = [await waited(lambda: SEEN in page.values)]
     end = time.monotonic() + SECONDS
@@ -176,9 +176,9 @@ async def refused(stack: Stack, *topics: str) -> int:
 
     async def comes() -> bool:
         try:
-            person = await asyncio.to_thread(Person, stack.links["viewer"])
-            async with Page(person, *wanted) as page:  # type: ignore[arg-type]
-                await waited(lambda: page.values.keys() >= set(wanted) or bool(page.of("error")))
+            person = await asyncio.to_thread(SignedInUser, stack.links["viewer"])
+            async with LiveClient(person, *wanted) as page:  # type: ignore[arg-type]
+                await waited(lambda: page.values.keys() >= set(wanted) or bool(page.frames_of_type("error")))
                 return page.values.keys() >= set(wanted)
         except (OSError, ConnectionClosed):
             return False
@@ -194,18 +194,18 @@ async def works(stack: Stack, client: KazooClient) -> list[Figure]:
 
 def comparing(stack: Stack) -> list[Figure]:
     """Four people compare 20,000 znodes again and again, while an operator deletes, and another one compares, too."""
-    four = [Person(stack.links["viewer"]) for _ in range(4)]
-    other, operator = Person(stack.links["viewer"]), Person(stack.links["operator"])
+    four = [SignedInUser(stack.links["viewer"]) for _ in range(4)]
+    other, operator = SignedInUser(stack.links["viewer"]), SignedInUser(stack.links["operator"])
     end = time.monotonic() + 60
 
-    def compare(person: Person, path: str) -> bool:
+    def compare(person: SignedInUser, path: str) -> bool:
         return person.post("/api/jobs/diff", {"left": path, "right": path})[0] == 202
 
     def delete(number: int) -> bool:
         path = f"/mine/n{number:05}"
         return operator.post("/api/jobs/delete", {"path": path, "confirm": path, "znodes": 1})[0] == 202
 
-    def go_on(person: Person) -> None:
+    def go_on(person: SignedInUser) -> None:
         while time.monotonic() < end:
             compare(person, "/left")
             time.sleep(0.02)
@@ -235,9 +235,9 @@ async def decoders(stack: Stack, client: KazooClient) -> list[Figure]:
 
 def decoding(stack: Stack) -> list[Figure]:
     """One has twenty large texts decoded at a time, another one a small one."""
-    person, other = Person(stack.links["viewer"]), Person(stack.links["viewer"])
+    person, other = SignedInUser(stack.links["viewer"]), SignedInUser(stack.links["viewer"])
 
-    def decode(person: Person, text: str) -> tuple[float, int]:
+    def decode(person: SignedInUser, text: str) -> tuple[float, int]:
         began = time.monotonic()
         status, _ = person.post("/api/decode", {"data": {"encoding": "text", "value": text}, "as": "yaml"})
         return time.monotonic() - began, status
@@ -281,15 +281,15 @@ async def requests(stack: Stack, client: KazooClient) -> list[Figure]:
         async with unfinished(stack.origin, 2_500):
             times = await timed(page, client)
             shut_out = await refused(stack)
-    await waited(stack.answers)
-    operator = Caller(stack)
+    await waited(stack.is_responding)
+    operator = ApiClient(stack)
     with tempfile.NamedTemporaryFile() as file:
         file.write(b"x" * LARGEST)
         file.flush()
 
         def begins() -> bool:
             try:
-                return "job" in operator.send("/api/jobs/import", Path(file.name), path="/a")
+                return "job" in operator.upload("/api/jobs/import", Path(file.name), path="/a")
             except OSError:
                 return False
 

@@ -17,7 +17,7 @@ import psutil
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
 from tests.support.commands import Command
-from tests.support.stack import Page
+from tests.support.stack import LiveClient
 
 SECONDS = 12.0
 PAGES = 3
@@ -62,7 +62,7 @@ def demos(*topics: str, **environment: str) -> Iterator[list[float]]:
 
 async def watch(stack: Any, pids: list[int], topics: Sequence[str]) -> list[float]:
     """Percent of a core that each process used over `SECONDS`, with pages open."""
-    pages = [Page(stack, *TOPICS, *topics) for _ in range(PAGES)]
+    pages = [LiveClient(stack, *TOPICS, *topics) for _ in range(PAGES)]
     for page in pages:
         await page.__aenter__()
         await page.until("live", lambda page=page: page.values.get("status", {}).get("state") == "live")

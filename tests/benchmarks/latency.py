@@ -21,7 +21,7 @@ from kazoo.client import KazooClient
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 
 PATH = "/latency"
 TOPIC = "znode?path=%2Flatency"
@@ -60,7 +60,7 @@ def role(name: str, hosts: str) -> subprocess.Popen[str]:
 
 async def page(stack: Stack, writer_of: str, transactions: bool) -> tuple[dict[int, float], str]:
     """Follow the topic while the writer runs: when each number arrived, and what the writer printed."""
-    async with Page(stack, "status", TOPIC) as page:
+    async with LiveClient(stack, "status", TOPIC) as page:
         status = {"state": "live", **({"transactions": True} if transactions else {})}
         await page.until("live", lambda: status.items() <= page.values.get("status", {}).items(), 40)
         await page.until("the znode", lambda: page.values.get(TOPIC, {}).get("exists"))
@@ -68,7 +68,7 @@ async def page(stack: Stack, writer_of: str, transactions: bool) -> tuple[dict[i
         printed, _ = await asyncio.to_thread(writer.communicate)
         await page.until("the last", lambda: data_of(page.values[TOPIC]) == str(CHANGES - 1))
         arrived: dict[int, float] = {}
-        for at, frame in zip(page.arrived, page.frames, strict=True):
+        for at, frame in zip(page.arrival_times, page.frames, strict=True):
             data = data_of(frame.get("patch") or {}) if frame.get("topic") == TOPIC else ""
             if data:
                 arrived.setdefault(int(data), at)

@@ -70,7 +70,7 @@ def open_whole(processes: Processes, cookies: list[str]) -> tuple[float, float]:
 
 async def beside_bridge(stack: Stack, measure: Callable[[], tuple[float, float]]) -> tuple[float, float]:
     """``measure`` while a bridge answers."""
-    bridge = FakeBridge(stack.folder / "bridge.sock")
+    bridge = FakeBridge(stack.directory / "bridge.sock")
     bridge.answer = lambda call: Result(call.id, OVERVIEW)
     await bridge.start()
     try:

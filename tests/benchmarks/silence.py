@@ -12,7 +12,7 @@ from tests.benchmarks.crowd import Page as Plain
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.running import Rounds, main
 from tests.live.support import FakeBridge, until
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.frames import Delta, Snapshot
 
 SILENT = 20
@@ -41,7 +41,7 @@ def rounds() -> Rounds:
 
 
 async def figures(stack: Stack) -> list[Figure]:
-    bridge = FakeBridge(stack.folder / "bridge.sock")
+    bridge = FakeBridge(stack.directory / "bridge.sock")
     await bridge.start()
     feeding = asyncio.create_task(feed(bridge))
     try:
@@ -54,8 +54,8 @@ async def figures(stack: Stack) -> list[Figure]:
 
 
 async def watch(stack: Stack, web: psutil.Process) -> list[Figure]:
-    async with Page(stack, *TOPICS) as reading:
-        await reading.until("it reads", lambda: len(reading.of("delta")) > 100, 60)
+    async with LiveClient(stack, *TOPICS) as reading:
+        await reading.until("it reads", lambda: len(reading.frames_of_type("delta")) > 100, 60)
         alone, lean, sockets = len(reading.frames), web.memory_info().rss, len(web.net_connections("tcp"))
         silent = [await asyncio.to_thread(mute, stack) for _ in range(SILENT)]
         opened = time.monotonic()
@@ -92,9 +92,9 @@ async def feed(bridge: FakeBridge) -> None:
         await asyncio.sleep(EVERY)
 
 
-def ages(page: Page, first: int, last: int) -> list[float]:
+def ages(page: LiveClient, first: int, last: int) -> list[float]:
     """Of its deltas, in ms."""
-    pairs = zip(page.arrived[first:last], page.frames[first:last], strict=True)
+    pairs = zip(page.arrival_times[first:last], page.frames[first:last], strict=True)
     return [(at - frame["patch"]["sent"]) * 1000 for at, frame in pairs if frame["type"] == "delta"]
 
 

@@ -13,7 +13,7 @@ from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
 from tests.integration.web.test_bridges import TwoBridges, started
 from tests.support.ensemble import wait_for
-from tests.support.stack import Page
+from tests.support.stack import LiveClient
 
 ZNODES = 200_000
 GOAL = 2_000.0
@@ -22,7 +22,7 @@ GOAL = 2_000.0
 
 async def figure(stack: TwoBridges, name: str) -> Figure:
     """Kill the bridge ``name``, from which a page gets its values, and start it again."""
-    async with Page(stack, "status", "children?path=%2Fforest") as page:
+    async with LiveClient(stack, "status", "children?path=%2Fforest") as page:
 
         def live() -> bool:
             status = page.values.get("status", {})

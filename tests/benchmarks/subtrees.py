@@ -14,7 +14,7 @@ from tests.benchmarks.figures import Figure
 from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.support.caller import Caller
+from tests.support.caller import ApiClient
 from tests.support.ensemble import wait_for
 from tests.support.stack import Stack
 
@@ -56,19 +56,19 @@ def rounds() -> Rounds:
         stack = Stack(ensemble.hosts)
         ends.callback(stack.stop)
         stack.start()
-        caller = Caller(stack)
+        caller = ApiClient(stack)
         wait_for("the tree is there", lambda: caller.get("/api/subtree", path="/forest").get("znodes", 0) > ZNODES)
         folder = Path(ends.enter_context(tempfile.TemporaryDirectory()))
         while True:
             yield figures(stack, caller, folder)
 
 
-def figures(stack: Stack, caller: Caller, folder: Path) -> list[Figure]:
+def figures(stack: Stack, caller: ApiClient, folder: Path) -> list[Figure]:
     file = folder / "export.ndjson"
-    caller.save("/forest/d0000", file)  # warm
+    caller.download("/forest/d0000", file)  # warm
     with Scales(stack) as exporting:
         began = time.perf_counter()
-        caller.save("/forest", file)
+        caller.download("/forest", file)
         export = time.perf_counter() - began
     size = file.stat().st_size / 1e6
     began = time.perf_counter()
@@ -76,18 +76,18 @@ def figures(stack: Stack, caller: Caller, folder: Path) -> list[Figure]:
     count = time.perf_counter() - began
     with Scales(stack) as importing:
         began = time.perf_counter()
-        begun = caller.send("/api/jobs/import", file, path="/again")
-        seen = {job["done"] for job in caller.follow(begun["job"]["id"], 300)}
+        begun = caller.upload("/api/jobs/import", file, path="/again")
+        seen = {job["done"] for job in caller.poll_job(begun["job"]["id"], 300)}
         imported = time.perf_counter() - began
     job = caller.get(f"/api/jobs/{begun['job']['id']}")["job"]
     assert job["state"] == "done", job
     began = time.perf_counter()
-    compared = caller.finished(caller.post("/api/jobs/diff", {"left": "/forest", "right": "/again"}), 300)
+    compared = caller.wait_for_job(caller.post("/api/jobs/diff", {"left": "/forest", "right": "/again"}), 300)
     compare = time.perf_counter() - began
     assert compared["message"].startswith("No differences"), compared
     began = time.perf_counter()
     wanted = {"path": "/again", "confirm": "/again", "znodes": counted}
-    removed = caller.finished(caller.post("/api/jobs/delete", wanted), 300)
+    removed = caller.wait_for_job(caller.post("/api/jobs/delete", wanted), 300)
     deletion = time.perf_counter() - began
     assert removed["done"] == counted, removed
     return [

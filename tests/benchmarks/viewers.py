@@ -90,7 +90,7 @@ def fan_out(count: int) -> Seen:
 
 
 async def fed(stack: Stack, count: int) -> Seen:
-    bridge = FakeBridge(stack.folder / "bridge.sock")
+    bridge = FakeBridge(stack.directory / "bridge.sock")
     await bridge.start()
     feeding = asyncio.create_task(feed(bridge))
     try:

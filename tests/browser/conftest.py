@@ -14,7 +14,7 @@ from playwright.sync_api import Browser, BrowserContext, StorageState, ViewportS
 
 from tests.browser.demo import Demo
 from tests.browser.page import Page
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
 ROOT = Path(__file__).parents[2]
 SCREENSHOT_DIR = Path(__file__).parent / "shots"
@@ -39,7 +39,7 @@ if USE_HA_DEPLOYMENT:
 
 OpenPage = Callable[..., Page]
 
-expect.set_options(timeout=5_000 * SCALE)
+expect.set_options(timeout=5_000 * TIMEOUT_SCALE)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -103,7 +103,7 @@ def sign_in(chromium: Browser, link: str, base: str) -> StorageState:
     context = chromium.new_context()
     tab = context.new_page()
     tab.goto(link)
-    tab.wait_for_url(f"{base}/", timeout=30_000 * SCALE)
+    tab.wait_for_url(f"{base}/", timeout=30_000 * TIMEOUT_SCALE)
     state = context.storage_state()
     context.close()
     return state

@@ -47,7 +47,7 @@ class Demo(Running):
 
     def manage(self, *arguments: str, typed: str = "") -> str:
         """Run another management command against this demo, and return its output."""
-        return manage(self.home, *arguments, typed=typed)
+        return manage(self.home, *arguments, stdin=typed)
 
     @property
     def run_dir(self) -> Path:

@@ -61,7 +61,7 @@ class HaDeployment(Demo):
             super().stop()
 
     def manage(self, *arguments: str, typed: str = "") -> str:
-        return self._processes.manage(*arguments, typed=typed)
+        return self._processes.manage(*arguments, stdin=typed)
 
     def begin(self, name: str) -> None:
         """Start a process, and wait until it listens."""

@@ -10,7 +10,7 @@ from urllib.parse import quote, urlsplit
 
 from playwright.sync_api import BrowserContext, ConsoleMessage, Dialog, Locator, StorageState, expect
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
 LIST_NODES_SCRIPT = """() => [...document.querySelectorAll('.slot-stage .node')].map((node) => ({
     name: node.querySelector('.hit').getAttribute('aria-label').split(',')[0],
@@ -57,7 +57,7 @@ class Page:
         self.expected_errors: set[str] = set()
         self._requested_urls: set[str] = set()
         self.tab = context.new_page()
-        self.tab.set_default_timeout(15_000 * SCALE)
+        self.tab.set_default_timeout(15_000 * TIMEOUT_SCALE)
         self.tab.on("console", self._on_console)
         self.tab.on("pageerror", lambda error: self.errors.append(f"error: {error}"))
         self.tab.on("dialog", self._on_dialog)
@@ -142,7 +142,7 @@ class Page:
 
     def wait_for_status(self, status: str, timeout: float = 15) -> None:
         """Wait until the connection indicator starts with ``status``."""
-        expect(self.find(".conn .lbl")).to_have_text(re.compile(f"^{status}"), timeout=timeout * 1000 * SCALE)
+        expect(self.find(".conn .lbl")).to_have_text(re.compile(f"^{status}"), timeout=timeout * 1000 * TIMEOUT_SCALE)
 
     def find(self, selector: str, text: str | None = None) -> Locator:
         return self.tab.locator(selector) if text is None else self.tab.locator(selector, has_text=text)
@@ -152,10 +152,10 @@ class Page:
 
     def wait_until(self, description: str, condition: Callable[[], Any], timeout: float = 15) -> Any:
         """Poll ``condition`` and return its first true result. The page keeps running in between."""
-        deadline = time.monotonic() + timeout * SCALE
+        deadline = time.monotonic() + timeout * TIMEOUT_SCALE
         while not (result := condition()):
             assert time.monotonic() < deadline, (
-                f"Timed out after {timeout * SCALE:g} s waiting until {description}. Nodes: {self.nodes()}"
+                f"Timed out after {timeout * TIMEOUT_SCALE:g} s waiting until {description}. Nodes: {self.nodes()}"
             )
             self.tab.wait_for_timeout(50)
         return result

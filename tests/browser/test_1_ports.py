@@ -15,7 +15,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.page import Page
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
 
 class Other(ThreadingHTTPServer):
@@ -54,7 +54,7 @@ def ask(
     """Status and answer of a request that looks as if ``page`` had sent it."""
     headers = {"Cookie": cookies, "Origin": page.origin, "X-CSRFToken": token, "Content-Type": kind}
     try:
-        with urlopen(Request(page.base_url + path, body, headers), timeout=20 * SCALE) as answer:
+        with urlopen(Request(page.base_url + path, body, headers), timeout=20 * TIMEOUT_SCALE) as answer:
             return answer.status, answer.read().decode()
     except HTTPError as error:
         with error:

@@ -13,10 +13,10 @@ from tests.browser.demo import Demo
 from tests.browser.nginx import HOST, Nginx
 from tests.browser.page import Page, znode_url
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from zkbridge.launcher.readiness import free_ports
 
-pytestmark = [pytest.mark.thorough, pytest.mark.timeout(120 * SCALE)]
+pytestmark = [pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 CHROOT = "/behind"
 
@@ -43,7 +43,7 @@ def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
         command.wait_until_ready()
         yield {"operator": command.link("Operator"), "viewer": command.link("Viewers"), "other": other}
         # Without ZOOSCOPE_TRUSTED_PROXIES, the terminal says what is missing.
-        command.wait_for_words("Ignoring X-Forwarded-For from 127.0.0.1, which is not in ZOOSCOPE_TRUSTED_PROXIES")
+        command.wait_for_output("Ignoring X-Forwarded-For from 127.0.0.1, which is not in ZOOSCOPE_TRUSTED_PROXIES")
     finally:
         command.destroy()
         nginx.stop()

@@ -13,7 +13,7 @@ from tests.browser.conftest import DESKTOP_VIEWPORT, sign_in
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.test_1_access import faults
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import Stack
 
 pytestmark = pytest.mark.thorough
@@ -39,7 +39,7 @@ def session(hosts: str) -> Iterator[Session]:
 
     def begin() -> KazooClient:
         made.append(KazooClient(hosts, timeout=10))
-        made[-1].start(15 * SCALE)
+        made[-1].start(15 * TIMEOUT_SCALE)
         return made[-1]
 
     yield begin

@@ -13,7 +13,7 @@ from tests.benchmarks.forest import fell, plant, wide
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.scrolling import open_parent, scroll, twist
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
 CHILDREN = 3_000
 
@@ -35,7 +35,7 @@ def tree(viewer: Page) -> Page:
 
 
 def test_it_opens_at_once_and_scrolls_without_holes(tree: Page) -> None:
-    assert open_parent(tree.tab, "/wide", 5_000 * SCALE) < 1_000 * SCALE
+    assert open_parent(tree.tab, "/wide", 5_000 * TIMEOUT_SCALE) < 1_000 * TIMEOUT_SCALE
     frames = scroll(tree.tab, 20_000, 4_000)
     assert len(frames.at) > 10 and frames.moved > 19_000
     assert frames.uncovered == frames.disordered == 0
@@ -50,7 +50,7 @@ def test_it_opens_at_once_and_scrolls_without_holes(tree: Page) -> None:
 
 @pytest.mark.thorough
 def test_what_is_looked_at_stays_where_it_is_while_others_come_and_go_above(tree: Page, demo: Demo) -> None:
-    open_parent(tree.tab, "/wide", 5_000 * SCALE)
+    open_parent(tree.tab, "/wide", 5_000 * TIMEOUT_SCALE)
     scroll(tree.tab, 30 * 28, 4_000)
     stays = tree.row("n000040")
     expect(stays).to_be_visible()
@@ -66,7 +66,7 @@ def test_what_is_looked_at_stays_where_it_is_while_others_come_and_go_above(tree
 
 @pytest.mark.thorough
 def test_it_scrolls_without_holes_while_its_children_change(tree: Page, demo: Demo) -> None:
-    open_parent(tree.tab, "/wide", 5_000 * SCALE)
+    open_parent(tree.tab, "/wide", 5_000 * TIMEOUT_SCALE)
     ends = threading.Event()
     with demo.zookeeper() as client:
 

@@ -13,7 +13,7 @@ from tests.benchmarks.forest import fell, plant
 from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
 HOSTILE = "<img src=x onerror=alert(1)>'\"{{7*7}}<script>alert(1)<\u2215script>a\u202egpj.exe" + "x" * 150
 TOP = "/changes"
@@ -125,7 +125,7 @@ def test_who_may_change_one_path_alone_does_so_there_and_is_told_so_elsewhere(op
         sheet(ann).get_by_label("Name", exact=True).fill("anns")
         sheet(ann).get_by_role("button", name="Create").click()
         ann.find(".insp .zn-edit", "Edit").click()
-        expect(ann.find("dialog.edit .cm-content").first).to_be_focused(timeout=15_000 * SCALE)
+        expect(ann.find("dialog.edit .cm-content").first).to_be_focused(timeout=15_000 * TIMEOUT_SCALE)
         ann.tab.keyboard.type("hers")
         ann.tab.keyboard.press("ControlOrMeta+s")
         expect(ann.find("dialog.edit .edit-choices")).to_be_visible()
@@ -265,21 +265,21 @@ def test_a_subtree_is_exported_imported_elsewhere_and_moved(operator: Page, demo
 
 
 @pytest.mark.thorough
-@pytest.mark.timeout(180 * SCALE)
+@pytest.mark.timeout(180 * TIMEOUT_SCALE)
 def test_a_work_is_stopped_and_says_how_far_it_came(operator: Page, demo: Demo) -> None:
     count = 20_000
     with demo.zookeeper() as client:
         plant(client, ((f"{TOP}/lots{below}", b"") for below in ("", *(f"/{number:05}" for number in range(count)))))
         operator.open(znode_url(f"{TOP}/lots"))
         # A bridge that is seconds behind, as on a machine with much else to do, refuses to count.
-        expect(operator.find(".insp .zn")).to_contain_text("20,000 children", timeout=20_000 * SCALE)
+        expect(operator.find(".insp .zn")).to_contain_text("20,000 children", timeout=20_000 * TIMEOUT_SCALE)
         menu(operator, "Delete recursively")
         # What comes meanwhile is counted too, until a person begins to agree.
-        expect(sheet(operator)).to_contain_text("20,001 znodes", timeout=20_000 * SCALE)
+        expect(sheet(operator)).to_contain_text("20,001 znodes", timeout=20_000 * TIMEOUT_SCALE)
         sheet(operator).get_by_label("To confirm, type the path").fill(f"{TOP}/lots")
         sheet(operator).get_by_role("button", name="Delete 20,001 znodes").click()
         sheet(operator).get_by_role("button", name="Stop").click()
-        expect(sheet(operator)).to_contain_text("before the job was canceled", timeout=30_000 * SCALE)
+        expect(sheet(operator)).to_contain_text("before the job was canceled", timeout=30_000 * TIMEOUT_SCALE)
         said = re.search(r"Deleted ([\d,]+) of 20,001 znodes", sheet(operator).inner_text())
         client.sync(TOP)
         left = len(client.get_children(f"{TOP}/lots"))

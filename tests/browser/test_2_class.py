@@ -10,9 +10,9 @@ from playwright.sync_api import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
-pytestmark = pytest.mark.timeout(120 * SCALE)
+pytestmark = pytest.mark.timeout(120 * TIMEOUT_SCALE)
 
 FITS = "() => { const one = document.querySelector('.figure'); return one.scrollHeight <= one.clientHeight; }"
 
@@ -96,16 +96,16 @@ def test_a_scenario_asks_the_class_first(operator: Page, open_page: OpenPage, de
     operator.open("/lab")
     page, _ = phone(open_page, demo)
     run = operator.button("Run: Kill a node in the middle")
-    expect(run).to_be_enabled(timeout=60_000 * SCALE)
+    expect(run).to_be_enabled(timeout=60_000 * TIMEOUT_SCALE)
     operator.find(".scenario-wish input").uncheck()
     run.click()
     options = page.find(".phone-options button")
-    expect(options).to_have_count(3, timeout=20_000 * SCALE)
+    expect(options).to_have_count(3, timeout=20_000 * TIMEOUT_SCALE)
     options.first.click()
     expect(operator.find(".asked header")).to_contain_text(re.compile(r"1 of \d have answered\."))
     expect(operator.button("Close voting", exact=True)).to_be_in_viewport()
     operator.button("Close voting", exact=True).click()
-    expect(page.find(".phone-result")).to_be_visible(timeout=40_000 * SCALE)
+    expect(page.find(".phone-result")).to_be_visible(timeout=40_000 * TIMEOUT_SCALE)
     # Nothing goes on while the class talks about the answer.
     expect(operator.find(".play .play-state")).to_contain_text("waiting for the lecturer")
     operator.open("/classroom")
@@ -114,4 +114,4 @@ def test_a_scenario_asks_the_class_first(operator: Page, open_page: OpenPage, de
     operator.open("/lab")
     operator.button("Continue").click()
     expect(operator.find(".asked")).to_have_count(0)
-    expect(operator.find(".play .play-state")).to_contain_text("passed", timeout=40_000 * SCALE)
+    expect(operator.find(".play .play-state")).to_contain_text("passed", timeout=40_000 * TIMEOUT_SCALE)

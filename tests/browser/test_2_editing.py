@@ -12,7 +12,7 @@ from playwright.sync_api import Locator, expect
 
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
 TOP = "/editing"
 
@@ -30,7 +30,7 @@ def editor(page: Page, path: str, verb: str = "Edit") -> Locator:
     page.open(znode_url(path))
     page.find(".insp .zn-edit", verb).click()
     dialog = page.find("dialog.edit")
-    expect(dialog.locator(".cm-content").first).to_be_focused(timeout=15_000 * SCALE)
+    expect(dialog.locator(".cm-content").first).to_be_focused(timeout=15_000 * TIMEOUT_SCALE)
     return dialog
 
 

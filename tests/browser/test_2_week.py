@@ -20,7 +20,7 @@ from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.browser.test_1_access import PHONE, faults
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from zkbridge.launcher.readiness import free_ports
 
 PASSWORD = "correct horse battery"  # noqa: S105
@@ -352,7 +352,7 @@ def test_who_loads_the_ensemble_is_found_with_its_znodes(operator: Page, top: Ka
             hands.click(operator.tab.get_by_role("link", name="Sessions"))
             hands.click(operator.button("Requests/s"))
             session = f"0x{top.client_id[0]:x}"
-            expect(first).to_contain_text(session, timeout=15_000 * SCALE)
+            expect(first).to_contain_text(session, timeout=15_000 * TIMEOUT_SCALE)
             hands.click(operator.button("Count watches"))
             expect(first.locator("[data-name=Watches]")).to_have_text("1")
             expect(first.locator("[data-name=Ephemerals]")).to_have_text("30")

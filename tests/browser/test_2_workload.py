@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
 
 @pytest.mark.thorough
@@ -32,7 +32,7 @@ def test_tasks_are_ordered_done_and_cleared_away(
     expect(stage.find(".load.is-lead .load-words")).to_have_text(re.compile(r"^\d+ (unassigned|waiting)$|^\d+$"))
     expect(stage.find(".load.is-worker .load-words").first).to_have_text(re.compile(r"^\d+ (queued )?· [\d.]+/s$"))
     expect(stage.find(".stage-note")).to_contain_text(re.compile(r"of 300 tasks are done"))
-    expect(operator.find(".workload-now")).to_have_text("300 of 300 done, complete", timeout=30_000 * SCALE)
+    expect(operator.find(".workload-now")).to_have_text("300 of 300 done, complete", timeout=30_000 * TIMEOUT_SCALE)
     expect(operator.find(".workload-check")).to_have_text("300 tasks checked. None was lost or duplicated.")
     expect(stage.find(".load")).to_have_count(0)
     with demo.zookeeper() as client:

@@ -11,10 +11,10 @@ from playwright.sync_api import Browser, Locator, ViewportSize, expect
 from tests.browser.conftest import ROOT, OpenPage
 from tests.browser.page import Page
 from tests.browser.test_1_access import faults
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
 JSQR = ROOT / "static/node_modules/jsqr/dist/jsQR.js"
-pytestmark = pytest.mark.timeout(180 * SCALE)
+pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 
 SCREEN: ViewportSize = {"width": 390, "height": 800}
 PHONES = 10
@@ -66,7 +66,7 @@ class Phone:
         return self.tab.locator(".phone.leading").is_visible()
 
     def says(self, words: str) -> None:
-        expect(self.tab.locator("main")).to_contain_text(words, timeout=20_000 * SCALE)
+        expect(self.tab.locator("main")).to_contain_text(words, timeout=20_000 * TIMEOUT_SCALE)
 
     def press(self, name: str) -> None:
         self.page.button(re.compile(f"^{name}")).click()

@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 
 from tests.browser.page import Page
 from tests.browser.test_3_servers import in_role, roles, start
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
 INKED = """(canvas) => {
     const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
@@ -29,7 +29,7 @@ def test_plots_are_drawn_and_read_by_mouse_keys_and_in_a_table(operator: Page) -
     expect(plots.locator(".plot canvas").first).to_be_visible()
     for kind in ("rate", "latency", "lag", "connections"):
         # Latency is known once each server was asked for its sums twice, 5 s apart.
-        expect(plots.locator(f".plot[data-kind={kind}] canvas")).to_have_count(1, timeout=20_000 * SCALE)
+        expect(plots.locator(f".plot[data-kind={kind}] canvas")).to_have_count(1, timeout=20_000 * TIMEOUT_SCALE)
     latency = plots.locator(".plot[data-kind=latency]")
     # A server that nobody has asked anything has no latency.
     told = re.compile(r"Latency, ms, 5 s average: server \d [\d.]+ now")
@@ -76,7 +76,7 @@ def test_a_server_that_is_down_is_an_alert_on_every_page_until_it_is_back(operat
     viewer.open()
     operator.open()
     # What a test before this one broke is over a while after it was mended.
-    expect(viewer.find(".alert-badge")).to_have_count(0, timeout=20_000 * SCALE)
+    expect(viewer.find(".alert-badge")).to_have_count(0, timeout=20_000 * TIMEOUT_SCALE)
     number = operator.wait_until("a follower", lambda: in_role(operator, "follower"))[0]
     operator.server(number).click()
     operator.find(".act .do button", "Kill").first.click()
@@ -85,7 +85,7 @@ def test_a_server_that_is_down_is_an_alert_on_every_page_until_it_is_back(operat
     operator.wait_until("it is down", lambda: roles(operator)[number] in ("down", "no answer"))
     expect(operator.find(".slot-stage")).to_contain_text("can lose no")
     operator.wait_until_live(20)
-    expect(viewer.find(".alert-badge")).to_have_text(re.compile(r"1\s*alert"), timeout=40_000 * SCALE)
+    expect(viewer.find(".alert-badge")).to_have_text(re.compile(r"1\s*alert"), timeout=40_000 * TIMEOUT_SCALE)
     viewer.find(".alert-badge").click()
     alert = viewer.find(".alerts-row")
     expect(alert).to_contain_text(f"Server {number} is down")
@@ -94,5 +94,5 @@ def test_a_server_that_is_down_is_an_alert_on_every_page_until_it_is_back(operat
     start(operator, number)
     operator.wait_until("it follows again", lambda: roles(operator)[number] == "follower", 40)
     expect(operator.find(".slot-stage")).to_contain_text("can lose 1")
-    expect(viewer.find(".alert-badge")).to_have_count(0, timeout=40_000 * SCALE)
+    expect(viewer.find(".alert-badge")).to_have_count(0, timeout=40_000 * TIMEOUT_SCALE)
     expect(viewer.find(".alerts-past")).to_contain_text(f"Server {number} is down")

@@ -15,16 +15,17 @@ from tests.browser.demo import Demo
 from tests.browser.page import Page, Response
 from tests.browser.test_3_servers import in_role, roles
 from tests.support import latency_targets
-from tests.support.ensemble import SCALE, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.ensemble import wait_for
 from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.model.process_log import ProcessRecord
 
-pytestmark = pytest.mark.timeout(180 * SCALE)
+pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 
 TIMEOUT = 4.0
 """Seconds of the nodes' sessions."""
 
-CLOCKS = 50.0 * SCALE
+CLOCKS = 50.0 * TIMEOUT_SCALE
 """ms between what the page shows and what a node wrote down itself."""
 
 KINDS: dict[str, dict[str, Any]] = {
@@ -155,7 +156,7 @@ def test_an_ensembles_leader_that_is_paused_is_missed_and_another_elected(lab: L
     began = time.monotonic()
     page.run_action(page.server(leader), "Pause")
     page.wait_until("another leads", lambda: in_role(page, "quorum leader") not in ([], [leader]), 20)
-    assert time.monotonic() - began < 12 * SCALE
+    assert time.monotonic() - began < 12 * TIMEOUT_SCALE
     page.wait_until("it is called paused", lambda: roles(page)[leader] == "paused")
     page.wait_until_live(20)
     lab.heal()
@@ -289,7 +290,7 @@ def test_outages_longer_than_the_session(lab: Lab) -> None:
         assert deleted - fired <= CLOCKS
         apart.append(max(abs(gone - fired), abs(deleted - fired)) / 1000)
     latency_targets.assert_within(
-        "Ends of sessions as shown, off the watches", statistics.median(apart), CLOCKS / SCALE / 1000
+        "Ends of sessions as shown, off the watches", statistics.median(apart), CLOCKS / TIMEOUT_SCALE / 1000
     )
     elected = lab.own_word(line[1], "elected", since)
     assert abs(lab.moment(line[1], "leads", since) - elected) <= CLOCKS

@@ -8,9 +8,9 @@ from playwright.sync_api import StorageState, expect
 from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
-pytestmark = [pytest.mark.thorough, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.thorough, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 
 def members(page: Page) -> list[str]:
@@ -24,7 +24,7 @@ def test_a_server_is_added_and_removed(operator: Page, demo: Demo) -> None:
     operator.button("Add server").click()
     expect(operator.find(".adding", "one is starting and will join")).to_be_visible()
     toast = operator.find(".toasts, .toast").first
-    expect(toast).to_contain_text("4 voters, quorum of 3", timeout=40_000 * SCALE)
+    expect(toast).to_contain_text("4 voters, quorum of 3", timeout=40_000 * TIMEOUT_SCALE)
     follow = operator.wait_until(
         "the fourth follows", lambda: [w for w in members(operator) if "follower" in w][2:], 10
     )
@@ -64,21 +64,23 @@ def test_the_sheet_shows_what_becomes_of_the_quorum_and_refuses(sheet_page: Page
     for label, port in (("Client port", "1"), ("Quorum port", "2"), ("Election port", "3")):
         sheet_page.tab.get_by_label(label).fill(port)
     refusal = sheet_page.find(".note[data-tone=problem]")
-    expect(refusal).to_contain_text("does not respond: no ZooKeeper server on client port", timeout=10_000 * SCALE)
+    expect(refusal).to_contain_text(
+        "does not respond: no ZooKeeper server on client port", timeout=10_000 * TIMEOUT_SCALE
+    )
     expect(sheet_page.find("dialog[open] button[type=submit]")).to_be_disabled()
     sheet_page.button("Discard new server").click()
     rows.nth(follower).get_by_role("button", name="Make observer").click()
     submit = sheet_page.find("dialog[open] button[type=submit]")
     expect(submit).to_be_enabled()
     submit.click()
-    expect(sheet_page.find("dialog[open]")).to_have_count(0, timeout=20_000 * SCALE)
-    expect(sheet_page.find(".servers", "no vote")).to_be_visible(timeout=10_000 * SCALE)
+    expect(sheet_page.find("dialog[open]")).to_have_count(0, timeout=20_000 * TIMEOUT_SCALE)
+    expect(sheet_page.find(".servers", "no vote")).to_be_visible(timeout=10_000 * TIMEOUT_SCALE)
     sheet_page.button("Reconfigure…").click()
     rows.nth(follower).get_by_role("button", name="Make participant").click()
     expect(sheet_page.find(".rc-outcome")).to_contain_text("needs 2 of 3")
     expect(submit).to_be_enabled()
     submit.click()
-    expect(sheet_page.find("dialog[open]")).to_have_count(0, timeout=20_000 * SCALE)
-    expect(sheet_page.find(".servers", "no vote")).to_have_count(0, timeout=10_000 * SCALE)
+    expect(sheet_page.find("dialog[open]")).to_have_count(0, timeout=20_000 * TIMEOUT_SCALE)
+    expect(sheet_page.find(".servers", "no vote")).to_have_count(0, timeout=10_000 * TIMEOUT_SCALE)
     with demo.zookeeper() as client:
         assert client.get("/zookeeper/config")[0].decode().count(":participant") == 3

@@ -9,9 +9,9 @@ from playwright.sync_api import Locator, expect
 
 from tests.browser.demo import Demo
 from tests.browser.page import Page
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
-pytestmark = pytest.mark.timeout(120 * SCALE)
+pytestmark = pytest.mark.timeout(120 * TIMEOUT_SCALE)
 
 
 def row(page: Page, title: str) -> Locator:
@@ -20,7 +20,7 @@ def row(page: Page, title: str) -> Locator:
 
 def ready(page: Page) -> None:
     """Whatever tests before this one left has to settle."""
-    expect(page.button("Run: Watch types")).to_be_enabled(timeout=60_000 * SCALE)
+    expect(page.button("Run: Watch types")).to_be_enabled(timeout=60_000 * TIMEOUT_SCALE)
 
 
 def no_hold(page: Page) -> None:
@@ -65,13 +65,13 @@ def test_a_scenario_is_run_and_told_step_by_step(operator: Page, viewer: Page, d
     expect(play.locator(".play-steps > li").nth(1)).to_contain_text("with SIGTERM, so that it closes its session")
     # The page of the figure says where it is, beside what it does there.
     line = viewer.find(".scenario-line")
-    expect(line).to_contain_text("Wait for its session to expire", timeout=20_000 * SCALE)
+    expect(line).to_contain_text("Wait for its session to expire", timeout=20_000 * TIMEOUT_SCALE)
     viewer.wait_until(
         "the figure shows the silent session", lambda: any(" left" in node["label"] for node in viewer.nodes().values())
     )
     line.get_by_role("button", name="All steps").click()
     expect(viewer.find(".play .play-steps > li").nth(1)).to_contain_text("with SIGTERM, so that it closes its session")
-    expect(play.locator(".play-state")).to_contain_text("passed", timeout=40_000 * SCALE)
+    expect(play.locator(".play-state")).to_contain_text("passed", timeout=40_000 * TIMEOUT_SCALE)
     expect(play.locator(".play-words")).to_have_text("7 checks passed.")
     facts = play.locator(".play-facts > li")
     assert facts.count() == 7 and play.locator('.play-facts > li[data-holds="false"]').count() == 0
@@ -93,7 +93,7 @@ def test_an_end_stands_until_it_is_put_back(operator: Page, viewer: Page, demo: 
     expect(operator.find(".scenario-wish")).to_be_in_viewport()
     operator.button("Run: Znode types").click()
     play = operator.find(".play").filter(has_text="Znode types")
-    expect(play.locator(".play-state")).to_contain_text("end state kept", timeout=60_000 * SCALE)
+    expect(play.locator(".play-state")).to_contain_text("end state kept", timeout=60_000 * TIMEOUT_SCALE)
     expect(play.locator(".play-state time")).to_have_text(re.compile(r"^(10:00|9:\d\d)$"))
     begun = play.locator(".play-steps > li")
     assert begun.count() == 7 and "Reset the lab" not in begun.last.inner_text()
@@ -106,5 +106,5 @@ def test_an_end_stands_until_it_is_put_back(operator: Page, viewer: Page, demo: 
     operator.tab.keyboard.press("c")
     expect(operator.find(".slot-story .scenario-line")).to_contain_text("checks passed.")
     operator.find(".scenario-line").get_by_role("button", name="Reset").click()
-    expect(operator.find(".scenario-line")).to_contain_text("passed", timeout=60_000 * SCALE)
+    expect(operator.find(".scenario-line")).to_contain_text("passed", timeout=60_000 * TIMEOUT_SCALE)
     assert standing(demo) == before

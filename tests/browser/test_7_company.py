@@ -15,11 +15,11 @@ from tests.browser.conftest import DESKTOP_VIEWPORT
 from tests.browser.ha_deployment import BRIDGE_NAMES, WEB_NAMES, HaDeployment
 from tests.browser.page import Page, znode_url
 from tests.support import postgres
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
 pytestmark = [
     pytest.mark.thorough,
-    pytest.mark.timeout(300 * SCALE),
+    pytest.mark.timeout(300 * TIMEOUT_SCALE),
     pytest.mark.skipif(postgres.find_bin_dir() is None, reason=postgres.NOT_INSTALLED_MESSAGE),
 ]
 
@@ -54,7 +54,7 @@ def test_people_go_on_working_while_one_process_after_the_other_is_killed(
         dialog = ann.find("dialog[open]")
         dialog.get_by_label("Name", exact=True).fill(f"without-{killed}")
         dialog.get_by_role("button", name="Create").click()
-        expect(bob.row(f"/without-{killed}")).to_be_visible(timeout=15_000 * SCALE)
+        expect(bob.row(f"/without-{killed}")).to_be_visible(timeout=15_000 * TIMEOUT_SCALE)
         bob.wait_until_live()
         if killed != "nobody":
             company.begin(killed)
@@ -73,7 +73,7 @@ def is_done(page: Page, form: Locator, button: str) -> bool:
 
 def achieve(what: str, attempt: Callable[[], bool], is_so: Callable[[], object]) -> None:
     """As a person does whose change gets no answer: look whether it happened, and try again if it did not."""
-    deadline = time.monotonic() + 120 * SCALE
+    deadline = time.monotonic() + 120 * TIMEOUT_SCALE
     while not (done := attempt()) and not is_so():
         assert time.monotonic() < deadline, what
     assert not done or is_so(), f"{what}: the page called this done"
@@ -107,9 +107,9 @@ def test_whole_tasks_are_done_while_processes_are_killed_all_the_time(chromium: 
     def play() -> bool:
         ann.open("/lab").find(".scenario-wish input").uncheck()
         run = ann.button("Run: Znode types")
-        expect(run).to_be_enabled(timeout=60_000 * SCALE)
+        expect(run).to_be_enabled(timeout=60_000 * TIMEOUT_SCALE)
         run.click()
-        expect(run).to_be_enabled(timeout=60_000 * SCALE)
+        expect(run).to_be_enabled(timeout=60_000 * TIMEOUT_SCALE)
         return ann.find('.play[data-state="passed"]', "Znode types").count() > 0
 
     with company.restarting_processes() as killed, company.zookeeper() as client:

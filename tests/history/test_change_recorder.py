@@ -16,7 +16,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from zkbridge.history import change_recorder as module
 from zkbridge.history.change_recorder import ChangeRecorder, HistoryConfig
 from zkbridge.history.change_store import CHANGES_FILE, ChangeStore
@@ -32,7 +32,7 @@ from zkbridge.protocol.znodes import Change
 
 
 async def until(question: Callable[[], object]) -> None:
-    async with asyncio.timeout(30 * SCALE):
+    async with asyncio.timeout(30 * TIMEOUT_SCALE):
         while not question():  # noqa: ASYNC110
             await asyncio.sleep(0.02)
 
@@ -68,7 +68,7 @@ class Recorded:
         return {path: self.tree.get(path) for path in paths}
 
     async def wait_for_backfill(self) -> None:
-        async with asyncio.timeout(30 * SCALE):
+        async with asyncio.timeout(30 * TIMEOUT_SCALE):
             while await self.recorder._backfill_page():
                 pass
 
@@ -102,7 +102,7 @@ async def test_what_was_heard_in_the_last_moment_is_written_after_the_end(tmp_pa
     recorded.change("/c", 4, b"last", "0x7")
     await recorded.end()
     store = ChangeStore(tmp_path, 1 << 30, 30)
-    async with asyncio.timeout(30 * SCALE):
+    async with asyncio.timeout(30 * TIMEOUT_SCALE):
         while True:
             try:
                 store.open()
@@ -250,8 +250,8 @@ def test_the_process_ends_with_a_bridge_that_was_killed_before_it_read_the_answe
     with ours, theirs:
         process = subprocess.Popen([sys.executable, "-m", "zkbridge.history.process"], stdin=theirs, stdout=theirs)
         ours.sendall(encode(Setup(str(tmp_path / "kept"), 1 << 30, 30)))
-        assert select.select([ours], [], [], 30 * SCALE)[0], "it answers"
-    assert process.wait(30 * SCALE) == 0
+        assert select.select([ours], [], [], 30 * TIMEOUT_SCALE)[0], "it answers"
+    assert process.wait(30 * TIMEOUT_SCALE) == 0
 
 
 async def test_values_dropped_under_load_keep_their_rows_and_the_last_is_refetched(

@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.history import frame_recorder as module
 from zkbridge.history.change_recorder import HistoryConfig
@@ -50,7 +50,7 @@ class Recorded:
 
     async def until(self, told: bool) -> None:
         """Time passes until the recording has told a problem, or that it is over."""
-        async with asyncio.timeout(20 * SCALE):
+        async with asyncio.timeout(20 * TIMEOUT_SCALE):
             while not self.told or (self.told[-1] is None) is told:
                 self.world.advance(100)
                 await asyncio.sleep(0.01)
@@ -135,7 +135,7 @@ async def test_it_begins_when_the_tree_is_known(tmp_path: Path) -> None:
     assert not recorded.recording._segment_start_ms
     live = recorded.world.now + 1_000
     recorded.world.advance(1_000).cluster_state.on_session(SessionStatus("live", live, 1), live)
-    async with asyncio.timeout(20 * SCALE):
+    async with asyncio.timeout(20 * TIMEOUT_SCALE):
         while not recorded.recording._segment_start_ms:
             recorded.world.advance(10)
             await asyncio.sleep(0.01)

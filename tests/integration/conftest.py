@@ -1,4 +1,4 @@
-"""Ensembles for integration tests: one for all tests, and new ones for tests that break servers."""
+"""Fixtures for integration tests: a shared ensemble, and dedicated ones for tests that disrupt servers."""
 
 from __future__ import annotations
 
@@ -31,24 +31,23 @@ def ensemble(shared_ensemble: RunningEnsemble) -> RunningEnsemble:
 
 @pytest.fixture
 def make_ensemble(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Factory]:
-    """``make_ensemble(3)`` starts servers for one test, which may kill and pause them. More arguments are settings of
-    zoo.cfg."""
-    made: list[RunningEnsemble] = []
+    """Return a factory for ensembles that the test may disrupt. It takes the size and any zoo.cfg settings."""
+    ensembles: list[RunningEnsemble] = []
 
     def make(size: int, **settings: str) -> RunningEnsemble:
         running = RunningEnsemble(tmp_path_factory.mktemp("ensemble"), size, **settings)
-        made.append(running)
+        ensembles.append(running)
         running.start()
         return running
 
     yield make
-    for running in made:
+    for running in ensembles:
         running.stop()
 
 
 @pytest.fixture
 def stack(ensemble: RunningEnsemble) -> Iterator[Stack]:
-    """Bridge and web process on the shared ensemble."""
+    """A bridge and a web process, connected to the shared ensemble."""
     with Stack(ensemble.hosts) as stack:
         yield stack
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from zkbridge.lab import faults
 from zkbridge.lab.faults import ENSEMBLE, FaultInjector
 from zkbridge.lab.links import LinkState
@@ -93,7 +93,7 @@ async def undone(keeper: Keeper) -> None:
     async def over() -> bool:
         return not keeper.faults.active
 
-    assert await poll_until(over, 5 * SCALE)
+    assert await poll_until(over, 5 * TIMEOUT_SCALE)
     assert time.monotonic() - began > 0.95
 
 
@@ -228,7 +228,7 @@ async def test_a_start_that_fails_is_tried_once_more(keeper: Keeper, monkeypatch
     async def over() -> bool:
         return not keeper.faults.active
 
-    assert await poll_until(over, 5 * SCALE) and "server-2" in keeper.running
+    assert await poll_until(over, 5 * TIMEOUT_SCALE) and "server-2" in keeper.running
 
 
 async def test_the_newest_word_on_a_process_holds(keeper: Keeper) -> None:

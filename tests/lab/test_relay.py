@@ -14,7 +14,7 @@ import msgspec
 import pytest
 from kazoo.protocol.serialization import Connect, Exists, write_string
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.tracing.test_parser import answered, asked, framed
 from zkbridge.lab import relay
 from zkbridge.lab.links import HOST, LinkState, RelayPlan, Route, link_key, node_address, peer_address
@@ -37,11 +37,11 @@ class Line:
         self.writer.write(data)
 
     async def hears(self, data: bytes) -> None:
-        assert await asyncio.wait_for(self.reader.readexactly(len(data)), 5 * SCALE) == data
+        assert await asyncio.wait_for(self.reader.readexactly(len(data)), 5 * TIMEOUT_SCALE) == data
 
     async def hears_end(self) -> None:
         with contextlib.suppress(ConnectionError):
-            assert await asyncio.wait_for(self.reader.read(), 5 * SCALE) == b""
+            assert await asyncio.wait_for(self.reader.read(), 5 * TIMEOUT_SCALE) == b""
 
     async def hears_nothing(self) -> None:
         with pytest.raises(TimeoutError):
@@ -77,7 +77,7 @@ class Net:
         return line
 
     async def arrives(self) -> Line:
-        line = await asyncio.wait_for(self.accepted.get(), 5 * SCALE)
+        line = await asyncio.wait_for(self.accepted.get(), 5 * TIMEOUT_SCALE)
         self.lines.append(line)
         return line
 
@@ -232,7 +232,7 @@ async def test_latency_is_added_each_way(net: Net) -> None:
     server.send(b"pong")
     await client.hears(b"pong")
     both = time.monotonic() - began
-    assert 0.119 <= there < 0.19 * SCALE and 0.179 <= both < 0.29 * SCALE
+    assert 0.119 <= there < 0.19 * TIMEOUT_SCALE and 0.179 <= both < 0.29 * TIMEOUT_SCALE
 
 
 async def test_what_waits_for_an_old_latency_does_not_outlast_it(net: Net) -> None:
@@ -250,7 +250,7 @@ async def test_the_rate_is_kept(net: Net) -> None:
     began = time.monotonic()
     client.send(b"x" * 80_000)
     await server.hears(b"x" * 80_000)
-    assert 0.38 <= time.monotonic() - began < 0.8 * SCALE
+    assert 0.38 <= time.monotonic() - began < 0.8 * TIMEOUT_SCALE
 
 
 async def test_a_loss_delays_and_loses_nothing(net: Net, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -261,7 +261,7 @@ async def test_a_loss_delays_and_loses_nothing(net: Net, monkeypatch: pytest.Mon
     began = time.monotonic()
     client.send(b"twice lost")
     await server.hears(b"twice lost")
-    assert 0.59 <= time.monotonic() - began < 1.0 * SCALE, "0.2 s, then 0.4 s"
+    assert 0.59 <= time.monotonic() - began < 1.0 * TIMEOUT_SCALE, "0.2 s, then 0.4 s"
 
 
 async def test_buffers_are_bounded(net: Net) -> None:

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from zkbridge.lab import node
 from zkbridge.lab.fenced_storage import MAX_ELECTIONS, Storage, build_handler
 from zkbridge.lab.node import StorageWriter, Token
@@ -93,7 +93,7 @@ def test_a_unit_that_was_begun_ends_with_its_write_and_learns_of_the_refusal(
     old.start_writing("/election/c_1", "0x5")
     assert old.is_writing_as("/election/c_1") and not old.is_writing_as("/election/c_2")
     old.stop_writing()  # too late: the unit is under way
-    assert heard.wait(10 * SCALE)
+    assert heard.wait(10 * TIMEOUT_SCALE)
     assert refused == [(("/election/c_1", "0x5"), "0x7")]
     assert storage.values["/election"].by == "node-2" and not old.is_writing_as("/election/c_1")
 

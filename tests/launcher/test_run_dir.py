@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.readiness import is_free
 from zkbridge.launcher.run_dir import ProcessIdentity, ProcessRegistry, read_start_time, signal_processes
@@ -67,7 +67,7 @@ def test_only_the_very_process_is_ended(tmp_path: Path) -> None:
         registry.add("node-1", ours.pid)
         assert signal_processes([ProcessIdentity("node-2", foreign.pid, "another start")]) == []
         assert [started.name for started in signal_processes(registry.list_alive())] == ["node-1"]
-        ours.wait(5 * SCALE)
+        ours.wait(5 * TIMEOUT_SCALE)
         assert registry.list_alive() == [] and foreign.poll() is None
     finally:
         for process in (ours, foreign):

@@ -23,7 +23,7 @@ from websockets.streams import StreamReader
 
 from dashboard.asgi_server import Factory, PromptSocket, frame
 from dashboard.core.http_limits import LATE, SLOWEST, Unfinished
-from tests.support.ensemble import SCALE, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from zkbridge.launcher.readiness import free_ports
 
 
@@ -67,7 +67,7 @@ def port(tmp_path_factory: pytest.TempPathFactory) -> Iterator[int]:
 
 def answered(port: int, address: str) -> tuple[int, bytes]:
     """0 where nobody listens."""
-    connection = HTTPConnection("127.0.0.1", port, timeout=20 * SCALE)
+    connection = HTTPConnection("127.0.0.1", port, timeout=20 * TIMEOUT_SCALE)
     try:
         connection.request("GET", address)
         with connection.getresponse() as answer:

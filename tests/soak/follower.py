@@ -16,7 +16,7 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidMessage
 
 from tests.soak.logbook import Logbook
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import Stack
 from zkbridge.protocol.patch import apply_patch
 
@@ -64,9 +64,9 @@ class Follower:
         while self._task.done() or not question():
             if self._task.done():
                 self._task.result()
-            if time.monotonic() - begun > seconds * SCALE:
+            if time.monotonic() - begun > seconds * TIMEOUT_SCALE:
                 known = f"{self.values.get('status')}; {self.wrong[-2:]}"
-                raise TimeoutError(f"{what}: not so within {seconds * SCALE:g} s; {known}")
+                raise TimeoutError(f"{what}: not so within {seconds * TIMEOUT_SCALE:g} s; {known}")
             await asyncio.sleep(0.01)
         return time.monotonic() - begun
 

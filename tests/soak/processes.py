@@ -14,7 +14,7 @@ import msgspec
 
 from tests.soak.bridge import Dump
 from tests.soak.record import Summary
-from tests.support.ensemble import SCALE, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from tests.support.stack import ROOT, Stack
 from zkbridge.model.znode import Znode
 
@@ -36,21 +36,21 @@ class WatchedStack(Stack):
             "tests.soak.bridge",
             self.hosts,
             self.environment["ZOOSCOPE_BRIDGE_SOCKET"],
-            str(self.folder / "dump"),
+            str(self.directory / "dump"),
             *self._options,
         )
 
     def dump(self) -> Dump:
         """The current state of the bridge."""
         wait_for("the bridge runs", self._socket.exists, 20)  # before that, the signal would end it
-        path = self.folder / "dump"
+        path = self.directory / "dump"
         path.unlink(missing_ok=True)
         self.process("bridge").send_signal(signal.SIGUSR1)
         wait_for("the bridge says what it knows", path.exists, 20)
         return msgspec.msgpack.decode(path.read_bytes(), type=Dump)
 
     def keep_logs(self, folder: Path) -> None:
-        for log in self.folder.glob("*.log"):
+        for log in self.directory.glob("*.log"):
             shutil.copy(log, folder)
 
     def descriptors(self) -> int:
@@ -101,4 +101,4 @@ class Writers:
 
 def since(begun: float) -> float:
     """Seconds, divided by the scale of this machine."""
-    return (time.monotonic() - begun) / SCALE
+    return (time.monotonic() - begun) / TIMEOUT_SCALE

@@ -19,13 +19,13 @@ from tests.soak.logbook import Logbook
 from tests.soak.processes import WatchedStack, Writers, since, znodes
 from tests.soak.writers import DIRECTORIES, WRITERS
 from tests.support import latency_targets
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.mirroring import fresh
 from tests.support.proxy import Proxy, proxied
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import format_topic
 
-LEAST = 100 / SCALE
+LEAST = 100 / TIMEOUT_SCALE
 """Writes a second. A run with fewer writes proves nothing."""
 
 HEAL = 10.0
@@ -170,10 +170,10 @@ class Battery:
         real, differ, took = await self.tree(HEAL - live)
         self.wrong += differ
         try:
-            latency_targets.assert_within("A: the tree equals a fresh read", (live + took) * SCALE, HEAL)
+            latency_targets.assert_within("A: the tree equals a fresh read", (live + took) * TIMEOUT_SCALE, HEAL)
         except AssertionError as late:
             self.wrong.append(str(late))
-        self.figures.znodes, self.figures.healed = len(real), (live + took) * SCALE
+        self.figures.znodes, self.figures.healed = len(real), (live + took) * TIMEOUT_SCALE
         return real
 
     async def _weigh(self) -> Weight:
@@ -322,5 +322,5 @@ def words(figures: Figures) -> str:
         f"{f.znodes} znodes equal {f.healed:.1f} s after the last; {f.changes} changes in {f.runs} runs of the "
         f"bridge with {f.gaps} gaps, held against {f.logged} in the servers' transaction logs; {f.stats} Stats "
         f"compared through frames; self-check: {f.checked} compared, {f.mismatches} wrong; {weight}; "
-        f"timeouts x {SCALE:g}"
+        f"timeouts x {TIMEOUT_SCALE:g}"
     )

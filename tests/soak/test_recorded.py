@@ -16,10 +16,10 @@ from tests.soak import checks, truth
 from tests.soak.history import judge
 from tests.soak.processes import WatchedStack, Writers, znodes
 from tests.soak.runner import servers
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.mirroring import fresh
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(240 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
 KILLS = 10
 

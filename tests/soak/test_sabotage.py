@@ -11,9 +11,9 @@ from kazoo.client import KazooClient
 
 from tests.soak.runner import KEEPING, Battery, battery
 from tests.support import latency_targets
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 
-pytestmark = [pytest.mark.thorough, pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
+pytestmark = [pytest.mark.thorough, pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
 DROP = 1_000
 

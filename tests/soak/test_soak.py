@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from tests.soak.runner import battery, servers, words
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
 
 async def test_nothing_is_silently_wrong_under_faults(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -1,4 +1,4 @@
-"""A client for subtrees over HTTP. It reads, posts, saves and sends files, and waits for jobs to end."""
+"""An HTTP client for the REST API that also transfers files and waits for jobs."""
 
 from __future__ import annotations
 
@@ -13,89 +13,89 @@ from urllib.error import HTTPError
 from urllib.parse import quote
 from urllib.request import HTTPCookieProcessor, Request, build_opener
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.person import csrf_token
 from tests.support.stack import Stack
 
-PIECE = 1 << 16
+CHUNK_BYTES = 1 << 16
 
 
-class Caller:
+class ApiClient:
     def __init__(self, stack: Stack, role: str = "operator") -> None:
         self.origin = stack.origin
         self._jar = CookieJar()
         self._opener = build_opener(HTTPCookieProcessor(self._jar))
-        with self._opener.open(stack.links[role], timeout=10 * SCALE) as answer:
-            self.csrf = csrf_token(answer.read())
+        with self._opener.open(stack.links[role], timeout=10 * TIMEOUT_SCALE) as response:
+            self.csrf = csrf_token(response.read())
 
     @property
     def cookie(self) -> str:
         return "; ".join(f"{cookie.name}={cookie.value}" for cookie in self._jar)
 
-    def get(self, address: str, **query: str) -> Any:
-        """The answer to a GET, even if it is an error."""
-        return self._ask(Request(self._at(address, query)))
+    def get(self, endpoint: str, **query: str) -> Any:
+        """Return the JSON body of a GET response, regardless of its status."""
+        return self._fetch_json(Request(self._url(endpoint, query)))
 
-    def post(self, address: str, body: Any = None) -> Any:
-        return self._change("POST", address, body)
+    def post(self, endpoint: str, body: Any = None) -> Any:
+        return self._send_json("POST", endpoint, body)
 
-    def put(self, address: str, body: Any) -> Any:
-        return self._change("PUT", address, body)
+    def put(self, endpoint: str, body: Any) -> Any:
+        return self._send_json("PUT", endpoint, body)
 
-    def delete(self, address: str) -> Any:
-        return self._change("DELETE", address, None)
+    def delete(self, endpoint: str) -> Any:
+        return self._send_json("DELETE", endpoint, None)
 
-    def _change(self, verb: str, address: str, body: Any) -> Any:
-        request = Request(self._at(address), b"" if body is None else json.dumps(body).encode(), method=verb)
+    def _send_json(self, method: str, endpoint: str, body: Any) -> Any:
+        request = Request(self._url(endpoint), b"" if body is None else json.dumps(body).encode(), method=method)
         request.add_header("Content-Type", "application/json")
-        return self._ask(request)
+        return self._fetch_json(request)
 
-    def send(self, address: str, file: Path, **query: str) -> Any:
+    def upload(self, endpoint: str, file: Path, **query: str) -> Any:
         """Send a file as the body of a POST."""
         with file.open("rb") as content:
-            request = Request(self._at(address, query), content, method="POST")
+            request = Request(self._url(endpoint, query), content, method="POST")
             request.add_header("Content-Type", "application/x-ndjson")
             request.add_header("Content-Length", str(file.stat().st_size))
-            return self._ask(request)
+            return self._fetch_json(request)
 
-    def save(self, path: str, file: Path, kind: str = "/api/export", **query: str) -> None:
-        """An export of ``path``, or a file of another ``kind``."""
-        address = self._at(kind, {"path": path, **query})
-        with self._opener.open(address, timeout=120 * SCALE) as answer, file.open("wb") as into:
-            for piece in iter(lambda: answer.read(PIECE), b""):
-                into.write(piece)
+    def download(self, path: str, file: Path, endpoint: str = "/api/export", **query: str) -> None:
+        """Save an export of ``path``, or the response of another ``endpoint``, to ``file``."""
+        url = self._url(endpoint, {"path": path, **query})
+        with self._opener.open(url, timeout=120 * TIMEOUT_SCALE) as response, file.open("wb") as output:
+            for chunk in iter(lambda: response.read(CHUNK_BYTES), b""):
+                output.write(chunk)
 
-    def follow(self, ident: str, timeout: float = 60.0) -> Iterator[dict[str, Any]]:
-        """Read a job again and again until it has ended. Yields each answer."""
-        deadline = time.monotonic() + timeout * SCALE
+    def poll_job(self, job_id: str, timeout: float = 60.0) -> Iterator[dict[str, Any]]:
+        """Yield the state of a job repeatedly until it has finished."""
+        deadline = time.monotonic() + timeout * TIMEOUT_SCALE
         while True:
-            job: dict[str, Any] = self.get(f"/api/jobs/{ident}")["job"]
+            job: dict[str, Any] = self.get(f"/api/jobs/{job_id}")["job"]
             yield job
             if job["state"] != "running":
                 return
-            assert time.monotonic() < deadline, f"it goes on and on: {job}"
+            assert time.monotonic() < deadline, f"the job did not finish in time: {job}"
             time.sleep(0.05)
 
-    def finished(self, begun: Any, timeout: float = 60.0) -> dict[str, Any]:
-        """Wait for a job that was started, and return its last state."""
-        assert "job" in begun, begun
-        *_, job = self.follow(begun["job"]["id"], timeout)
+    def wait_for_job(self, response: Any, timeout: float = 60.0) -> dict[str, Any]:
+        """Wait for the job that ``response`` started, and return its final state."""
+        assert "job" in response, response
+        *_, job = self.poll_job(response["job"]["id"], timeout)
         return job
 
-    def _at(self, address: str, query: dict[str, str] | None = None) -> str:
-        asked = "&".join(f"{name}={quote(value, safe='')}" for name, value in (query or {}).items())
-        return f"{self.origin}{address}{'?' if asked else ''}{asked}"
+    def _url(self, endpoint: str, query: dict[str, str] | None = None) -> str:
+        encoded = "&".join(f"{name}={quote(value, safe='')}" for name, value in (query or {}).items())
+        return f"{self.origin}{endpoint}{'?' if encoded else ''}{encoded}"
 
-    def _ask(self, request: Request) -> Any:
+    def _fetch_json(self, request: Request) -> Any:
         request.add_header("X-CSRFToken", self.csrf)
         request.add_header("Origin", self.origin)
         try:
-            with self._opener.open(request, timeout=120 * SCALE) as answer:
-                return json.loads(answer.read())
+            with self._opener.open(request, timeout=120 * TIMEOUT_SCALE) as response:
+                return json.loads(response.read())
         except HTTPError as error:
             with error:
                 return json.loads(error.read())
 
 
-def digest(file: Path) -> str:
+def file_sha256(file: Path) -> str:
     return hashlib.sha256(file.read_bytes()).hexdigest()

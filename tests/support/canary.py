@@ -26,16 +26,16 @@ from urllib.request import Request, urlopen
 import duckdb
 
 from dashboard.api import api
-from tests.support.ensemble import SCALE
-from tests.support.person import Person
-from tests.support.stack import Page
+from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.person import SignedInUser
+from tests.support.stack import LiveClient
 from zkbridge.protocol.topics import TOPIC_PARAMETERS, format_topic
 
+# The received content, by URL, topic or file name.
 Outputs = dict[str, bytes]
-"""What was received, by URL, topic or file name."""
 
+# The values to try, by parameter name. None omits the parameter.
 Arguments = Mapping[str, Sequence[object]]
-"""The values to try, by parameter name. None omits the parameter."""
 
 PAGES_OUTSIDE_THE_SCHEMA = ("/metrics", "/healthz", "/audit", "/")
 STREAM = "/api/history/stream"
@@ -116,7 +116,9 @@ def read_endpoints(origin: str, token: str, urls: Mapping[str, Sequence[str]]) -
 def _get(url: str, token: str) -> tuple[int, bytes]:
     while True:
         try:
-            with urlopen(Request(url, headers={"Authorization": f"Bearer {token}"}), timeout=30 * SCALE) as response:
+            with urlopen(
+                Request(url, headers={"Authorization": f"Bearer {token}"}), timeout=30 * TIMEOUT_SCALE
+            ) as response:
                 return response.status, _read_backlog(response) if STREAM in url else response.read()
         except HTTPError as error:
             with error:
@@ -135,7 +137,7 @@ def _read_backlog(stream: Iterable[bytes]) -> bytes:
     return b"".join(lines)
 
 
-async def read_topics(user: Person, topics: Sequence[str]) -> Outputs:
+async def read_topics(user: SignedInUser, topics: Sequence[str]) -> Outputs:
     """Return every frame of these topics."""
     outputs: Outputs = {}
     for start in range(0, len(topics), TOPICS_PER_CONNECTION):
@@ -143,8 +145,8 @@ async def read_topics(user: Person, topics: Sequence[str]) -> Outputs:
     return outputs
 
 
-async def _read_batch(user: Person, topics: Sequence[str]) -> Outputs:
-    async with Page(user, *topics) as page:  # type: ignore[arg-type]
+async def _read_batch(user: SignedInUser, topics: Sequence[str]) -> Outputs:
+    async with LiveClient(user, *topics) as page:  # type: ignore[arg-type]
 
         def is_complete(topic: str) -> bool:
             return topic in page.values and (not topic.startswith("search") or page.values[topic].get("done"))

@@ -1,7 +1,6 @@
-"""A node with a faulty worker. It writes results first, and deletes their assignments later instead of in the same
-transaction.
+"""A lab node with a faulty worker, which writes results and deletes their assignments in separate transactions.
 
-    python -m tests.support.careless …    (as zkbridge.lab.node)
+Run this module in place of `zkbridge.lab.node`, with the same arguments.
 """
 
 from __future__ import annotations
@@ -17,12 +16,12 @@ from zkbridge.lab.workload.worker import PendingTransaction, Worker
 from zkbridge.model.workload import STATUS_PATH, TaskResult, encode_json
 from zkbridge.model.znode import join, name_of
 
-BETWEEN = 1.0 * float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
-"""Seconds between the first results and the deletion of their assignments. A test can kill the node meanwhile."""
+# The pause after the first results are written, during which a test can kill the node.
+PAUSE_SECONDS = 1.0 * float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
 
 
-class Careless(Worker):
-    _pauses = True
+class NonAtomicWorker(Worker):
+    _should_pause = True
 
     def _commit(self, tasks: list[str]) -> PendingTransaction:
         result = encode_json(TaskResult(self._node, name_of(self._entry)))
@@ -32,9 +31,9 @@ class Careless(Worker):
             except NodeExistsError:
                 self._client.set(join(STATUS_PATH, task), result)
         self._record_outcome("done", tasks)
-        if self._pauses:
-            self._pauses = False
-            time.sleep(BETWEEN)
+        if self._should_pause:
+            self._should_pause = False
+            time.sleep(PAUSE_SECONDS)
         return PendingTransaction(self._client, [("delete", join(self._assign_path, task), -1) for task in tasks])
 
     def _await_outcome(self, flight: PendingTransaction, tasks: list[str]) -> bool:
@@ -43,5 +42,5 @@ class Careless(Worker):
 
 
 if __name__ == "__main__":
-    worker.Worker = Careless  # type: ignore[misc]
+    worker.Worker = NonAtomicWorker  # type: ignore[misc]
     node.main()

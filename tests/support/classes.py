@@ -1,4 +1,4 @@
-"""Makes the file of ZooKeeper's classes with which each server starts sooner: `CLASS_DATA_ARCHIVE`."""
+"""Build `CLASS_DATA_ARCHIVE`, the class data sharing archive that speeds up the start of ZooKeeper servers."""
 
 from __future__ import annotations
 
@@ -17,33 +17,37 @@ from zkbridge.lab.servers import CLASS_DATA_ARCHIVE
 
 
 def main() -> None:
-    """Let Java write what one server of three has loaded, which first followed and then led, as those of a lab do. Java
-    before 13 cannot do this, and writes nothing."""
+    """Record the classes that one of three servers loads while it first follows and then leads.
+
+    Java versions before 13 ignore the option and write no archive.
+    """
     CLASS_DATA_ARCHIVE.unlink(missing_ok=True)
-    part = CLASS_DATA_ARCHIVE.with_suffix(".part")  # Java crashes on half a file
-    writing = ["-XX:+IgnoreUnrecognizedVMOptions", f"-XX:ArchiveClassesAtExit={part}"]
-    with tempfile.TemporaryDirectory() as folder:
-        ensemble = RunningEnsemble(Path(folder), 3)
+    partial_archive = CLASS_DATA_ARCHIVE.with_suffix(".part")  # The JVM crashes on a truncated archive.
+    archive_options = ["-XX:+IgnoreUnrecognizedVMOptions", f"-XX:ArchiveClassesAtExit={partial_archive}"]
+    with tempfile.TemporaryDirectory() as directory:
+        ensemble = RunningEnsemble(Path(directory), 3)
         ensemble.plan = msgspec.structs.replace(ensemble.plan, password=secrets.token_hex())
         ensemble.plan.write()
         java, *arguments = ensemble.plan.command(2, find())
         try:
-            ensemble.processes["2"] = subprocess.Popen([java, *writing, *arguments], stdout=DEVNULL, stderr=DEVNULL)
-            wait_for("it runs", lambda: (ensemble.home("2") / "data/version-2").exists())
+            ensemble.processes["2"] = subprocess.Popen(
+                [java, *archive_options, *arguments], stdout=DEVNULL, stderr=DEVNULL
+            )
+            wait_for("server 2 has started", lambda: (ensemble.home("2") / "data/version-2").exists())
             ensemble.launch("3")
-            wait_for("it follows", lambda: ensemble.mode("2") == "follower")
+            wait_for("server 2 follows", lambda: ensemble.mode("2") == "follower")
             ensemble.kill("3")
             ensemble.launch("1")
-            wait_for("it leads", lambda: ensemble.mode("2") == "leader")
+            wait_for("server 2 leads", lambda: ensemble.mode("2") == "leader")
             ensemble.clear()
-            for word in ("monitor", "connections", "dump"):
-                urlopen(f"http://127.0.0.1:{ensemble.plan.ports[1].admin}/commands/{word}", timeout=20).close()
+            for command in ("monitor", "connections", "dump"):
+                urlopen(f"http://127.0.0.1:{ensemble.plan.ports[1].admin}/commands/{command}", timeout=20).close()
             ensemble.processes["2"].terminate()
             ensemble.processes["2"].wait(60)
         finally:
             ensemble.stop()
-    if part.exists():
-        part.rename(CLASS_DATA_ARCHIVE)
+    if partial_archive.exists():
+        partial_archive.rename(CLASS_DATA_ARCHIVE)
 
 
 if __name__ == "__main__":

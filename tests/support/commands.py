@@ -1,4 +1,4 @@
-"""Runs the commands `demo` and `serve` as people do."""
+"""Run ``zooscope`` commands, such as ``demo`` and ``serve``, as subprocesses."""
 
 from __future__ import annotations
 
@@ -16,36 +16,41 @@ from collections.abc import Sequence
 from itertools import count
 from pathlib import Path
 
-from tests.support.ensemble import SCALE, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from zkbridge.launcher import readiness, run_dir
 from zkbridge.launcher.run_dir import ProcessIdentity, ProcessRegistry, signal_processes
 
 MANAGE = Path(__file__).parents[2] / "manage.py"
 CHECKOUT = (sys.executable, str(MANAGE))
 
-MOST = 100
-"""The most ports that a command can need: those of seven servers, and of some that are added."""
+MAX_PORTS_PER_COMMAND = 100  # Enough for seven servers and a few that are added later.
 
-_slices = count()
+_port_range_counter = count()
 
 
-def own_ports() -> str:
-    """Ports for one more command, as a value for its environment. Commands that run at the same time must get different
-    ports, because each takes any port that is free at the moment. The ports come after those of this process. The
-    result is '' if this process has no ports of its own."""
+def allocate_port_range() -> str:
+    """Return a port range for the environment of a new command, or '' if this process has no assigned range.
+
+    Concurrent commands need disjoint ranges, because each picks any port that is currently free. The ranges follow that
+    of this process.
+    """
     if not os.environ.get(readiness.PORT_RANGE_VARIABLE):
         return ""
-    mine = readiness.read_port_range(os.environ)
-    first = mine[-1] + 1 + next(_slices) % (len(mine) // MOST) * MOST
-    return f"{first}-{first + MOST - 1}"
+    process_ports = readiness.read_port_range(os.environ)
+    first = (
+        process_ports[-1]
+        + 1
+        + next(_port_range_counter) % (len(process_ports) // MAX_PORTS_PER_COMMAND) * MAX_PORTS_PER_COMMAND
+    )
+    return f"{first}-{first + MAX_PORTS_PER_COMMAND - 1}"
 
 
-def manage(home: Path, *arguments: str, typed: str = "") -> str:
-    """The output of another command that is run with the same ``home``."""
+def manage(home: Path, *arguments: str, stdin: str = "") -> str:
+    """Run a management command with ``home`` as ZOOSCOPE_HOME, and return its output."""
     environment = {key: value for key, value in os.environ.items() if not key.startswith("ZOOSCOPE_")}
     return subprocess.run(
         [sys.executable, str(MANAGE), *arguments],
-        input=typed,
+        input=stdin,
         capture_output=True,
         text=True,
         timeout=60,
@@ -54,7 +59,7 @@ def manage(home: Path, *arguments: str, typed: str = "") -> str:
     ).stdout
 
 
-ON_TERMINAL = """
+ATTACH_TERMINAL_SCRIPT = """
 import fcntl, os, sys, termios
 fcntl.ioctl(0, termios.TIOCSCTTY, 0)
 os.execv(sys.argv[1], sys.argv[1:])
@@ -62,106 +67,112 @@ os.execv(sys.argv[1], sys.argv[1:])
 
 
 class Command:
-    """Runs ``program`` with ``arguments`` and with its run directories under ``home``. Keeps the output.
+    """A running command with its run directories under ``home``. Its output accumulates in ``output``.
 
-    With ``terminal``, it runs on a terminal of its own, which `hang_up` closes.
+    With ``terminal``, it runs on its own pseudo-terminal, which `hang_up` closes.
     """
 
     def __init__(
         self, home: Path, *arguments: str, terminal: bool = False, program: Sequence[str] = CHECKOUT, **environment: str
     ) -> None:
         self.home = home
-        self._ours, theirs = pty.openpty() if terminal else os.pipe()
-        on_terminal = [sys.executable, "-c", ON_TERMINAL] if terminal else []
-        own = {key: value for key, value in os.environ.items() if not key.startswith("ZOOSCOPE_")}
+        self._output_fd, child_fd = pty.openpty() if terminal else os.pipe()
+        terminal_wrapper = [sys.executable, "-c", ATTACH_TERMINAL_SCRIPT] if terminal else []
+        base_environment = {key: value for key, value in os.environ.items() if not key.startswith("ZOOSCOPE_")}
         # Unlike demo, these commands fail if their port is in use.
         port = readiness.free_ports(1)[0] if {"serve", "trace"} & set(arguments) else 18600
-        own |= {readiness.PORT_RANGE_VARIABLE: own_ports(), "ZOOSCOPE_HOME": str(home), "ZOOSCOPE_PORT": str(port)}
+        base_environment |= {
+            readiness.PORT_RANGE_VARIABLE: allocate_port_range(),
+            "ZOOSCOPE_HOME": str(home),
+            "ZOOSCOPE_PORT": str(port),
+        }
         self.process = subprocess.Popen(
-            [*on_terminal, *program, *arguments],
-            stdin=theirs if terminal else subprocess.DEVNULL,
-            stdout=theirs,
-            stderr=theirs,
+            [*terminal_wrapper, *program, *arguments],
+            stdin=child_fd if terminal else subprocess.DEVNULL,
+            stdout=child_fd,
+            stderr=child_fd,
             start_new_session=True,
-            env=own | environment,
+            env=base_environment | environment,
         )
-        os.close(theirs)
-        self.said = ""
+        os.close(child_fd)
+        self.output = ""
         self._hung_up = threading.Event()
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
 
     def _read(self) -> None:
-        """Read until the command ends or the terminal is to be closed. Closing has no effect while somebody reads."""
+        """Collect output until the command exits or `hang_up` is called. A blocking read would keep the terminal open."""
         decoder = codecs.getincrementaldecoder("utf-8")("replace")
         while not self._hung_up.is_set():
-            if select.select([self._ours], [], [], 0.02)[0]:
+            if select.select([self._output_fd], [], [], 0.02)[0]:
                 try:
-                    said = os.read(self._ours, 65_536)
-                except OSError:  # the last process on the terminal has ended
+                    chunk = os.read(self._output_fd, 65_536)
+                except OSError:  # The last process on the terminal has exited.
                     break
-                if not said:
+                if not chunk:
                     break
-                self.said += decoder.decode(said)
-        os.close(self._ours)
+                self.output += decoder.decode(chunk)
+        os.close(self._output_fd)
 
     def hang_up(self) -> None:
-        """Close its terminal."""
+        """Close the command's terminal."""
         self._hung_up.set()
         self._reader.join()
 
     def type(self, keys: str) -> None:
-        """Type on its terminal."""
-        os.write(self._ours, keys.encode())
+        """Send keystrokes to the command's terminal."""
+        os.write(self._output_fd, keys.encode())
 
-    def wait_for_words(self, words: str, timeout: float = 60.0) -> None:
-        wait_for(f"it says {words!r}", lambda: words in self.said or self.process.poll() is not None, timeout)
-        assert words in self.said, self.said
+    def wait_for_output(self, text: str, timeout: float = 60.0) -> None:
+        wait_for(
+            f"the output contains {text!r}", lambda: text in self.output or self.process.poll() is not None, timeout
+        )
+        assert text in self.output, self.output
 
     def wait_until_ready(self) -> None:
-        self.wait_for_words("Press Ctrl-C to stop")
+        self.wait_for_output("Press Ctrl-C to stop")
 
     @property
     def path(self) -> Path:
-        """Its run directory, which is known after the first output."""
+        """The command's run directory, which exists once it has printed something."""
         (lock,) = (lock for lock in self.home.glob("*/lock") if lock.read_text() == f"{self.process.pid}\n")
         return lock.parent
 
     def running(self) -> dict[str, int]:
-        """The pid of each running process that it has started, by name."""
+        """Return the PIDs of the command's running child processes, by name."""
         return {started.name: started.pid for started in self.alive()}
 
     def alive(self) -> list[ProcessIdentity]:
         return ProcessRegistry(self.path / "processes").list_alive()
 
-    def link(self, whose: str) -> str:
-        return next(line.split()[-1] for line in self.said.splitlines() if line.strip().startswith(whose))
+    def link(self, label: str) -> str:
+        return next(line.split()[-1] for line in self.output.splitlines() if line.strip().startswith(label))
 
-    def ask(self, path: str = "/") -> int:
-        """The HTTP status of a page, or 0 if nobody answers."""
+    def http_status(self, path: str = "/") -> int:
+        """Return the HTTP status of a page, or 0 if the server does not respond."""
         base = self.link("Operator").partition("/login/link/")[0]
         try:
-            with urllib.request.urlopen(base + path, timeout=5) as answer:
-                return int(answer.status)
+            with urllib.request.urlopen(base + path, timeout=5) as response:
+                return int(response.status)
         except urllib.error.HTTPError as error:
             return error.code
         except OSError:
             return 0
 
-    def finish(self, number: signal.Signals, within: float = 5.0) -> int:
-        """Send a signal to the command, and wait for its end. Returns the exit code."""
-        self.process.send_signal(number)
-        code = self.process.wait(within * SCALE)
+    def finish(self, signal_number: signal.Signals, timeout: float = 5.0) -> int:
+        """Send a signal to the command, wait until it exits, and return its exit code."""
+        self.process.send_signal(signal_number)
+        code = self.process.wait(timeout * TIMEOUT_SCALE)
         self._reader.join()
         return code
 
     def kill(self) -> None:
-        """Kill only the command, with SIGKILL."""
+        """Send SIGKILL to the command, but not to its children."""
         self.process.kill()
         self.process.wait()
 
     def destroy(self) -> None:
-        """End the command and everything that it has started, whatever their states are."""
+        """Kill the command and all its child processes."""
         self.kill()
         for path in self.home.glob("*/processes"):
             signal_processes(ProcessRegistry(path).list_alive())

@@ -1,4 +1,4 @@
-"""A real ensemble for tests. Its processes always end with the test."""
+"""A real ZooKeeper ensemble for tests, whose processes never outlive the test."""
 
 from __future__ import annotations
 
@@ -23,19 +23,17 @@ from zkbridge.lab.java import find
 from zkbridge.lab.servers import DEFAULT_HEAP_MB, HOST, EnsemblePlan, plan_ensemble
 from zkbridge.protocol.ensemble import PeerType
 
-BOB = "bob:secret"
-"""The user for whom tests lock znodes."""
+BOB_CREDENTIALS = "bob:secret"
+BOB_ONLY_ACL = [make_digest_acl(*BOB_CREDENTIALS.split(":"), all=True)]
 
-LOCKED = [make_digest_acl(*BOB.split(":"), all=True)]
-
-SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
+TIMEOUT_SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
 
 
-def wait_for(what: str, question: Callable[[], object], timeout: float = 30.0) -> None:
-    """Check every 20 ms until the answer is true. After ``timeout`` scaled seconds, fail with the text ``what``."""
-    deadline = time.monotonic() + timeout * SCALE
-    while not question():
-        assert time.monotonic() < deadline, f"{what}: not so within {timeout * SCALE:g} s"
+def wait_for(description: str, condition: Callable[[], object], timeout: float = 30.0) -> None:
+    """Poll ``condition`` until it is true. Fail with ``description`` after ``timeout`` scaled seconds."""
+    deadline = time.monotonic() + timeout * TIMEOUT_SCALE
+    while not condition():
+        assert time.monotonic() < deadline, f"timed out after {timeout * TIMEOUT_SCALE:g} s waiting for: {description}"
         time.sleep(0.02)
 
 
@@ -43,7 +41,7 @@ def wait_for(what: str, question: Callable[[], object], timeout: float = 30.0) -
 def connected(hosts: str, timeout: float = 10.0) -> Iterator[KazooClient]:
     """A connected kazoo client, which is closed at the end."""
     client = KazooClient(hosts, timeout=timeout)
-    client.start(20 * SCALE)
+    client.start(20 * TIMEOUT_SCALE)
     try:
         yield client
     finally:
@@ -51,15 +49,15 @@ def connected(hosts: str, timeout: float = 10.0) -> Iterator[KazooClient]:
         client.close()
 
 
-def children(client: KazooClient, paths: list[str]) -> Iterator[tuple[str, list[str]]]:
-    """The names of the children of each of these paths that exist. All are requested at once."""
-    for path, asked in [(path, client.get_children_async(path)) for path in paths]:
+def list_children(client: KazooClient, paths: list[str]) -> Iterator[tuple[str, list[str]]]:
+    """Yield each path with its children, skipping missing znodes. The requests are pipelined."""
+    for path, request in [(path, client.get_children_async(path)) for path in paths]:
         with contextlib.suppress(NoNodeError):
-            yield path, asked.get(20 * SCALE)
+            yield path, request.get(20 * TIMEOUT_SCALE)
 
 
 class Running:
-    """``with`` calls ``start``, and ``stop`` in the end, also if not all of it could be started."""
+    """A context manager that calls ``start`` and ``stop``. It also calls ``stop`` if ``start`` fails."""
 
     def start(self) -> None:
         raise NotImplementedError
@@ -80,16 +78,14 @@ class Running:
 
 
 class RunningEnsemble(Running):
-    """``size`` servers under ``folder``. Their ids are '1', '2', …, as in the protocol. ``heap``: megabytes for each
-    server.
+    """An ensemble of ``size`` servers with the IDs '1', '2' and so on, and their files under ``directory``.
 
-    ``settings`` are added to each zoo.cfg, and override the lab's values. `permit` lets everybody reconfigure the
-    ensemble.
+    ``settings`` are appended to each zoo.cfg and override the lab's defaults.
     """
 
-    def __init__(self, folder: Path, size: int, heap: int = DEFAULT_HEAP_MB, **settings: str) -> None:
+    def __init__(self, directory: Path, size: int, heap_mb: int = DEFAULT_HEAP_MB, **settings: str) -> None:
         self.super_user = generate_superuser()
-        self.plan: EnsemblePlan = plan_ensemble(folder, size, heap_mb=heap, super_digest=self.super_user.digest)
+        self.plan: EnsemblePlan = plan_ensemble(directory, size, heap_mb=heap_mb, super_digest=self.super_user.digest)
         self._settings = settings
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
 
@@ -98,7 +94,7 @@ class RunningEnsemble(Running):
         return self.plan.hosts
 
     def home(self, server: str) -> Path:
-        """The folder of one server's files."""
+        """Return the directory of one server."""
         return self.plan.server_dir(int(server))
 
     def start(self) -> None:
@@ -110,12 +106,13 @@ class RunningEnsemble(Running):
             self.launch(member.id)
         self.wait_until_serving()
 
-    def permit(self) -> None:
+    def allow_reconfig(self) -> None:
+        """Allow any client to reconfigure the ensemble."""
         acl = [make_acl("world", "anyone", read=True, write=True)]
         set_acl(self.hosts, self.super_user, "/zookeeper/config", acl)
 
-    def grow(self, role: PeerType = "participant") -> str:
-        """Start one more server, which follows but is not a member yet. Returns its line of the configuration."""
+    def start_joining_server(self, role: PeerType = "participant") -> str:
+        """Start an additional server that follows the leader but is not yet a member. Return its configuration line."""
         with self.client() as client:
             config = client.get("/zookeeper/config")[0].decode()
         specs = {int(n): text for n, text in re.findall(r"^server\.(\d+)=(.*)$", config, re.MULTILINE)}
@@ -124,7 +121,7 @@ class RunningEnsemble(Running):
         spec = self.plan.spec(number, role)
         self.plan.write_server(number, specs | {number: spec})
         self.launch(str(number))
-        wait_for("the new one follows", lambda: self.mode(str(number)) in ("follower", "observer"))
+        wait_for("the new server follows", lambda: self.mode(str(number)) in ("follower", "observer"))
         return f"server.{number}={spec}"
 
     def launch(self, server: str) -> None:
@@ -149,8 +146,7 @@ class RunningEnsemble(Running):
         wait_for("all servers serve", serving, timeout)
 
     def _is_stuck(self, server: str) -> bool:
-        """Whether a server cannot start any more. This can happen if it was killed while it stored data from a leader
-        (ZOOKEEPER-2354)."""
+        """Return whether a server cannot restart because it was killed while syncing with a leader (ZOOKEEPER-2354)."""
         if self.processes[server].poll() is None:
             return False
         with (self.home(server) / "log").open("rb") as log:
@@ -158,38 +154,37 @@ class RunningEnsemble(Running):
             return b"is older than the last zxid" in log.read()
 
     def _rejoin(self, server: str) -> None:
-        """Delete the data of a server that cannot start, as an operator would do while most of the others serve. Its
-        logs are kept."""
+        """Restart a stuck server with an empty data directory, as an operator would. The old data is kept."""
         data = self.home(server) / "data"
         (data / "version-2").rename(data / f"version-2-before-{time.monotonic_ns()}")
         self.launch(server)
 
     def mode(self, server: str) -> str:
-        """'leader', 'follower' or 'standalone'; '' if it does not serve."""
+        """Return the mode that ``srvr`` reports, such as 'leader', or '' if the server is not serving."""
         port = self.plan.ports[int(server) - 1].client
         with contextlib.suppress(OSError), socket.create_connection((HOST, port), 1) as connection:
             connection.sendall(b"srvr")
-            answer = b"".join(iter(lambda: connection.recv(4096), b"")).decode("ascii", "replace")
-            for line in answer.splitlines():
+            response = b"".join(iter(lambda: connection.recv(4096), b"")).decode("ascii", "replace")
+            for line in response.splitlines():
                 if line.startswith("Mode: "):
                     return line[6:]
         return ""
 
-    def ask(self, word: str) -> str:
-        """The answers of all servers to a four-letter word."""
-        answers = b""
+    def four_letter_word(self, word: str) -> str:
+        """Return the concatenated responses of all servers to a four-letter word."""
+        responses = b""
         for ports in self.plan.ports:
             with socket.create_connection((HOST, ports.client), 5) as connection:
                 connection.sendall(word.encode())
-                answers += b"".join(iter(lambda connection=connection: connection.recv(65_536), b""))  # type: ignore[misc]
-        return answers.decode()
+                responses += b"".join(iter(lambda connection=connection: connection.recv(65_536), b""))  # type: ignore[misc]
+        return responses.decode()
 
     def leader(self) -> str:
-        """The id of the server that leads, or ''."""
+        """Return the ID of the leader, or '' if there is none."""
         return next((server for server in self.processes if self.mode(server) in ("leader", "standalone")), "")
 
-    def signal(self, server: str, number: signal.Signals) -> None:
-        self.processes[server].send_signal(number)
+    def signal(self, server: str, signal_number: signal.Signals) -> None:
+        self.processes[server].send_signal(signal_number)
 
     def kill(self, server: str) -> None:
         """Kill a server with SIGKILL, and wait until it has ended."""
@@ -200,19 +195,19 @@ class RunningEnsemble(Running):
         return connected(self.hosts, timeout)
 
     def clear(self) -> None:
-        """Delete all znodes except ZooKeeper's own. Many are deleted at a time, because some tests leave thousands."""
+        """Delete all znodes except ZooKeeper's own. Deletes are pipelined, because some tests leave thousands."""
         with self.client() as client:
-            client.add_auth("digest", BOB)
+            client.add_auth("digest", BOB_CREDENTIALS)
             levels = [[f"/{name}" for name in client.get_children("/") if name != "zookeeper"]]
             while levels[-1]:
-                levels.append([f"{path}/{name}" for path, names in children(client, levels[-1]) for name in names])
+                levels.append([f"{path}/{name}" for path, names in list_children(client, levels[-1]) for name in names])
             for level in reversed(levels):
-                for one in [client.delete_async(path) for path in level]:
-                    with contextlib.suppress(NoNodeError):  # an ephemeral znode whose session has ended meanwhile
-                        one.get(20 * SCALE)
+                for request in [client.delete_async(path) for path in level]:
+                    with contextlib.suppress(NoNodeError):  # An ephemeral znode may have disappeared.
+                        request.get(20 * TIMEOUT_SCALE)
 
     def stop(self) -> None:
-        """End every server. The folder stays."""
+        """Kill all servers, but keep their files."""
         for process in self.processes.values():
             process.kill()
         for process in self.processes.values():

@@ -10,7 +10,7 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import ROOT
 
 CHECKS = (
@@ -73,7 +73,7 @@ def fuzz(origin: str, headers: dict[str, str], folder: Path, seed: int, seconds:
         },
         capture_output=True,
         text=True,
-        timeout=(2 * seconds + 120) * SCALE,
+        timeout=(2 * seconds + 120) * TIMEOUT_SCALE,
         check=False,
     )
     assert report.exists(), f"schemathesis did not run:\n{done.stdout}\n{done.stderr}"

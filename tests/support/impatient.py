@@ -1,12 +1,12 @@
-"""The web application with a shorter limit for silent pages, so that a test need not wait for half a minute.
+"""The ASGI application with a short acknowledgement timeout, so that tests need not wait for 30 seconds.
 
-Run it in its own process, because the import changes the hub.
+Run it in its own process, because importing it modifies the hub.
 """
 
 from dashboard.asgi_server import application
 from dashboard.live import hub
-from tests.support.patience import SECONDS
+from tests.support.patience import SHORT_ACK_TIMEOUT_SECONDS
 
 __all__ = ["application"]
 
-hub.ACK_TIMEOUT_SECONDS = SECONDS
+hub.ACK_TIMEOUT_SECONDS = SHORT_ACK_TIMEOUT_SECONDS

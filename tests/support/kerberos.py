@@ -10,7 +10,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.support.ensemble import SCALE, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from zkbridge.launcher.readiness import free_ports
 
 REALM = "ZOOSCOPE.TEST"
@@ -113,7 +113,7 @@ class Realm:
             env=os.environ | self.environment,
             capture_output=True,
             text=True,
-            timeout=30 * SCALE,
+            timeout=30 * TIMEOUT_SCALE,
         )
         assert done.returncode == 0, f"{program}: {done.stderr}"
 

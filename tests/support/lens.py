@@ -9,13 +9,13 @@ from typing import Any
 
 from tests.support.commands import Command
 from tests.support.ensemble import wait_for
-from tests.support.person import Person
+from tests.support.person import SignedInUser
 from tests.support.students import Student
 
 
 class Lens:
     def __init__(self, command: Command) -> None:
-        self.person = Person(command.link("Viewers"))
+        self.person = SignedInUser(command.link("Viewers"))
         self.address = str(self.ask()["address"])
 
     def ask(self) -> dict[str, Any]:
@@ -43,8 +43,8 @@ def running(home: Path, hosts: str) -> Iterator[Lens]:
     command = Command(home, "trace", "--zookeeper", hosts, "--trace-port", "18700")
     try:
         command.wait_until_ready()
-        assert "'ip:' ACLs and maxClientCnxns" in command.said
-        wait_for("the bridge is told", lambda: Person(command.link("Viewers")).get("/api/tracing")["address"])
+        assert "'ip:' ACLs and maxClientCnxns" in command.output
+        wait_for("the bridge is told", lambda: SignedInUser(command.link("Viewers")).get("/api/tracing")["address"])
         yield Lens(command)
     finally:
         command.destroy()

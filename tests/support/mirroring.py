@@ -12,7 +12,7 @@ import msgspec
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.listening import Listening
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
@@ -63,9 +63,11 @@ class Mirroring:
             listening.tell = lambda heard: self.mirror.hear(heard, learner.until)
 
     async def until(self, what: str, question: Callable[[], object], within: float = 20.0) -> None:
-        deadline = time.monotonic() + within * SCALE
+        deadline = time.monotonic() + within * TIMEOUT_SCALE
         while not question():
-            assert time.monotonic() < deadline, f"{what}: not so within {within * SCALE:g} s; {self.mirror.facts}"
+            assert time.monotonic() < deadline, (
+                f"{what}: not so within {within * TIMEOUT_SCALE:g} s; {self.mirror.facts}"
+            )
             await asyncio.sleep(0.005)
 
     async def live(self, epoch: int = 1) -> None:
@@ -73,7 +75,7 @@ class Mirroring:
 
     async def equal(self, client: KazooClient, within: float = 10.0) -> None:
         """Wait until the tree equals a new read in every field. If it never does, fail and name the differences."""
-        deadline = time.monotonic() + within * SCALE
+        deadline = time.monotonic() + within * TIMEOUT_SCALE
         while True:
             try:
                 truth = await asyncio.to_thread(fresh, client)

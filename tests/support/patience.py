@@ -1,5 +1,5 @@
-"""How many seconds a page can be silent in `tests.support.impatient`."""
+"""The timeout of `tests.support.impatient`, in a module that tests can import without side effects."""
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 
-SECONDS = 6.0 * SCALE
+SHORT_ACK_TIMEOUT_SECONDS = 6.0 * TIMEOUT_SCALE

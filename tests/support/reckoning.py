@@ -1,5 +1,7 @@
-"""Checks that each task had exactly one effect. It compares three independent sources: the tree, the transaction logs
-of the servers, and what the workers recorded."""
+"""Check that every workload task took effect exactly once.
+
+Three independent sources are compared: the tree, the servers' transaction logs, and the workers' journal.
+"""
 
 from __future__ import annotations
 
@@ -22,29 +24,31 @@ from zkbridge.model.workload import (
 from zkbridge.model.znode import join, name_of, parent_of
 
 
-def faults(client: KazooClient, ops: Iterable[Op], journal: Sequence[dict[str, Any]], wanted: range) -> list[str]:
-    """All errors in words. Empty if each task of ``wanted`` had one effect, and no other task had any.
+def find_violations(
+    client: KazooClient, ops: Iterable[Op], journal: Sequence[dict[str, Any]], expected_tasks: range
+) -> list[str]:
+    """Describe every expected task that did not take effect exactly once, and every unexpected task.
 
-    ``ops`` are the committed changes since the workload was ordered.
+    ``ops`` are the writes committed since the workload started.
     """
-    found: list[str] = []
-    results = _in_the_tree(client, wanted, found)
-    _in_the_logs(ops, wanted, found)
-    _in_the_journal(journal, wanted, results, found)
-    return found
+    violations: list[str] = []
+    results = _check_tree(client, expected_tasks, violations)
+    _check_transaction_logs(ops, expected_tasks, violations)
+    _check_journal(journal, expected_tasks, results, violations)
+    return violations
 
 
-def _in_the_tree(client: KazooClient, wanted: range, found: list[str]) -> dict[int, TaskResult]:
-    """Results that are still in the tree, by task."""
+def _check_tree(client: KazooClient, expected_tasks: range, violations: list[str]) -> dict[int, TaskResult]:
+    """Check the tree, and return the results that it still contains, by task number."""
     client.sync(STATUS_PATH)
-    left = client.get_children(TASKS_PATH)
-    left += [
+    unfinished = client.get_children(TASKS_PATH)
+    unfinished += [
         name for worker in client.get_children(ASSIGN_PATH) for name in client.get_children(join(ASSIGN_PATH, worker))
     ]
-    found += [f"tree: {name} is not done" for name in left]
+    violations += [f"tree: {name} is not done" for name in unfinished]
     ledger = decode_json(client.get(STATUS_PATH)[0], CompletedTasks)
     if ledger.twice:
-        found.append(f"tree: {ledger.twice} tasks came into the ledger twice")
+        violations.append(f"tree: {ledger.twice} tasks were added to the ledger twice")
     results: dict[int, TaskResult] = {}
     for name in client.get_children(STATUS_PATH):
         data, stat = client.get(join(STATUS_PATH, name))
@@ -52,38 +56,45 @@ def _in_the_tree(client: KazooClient, wanted: range, found: list[str]) -> dict[i
         assert number is not None
         results[number] = decode_json(data, TaskResult)
         if stat.version:
-            found.append(f"tree: the result of task {number} was written {stat.version + 1} times")
+            violations.append(f"tree: the result of task {number} was written {stat.version + 1} times")
         if ledger.contains(number):
-            found.append(f"tree: task {number} is in the ledger and still has a result")
-    for number in wanted:
+            violations.append(f"tree: task {number} is in the ledger and still has a result")
+    for number in expected_tasks:
         if not (ledger.contains(number) or number in results):
-            found.append(f"tree: task {number} has no result")
-    if ledger.done + len(results) != len(wanted):
-        found.append(f"tree: {ledger.done + len(results)} tasks are done, of {len(wanted)}")
+            violations.append(f"tree: task {number} has no result")
+    if ledger.done + len(results) != len(expected_tasks):
+        violations.append(f"tree: {ledger.done + len(results)} tasks are done, of {len(expected_tasks)}")
     return results
 
 
-def _in_the_logs(ops: Iterable[Op], wanted: range, found: list[str]) -> None:
-    made, done = Counter[int](), Counter[int]()
+def _check_transaction_logs(ops: Iterable[Op], expected_tasks: range, violations: list[str]) -> None:
+    created = Counter[int]()
+    done = Counter[int]()
     for op in ops:
         number = parse_task_number(name_of(op.path))
         if number is None:
             continue
         if parent_of(op.path) == TASKS_PATH and op.kind == "created":
-            made[number] += 1
+            created[number] += 1
         if parent_of(op.path) == STATUS_PATH and op.kind != "deleted":
             done[number] += 1
-    for what, counts in (("made", made), ("done", done)):
-        found += [f"log: task {number} was {what} {counts[number]} times" for number in wanted if counts[number] != 1]
-        found += [f"log: task {number} was {what}, which nobody ordered" for number in counts if number not in wanted]
+    for action, counts in (("made", created), ("done", done)):
+        violations += [
+            f"log: task {number} was {action} {counts[number]} times"
+            for number in expected_tasks
+            if counts[number] != 1
+        ]
+        violations += [
+            f"log: task {number} was {action} unexpectedly" for number in counts if number not in expected_tasks
+        ]
 
 
-def _in_the_journal(
-    journal: Sequence[dict[str, Any]], wanted: range, results: dict[int, TaskResult], found: list[str]
+def _check_journal(
+    journal: Sequence[dict[str, Any]], expected_tasks: range, results: dict[int, TaskResult], violations: list[str]
 ) -> None:
-    """A killed worker could not record the result of its last transaction. So a transaction that was only recorded as
-    sent may have succeeded."""
-    done, sent = dict[int, list[str]](), dict[int, set[str]]()
+    """Check the workers' journal. A killed worker cannot record its last outcome, so 'sent' may mean done."""
+    done: dict[int, list[str]] = {}
+    sent: dict[int, set[str]] = {}
     for line in journal:
         for name in line["tasks"]:
             number = parse_task_number(name)
@@ -91,12 +102,12 @@ def _in_the_journal(
             if line["what"] == "done":
                 done.setdefault(number, []).append(line["entry"])
             sent.setdefault(number, set()).add(line["entry"])
-    for number in wanted:
-        by = done.get(number, [])
-        if len(by) > 1:
-            found.append(f"journal: task {number} was done by {' and by '.join(by)}")
+    for number in expected_tasks:
+        workers = done.get(number, [])
+        if len(workers) > 1:
+            violations.append(f"journal: task {number} was done by {' and by '.join(workers)}")
         if number not in sent:
-            found.append(f"journal: nobody did task {number}")
+            violations.append(f"journal: no worker did task {number}")
         result = results.get(number)
-        if result is not None and result.entry not in (by or sent.get(number, ())):
-            found.append(f"journal: task {number} was done by {by}, its result is of {result.entry}")
+        if result is not None and result.entry not in (workers or sent.get(number, ())):
+            violations.append(f"journal: task {number} was done by {workers}, but its result is from {result.entry}")

@@ -6,9 +6,9 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from tests.support.ensemble import SCALE
-from tests.support.person import Person
-from tests.support.stack import Page
+from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.person import SignedInUser
+from tests.support.stack import LiveClient
 from zkbridge.history.frame_recorder import LAB_METRIC_FIELDS
 from zkbridge.protocol.patch import apply_patch
 
@@ -18,7 +18,7 @@ LATE = 2_000
 """ms from a value to the page that shows it, at the most."""
 
 
-def stretches(person: Person, since: float) -> Iterator[Value]:
+def stretches(person: SignedInUser, since: float) -> Iterator[Value]:
     """From the one that has this moment until now."""
     while True:
         found = person.get(f"/api/recording?at={since}")
@@ -29,7 +29,7 @@ def stretches(person: Person, since: float) -> Iterator[Value]:
         since = found["end"]
 
 
-def moments(person: Person, since: float) -> Iterator[tuple[float, str, Value]]:
+def moments(person: SignedInUser, since: float) -> Iterator[tuple[float, str, Value]]:
     """Each recorded value of each topic, with its moment."""
     for stretch in stretches(person, since):
         values: dict[str, Value] = {}
@@ -39,11 +39,11 @@ def moments(person: Person, since: float) -> Iterator[tuple[float, str, Value]]:
             yield frame["at"], topic, values[topic]
 
 
-def shown(page: Page) -> Iterator[tuple[float, str, Value]]:
+def shown(page: LiveClient) -> Iterator[tuple[float, str, Value]]:
     """Each value that a page got, with the moment when it came."""
     values: dict[str, Value] = {}
     offset = time.time() - time.monotonic()
-    for frame, arrived in zip(page.frames, page.arrived, strict=False):
+    for frame, arrived in zip(page.frames, page.arrival_times, strict=False):
         if frame["type"] in ("snapshot", "delta"):
             topic = frame["topic"]
             values[topic] = frame["data"] if frame["type"] == "snapshot" else apply_patch(values[topic], frame["patch"])
@@ -57,7 +57,7 @@ def without_measurements(value: Any) -> Any:
     return {field: without_measurements(one) for field, one in value.items() if field not in LAB_METRIC_FIELDS}
 
 
-def compare(page: Page, person: Person, since: float) -> int:
+def compare(page: LiveClient, person: SignedInUser, since: float) -> int:
     """Each value that a page got since then is recorded, in the same order and at its moment. How many there were."""
     person.get(f"/api/recording?at={time.time() * 1000}")  # what is newest is written for this
     recorded: dict[str, list[tuple[float, Value]]] = {topic: [] for topic in page.topics}
@@ -72,7 +72,7 @@ def compare(page: Page, person: Person, since: float) -> int:
         fitting = (
             number
             for number, ((at, one), end) in enumerate(zip(left, ends, strict=True))
-            if one == wanted and at - 1 <= arrived <= end + LATE * SCALE
+            if one == wanted and at - 1 <= arrived <= end + LATE * TIMEOUT_SCALE
         )
         place = next(fitting, None)
         assert place is not None, f"{topic} at {arrived:.0f}: {wanted}; recorded since: {left[:3]}"

@@ -1,4 +1,4 @@
-"""A real bridge and a real daphne on an ensemble, and pages that connect to them."""
+"""A real bridge and web process for an ensemble, and a WebSocket client for them."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ import msgspec
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed
 
-from tests.support.ensemble import SCALE, Running, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, Running, wait_for
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.launcher.site import MAX_WEBSOCKET_MESSAGE_BYTES
 from zkbridge.protocol.patch import apply_patch
@@ -34,20 +34,19 @@ MANAGE = [sys.executable, str(ROOT / "manage.py")]
 
 
 class Stack(Running):
-    """``start`` starts the database, the bridge and the web process, and ``stop`` ends them. Each can also be ended and
-    started alone."""
+    """A bridge and a web process with its database. Each process can also be killed and launched separately."""
 
     def __init__(self, hosts: str) -> None:
         self.hosts = hosts
-        # The history of a bridge that was killed may be written for a moment longer.
-        self._folder = tempfile.TemporaryDirectory(prefix="zs", ignore_cleanup_errors=True)
-        self.folder = Path(self._folder.name)
+        # The history process of a killed bridge may keep writing for a moment.
+        self._temporary_directory = tempfile.TemporaryDirectory(prefix="zs", ignore_cleanup_errors=True)
+        self.directory = Path(self._temporary_directory.name)
         (self.port,) = free_ports(1)
         self.origin = f"http://127.0.0.1:{self.port}"
         self.environment = {
             **os.environ,
-            "ZOOSCOPE_STATE_DIR": str(self.folder / "web"),
-            "ZOOSCOPE_BRIDGE_SOCKET": str(self.folder / "bridge.sock"),
+            "ZOOSCOPE_STATE_DIR": str(self.directory / "web"),
+            "ZOOSCOPE_BRIDGE_SOCKET": str(self.directory / "bridge.sock"),
             "ZOOSCOPE_ORIGINS": self.origin,
             "ZOOSCOPE_NAME": "tested",
             "ZOOSCOPE_ALLOW_CHANGES": "true",
@@ -58,29 +57,29 @@ class Stack(Running):
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
 
     def start(self, *, bridge: bool = True) -> None:
-        empty, links = _empty()
-        shutil.copytree(empty, self.folder / "web")
+        template, links = _state_template()
+        shutil.copytree(template, self.directory / "web")
         self.links = {role: self.origin + link for role, link in links.items()}
         if bridge:
             self.launch_bridge()
         self.launch_web()
-        wait_for("the web process answers", self.answers)
+        wait_for("the web process responds", self.is_responding)
         jar = CookieJar()
         try:
-            build_opener(HTTPCookieProcessor(jar)).open(self.links["viewer"], timeout=10 * SCALE).close()
-        except HTTPError as error:  # the built page may be missing here; the cookie is set anyway
+            build_opener(HTTPCookieProcessor(jar)).open(self.links["viewer"], timeout=10 * TIMEOUT_SCALE).close()
+        except HTTPError as error:  # The front end may not be built, but the cookie is set anyway.
             error.close()
         self.cookie = "; ".join(f"{cookie.name}={cookie.value}" for cookie in jar)
-        assert self.cookie, "joining gave no session"
+        assert self.cookie, "signing in did not set a session cookie"
 
     def launch_bridge(self, cluster: str = "", *options: str) -> subprocess.Popen[bytes]:
-        """``cluster``: its name in the file ZOOSCOPE_CONFIG, if there is one."""
-        which = ["--cluster", cluster] if cluster else ["--zookeeper", self.hosts]
+        """Start a bridge. ``cluster`` selects an entry of the ZOOSCOPE_CONFIG file."""
+        cluster_options = ["--cluster", cluster] if cluster else ["--zookeeper", self.hosts]
         socket = self.environment["ZOOSCOPE_BRIDGE_SOCKET"]
-        return self._launch("bridge", *MANAGE, "bridge", *which, "--socket", socket, *options)
+        return self._launch("bridge", *MANAGE, "bridge", *cluster_options, "--socket", socket, *options)
 
     def launch_web(self, port: int = 0) -> subprocess.Popen[bytes]:
-        """``port``: of one more web process. Without it, this is the one at `origin`."""
+        """Start the web process at ``origin``, or an additional one on ``port``."""
         return self._launch(
             f"web-{port}" if port else "web",
             sys.executable,
@@ -101,13 +100,13 @@ class Stack(Running):
         return self._processes[name]
 
     def log(self, name: str) -> str:
-        return (self.folder / f"{name}.log").read_text(errors="replace")
+        return (self.directory / f"{name}.log").read_text(errors="replace")
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         assert self.process("web").poll() is None, f"the web process ended: {self.log('web')[-2000:]}"
         try:
             urlopen(f"{self.origin}/healthz", timeout=5).close()
-        except HTTPError as error:  # without a bridge, it answers that it is not healthy
+        except HTTPError as error:  # Without a bridge, the health check fails.
             error.close()
         except OSError:
             return False
@@ -118,67 +117,74 @@ class Stack(Running):
             process.send_signal(signal.SIGCONT)
             process.kill()
             process.wait()
-        self._folder.cleanup()
+        self._temporary_directory.cleanup()
 
     def _launch(self, name: str, *command: str) -> subprocess.Popen[bytes]:
-        usual = ["sh", "-c", 'ulimit -Sn 1024 && exec "$@"', "sh"]  # open files, as on most systems
-        with (self.folder / f"{name}.log").open("ab") as log:
+        with_file_limit = ["sh", "-c", 'ulimit -Sn 1024 && exec "$@"', "sh"]  # The default on most systems.
+        with (self.directory / f"{name}.log").open("ab") as log:
             process = subprocess.Popen(
-                [*usual, *command], cwd=ROOT, env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+                [*with_file_limit, *command],
+                cwd=ROOT,
+                env=self.environment,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
             )
         self._processes[name] = process
         return process
 
-    def manage(self, *arguments: str, typed: str = "") -> str:
-        return _manage(self.environment, *arguments, typed=typed)
+    def manage(self, *arguments: str, stdin: str = "") -> str:
+        return _manage(self.environment, *arguments, stdin=stdin)
 
 
 @functools.cache
-def _empty() -> tuple[Path, dict[str, str]]:
-    """The files of a web process before its first visitor, and its links without their origin. They are made only once,
-    because this takes longer than the rest of a start."""
-    folder = tempfile.mkdtemp(prefix="zs")
-    atexit.register(shutil.rmtree, folder, ignore_errors=True)
-    run, base = Path(folder) / "web", "http://127.0.0.1:8000"
-    run.mkdir(mode=0o700)
-    environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(run)}
+def _state_template() -> tuple[Path, dict[str, str]]:
+    """Return a freshly migrated state directory and the paths of its invite links.
+
+    The result is cached, because migrating takes longer than the rest of the startup.
+    """
+    directory = tempfile.mkdtemp(prefix="zs")
+    atexit.register(shutil.rmtree, directory, ignore_errors=True)
+    state_dir = Path(directory) / "web"
+    base = "http://127.0.0.1:8000"
+    state_dir.mkdir(mode=0o700)
+    environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(state_dir)}
     links: dict[str, str] = {}
     for line in _manage(environment, "links", "--migrate", "--base", base).splitlines():
         links |= json.loads(line)
-    (run / "origin").unlink()
-    return run, {role: link.removeprefix(base) for role, link in links.items()}
+    (state_dir / "origin").unlink()
+    return state_dir, {role: link.removeprefix(base) for role, link in links.items()}
 
 
-def _manage(environment: dict[str, str], *arguments: str, typed: str = "") -> str:
-    done = subprocess.run(
+def _manage(environment: dict[str, str], *arguments: str, stdin: str = "") -> str:
+    result = subprocess.run(
         [*MANAGE, *arguments],
         cwd=ROOT,
         env=environment,
-        input=typed,
+        input=stdin,
         capture_output=True,
         text=True,
-        timeout=60 * SCALE,
+        timeout=60 * TIMEOUT_SCALE,
     )
-    assert done.returncode == 0, done.stderr
-    return done.stdout
+    assert result.returncode == 0, result.stderr
+    return result.stdout
 
 
-class Page:
-    """A client that follows the protocol, and builds values only from frames. Use it as ``async with Page(stack)``."""
+class LiveClient:
+    """A WebSocket client that rebuilds topic values from frames, like the front end. Use it with ``async with``."""
 
     def __init__(self, stack: Stack, *topics: str) -> None:
         self.stack = stack
         self.topics = topics
         self.frames: list[dict[str, Any]] = []
-        self.arrived: list[float] = []
-        """When each frame was received, on the monotonic clock of this process."""
+        self.arrival_times: list[float] = []  # One time.monotonic() value per frame.
         self.values: dict[str, Any] = {}
-        self.places: dict[str, tuple[int, int]] = {}
-        self.closed: int | None = None
+        self.positions: dict[str, tuple[int, int]] = {}
+        self.close_code: int | None = None
         self._socket: ClientConnection | None = None
         self._reader: asyncio.Task[None] | None = None
 
-    async def __aenter__(self) -> Page:
+    async def __aenter__(self) -> LiveClient:
         self._socket = await connect(
             self.stack.origin.replace("http", "ws", 1) + "/live",
             origin=self.stack.origin,  # type: ignore[arg-type]
@@ -187,7 +193,7 @@ class Page:
             compression=None,
         )
         for topic in self.topics:
-            await self.say({"op": "subscribe", "topic": topic})
+            await self.send({"op": "subscribe", "topic": topic})
         self._reader = asyncio.create_task(self._read())
         return self
 
@@ -196,43 +202,45 @@ class Page:
         self._reader.cancel()
         await self._socket.close()
 
-    async def say(self, frame: dict[str, Any]) -> None:
+    async def send(self, frame: dict[str, Any]) -> None:
         assert self._socket is not None
         await self._socket.send(json.dumps(frame))
 
-    async def until(self, what: str, question: Callable[[], object], seconds: float = 20.0) -> None:
-        deadline = time.monotonic() + seconds * SCALE
-        while not question():
-            assert time.monotonic() < deadline, f"{what}: not so within {seconds * SCALE:g} s; last: {self.frames[-3:]}"
+    async def until(self, description: str, condition: Callable[[], object], seconds: float = 20.0) -> None:
+        deadline = time.monotonic() + seconds * TIMEOUT_SCALE
+        while not condition():
+            assert time.monotonic() < deadline, f"timed out waiting for: {description}; last frames: {self.frames[-3:]}"
             await asyncio.sleep(0.002)
 
-    def of(self, kind: str) -> list[dict[str, Any]]:
+    def frames_of_type(self, kind: str) -> list[dict[str, Any]]:
         return [frame for frame in self.frames if frame["type"] == kind]
 
-    def bridge(self) -> str:
-        """The state of the bridge in the last beat."""
-        beats = self.of("heartbeat")
+    def bridge_state(self) -> str:
+        """Return the state of the bridge according to the last heartbeat."""
+        beats = self.frames_of_type("heartbeat")
         return str(beats[-1].get("bridge", "up")) if beats else ""
 
     async def _read(self) -> None:
         assert self._socket is not None
         try:
             async for text in self._socket:
-                self.arrived.append(time.monotonic())
+                self.arrival_times.append(time.monotonic())
                 frame = msgspec.json.decode(text)
                 self.frames.append(frame)
-                self._take(frame)
+                self._apply(frame)
                 if len(self.frames) % 8 == 0 or frame["type"] == "heartbeat":
-                    await self.say({"op": "ack", "n": len(self.frames)})
+                    await self.send({"op": "ack", "n": len(self.frames)})
         except ConnectionClosed:
             pass
-        self.closed = self._socket.close_code
+        self.close_code = self._socket.close_code
 
-    def _take(self, frame: dict[str, Any]) -> None:
+    def _apply(self, frame: dict[str, Any]) -> None:
         topic = frame.get("topic", "")
         if frame["type"] == "snapshot":
-            self.values[topic], self.places[topic] = frame["data"], (frame["epoch"], frame["seq"])
+            self.values[topic] = frame["data"]
+            self.positions[topic] = (frame["epoch"], frame["seq"])
         elif frame["type"] == "delta":
-            epoch, seq = self.places[topic]
+            epoch, seq = self.positions[topic]
             assert (frame["epoch"], frame["seq"]) == (epoch, seq + 1), f"a gap in {topic}"
-            self.values[topic], self.places[topic] = apply_patch(self.values[topic], frame["patch"]), (epoch, seq + 1)
+            self.values[topic] = apply_patch(self.values[topic], frame["patch"])
+            self.positions[topic] = (epoch, seq + 1)

@@ -13,7 +13,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.zookeeper import hostile
 from tests.zookeeper.fakes import Handler, saying, serving
 from tests.zookeeper.hostile import MNTR, NOT_SERVING, PAGE, REFUSED, commands, http, words
@@ -22,7 +22,7 @@ from zkbridge.zookeeper import mntr
 from zkbridge.zookeeper.server_metrics import AGAIN, DEADLINE, MetricsReader
 
 NOW = 1_800_000_000_000.0
-SHORT = 0.5 * SCALE
+SHORT = 0.5 * TIMEOUT_SCALE
 """Seconds of a deadline for those that let it pass."""
 
 MOST = 12 * 1024 * 1024
@@ -97,7 +97,7 @@ async def inspect(answers: Handler, admin: Handler | None = None, deadline: floa
         finally:
             tracemalloc.stop()
         assert found is not None
-        assert took < 6 * SCALE, f"it took {took:.1f} s"
+        assert took < 6 * TIMEOUT_SCALE, f"it took {took:.1f} s"
         assert peak < MOST, f"{peak / 1024 / 1024:.0f} MB were held"
         return found
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.ensemble import SCALE
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.mirroring import clock, mirroring
 from tests.zookeeper.fakes import SRVR, Dropping, Expiring, Handler, endless, old_server, saying, serving, silent
 from zkbridge.model.connect_string import parse_connect_string
@@ -283,7 +283,7 @@ async def test_a_connection_that_lasted_is_followed_by_another_at_once(monkeypat
     async with serving(peer) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         running = asyncio.create_task(session.run())
-        async with asyncio.timeout(10 * SCALE):
+        async with asyncio.timeout(10 * TIMEOUT_SCALE):
             while peer.sessions < 4:  # noqa: ASYNC110
                 await asyncio.sleep(0.01)
         running.cancel()

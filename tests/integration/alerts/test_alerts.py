@@ -13,12 +13,12 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.person import Person
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.person import SignedInUser
 from tests.support.receiver import Receiver
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 PLOTS = "charts?span=10m"
 
@@ -51,9 +51,9 @@ def scrape(stack: Stack, token: str) -> dict[str, float]:
 async def test_a_quorum_is_lost_and_comes_back_and_so_does_the_bridge(
     broken: RunningEnsemble, watching: Stack, receiver: Receiver
 ) -> None:
-    Person(watching.links["operator"])
+    SignedInUser(watching.links["operator"])
     token = watching.manage("users", "token", "operator", "--name", "prometheus", "--scope", "metrics.read").strip()
-    async with Page(watching, PLOTS, "alerts", "status") as page:
+    async with LiveClient(watching, PLOTS, "alerts", "status") as page:
 
         def lines() -> set[tuple[str, str]]:
             told = page.values.get(PLOTS, {}).get("lines", [])
@@ -78,7 +78,7 @@ async def test_a_quorum_is_lost_and_comes_back_and_so_does_the_bridge(
         killed = time.monotonic()
         await page.until("it is posted", lambda: receiver.of("no-quorum", "firing"), BOUND)
         posted = next(at for at, body in receiver.taken if body["alert"] == "no-quorum")
-        assert posted - killed < BOUND * SCALE
+        assert posted - killed < BOUND * TIMEOUT_SCALE
         (body,) = receiver.of("no-quorum", "firing")
         assert body["severity"] == "critical" and body["cluster"] == "tested" and body["value"] is None
         assert body["message"].startswith("The ensemble has no") and abs(body["since"] - time.time() * 1000) < 60_000
@@ -92,10 +92,10 @@ async def test_a_quorum_is_lost_and_comes_back_and_so_does_the_bridge(
         bridge.kill()
         bridge.wait()
         gone = int(time.time())
-        await page.until("the bridge is gone", lambda: page.bridge() == "down")
+        await page.until("the bridge is gone", lambda: page.bridge_state() == "down")
         begun = time.monotonic()
         assert (await asyncio.to_thread(scrape, watching, token))["zooscope_bridge_up"] == 0
-        assert time.monotonic() - begun < 3 * SCALE
+        assert time.monotonic() - begun < 3 * TIMEOUT_SCALE
         for server in lost:
             broken.launch(server)
         await page.until("there is a gap that can be seen", lambda: time.time() > gone + 4)

@@ -11,12 +11,12 @@ from collections.abc import Iterator
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.receiver import Receiver
 from tests.support.stack import Stack
 from zkbridge.applications.zooscope import CANDIDATE
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
 ELECTION, WORKERS = "/zooscope", "/workers"
 
@@ -43,8 +43,8 @@ class Bridge:
 
     def __init__(self, hosts: str) -> None:
         self._stack, self.receiver = Stack(hosts), Receiver()
-        (self._stack.folder / "web").mkdir(mode=0o700)
-        file = self._stack.folder / "zooscope.toml"
+        (self._stack.directory / "web").mkdir(mode=0o700)
+        file = self._stack.directory / "zooscope.toml"
         file.write_text(CONFIGURATION.format(hosts=hosts, election=ELECTION, url=self.receiver.url, workers=WORKERS))
         del self._stack.environment["ZOOSCOPE_ALLOW_CHANGES"]
         self._stack.environment["ZOOSCOPE_CONFIG"] = str(file)
@@ -64,7 +64,7 @@ class Bridge:
 
     def fires(self) -> set[tuple[str, str]]:
         """Rules and subjects of the alerts that this bridge sees itself."""
-        (book,) = (self._stack.folder / "kept").rglob("alerts.json")
+        (book,) = (self._stack.directory / "kept").rglob("alerts.json")
         return {(alert["rule"], alert.get("subject", "")) for alert in json.loads(book.read_bytes())["firing"]}
 
 

@@ -14,8 +14,8 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.security import OPEN_ACL_UNSAFE
 
-from tests.support.ensemble import BOB, LOCKED, SCALE, RunningEnsemble
-from tests.support.stack import Page, Stack
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
+from tests.support.stack import LiveClient, Stack
 
 
 @pytest.fixture
@@ -29,7 +29,7 @@ def people(ensemble: RunningEnsemble) -> Iterator[list[KazooClient]]:
         yield found
 
 
-def told(page: Page) -> dict[str, str]:
+def told(page: LiveClient) -> dict[str, str]:
     """Each group in a line: its layout and its members, with a star before who leads."""
     groups = page.values.get("groups", {}).get("groups", {})
     return {path: " ".join([group["layout"], *sorted(names(group))]) for path, group in groups.items()}
@@ -66,7 +66,7 @@ async def test_kazoos_recipes_are_told_as_it_lays_them_out(
         "/plain": " ann bob",
         "/lock": "kazoo Lock or Election *ann bob",
     }
-    async with Page(stack, "groups") as page:
+    async with LiveClient(stack, "groups") as page:
         await page.until("all is told", lambda: expected.items() <= told(page).items())
         await asyncio.to_thread(ann.stop)
         assert await waits
@@ -92,7 +92,7 @@ async def test_a_leader_under_the_same_path_is_another_one(
         bob.delete(backup)
 
     await asyncio.to_thread(begin)
-    async with Page(stack, "diagram", "groups") as page:
+    async with LiveClient(stack, "diagram", "groups") as page:
 
         def leader() -> str:
             stage = page.values.get("diagram", {})
@@ -124,11 +124,11 @@ async def test_data_that_a_system_needs_are_read_whole(
         ann.create("/solr/overseer_elect/leader", b"{}", ephemeral=True, makepath=True)
         ann.create(path, state("active"), makepath=True)
 
-    def says(page: Page) -> str:
+    def says(page: LiveClient) -> str:
         return str(page.values.get("groups", {}).get("groups", {}).get("/solr", {}).get("message"))
 
     await asyncio.to_thread(begin)
-    async with Page(stack, "groups") as page:
+    async with LiveClient(stack, "groups") as page:
         well = "ann is the overseer. All 41 replicas are active."
         await page.until("all are active", lambda: says(page) == well)
         await asyncio.to_thread(ann.set, path, state("down"))
@@ -150,7 +150,7 @@ async def test_a_failover_is_told_in_the_words_of_the_system(
         ann.create(f"{db}/leader", b"pg1", ephemeral=True)
 
     await asyncio.to_thread(begin)
-    async with Page(stack, "groups", "summary", "sessions") as page:
+    async with LiveClient(stack, "groups", "summary", "sessions") as page:
 
         def led() -> list[str]:
             return [one["leader"] for one in page.values.get("groups", {}).get("leader_history", {}).get(db, [])]
@@ -195,17 +195,17 @@ async def test_compression_bombs_do_not_stall_the_bridge(stack: Stack, people: l
             data = gzip.compress(b'{"a":[' + b"[]," * lists + b"[%d]]}" % number)
             client.create(f"/k/brokers/topics/t/partitions/{number}/state", data, makepath=True)
 
-    async def create_election(page: Page, path: str) -> None:
+    async def create_election(page: LiveClient, path: str) -> None:
         await asyncio.to_thread(client.create, f"{path}/c_", ephemeral=True, sequence=True, makepath=True)
         await page.until("the election is listed", lambda: path in told(page))
 
     async def check_responsive(root: str) -> None:
-        async with Page(stack, "groups") as page:
+        async with LiveClient(stack, "groups") as page:
             # The web process keeps the old value while the bridge starts, so wait for a new one before measuring.
             await create_election(page, f"{root}/first")
             started = time.monotonic()
             await create_election(page, f"{root}/second")
-            assert time.monotonic() - started < 1.5 * SCALE
+            assert time.monotonic() - started < 1.5 * TIMEOUT_SCALE
             assert page.values["groups"]["groups"]["/k"]["incomplete"]
 
     await asyncio.to_thread(plant)
@@ -219,12 +219,12 @@ async def test_compression_bombs_do_not_stall_the_bridge(stack: Stack, people: l
 @pytest.mark.thorough
 async def test_status_follows_the_acl_of_kafka_topics(stack: Stack, people: list[KazooClient]) -> None:
     client, _ = people
-    client.add_auth("digest", BOB)
+    client.add_auth("digest", BOB_CREDENTIALS)
     client.create("/acl/brokers/ids/1", b"{}", ephemeral=True, makepath=True)
-    client.create("/acl/brokers/topics", acl=LOCKED)
+    client.create("/acl/brokers/topics", acl=BOB_ONLY_ACL)
     client.create("/acl/controller", b"{}", ephemeral=True)
 
-    async with Page(stack, "groups", "children?path=/acl/brokers") as page:
+    async with LiveClient(stack, "groups", "children?path=/acl/brokers") as page:
 
         def has_state(state: str) -> bool:
             group = page.values.get("groups", {}).get("groups", {}).get("/acl", {})
@@ -233,5 +233,5 @@ async def test_status_follows_the_acl_of_kafka_topics(stack: Stack, people: list
         await page.until("the status is incomplete", lambda: has_state("unknown"))
         client.set_acls("/acl/brokers/topics", OPEN_ACL_UNSAFE)
         await page.until("the status is healthy", lambda: has_state("ok"))
-        client.set_acls("/acl/brokers/topics", LOCKED)
+        client.set_acls("/acl/brokers/topics", BOB_ONLY_ACL)
         await page.until("the status is incomplete again", lambda: has_state("unknown"))

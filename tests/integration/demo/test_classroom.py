@@ -13,12 +13,12 @@ from typing import IO, Any
 
 import pytest
 
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.lens import Lens, running
 from tests.support.stack import ROOT
 from zkbridge.lab.java import find
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 PAGE = (ROOT / "docs/teaching/lesson.md").read_text()
 LEADER, SOLUTION, LOCK, REGISTRY = re.findall(r"^```python\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
@@ -129,7 +129,7 @@ def test_each_mistake_is_told(lens: Lens, start: Start) -> None:
 def test_one_at_a_time_has_the_lock(start: Start, tmp_path: Path) -> None:
     with (tmp_path / "said").open("a+") as said:
         both = [start(with_look(LOCK), "/lock-ann", said) for _ in range(2)]
-        assert [one.wait(30 * SCALE) for one in both] == [0, 0]
+        assert [one.wait(30 * TIMEOUT_SCALE) for one in both] == [0, 0]
         said.seek(0)
         turns = said.read().replace("Connected\n", "")
     assert re.fullmatch(r"(?:(c_\d+) has the lock\n\1 releases it\n){2}", turns), turns

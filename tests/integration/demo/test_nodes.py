@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.nodes import Nodes
 from zkbridge.protocol.znodes import get_sequence_number
 
@@ -35,8 +35,8 @@ def test_a_stopped_leader_is_replaced_at_once_by_the_next_alone(ensemble: Runnin
     nodes.signal("node-1", signal.SIGTERM)
     ended = nodes.wait("node-1", "stopping")
     elected = nodes.wait("node-2", "elected")
-    assert elected.at - ended.at < 500 * SCALE
-    assert nodes.processes["node-1"].wait(5 * SCALE) == 0
+    assert elected.at - ended.at < 500 * TIMEOUT_SCALE
+    assert nodes.processes["node-1"].wait(5 * TIMEOUT_SCALE) == 0
     nodes.wait("node-2", "unregistered")
     assert nodes.wait("node-3", "acknowledged", 2).path == elected.path
     assert nodes.said("node-2", "fired")
@@ -48,7 +48,7 @@ def test_a_killed_leader_is_replaced_when_its_session_expires(ensemble: RunningE
     before = nodes.wait("node-2", "watching").at
     nodes.signal("node-1", signal.SIGKILL)
     elected = nodes.wait("node-2", "elected")
-    assert 2_000 < elected.at - before < 10_000 * SCALE
+    assert 2_000 < elected.at - before < 10_000 * TIMEOUT_SCALE
 
 
 @pytest.mark.thorough

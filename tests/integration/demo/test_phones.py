@@ -10,14 +10,14 @@ from pathlib import Path
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import SCALE, RunningEnsemble, children
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, list_children
 from zkbridge.lab import description
 from zkbridge.lab.classroom import phones
 from zkbridge.lab.classroom.phones import OPENING, QUIET, TIMEOUT, Line, Servers, clock
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.classroom import CLASSROOM_PATH, AnswerQuestion, AskQuestion
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(90 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(90 * TIMEOUT_SCALE)]
 
 LOGINS = [f"viewer-{number:012x}" for number in range(8)]
 
@@ -31,9 +31,9 @@ async def line(ensemble: RunningEnsemble, tmp_path: Path) -> AsyncIterator[Line]
 
 
 async def until(what: str, question: Callable[[], object], seconds: float = 20.0) -> None:
-    deadline = time.monotonic() + seconds * SCALE
+    deadline = time.monotonic() + seconds * TIMEOUT_SCALE
     while not question():
-        assert time.monotonic() < deadline, f"{what}: not so within {seconds * SCALE:g} s"
+        assert time.monotonic() < deadline, f"{what}: not so within {seconds * TIMEOUT_SCALE:g} s"
         await asyncio.sleep(0.005)
 
 
@@ -80,7 +80,7 @@ async def test_a_crash_wakes_only_the_next_and_a_phone_that_leaves_is_gone_at_on
     assert gone is not None and (gone.name, gone.reason, gone.silent_since) == (third, "left", None)
 
     with ensemble.client() as client:
-        ((_, there),) = children(client, [CLASSROOM_PATH])
+        ((_, there),) = list_children(client, [CLASSROOM_PATH])
         assert len(there) == len(LOGINS) - 2
         data = {client.get(f"{CLASSROOM_PATH}/{name}")[0].decode() for name in there}
     assert data == set(in_order(line)) and last in data

@@ -14,7 +14,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from tests.support.ensemble import SCALE, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from zkbridge.lab.client import LabClient, LabError
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.process_log import ProcessLogReader
@@ -106,7 +106,7 @@ async def test_a_death_from_outside_is_told_within_a_quarter_of_a_second(lab: La
     wait_for("the end is told", lambda: lab.said("node-1", "exited"), 2)
     (ended,) = lab.said("node-1", "exited")
     assert ended.signal == signal.SIGTERM and ended.pid == spawned.pid
-    assert ended.at - before < 250 * SCALE
+    assert ended.at - before < 250 * TIMEOUT_SCALE
 
 
 async def test_a_paused_node_that_is_stopped_ends(lab: Lab) -> None:
@@ -237,7 +237,7 @@ async def test_a_signal_ends_everything(lab: Lab, number: signal.Signals) -> Non
     pids = lab.pids()
     assert len(pids) == 4
     lab.process.send_signal(number)
-    assert lab.process.wait(5 * SCALE) == 0
+    assert lab.process.wait(5 * TIMEOUT_SCALE) == 0
     assert not any(psutil.pid_exists(pid) for pid in pids)
     assert not lab.path.exists()
 

@@ -21,7 +21,7 @@ from tests.soak.transactions import committed
 from tests.support.ensemble import RunningEnsemble
 from tests.support.labour import Labour, labour
 from tests.support.mirroring import mirroring
-from tests.support.reckoning import faults
+from tests.support.reckoning import find_violations
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.lab.workload.worker import LeadershipLostError, Master, NodeTasks, Worker, commit
 from zkbridge.model.workload import (
@@ -56,7 +56,7 @@ async def reckoned(working: Labour, zxid: int, wanted: range) -> list[str]:
 
     def look() -> list[str]:
         with working.ensemble.client() as client:
-            return faults(client, since(working.ensemble, zxid), working.journal, wanted)
+            return find_violations(client, since(working.ensemble, zxid), working.journal, wanted)
 
     return await asyncio.to_thread(look)
 

@@ -10,11 +10,11 @@ import pytest
 from kazoo.exceptions import ConnectionLoss
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import SCALE, RunningEnsemble, connected
-from tests.support.stack import Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected
+from tests.support.stack import LiveClient, Stack
 from zkbridge.zookeeper.srvr import ask
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 WEIGHTS = {"group.1": "1:2:3", "weight.1": "3", "weight.2": "1", "weight.3": "1", "4lw.commands.whitelist": "srvr"}
 """Of five votes, server 1 has three: it is a quorum by itself, and without it there is none."""
@@ -23,7 +23,7 @@ WEIGHTS = {"group.1": "1:2:3", "weight.1": "3", "weight.2": "1", "weight.3": "1"
 async def test_one_heavy_server_is_the_quorum(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3, **WEIGHTS)
     with Stack(ensemble.hosts) as stack:
-        async with Page(stack, "status", "ensemble", "servers") as page:
+        async with LiveClient(stack, "status", "ensemble", "servers") as page:
             await told(page, "live", "needs 3 of 5 votes, can lose none", "3 of 3 up: can lose none")
             servers = page.values["ensemble"]["servers"]
             assert [ident for ident, server in servers.items() if server.get("decisive")] == ["1"]
@@ -65,7 +65,7 @@ async def test_an_observer_with_two_addresses_has_no_vote(
 ) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.multiAddress.enabled=true")
     ensemble = make_ensemble(3)
-    await asyncio.to_thread(ensemble.permit)
+    await asyncio.to_thread(ensemble.allow_reconfig)
     ports = ensemble.plan.ports[2]
     addresses = "|".join(f"127.0.0.{n}:{ports.quorum}:{ports.election}" for n in (1, 2))
     with ensemble.client() as client:
@@ -74,11 +74,11 @@ async def test_an_observer_with_two_addresses_has_no_vote(
         config = client.retry(client.get, "/zookeeper/config")[0].decode()
         assert f"server.3={addresses}:observer;" in config
     with Stack(ensemble.hosts) as stack:
-        async with Page(stack, "status", "ensemble", "servers") as page:
+        async with LiveClient(stack, "status", "ensemble", "servers") as page:
             await told(page, "live", "needs 2 of 2, can lose none", "2 of 2 up: can lose none")
 
 
-async def told(page: Page, state: str, words: str, headline: str) -> None:
+async def told(page: LiveClient, state: str, words: str, headline: str) -> None:
     def is_told() -> bool:
         values = page.values
         if not {"status", "ensemble", "servers"} <= values.keys():
@@ -97,7 +97,7 @@ def write(ensemble: RunningEnsemble, server: str) -> None:
 
 async def verdict(ensemble: RunningEnsemble, server: str) -> str:
     """What ZooKeeper says itself; 'looking': it runs, and serves nobody."""
-    return (await ask("127.0.0.1", ensemble.plan.ports[int(server) - 1].client, 5 * SCALE)).mode
+    return (await ask("127.0.0.1", ensemble.plan.ports[int(server) - 1].client, 5 * TIMEOUT_SCALE)).mode
 
 
 async def test_servers_that_answer_late_have_lost_no_quorum(make_ensemble: Factory) -> None:
@@ -106,7 +106,7 @@ async def test_servers_that_answer_late_have_lost_no_quorum(make_ensemble: Facto
     leader = ensemble.leader()
     late = [member for member in ensemble.plan.members if member.id != leader]
     with Stack(late[0].address) as stack:
-        async with Page(stack, "status", "ensemble", "servers", "summary") as page:
+        async with LiveClient(stack, "status", "ensemble", "servers", "summary") as page:
             await told(page, "live", "needs 2 of 3, can lose 1", "3 of 3 up: can lose 1")
             epoch = page.values["ensemble"]["epoch"]
             for member in late:

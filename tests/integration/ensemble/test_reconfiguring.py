@@ -22,7 +22,7 @@ from kazoo.security import make_acl, make_digest_acl
 
 from tests.integration.conftest import Factory
 from tests.support import latency_targets
-from tests.support.ensemble import SCALE, RunningEnsemble, connected, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
 from tests.support.mirroring import Mirroring, clock, mirroring
 from zkbridge.ensemble.reconfig import MAX_SEND_DELAY_MS, ReconfigCommands
 from zkbridge.ensemble.state import EnsembleState
@@ -37,7 +37,7 @@ from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.probes import ServerProbes
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 
 class Bridge:
@@ -76,7 +76,7 @@ class Bridge:
 
     async def preview(self, **wanted: Any) -> Preview:
         """As soon as the connection lives: it may have been to a server that was killed."""
-        deadline = time.monotonic() + 20 * SCALE
+        deadline = time.monotonic() + 20 * TIMEOUT_SCALE
         while True:
             try:
                 found: Preview = await self._calls["ensemble.preview"](msgspec.to_builtins(wanted))
@@ -91,7 +91,7 @@ class Bridge:
 
     async def once_live(self, **wanted: Any) -> Reconfigured:
         """The same, where the connection may be lost just before: then nothing was asked, and is so again."""
-        deadline = time.monotonic() + 20 * SCALE
+        deadline = time.monotonic() + 20 * TIMEOUT_SCALE
         while True:
             try:
                 return await self.reconfig(**wanted)
@@ -112,7 +112,7 @@ class Bridge:
 @pytest.fixture(scope="module")
 def three(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningEnsemble]:
     with RunningEnsemble(tmp_path_factory.mktemp("ensemble"), 3) as running:
-        running.permit()
+        running.allow_reconfig()
         yield running
 
 
@@ -137,7 +137,7 @@ async def bridged(ensemble: RunningEnsemble, hosts: str = "", **coming: Any) -> 
 
 
 async def grow(ensemble: RunningEnsemble, role: str = "participant") -> ServerSpec:
-    line = await asyncio.to_thread(ensemble.grow, role)
+    line = await asyncio.to_thread(ensemble.start_joining_server, role)
     (spec,) = parse_config(line).specs.values()
     return spec
 
@@ -165,13 +165,13 @@ async def test_without_the_right_the_words_say_how_to_get_it(bridge: Bridge, thr
         await named.ready("1", "2", "3", observers=follower)
         await named.reconfig(roles={follower: "participant"})
         await named.ready("1", "2", "3")
-    await asyncio.to_thread(three.permit)
+    await asyncio.to_thread(three.allow_reconfig)
 
 
 def grant(ensemble: RunningEnsemble, user: str, password: str) -> None:
     """What docs/guide/reconfiguration.md has an administrator do."""
     client = KazooClient(ensemble.hosts, auth_data=[("digest", f"super:{ensemble.super_user.password}")])
-    client.start(20 * SCALE)
+    client.start(20 * TIMEOUT_SCALE)
     acl = [make_acl("world", "anyone", read=True), make_digest_acl(user, password, read=True, write=True)]
     client.set_acls("/zookeeper/config", acl)
     client.stop()
@@ -181,7 +181,7 @@ def grant(ensemble: RunningEnsemble, user: str, password: str) -> None:
 @pytest.mark.thorough
 async def test_a_switch_that_is_off_is_named(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
     alone = make_ensemble(1, reconfigEnabled="false")
-    await asyncio.to_thread(alone.permit)
+    await asyncio.to_thread(alone.allow_reconfig)
     ports = free_ports(3)
     spec = ServerSpec("2", "127.0.0.1", *ports, role="observer")
     async with bridged(alone) as bridge:
@@ -403,7 +403,7 @@ def writing(hosts: str) -> Iterator[list[str]]:
 
     def write() -> None:
         client = KazooClient(hosts, timeout=6.0)
-        client.start(20 * SCALE)
+        client.start(20 * TIMEOUT_SCALE)
         client.ensure_path("/written")
         number = 0
         while not ended.is_set():

@@ -12,8 +12,8 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.support.ensemble import SCALE, wait_for
-from tests.support.stack import Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
+from tests.support.stack import LiveClient, Stack
 
 
 @pytest.fixture
@@ -28,7 +28,7 @@ def stack() -> Iterator[Stack]:
 
 def ready(stack: Stack) -> tuple[int, dict[str, object]]:
     try:
-        with urlopen(f"{stack.origin}/readyz", timeout=10 * SCALE) as answer:
+        with urlopen(f"{stack.origin}/readyz", timeout=10 * TIMEOUT_SCALE) as answer:
             return answer.status, json.load(answer)
     except HTTPError as refused:
         with refused:
@@ -36,7 +36,7 @@ def ready(stack: Stack) -> tuple[int, dict[str, object]]:
 
 
 def test_it_is_ready_without_a_bridge_but_not_without_its_database(stack: Stack) -> None:
-    database, away = stack.folder / "web/zooscope.sqlite3", stack.folder / "away"
+    database, away = stack.directory / "web/zooscope.sqlite3", stack.directory / "away"
     assert ready(stack) == (200, {"web": "up", "database": "up", "bridges": {"tested": "down"}})
     database.rename(away)
     assert ready(stack) == (503, {"web": "up", "database": "down", "bridges": {"tested": "down"}})
@@ -49,7 +49,7 @@ def test_logs_are_json_if_one_wants_and_have_no_tokens() -> None:
     stack.environment["ZOOSCOPE_LOG_FORMAT"] = "json"
     with stack:
         with contextlib.suppress(HTTPError):
-            urlopen(f"{stack.origin}/invite/secret", timeout=10 * SCALE)
+            urlopen(f"{stack.origin}/invite/secret", timeout=10 * TIMEOUT_SCALE)
         for name, logger in (("web", "django.request"), ("bridge", "zkbridge.bridge")):
             wait_for(f"{name} has logged something", lambda: logger in stack.log(name))  # noqa: B023
             lines = [json.loads(line) for line in stack.log(name).splitlines()]
@@ -60,11 +60,11 @@ def test_logs_are_json_if_one_wants_and_have_no_tokens() -> None:
 
 async def test_every_page_hears_that_it_should_come_back_in_turn(stack: Stack) -> None:
     async with contextlib.AsyncExitStack() as ends:
-        pages = [await ends.enter_async_context(Page(stack)) for _ in range(60)]
+        pages = [await ends.enter_async_context(LiveClient(stack)) for _ in range(60)]
         for page in pages:
-            await page.until("it is let in", lambda: page.of("hello"))  # noqa: B023
+            await page.until("it is let in", lambda: page.frames_of_type("hello"))  # noqa: B023
         stack.process("web").send_signal(signal.SIGTERM)
-        assert await asyncio.to_thread(stack.process("web").wait, 20 * SCALE) is not None
+        assert await asyncio.to_thread(stack.process("web").wait, 20 * TIMEOUT_SCALE) is not None
         for page in pages:
-            await page.until("it hears of the end", lambda: page.closed)  # noqa: B023
-    assert {page.closed for page in pages} == {1012}
+            await page.until("it hears of the end", lambda: page.close_code)  # noqa: B023
+    assert {page.close_code for page in pages} == {1012}

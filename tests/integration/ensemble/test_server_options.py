@@ -9,13 +9,13 @@ from kazoo.security import READ_ACL_UNSAFE, make_acl
 
 from tests.integration.conftest import Factory
 from tests.integration.znodes.test_write_safety import commands_on, session_id
-from tests.support.caller import Caller
-from tests.support.ensemble import LOCKED, SCALE, RunningEnsemble, connected, wait_for
+from tests.support.caller import ApiClient
+from tests.support.ensemble import BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
 from tests.support.listening import Listening
 from tests.support.mirroring import mirroring
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 
 @pytest.mark.parametrize("skip_acl", [True, False])
@@ -45,13 +45,13 @@ async def test_learner_logs_no_acl_change_when_a_znode_turns_out_readable(ensemb
 async def test_skip_acl_produces_no_phantom_acl_change(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3, skipACL="yes")
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.folder / "history")}
+    stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history")}
     with stack, ensemble.client(20) as client:
-        caller = Caller(stack)
-        async with Page(stack, "changes", "status", "summary", "znode?path=%2Fa") as page:
+        caller = ApiClient(stack)
+        async with LiveClient(stack, "changes", "status", "summary", "znode?path=%2Fa") as page:
             await page.until("the learner runs", lambda: page.values.get("status", {}).get("transactions"), 40)
             wait_for("the history runs", lambda: "problem" not in caller.get("/api/history", path="/"))
-            client.create("/a", b"1", acl=LOCKED)
+            client.create("/a", b"1", acl=BOB_ONLY_ACL)
             await page.until("the data is shown", lambda: page.values.get("znode?path=%2Fa", {}).get("data"))
             assert "data_problem" not in caller.get("/api/acl", path="/a")
             client.set("/a", b"2")

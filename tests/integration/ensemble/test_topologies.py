@@ -12,11 +12,11 @@ from typing import Any
 
 import pytest
 
-from tests.support.ensemble import SCALE, RunningEnsemble, connected
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected
 from tests.support.proxy import proxied
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(240 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
 HOST = "127.0.0.1"
 
@@ -65,7 +65,7 @@ def start(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Start]:
         yield start_ensemble
 
 
-class View(Page):
+class View(LiveClient):
     @property
     def servers(self) -> dict[str, dict[str, Any]]:
         return dict(self.values["ensemble"]["servers"])

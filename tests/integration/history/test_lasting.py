@@ -12,11 +12,11 @@ import pytest
 
 from dashboard.jobs.export_format import FORMAT, Header, Writer
 from dashboard.jobs.subtree import Item
-from tests.support.caller import Caller
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.stack import Page, Stack
+from tests.support.caller import ApiClient
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.stack import LiveClient, Stack
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 ZNODES = 30_000
 
@@ -34,13 +34,13 @@ def export(znodes: int, size: int) -> bytes:
 
 def shut_out(stack: Stack, active: bool = False) -> None:
     """At once, as any program may that has the database."""
-    with closing(sqlite3.connect(stack.folder / "web" / "zooscope.sqlite3", timeout=10)) as database, database:
+    with closing(sqlite3.connect(stack.directory / "web" / "zooscope.sqlite3", timeout=10)) as database, database:
         database.execute("UPDATE auth_user SET is_active = ? WHERE username = 'operator'", [active])
 
 
-def begin(stack: Stack, caller: Caller, length: int, path: str) -> HTTPConnection:
+def begin(stack: Stack, caller: ApiClient, length: int, path: str) -> HTTPConnection:
     """The headers of an import."""
-    connection = HTTPConnection("127.0.0.1", stack.port, timeout=60 * SCALE)
+    connection = HTTPConnection("127.0.0.1", stack.port, timeout=60 * TIMEOUT_SCALE)
     connection.putrequest("POST", f"/api/jobs/import?path={path}")
     headers = {"Cookie": caller.cookie, "X-CSRFToken": caller.csrf, "Origin": stack.origin}
     for name, value in (headers | {"Content-Type": "application/x-ndjson", "Content-Length": str(length)}).items():
@@ -51,7 +51,7 @@ def begin(stack: Stack, caller: Caller, length: int, path: str) -> HTTPConnectio
 
 def last_job(stack: Stack) -> dict[str, Any]:
     """Its row: the person may not ask any more."""
-    with closing(sqlite3.connect(stack.folder / "web" / "zooscope.sqlite3", timeout=10)) as database:
+    with closing(sqlite3.connect(stack.directory / "web" / "zooscope.sqlite3", timeout=10)) as database:
         row = database.execute(
             "SELECT state, done, message, problem FROM dashboard_job ORDER BY started_at DESC"
         ).fetchone()
@@ -60,7 +60,7 @@ def last_job(stack: Stack) -> dict[str, Any]:
 
 @pytest.mark.thorough
 def test_an_import_ends_with_the_rights_of_its_person(stack: Stack, ensemble: RunningEnsemble) -> None:
-    caller, text = Caller(stack), export(3_000, LARGE)
+    caller, text = ApiClient(stack), export(3_000, LARGE)
     connection = begin(stack, caller, len(text), "/half-sent")
     connection.send(text[: len(text) // 2])
     shut_out(stack)
@@ -92,13 +92,15 @@ def test_an_import_ends_with_the_rights_of_its_person(stack: Stack, ensemble: Ru
 
 async def test_open_pages_follow_a_change_of_rights_within_about_a_second(stack: Stack) -> None:
     """`manage.py` is another process than the one that has the page."""
-    operator = Caller(stack)
+    operator = ApiClient(stack)
     stack.cookie = operator.cookie
-    async with Page(stack, "status") as page:
-        await page.until("it is an operator's", lambda: [one["role"] for one in page.of("hello")][-1:] == ["operator"])
+    async with LiveClient(stack, "status") as page:
+        await page.until(
+            "it is an operator's", lambda: [one["role"] for one in page.frames_of_type("hello")][-1:] == ["operator"]
+        )
         stack.manage("users", "role", "operator", "viewer")
         changed = time.monotonic()
-        await page.until("it is a viewer's", lambda: page.of("hello")[-1]["role"] == "viewer", 2)
+        await page.until("it is a viewer's", lambda: page.frames_of_type("hello")[-1]["role"] == "viewer", 2)
         shut_out(stack)
-        await page.until("it is closed", lambda: page.closed == 4401, 2)
-        assert time.monotonic() - changed < 4 * SCALE
+        await page.until("it is closed", lambda: page.close_code == 4401, 2)
+        assert time.monotonic() - changed < 4 * TIMEOUT_SCALE

@@ -10,12 +10,12 @@ from urllib.parse import urlencode
 
 import pytest
 
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.person import Person
-from tests.support.stack import Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.person import SignedInUser
+from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.topics import format_topic
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 CHILDREN, NEWEST = format_topic("children", path="/app"), format_topic("children", path="/app", order="newest", limit=2)
 ELECTION, LEADER = (
@@ -27,7 +27,7 @@ CHANGES = "changes?limit=100"
 TOPICS = (CHILDREN, NEWEST, ELECTION, LEADER, ONE, PARENT, CHANGES)
 
 
-def past(person: Person, topic: str, at: float) -> Any:
+def past(person: SignedInUser, topic: str, at: float) -> Any:
     return person.get(f"/api/recording/topic?{urlencode({'topic': topic, 'at': at})}")["value"]
 
 
@@ -55,7 +55,7 @@ def listed(changes: Any) -> list[Any]:
 @pytest.mark.thorough
 async def test_a_moment_is_shown_as_live_pages_showed_it(ensemble: RunningEnsemble) -> None:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept")}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept")}
     moments: list[tuple[float, dict[str, Any]]] = []
     try:
         with ensemble.client() as client:
@@ -63,9 +63,9 @@ async def test_a_moment_is_shown_as_live_pages_showed_it(ensemble: RunningEnsemb
             client.create("/app/old", b"old")
             client.set("/app/old", b"older")
             stack.start()
-            person = Person(stack.links["viewer"])
+            person = SignedInUser(stack.links["viewer"])
             recorded = "/api/history?path=/app/old"
-            wait_for("the history has the tree", lambda: known(person.send("GET", recorded)), 60 * SCALE)
+            wait_for("the history has the tree", lambda: known(person.send("GET", recorded)), 60 * TIMEOUT_SCALE)
             steps = (
                 lambda: client.create("/app/a", b"1"),
                 lambda: client.create("/app/election"),
@@ -79,7 +79,7 @@ async def test_a_moment_is_shown_as_live_pages_showed_it(ensemble: RunningEnsemb
                 lambda: client.delete("/app/a"),
                 lambda: client.create("/app/a", b"again"),
             )
-            async with Page(stack, *TOPICS) as page:
+            async with LiveClient(stack, *TOPICS) as page:
                 await page.until("all topics are there", lambda: len(page.values) == len(TOPICS))
                 for step in steps:
                     writes = page.values[CHANGES].get("writes", 0)

@@ -12,7 +12,7 @@ import pytest
 
 from tests.integration.web.test_clusters import Visitor
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.proxy import Proxy
 from tests.support.receiver import Receiver
 from zkbridge.ensemble.time_series import Row
@@ -20,7 +20,7 @@ from zkbridge.history.time_series_store import StorageDirectory, get_time_series
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 FULL = DURATION_MS_BY_SPAN["10m"] // BUCKET_MS_BY_SPAN["10m"]
 
@@ -99,7 +99,7 @@ async def test_what_serve_keeps_outlives_it_and_is_bounded(
     (alert,) = told["data"]["firing"].values()
     assert alert["since"] == receiver.of("gone", "firing")[0]["since"]
 
-    there = await asyncio.start_server(Proxy(shared_ensemble.plan.ports[0].client).take, "127.0.0.1", port)
+    there = await asyncio.start_server(Proxy(shared_ensemble.plan.ports[0].client).accept, "127.0.0.1", port)
     async with there:
         await asyncio.to_thread(wait_for, "its end is told", lambda: receiver.of("gone", "resolved"), 60)
         await asyncio.to_thread(again.finish, signal.SIGTERM)

@@ -12,26 +12,26 @@ from urllib.parse import urlencode
 
 import pytest
 
-from tests.support.caller import Caller
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.caller import ApiClient
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.nodes import Nodes
-from tests.support.person import Person
+from tests.support.person import SignedInUser
 from tests.support.stack import Stack
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 
 @pytest.fixture(params=["plain", ""], ids=["learner", "watches"])
 def stack(ensemble: RunningEnsemble, request: pytest.FixtureRequest) -> Iterator[Stack]:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept"), "ZOOSCOPE_LEARNER": request.param}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept"), "ZOOSCOPE_LEARNER": request.param}
     with ensemble.client() as client:
         client.create("/probe")
     with stack:
         yield stack
 
 
-def heard(person: Person, ensemble: RunningEnsemble, learner: bool) -> None:
+def heard(person: SignedInUser, ensemble: RunningEnsemble, learner: bool) -> None:
     """Until writes are recorded, and with a learner also who made them."""
     with ensemble.client() as client:
 
@@ -43,20 +43,20 @@ def heard(person: Person, ensemble: RunningEnsemble, learner: bool) -> None:
         wait_for("the history records", signed, 60)
 
 
-def lives(person: Person, **wanted: object) -> dict[str, dict[str, Any]]:
+def lives(person: SignedInUser, **wanted: object) -> dict[str, dict[str, Any]]:
     return {life["id"]: life for life in person.get(f"/api/history/sessions?{urlencode(wanted)}")["sessions"]}
 
 
 def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: RunningEnsemble, tmp_path: Path) -> None:
     learner = stack.environment["ZOOSCOPE_LEARNER"] != ""
-    person, caller = Person(stack.links["viewer"]), Caller(stack)
+    person, caller = SignedInUser(stack.links["viewer"]), ApiClient(stack)
     heard(person, ensemble, learner)
     with ensemble.client() as client:
         session = f"0x{client.client_id[0]:x}"
         client.create("/big", b"x" * 200_000)
         client.ensure_path("/jobs/done")
         for one in [client.create_async(f"/jobs/done/{number}", b"y" * 500) for number in range(400)]:
-            one.get(20 * SCALE)
+            one.get(20 * TIMEOUT_SCALE)
         client.create("/beat", b"")
         for number in range(150):
             client.set("/beat", str(number).encode())
@@ -101,7 +101,7 @@ def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: Running
         client.set("/jobs/done/7", b"other")
         client.create("/new")
         wait_for("it is heard", lambda: person.get("/api/history?path=/new"), 20)
-    job = caller.finished(
+    job = caller.wait_for_job(
         caller.post("/api/jobs/diff-history", {"path": "/", "from": before, "to": time.time() * 1000})
     )
     differences = {one["path"]: (one["status"], one.get("differs", [])) for one in job["report"]["differences"]}
@@ -113,7 +113,7 @@ def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: Running
         "new": ("created", []),
     }
     file = tmp_path / "differences"
-    caller.save("/jobs", file, "/api/history/diff", **{"from": str(before), "to": str(time.time() * 1000)})
+    caller.download("/jobs", file, "/api/history/diff", **{"from": str(before), "to": str(time.time() * 1000)})
     head, one, end = map(json.loads, file.read_text().splitlines())
     assert (head["zooscope"], one["path"], one["before"]["text"], one["after"]["text"]) == (
         "diff",
@@ -132,13 +132,13 @@ def ensemble_has(ensemble: RunningEnsemble, path: str) -> bool:
 
 def test_a_killed_client_is_told_to_have_expired(ensemble: RunningEnsemble, tmp_path: Path) -> None:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept"), "ZOOSCOPE_LEARNER": "plain"}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept"), "ZOOSCOPE_LEARNER": "plain"}
     nodes = Nodes(ensemble.hosts, tmp_path)
     with ensemble.client() as client:
         client.create("/probe")
     try:
         stack.start()
-        person = Person(stack.links["viewer"])
+        person = SignedInUser(stack.links["viewer"])
         heard(person, ensemble, True)
         nodes.start("node-1")
         session = nodes.wait("node-1", "connected").session

@@ -8,14 +8,16 @@ from collections.abc import Iterator
 import pytest
 
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE
-from tests.support.person import Person
+from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.person import SignedInUser
 
 
 @pytest.fixture(scope="package")
 def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Command]:
     """Three servers and five nodes."""
-    demo = Command(tmp_path_factory.mktemp("demo"), "demo", ZOOSCOPE_NODES="5", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
+    demo = Command(
+        tmp_path_factory.mktemp("demo"), "demo", ZOOSCOPE_NODES="5", ZOOSCOPE_TIMEOUT_SCALE=str(TIMEOUT_SCALE)
+    )
     try:
         demo.wait_until_ready()
         yield demo
@@ -24,6 +26,6 @@ def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Command]:
 
 
 @pytest.fixture(scope="package")
-def operator(demo: Command) -> Person:
+def operator(demo: Command) -> SignedInUser:
     """An operator of this demo. The operator's link works only once."""
-    return Person(demo.link("Operator"))
+    return SignedInUser(demo.link("Operator"))

@@ -16,11 +16,11 @@ from kazoo.exceptions import NoAuthError
 from kazoo.security import make_acl
 
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE, children, connected, wait_for
-from tests.support.person import Person
+from tests.support.ensemble import TIMEOUT_SCALE, connected, list_children, wait_for
+from tests.support.person import SignedInUser
 from zkbridge.lab import description
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 HIS = [make_acl("digest", "student:nobody-knows", all=True)]
 
@@ -36,7 +36,7 @@ def below(client: KazooClient, path: str) -> list[str]:
     """Without what goes meanwhile, as tasks do."""
     return [
         found
-        for _, names in children(client, [path])
+        for _, names in list_children(client, [path])
         for name in names
         for found in (f"{path}/{name}", *below(client, f"{path}/{name}"))
     ]
@@ -50,7 +50,7 @@ def refused(act: Any, *arguments: Any, **options: Any) -> bool:
     return False
 
 
-def test_a_stranger_changes_nothing_of_the_demo(demo: Command, operator: Person, stranger: KazooClient) -> None:
+def test_a_stranger_changes_nothing_of_the_demo(demo: Command, operator: SignedInUser, stranger: KazooClient) -> None:
     assert operator.post("/api/workload", {"tasks": 40, "work": 500})[0] in (200, 201)
     tops = ("/election", "/service_registry", "/tasks", "/assign", "/status")
     wait_for(
@@ -76,7 +76,7 @@ def test_a_stranger_stands_in_the_election_and_makes_znodes(stranger: KazooClien
     stranger.delete("/hello", recursive=True)
 
 
-def test_the_operator_can_still_do_everything(operator: Person, stranger: KazooClient) -> None:
+def test_the_operator_can_still_do_everything(operator: SignedInUser, stranger: KazooClient) -> None:
     stranger.create("/locked", b"", HIS)
     assert refused(stranger.get, "/locked")
     status, answer = operator.send("DELETE", "/api/znodes?path=/locked&version=0")
@@ -89,7 +89,7 @@ def test_services_of_the_demo_take_nothing_that_is_not_signed(demo: Command, str
     storage = next(line for line in _commands(demo) if "zkbridge.lab.fenced_storage" in line)
     port = storage[storage.index("--port") + 1]
     for address, path in ((worker.removeprefix("http://"), "/leader"), (f"127.0.0.1:{port}", "/value")):
-        connection = http.client.HTTPConnection(address, timeout=10 * SCALE)
+        connection = http.client.HTTPConnection(address, timeout=10 * TIMEOUT_SCALE)
         connection.request("PUT", path, b"/election/c_9999999999")
         assert connection.getresponse().status == 403
         connection.close()
@@ -106,7 +106,10 @@ def test_no_stranger_joins_the_servers(demo: Command, stranger: KazooClient) -> 
     ]
     answers = []
     for port in ports:
-        with contextlib.suppress(ConnectionError), socket.create_connection(("127.0.0.1", port), 10 * SCALE) as peer:
+        with (
+            contextlib.suppress(ConnectionError),
+            socket.create_connection(("127.0.0.1", port), 10 * TIMEOUT_SCALE) as peer,
+        ):
             packet = struct.pack(">iqi", 16, 0, 20) + struct.pack(">qiq", -1, 0x10000, 0) + struct.pack(">i", -1)
             peer.sendall(packet)
             answers.append(peer.recv(100))
@@ -114,7 +117,7 @@ def test_no_stranger_joins_the_servers(demo: Command, stranger: KazooClient) -> 
 
 
 def test_a_place_that_was_empty_and_taken_is_the_demos_again(
-    demo: Command, operator: Person, stranger: KazooClient
+    demo: Command, operator: SignedInUser, stranger: KazooClient
 ) -> None:
     """Anybody may delete what is empty below the root: so nodes take back what somebody else made in its place."""
     stranger.create("/election_herd", acl=[make_acl("world", "anyone", all=True)])

@@ -11,14 +11,14 @@ from collections.abc import Iterator
 import pytest
 
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
 from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord
 from zkbridge.zookeeper.srvr import mode_of
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 TIMEOUT = 4.0
 """Seconds of the nodes' sessions."""
@@ -116,7 +116,8 @@ def test_faults_end_in_time_though_bridge_and_web_are_frozen(three: Lab) -> None
             wait_for(f"{who} is put right", lambda who=who: three.said(who, "healed", since), 10)  # type: ignore[misc]
         ended = three.said("node-2", "healed", since)[0]
         assert (
-            ended.by == TIME_LIMIT and 1_900 <= ended.at - three.said("node-2", "fault", since)[0].at <= 2_500 * SCALE
+            ended.by == TIME_LIMIT
+            and 1_900 <= ended.at - three.said("node-2", "fault", since)[0].at <= 2_500 * TIMEOUT_SCALE
         )
         wait_for("the server serves again", lambda: all(three.modes()))
     finally:

@@ -17,10 +17,10 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE, connected, wait_for
-from tests.support.person import Person
+from tests.support.ensemble import TIMEOUT_SCALE, connected, wait_for
+from tests.support.person import SignedInUser
 from tests.support.recorded import compare
-from tests.support.stack import Page
+from tests.support.stack import LiveClient
 from zkbridge.events.sentence import format_plain
 from zkbridge.history.frame_recorder import RECORDED_TOPICS
 from zkbridge.lab import description
@@ -43,7 +43,7 @@ from zkbridge.model.znode import next_sequence_number
 from zkbridge.protocol.events import Summary
 from zkbridge.protocol.scenarios import FinishedRun, ScenarioRun
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 SERVERS = 3
 HERE = [scenario.name for scenario in SCENARIOS if not scenario.sizes or SERVERS in scenario.sizes]
@@ -76,7 +76,7 @@ COURSE = (
 async def playing(demo: Command) -> AsyncIterator[ScenarioClient]:
     """On a lab in which nothing hinders anything."""
     async with ScenarioClient(str(run_dir.get_socket_dir(demo.path) / "bridge.sock")) as player:
-        async with asyncio.timeout(60 * SCALE):
+        async with asyncio.timeout(60 * TIMEOUT_SCALE):
             await player.wait_for_topic(
                 lambda value: "kinds" in value.available and not value.available["kinds"].blocked_reason
             )
@@ -89,9 +89,9 @@ async def player(demo: Command) -> AsyncIterator[ScenarioClient]:
         yield player
 
 
-async def seen_again(person: Person, player: ScenarioClient, name: str, told: list[ScenarioRun]) -> ScenarioRun:
+async def seen_again(person: SignedInUser, player: ScenarioClient, name: str, told: list[ScenarioRun]) -> ScenarioRun:
     """How it ended. What a page showed meanwhile is the same in the recording, frame by frame."""
-    async with Page(person, *RECORDED_TOPICS) as page:  # type: ignore[arg-type]
+    async with LiveClient(person, *RECORDED_TOPICS) as page:  # type: ignore[arg-type]
         began = time.time() * 1000
         ended = await player.run_scenario(name, told.append, slow=name in SLOW)
     assert await asyncio.to_thread(compare, page, person, began) > len(RECORDED_TOPICS)
@@ -200,7 +200,7 @@ TABLES = {
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=[pytest.mark.thorough] * (name not in SHORT)) for name in HERE]
 )
-async def test_what_a_class_must_see_is_so(demo: Command, operator: Person, player: ScenarioClient, name: str) -> None:
+async def test_what_a_class_must_see_is_so(demo: Command, operator: SignedInUser, player: ScenarioClient, name: str) -> None:
     """Its headlines are about the lesson, and it can be seen again later."""
     before = await asyncio.to_thread(standing, demo)
     told: list[ScenarioRun] = []
@@ -222,7 +222,7 @@ async def test_what_a_class_must_see_is_so(demo: Command, operator: Person, play
     assert await asyncio.to_thread(standing, demo) == before
     known = await player.wait_for_topic()
     assert (known.past[0].run, known.past[0].state) == (ended.run, "passed")
-    async with Page(operator, "summary") as page:  # type: ignore[arg-type]
+    async with LiveClient(operator, "summary") as page:  # type: ignore[arg-type]
         await page.until("the story is there", lambda: page.values.get("summary"))
         story = msgspec.convert(page.values["summary"], Summary)
     sentences = [format_plain(story.entries[ident].parts) for ident in story.order]
@@ -235,11 +235,13 @@ async def test_what_a_class_must_see_is_so(demo: Command, operator: Person, play
 async def test_the_end_of_a_single_server_can_be_seen_again(tmp_path: Path) -> None:
     """Every scenario but this one fits the lab that the tests share."""
     (name,) = {scenario.name for scenario in SCENARIOS} - set(HERE)
-    single = Command(tmp_path, "demo", ZOOSCOPE_SERVERS="1", ZOOSCOPE_NODES="5", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
+    single = Command(
+        tmp_path, "demo", ZOOSCOPE_SERVERS="1", ZOOSCOPE_NODES="5", ZOOSCOPE_TIMEOUT_SCALE=str(TIMEOUT_SCALE)
+    )
     try:
         single.wait_until_ready()
         async with playing(single) as player:
-            ended = await seen_again(Person(single.link("Operator")), player, name, [])
+            ended = await seen_again(SignedInUser(single.link("Operator")), player, name, [])
     finally:
         single.destroy()
     assert ended.state == "passed", ended
@@ -302,7 +304,7 @@ async def test_what_a_killed_bridge_left_is_put_back_by_the_next(demo: Command, 
 
 @pytest.mark.thorough
 async def test_a_workload_goes_on_after_the_bridge_was_killed(
-    demo: Command, operator: Person, player: ScenarioClient
+    demo: Command, operator: SignedInUser, player: ScenarioClient
 ) -> None:
     """The nodes finish what there is; the next bridge makes the rest, and not one task more or less."""
     status, started = await asyncio.to_thread(operator.post, "/api/workload", {"rate": 100, "seconds": 3, "work": 5})
@@ -310,7 +312,7 @@ async def test_a_workload_goes_on_after_the_bridge_was_killed(
     with zookeeper(demo) as client:
         await asyncio.to_thread(wait_for, "tasks are created", lambda: made(client, started["first"]) >= 100, 30)
         os.kill(demo.running()["bridge"], signal.SIGKILL)
-        await (await asyncio.wait_for(reached(demo), 30 * SCALE)).__aexit__()
+        await (await asyncio.wait_for(reached(demo), 30 * TIMEOUT_SCALE)).__aexit__()
         between = made(client, started["first"])
         assert between < 300, "the rest is for the next bridge"
         await asyncio.to_thread(wait_for, "all is done", lambda: done(client) >= 300, 30)
@@ -356,7 +358,7 @@ async def reached(demo: Command) -> ScenarioClient:
 
 async def past_run(demo: Command) -> FinishedRun:
     """The last run, as the bridge tells it that comes after a killed one."""
-    async with asyncio.timeout(90 * SCALE):
+    async with asyncio.timeout(90 * TIMEOUT_SCALE):
         following = await reached(demo)
         try:
             return (await following.wait_for_topic(lambda value: bool(value.past))).past[0]
@@ -386,7 +388,7 @@ async def test_only_one_runs_and_none_while_something_is_broken(demo: Command, p
     node = next(name for name in demo.running() if name.startswith("node-"))
     await lab.signal(node, "STOP")
     try:
-        async with asyncio.timeout(10 * SCALE):
+        async with asyncio.timeout(10 * TIMEOUT_SCALE):
             await player.wait_for_topic(lambda value: bool(value.available["kinds"].blocked_reason))
         with pytest.raises(ScenarioUnavailableError, match=f"active faults on {node}"):
             await player.run_scenario("kinds", lambda play: None)
@@ -438,48 +440,50 @@ async def test_what_is_left_standing_by_a_killed_bridge_is_put_back_by_the_next(
 
 @pytest.mark.thorough
 def test_the_command_holds_until_enter(demo: Command, player: ScenarioClient) -> None:
-    command = Command(demo.home, "scenario", "kinds", "--hold", terminal=True, ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
-    command.wait_for_words("Press Enter to reset the lab")
-    assert "/scenario" in {f"/{name}" for name in standing(demo)[2]} and "PASSED" not in command.said
+    command = Command(
+        demo.home, "scenario", "kinds", "--hold", terminal=True, ZOOSCOPE_TIMEOUT_SCALE=str(TIMEOUT_SCALE)
+    )
+    command.wait_for_output("Press Enter to reset the lab")
+    assert "/scenario" in {f"/{name}" for name in standing(demo)[2]} and "PASSED" not in command.output
     command.type("\n")
-    assert command.process.wait(60 * SCALE) == 0
+    assert command.process.wait(60 * TIMEOUT_SCALE) == 0
     command._reader.join()
-    assert "PASSED" in command.said and "scenario" not in standing(demo)[2]
+    assert "PASSED" in command.output and "scenario" not in standing(demo)[2]
 
 
 def test_the_command_plays_on_the_demo_that_runs(demo: Command, player: ScenarioClient) -> None:
-    command = Command(demo.home, "scenario", "kinds", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
-    assert command.process.wait(60 * SCALE) == 0
+    command = Command(demo.home, "scenario", "kinds", ZOOSCOPE_TIMEOUT_SCALE=str(TIMEOUT_SCALE))
+    assert command.process.wait(60 * TIMEOUT_SCALE) == 0
     command._reader.join()
-    assert "a temporary lab" not in command.said, command.said
-    assert "1. Create the persistent znode /scenario" in command.said
-    assert "✓ Owner of a persistent znode: 0x0" in command.said
-    assert "PASSED" in command.said
+    assert "a temporary lab" not in command.output, command.output
+    assert "1. Create the persistent znode /scenario" in command.output
+    assert "✓ Owner of a persistent znode: 0x0" in command.output
+    assert "PASSED" in command.output
 
 
 @pytest.mark.thorough
 def test_control_c_cancels_the_command(demo: Command, player: ScenarioClient) -> None:
     before = standing(demo)
-    command = Command(demo.home, "scenario", "chain", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
-    command.wait_for_words("1. Start a node")
+    command = Command(demo.home, "scenario", "chain", ZOOSCOPE_TIMEOUT_SCALE=str(TIMEOUT_SCALE))
+    command.wait_for_output("1. Start a node")
     assert command.finish(signal.SIGINT, 40) == 1
-    assert "Canceling and resetting the lab" in command.said and "CANCELED" in command.said, command.said
+    assert "Canceling and resetting the lab" in command.output and "CANCELED" in command.output, command.output
     assert standing(demo) == before
 
 
 @pytest.mark.thorough
 def test_the_command_starts_a_lab_that_fits_and_leaves_nothing(tmp_path: Path) -> None:
     """For a scenario that no lab of three servers fits."""
-    single = Command(tmp_path, "scenario", "single-point", ZOOSCOPE_TIMEOUT_SCALE=str(SCALE))
+    single = Command(tmp_path, "scenario", "single-point", ZOOSCOPE_TIMEOUT_SCALE=str(TIMEOUT_SCALE))
     try:
-        single.process.wait(60 * SCALE)
+        single.process.wait(60 * TIMEOUT_SCALE)
     finally:
         single.destroy()
     single._reader.join()
-    assert single.process.returncode == 0, single.said
-    assert "Starting a temporary lab with 1 server and 5 nodes" in single.said and "PASSED" in single.said
-    assert "With the only server down, a write was rejected." in single.said
-    assert "5 of 5 nodes had reconnected with the same session, and a write was accepted." in single.said
+    assert single.process.returncode == 0, single.output
+    assert "Starting a temporary lab with 1 server and 5 nodes" in single.output and "PASSED" in single.output
+    assert "With the only server down, a write was rejected." in single.output
+    assert "5 of 5 nodes had reconnected with the same session, and a write was accepted." in single.output
     assert list(single.home.glob("scenario-*")) == []
 
 
@@ -487,6 +491,6 @@ def test_the_command_says_what_it_cannot_do(tmp_path: Path) -> None:
     asked = ((["nothing"], "Unknown scenario 'nothing'"), ([], "Specify either a scenario"))
     commands = [(Command(tmp_path, "scenario", *arguments), words) for arguments, words in asked]
     for command, words in commands:
-        assert command.process.wait(60 * SCALE) == 1
+        assert command.process.wait(60 * TIMEOUT_SCALE) == 1
         command._reader.join()
-        assert words in command.said
+        assert words in command.output

@@ -13,20 +13,20 @@ from kazoo.client import KazooClient
 
 from tests.support import latency_targets
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE
-from tests.support.person import Person
-from tests.support.stack import Page
+from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.person import SignedInUser
+from tests.support.stack import LiveClient
 from zkbridge.lab import description
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 
 @pytest.fixture
-def viewer(demo: Command) -> Person:
-    return Person(demo.link("Viewers"))
+def viewer(demo: Command) -> SignedInUser:
+    return SignedInUser(demo.link("Viewers"))
 
 
-async def look(page: Page) -> dict[str, Any]:
+async def look(page: LiveClient) -> dict[str, Any]:
     """The stage, once its nodes have a leader that knows so."""
     await page.until("the bridge is live", lambda: page.values.get("status", {}).get("state") == "live", 40)
     await page.until(
@@ -35,18 +35,18 @@ async def look(page: Page) -> dict[str, Any]:
     return dict(page.values["diagram"])
 
 
-def leader(page: Page) -> str:
+def leader(page: LiveClient) -> str:
     return str(page.values.get("diagram", {}).get("leader", ""))
 
 
-async def post(person: Person, path: str, body: dict[str, Any] | None = None, **more: Any) -> tuple[int, Any]:
+async def post(person: SignedInUser, path: str, body: dict[str, Any] | None = None, **more: Any) -> tuple[int, Any]:
     return await asyncio.to_thread(lambda: person.post(path, body, **more))
 
 
 async def test_stopping_the_leader_is_shown_within_half_a_second(
-    demo: Command, operator: Person, viewer: Person
+    demo: Command, operator: SignedInUser, viewer: SignedInUser
 ) -> None:
-    async with Page(viewer, "status", "diagram", "summary") as page:
+    async with LiveClient(viewer, "status", "diagram", "summary") as page:
         old = (await look(page))["leader"]
         began = time.monotonic()
         assert await post(operator, f"/api/nodes/{old}/stop") == (200, {"result": "ok"})
@@ -59,9 +59,9 @@ async def test_stopping_the_leader_is_shown_within_half_a_second(
 
 
 async def test_killing_the_leader_is_shown_when_its_session_has_expired(
-    demo: Command, operator: Person, viewer: Person
+    demo: Command, operator: SignedInUser, viewer: SignedInUser
 ) -> None:
-    async with Page(viewer, "status", "diagram", "ensemble") as page:
+    async with LiveClient(viewer, "status", "diagram", "ensemble") as page:
         stage = await look(page)
         await page.until("the ensemble", lambda: page.values.get("ensemble", {}).get("tick"))
         old = stage["leader"]
@@ -80,8 +80,8 @@ async def test_killing_the_leader_is_shown_when_its_session_has_expired(
         assert (await post(operator, "/api/nodes"))[0] == 201
 
 
-async def test_pausing_and_resuming(demo: Command, operator: Person, viewer: Person) -> None:
-    async with Page(viewer, "status", "diagram") as page:
+async def test_pausing_and_resuming(demo: Command, operator: SignedInUser, viewer: SignedInUser) -> None:
+    async with LiveClient(viewer, "status", "diagram") as page:
         stage = await look(page)
         other = next(i for i, n in stage["nodes"].items() if n["state"] == "alive" and i != stage["leader"])
         assert (await post(operator, f"/api/nodes/{other}/pause"))[0] == 200
@@ -91,9 +91,9 @@ async def test_pausing_and_resuming(demo: Command, operator: Person, viewer: Per
 
 
 async def test_the_list_of_changes_names_the_node_that_made_them(
-    demo: Command, operator: Person, viewer: Person
+    demo: Command, operator: SignedInUser, viewer: SignedInUser
 ) -> None:
-    async with Page(viewer, "status", "diagram", "changes") as page:
+    async with LiveClient(viewer, "status", "diagram", "changes") as page:
         await look(page)
         status, answer = await post(operator, "/api/nodes")
         assert status == 201
@@ -107,12 +107,12 @@ async def test_the_list_of_changes_names_the_node_that_made_them(
         await page.until("it has left", lambda: any(kind == "deleted" for kind, _ in made()))
 
 
-async def test_a_client_in_the_labs_election_is_drawn_as_it_watches(demo: Command, viewer: Person) -> None:
+async def test_a_client_in_the_labs_election_is_drawn_as_it_watches(demo: Command, viewer: SignedInUser) -> None:
     """It stands behind all nodes, and watches the leader."""
     client = KazooClient(description.read(demo.path).hosts)
-    async with Page(viewer, "status", "diagram") as page:
+    async with LiveClient(viewer, "status", "diagram") as page:
         first = (await look(page))["leader"]
-        await asyncio.to_thread(client.start, 20 * SCALE)
+        await asyncio.to_thread(client.start, 20 * TIMEOUT_SCALE)
         try:
             path = await asyncio.to_thread(client.create, "/election/c_", ephemeral=True, sequence=True)
 
@@ -129,8 +129,10 @@ async def test_a_client_in_the_labs_election_is_drawn_as_it_watches(demo: Comman
 
 
 @pytest.mark.thorough
-async def test_the_quorum_is_kept_unless_one_insists(demo: Command, operator: Person, viewer: Person) -> None:
-    async with Page(viewer, "status", "ensemble") as page:
+async def test_the_quorum_is_kept_unless_one_insists(
+    demo: Command, operator: SignedInUser, viewer: SignedInUser
+) -> None:
+    async with LiveClient(viewer, "status", "ensemble") as page:
         await page.until("three serve", lambda: page.values.get("ensemble", {}).get("quorum", {}).get("up") == 3)
         one, two = [i for i in page.values["ensemble"]["servers"] if i != page.values["ensemble"]["leader"]]
         assert (await post(operator, f"/api/servers/{one}/kill"))[0] == 200
@@ -144,11 +146,11 @@ async def test_the_quorum_is_kept_unless_one_insists(demo: Command, operator: Pe
         await page.until("three serve", lambda: page.values["ensemble"]["quorum"]["up"] == 3)
 
 
-async def test_who_may_not_act_does_not(demo: Command, operator: Person, viewer: Person) -> None:
-    async with Page(viewer, "status", "diagram") as page:
+async def test_who_may_not_act_does_not(demo: Command, operator: SignedInUser, viewer: SignedInUser) -> None:
+    async with LiveClient(viewer, "status", "diagram") as page:
         stage = await look(page)
         ident = stage["leader"]
-        hello = page.of("hello")[0]
+        hello = page.frames_of_type("hello")[0]
         assert hello["role"] == "viewer" and "permissions" not in hello and "read_only" not in hello
         assert (await post(viewer, f"/api/nodes/{ident}/kill"))[0] == 403
         assert (await post(operator, f"/api/nodes/{ident}/kill", csrf=False))[0] == 403
@@ -159,28 +161,30 @@ async def test_who_may_not_act_does_not(demo: Command, operator: Person, viewer:
 
 
 @pytest.mark.thorough
-async def test_an_action_without_a_bridge_says_that_nothing_was_done(demo: Command, operator: Person) -> None:
+async def test_an_action_without_a_bridge_says_that_nothing_was_done(demo: Command, operator: SignedInUser) -> None:
     bridge = demo.running()["bridge"]
-    async with Page(operator, "status", "diagram") as page:
+    async with LiveClient(operator, "status", "diagram") as page:
         stage = await look(page)
         os.kill(bridge, signal.SIGSTOP)
         began = time.monotonic()
         status, answer = await post(operator, f"/api/nodes/{stage['leader']}/pause")
         assert status == 504 and answer["problem"]["code"] == "unknown"
-        assert 8 < time.monotonic() - began < 14 * SCALE
+        assert 8 < time.monotonic() - began < 14 * TIMEOUT_SCALE
         os.kill(bridge, signal.SIGKILL)
-        await page.until("it is back", lambda: page.bridge() == "up" and len(page.of("hello")) > 1)
+        await page.until("it is back", lambda: page.bridge_state() == "up" and len(page.frames_of_type("hello")) > 1)
         await look(page)
 
 
-async def test_a_bridge_that_begins_again_knows_containers_and_ttl_znodes(demo: Command, operator: Person) -> None:
+async def test_a_bridge_that_begins_again_knows_containers_and_ttl_znodes(
+    demo: Command, operator: SignedInUser
+) -> None:
     """ZooKeeper shows clients all of them as persistent."""
     wanted = {"plain": "persistent", "container": "container", "ttl": "ttl"}
     for name, kind in wanted.items():
         more = {"ttl": 3_600_000} if kind == "ttl" else {}
         assert (await post(operator, "/api/znodes", {"path": f"/{name}", "kind": kind, **more}))[0] == 201
     topic = "children?path=%2F"
-    async with Page(operator, "status", topic) as page:
+    async with LiveClient(operator, "status", topic) as page:
 
         def kinds() -> dict[str, str]:
             rows = page.values.get(topic, {}).get("rows", {})
@@ -189,6 +193,6 @@ async def test_a_bridge_that_begins_again_knows_containers_and_ttl_znodes(demo: 
         await page.until("all kinds are shown", lambda: kinds() == wanted)
         await asyncio.to_thread(operator.get, "/api/history?path=/ttl")  # so this is written
         os.kill(demo.running()["bridge"], signal.SIGKILL)
-        await page.until("another begins", lambda: len(page.of("hello")) > 1)
+        await page.until("another begins", lambda: len(page.frames_of_type("hello")) > 1)
         await page.until("it follows the leader", lambda: page.values["status"].get("transactions"), 40)
         await page.until("the same kinds are shown", lambda: kinds() == wanted)

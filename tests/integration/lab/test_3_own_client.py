@@ -11,11 +11,11 @@ from typing import Any
 import pytest
 
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE, wait_for
-from tests.support.person import Person
-from tests.support.stack import Page
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
+from tests.support.person import SignedInUser
+from tests.support.stack import LiveClient
 
-pytestmark = pytest.mark.timeout(240 * SCALE)
+pytestmark = pytest.mark.timeout(240 * TIMEOUT_SCALE)
 
 NODES = 1
 
@@ -32,9 +32,9 @@ def client(address: str, kind: str) -> Iterator[None]:
             process.kill()
 
 
-async def played(operator: Person) -> dict[str, Any]:
+async def played(operator: SignedInUser) -> dict[str, Any]:
     """The run after its end."""
-    async with Page(operator, "scenario") as page:  # type: ignore[arg-type]
+    async with LiveClient(operator, "scenario") as page:  # type: ignore[arg-type]
         status, told = operator.post("/api/scenarios/my-client/run", {})
         assert status < 300, told
 
@@ -47,7 +47,7 @@ async def played(operator: Person) -> dict[str, Any]:
         return play
 
 
-async def test_a_right_client_passes_and_a_wrong_one_is_told_what_it_did(demo: Command, operator: Person) -> None:
+async def test_a_right_client_passes_and_a_wrong_one_is_told_what_it_did(demo: Command, operator: SignedInUser) -> None:
     def lens() -> dict[str, Any]:
         return operator.get("/api/tracing")
 
@@ -55,7 +55,7 @@ async def test_a_right_client_passes_and_a_wrong_one_is_told_what_it_did(demo: C
         return any(one.get("group") == group and not one.get("disconnected_at") for one in lens()["clients"])
 
     address = lens()["address"]
-    assert f"{address}  (traced on the Lab page" in demo.said
+    assert f"{address}  (traced on the Lab page" in demo.output
     with client(address, "chain"):
         wait_for("it is known", lambda: joined("/own/chain"))
         play = await played(operator)

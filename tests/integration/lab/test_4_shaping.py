@@ -12,17 +12,17 @@ import pytest
 
 from tests.support import latency_targets
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE, connected
-from tests.support.person import Person
-from tests.support.stack import Page
+from tests.support.ensemble import TIMEOUT_SCALE, connected
+from tests.support.person import SignedInUser
+from tests.support.stack import LiveClient
 from zkbridge.ensemble.restart_commands import AUTO_START_AFTER_SECONDS
 from zkbridge.lab import description
 from zkbridge.zookeeper.srvr import mode_of
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
 
-async def post(person: Person, path: str, body: dict[str, Any] | None = None) -> tuple[int, Any]:
+async def post(person: SignedInUser, path: str, body: dict[str, Any] | None = None) -> tuple[int, Any]:
     return await asyncio.to_thread(lambda: person.post(path, body))
 
 
@@ -33,17 +33,17 @@ def members(demo: Command) -> set[str]:
     return {line[len("server.") : line.index("=")] for line in lines if line.startswith("server.")}
 
 
-def shown(page: Page) -> dict[str, Any]:
+def shown(page: LiveClient) -> dict[str, Any]:
     return dict(page.values.get("ensemble", {}).get("servers", {}))
 
 
-def three_serve(page: Page) -> bool:
+def three_serve(page: LiveClient) -> bool:
     roles = [server["role"] for server in shown(page).values()]
     return len(roles) == 3 and {"leading", "following"} == set(roles)
 
 
-async def test_a_server_is_added_told_of_and_removed(demo: Command, operator: Person) -> None:
-    async with Page(operator, "status", "ensemble", "summary") as page:
+async def test_a_server_is_added_told_of_and_removed(demo: Command, operator: SignedInUser) -> None:
+    async with LiveClient(operator, "status", "ensemble", "summary") as page:
         await page.until("three serve", lambda: three_serve(page))
         status, answer = await post(operator, "/api/servers", {})
         assert status == 201, answer
@@ -68,8 +68,8 @@ async def test_a_server_is_added_told_of_and_removed(demo: Command, operator: Pe
 
 
 @pytest.mark.thorough
-async def test_an_observer_is_added_and_the_leader_removed(demo: Command, operator: Person) -> None:
-    async with Page(operator, "status", "ensemble", "summary") as page:
+async def test_an_observer_is_added_and_the_leader_removed(demo: Command, operator: SignedInUser) -> None:
+    async with LiveClient(operator, "status", "ensemble", "summary") as page:
         await page.until("three serve", lambda: three_serve(page))
         status, answer = await post(operator, "/api/servers", {"role": "observer"})
         observer = answer["id"]
@@ -90,9 +90,9 @@ async def test_an_observer_is_added_and_the_leader_removed(demo: Command, operat
 
 
 async def test_all_servers_are_restarted_one_after_the_other_and_no_session_ends(
-    demo: Command, operator: Person
+    demo: Command, operator: SignedInUser
 ) -> None:
-    async with Page(operator, "status", "ensemble", "servers", "diagram", "summary") as page:
+    async with LiveClient(operator, "status", "ensemble", "servers", "diagram", "summary") as page:
         await page.until("three serve", lambda: three_serve(page))
         await page.until("the nodes", lambda: page.values.get("diagram", {}).get("nodes"))
         before = {who: pid for who, pid in demo.running().items() if who.startswith("server-")}
@@ -124,12 +124,12 @@ async def test_all_servers_are_restarted_one_after_the_other_and_no_session_ends
 
 
 async def test_no_server_stays_down_if_the_bridge_is_killed_while_all_are_restarted(
-    demo: Command, operator: Person
+    demo: Command, operator: SignedInUser
 ) -> None:
     def servers() -> set[str]:
         return {name for name in demo.running() if name.startswith("server-")}
 
-    async with Page(operator, "status", "ensemble") as page:
+    async with LiveClient(operator, "status", "ensemble") as page:
         await page.until("three serve", lambda: three_serve(page))
         before = servers()
         assert (await post(operator, "/api/ensemble/restart"))[0] == 200
@@ -139,8 +139,8 @@ async def test_no_server_stays_down_if_the_bridge_is_killed_while_all_are_restar
         await page.until("three serve again", lambda: page.values["ensemble"]["quorum"].get("up") == 3, 20)
 
 
-async def test_a_server_that_is_wiped_comes_back_with_the_same_tree(demo: Command, operator: Person) -> None:
-    async with Page(operator, "status", "ensemble") as page:
+async def test_a_server_that_is_wiped_comes_back_with_the_same_tree(demo: Command, operator: SignedInUser) -> None:
+    async with LiveClient(operator, "status", "ensemble") as page:
         await page.until("three serve", lambda: three_serve(page))
         ident = next(i for i, server in shown(page).items() if server["role"] == "following")
         member = next(member for member in description.read(demo.path).members if member.id == ident)
@@ -156,8 +156,10 @@ async def test_a_server_that_is_wiped_comes_back_with_the_same_tree(demo: Comman
 
 
 @pytest.mark.thorough
-async def test_the_bridge_goes_along_when_none_of_the_first_servers_is_left(demo: Command, operator: Person) -> None:
-    async with Page(operator, "status", "ensemble") as page:
+async def test_the_bridge_goes_along_when_none_of_the_first_servers_is_left(
+    demo: Command, operator: SignedInUser
+) -> None:
+    async with LiveClient(operator, "status", "ensemble") as page:
         await page.until("three serve", lambda: three_serve(page))
         first = [ident for ident in shown(page) if int(ident) <= 3]
         for ident in first:

@@ -10,7 +10,7 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.benchmarks.forest import forest, plant
-from tests.support.ensemble import SCALE, RunningEnsemble
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.mirroring import Mirroring, mirroring
 from zkbridge.mirror.mirror import PERIOD
 
@@ -22,12 +22,12 @@ SECONDS = 3.0
 
 def watches(ensemble: RunningEnsemble) -> int:
     """A server files a persistent watch twice, with those on data and with those on children, and counts it twice."""
-    return sum(int(count) for count in re.findall(r"zk_watch_count\s+(\d+)", ensemble.ask("mntr"))) // 2
+    return sum(int(count) for count in re.findall(r"zk_watch_count\s+(\d+)", ensemble.four_letter_word("mntr"))) // 2
 
 
 def received(ensemble: RunningEnsemble, m: Mirroring) -> int:
     """Packets that its server has had from the mirror's connection."""
-    found = re.search(rf"recved=(\d+),[^)]*sid={m.session.id & (1 << 64) - 1:#x}\b", ensemble.ask("cons"))
+    found = re.search(rf"recved=(\d+),[^)]*sid={m.session.id & (1 << 64) - 1:#x}\b", ensemble.four_letter_word("cons"))
     assert found is not None
     return int(found[1])
 
@@ -59,7 +59,7 @@ async def test_one_watch_and_few_requests_at_a_thousand_changes_a_second(ensembl
             await m.until("all are told", lambda: sum(change.writes for change in m.changes) == changes)
             took = time.monotonic() - began
             asked, counted = received(ensemble, m) - first, m.mirror.costs.requests - own
-            assert changes >= RATE * SECONDS * 0.9 / SCALE
+            assert changes >= RATE * SECONDS * 0.9 / TIMEOUT_SCALE
             # At most one MultiRead each 20 ms; once a second the self-check; pings.
             assert asked <= took * (1 / PERIOD + 2) + 3
             assert abs(counted - asked) <= 3

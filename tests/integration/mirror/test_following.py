@@ -10,7 +10,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.integration.zookeeper.test_learner import disturb, end, load
-from tests.support.ensemble import BOB, LOCKED, SCALE, RunningEnsemble
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
 from tests.support.listening import Listening
 from tests.support.mirroring import Mirroring, mirroring
 from zkbridge.model.observations import format_hex
@@ -19,7 +19,7 @@ from zkbridge.model.znode import Znode, displayed_kind
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.zookeeper.requests import Make
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 
 @contextlib.asynccontextmanager
@@ -64,7 +64,7 @@ async def test_each_change_is_in_the_tree_and_once_in_the_log(ensemble: RunningE
             async with following(ensemble) as (later, _):
                 assert (later.tree.get("/ttl") or Znode()).owner & 0xFFFFFFFF == 600_000
         with ensemble.client() as client:
-            client.add_auth("digest", BOB)
+            client.add_auth("digest", BOB_CREDENTIALS)
             await made.equal(client)
         assert made.mirror.self_check.mismatches == 0
 
@@ -84,7 +84,7 @@ async def test_nothing_is_missing_when_another_leads(make_ensemble: Factory) -> 
         changes, heard = logged(made), told(listening)
         assert changes == heard[heard.index(changes[0]) : heard.index(changes[-1]) + 1]
         with ensemble.client() as client:
-            client.add_auth("digest", BOB)
+            client.add_auth("digest", BOB_CREDENTIALS)
             await made.equal(client)
         assert made.mirror.self_check.mismatches == 0 and made.tree.readings == 1
 
@@ -116,12 +116,12 @@ async def test_watches_drive_the_tree_while_the_leader_tells_nothing(ensemble: R
 
 async def test_learner_reveals_no_unlistable_names(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
-        client.add_auth("digest", BOB)
+        client.add_auth("digest", BOB_CREDENTIALS)
         client.create("/later/secret-old", makepath=True)
         async with following(ensemble) as (mirrored, _):
-            client.create("/vault", acl=LOCKED)
+            client.create("/vault", acl=BOB_ONLY_ACL)
             client.create("/vault/secret/below", makepath=True)
-            client.set_acls("/later", LOCKED)
+            client.set_acls("/later", BOB_ONLY_ACL)
             client.create("/later/secret-new")
             client.create("/done")
             await mirrored.until("the last change arrives", lambda: "/done" in mirrored.tree)

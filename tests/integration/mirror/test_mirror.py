@@ -13,7 +13,7 @@ from kazoo.exceptions import KazooException
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from tests.support import latency_targets
-from tests.support.ensemble import BOB, LOCKED, RunningEnsemble
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
 from tests.support.mirroring import mirroring
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode
@@ -261,12 +261,12 @@ async def test_a_change_is_in_the_tree_at_once(ensemble: RunningEnsemble) -> Non
 
 async def test_what_may_not_be_listed_is_found_by_who_knows_its_path(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
-        client.add_auth("digest", BOB)
+        client.add_auth("digest", BOB_CREDENTIALS)
         client.create("/mid")
         client.create("/mid/open", b"for all")
         client.create("/mid/open/deep", b"for all")
-        client.create("/mid/hers", b"x", acl=LOCKED)
-        client.set_acls("/mid", LOCKED)
+        client.create("/mid/hers", b"x", acl=BOB_ONLY_ACL)
+        client.set_acls("/mid", BOB_ONLY_ACL)
         async with mirroring(ensemble.hosts) as m:
             await m.live()
             mid = m.tree.get("/mid")
@@ -290,7 +290,7 @@ async def test_a_znode_that_was_made_unreadable_is_there_for_who_looks(ensemble:
         client.create("/app")
         async with mirroring(ensemble.hosts) as m:
             await m.live()
-            client.create("/app/hers", b"x", acl=LOCKED)
+            client.create("/app/hers", b"x", acl=BOB_ONLY_ACL)
             await m.mirror.catch_up("/app")
             hers = m.tree.get("/app/hers")
             assert hers is not None and hers.is_unreadable

@@ -109,11 +109,11 @@ async def test_an_ensemble_restored_to_an_old_snapshot_is_announced_and_followed
         data.with_name("backup").rename(data)
         await serve_again(ensemble, "1")
         await m.until("it is said", lambda: (p := m.mirror.facts.problem) is not None and p.code == "moved-backwards")
-        said, taken, begun = len(m.facts), proxy.taken, time.monotonic()
-        await m.until("it is tried again", lambda: proxy.taken >= taken + 2)
+        said, taken, begun = len(m.facts), proxy.connection_count, time.monotonic()
+        await m.until("it is tried again", lambda: proxy.connection_count >= taken + 2)
         await asyncio.sleep(max(0.0, begun + 3 - time.monotonic()))
         # A round comes each half a second at the most: one connection for a session, one to ask what is wrong.
-        assert proxy.taken - taken <= 2 * (1 + (time.monotonic() - begun) / 0.5)
+        assert proxy.connection_count - taken <= 2 * (1 + (time.monotonic() - begun) / 0.5)
         assert {facts.problem.code for facts in m.facts[said - 1 :] if facts.problem} == {"moved-backwards"}
         problem = m.mirror.facts.problem
         assert problem is not None and "accept the current state" in problem.hint

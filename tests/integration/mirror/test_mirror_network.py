@@ -14,7 +14,7 @@ from kazoo.client import KazooClient
 
 from tests.integration.conftest import Factory
 from tests.support import latency_targets
-from tests.support.ensemble import SCALE, RunningEnsemble
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.mirroring import Mirroring, mirroring
 from tests.support.proxy import Proxy, proxied
 from zkbridge.zookeeper import session as session_module
@@ -87,7 +87,9 @@ async def test_a_hundred_resets_under_load_are_as_many_gaps_and_nothing_is_wrong
             assert len(gaps(m)) == m.session.epoch - 1 >= RESETS
             bounds = [zxid for gap in gaps(m) for zxid in gap]
             assert bounds == sorted(bounds)
-            assert all(c.gap_ms is not None and 0 <= c.gap_ms < 20_000 * SCALE for c in m.changes if c.kind == "gap")
+            assert all(
+                c.gap_ms is not None and 0 <= c.gap_ms < 20_000 * TIMEOUT_SCALE for c in m.changes if c.kind == "gap"
+            )
             assert never_back(m)
             assert m.mirror.self_check.mismatches == 0
             assert m.mirror.facts.problem is None
@@ -249,8 +251,8 @@ async def test_a_follower_that_lags_is_not_shown(make_ensemble: Factory) -> None
         shown, proxy.targets[0] = m.mirror.facts.zxid, slow.client
         proxy.reset()
         await m.until("stale", lambda: m.mirror.facts.state == "stale")
-        tried = proxy.taken
-        await m.until("the follower was asked again and again", lambda: proxy.taken >= tried + 3)
+        tried = proxy.connection_count
+        await m.until("the follower was asked again and again", lambda: proxy.connection_count >= tried + 3)
         assert m.mirror.facts.state == "stale" and made in m.tree and m.mirror.facts.zxid == shown
         for link in links:
             link.replies.set()

@@ -16,12 +16,12 @@ from urllib.request import Request, urlopen
 import pytest
 
 from dashboard.api import api
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.person import Person
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.person import SignedInUser
 from tests.support.stack import Stack
 from zkbridge.protocol.calls import PERMISSIONS
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
 HUSH, MISS = "/app/hush", "/app/miss"
 """There and hidden; not there. Of one length, as messages may tell it."""
@@ -130,7 +130,7 @@ class Script:
             kind = "application/x-ndjson" if isinstance(body, str) else "application/json"
             request.add_header("Content-Type", kind)
         try:
-            with urlopen(request, timeout=60 * SCALE) as answer:
+            with urlopen(request, timeout=60 * TIMEOUT_SCALE) as answer:
                 status, text = answer.status, answer.read().decode()
         except HTTPError as error:
             with error:
@@ -157,7 +157,7 @@ def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
     stack = Stack(shared_ensemble.hosts)
     stack.environment |= {"ZOOSCOPE_HIDDEN": HUSH, "ZOOSCOPE_REDACTED": "/keys", "ZOOSCOPE_PROTECTED": f"{HUSH}/b"}
     with stack:
-        Person(stack.links["operator"])  # who is there from their first visit on
+        SignedInUser(stack.links["operator"])  # who is there from their first visit on
         stack.manage("users", "role", "operator", "admin")
         with shared_ensemble.client() as client:
             for path, data in ((HUSH, "hushed"), (f"{HUSH}/b", "hushed"), ("/else", "x"), ("/keys/one", KEY)):

@@ -11,7 +11,7 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.support.ensemble import RunningEnsemble
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
@@ -34,11 +34,11 @@ client.stop()
 @pytest.mark.parametrize("learner", ["", "plain"], ids=["connection lists", "learner"])
 async def test_crash_and_graceful_stop_are_distinguished(ensemble: RunningEnsemble, learner: str) -> None:
     stack = Stack(ensemble.hosts)
-    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.folder / "history")
+    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.directory / "history")
     if learner:
         stack.environment["ZOOSCOPE_LEARNER"] = learner
 
-    async def fail_over(page: Page, successor: KazooClient, *, crash: bool) -> dict[str, Any]:
+    async def fail_over(page: LiveClient, successor: KazooClient, *, crash: bool) -> dict[str, Any]:
         def get_last_term() -> dict[str, Any]:
             terms = page.values.get("groups", {}).get("leader_history", {}).get(CLUSTER, [{}])
             return dict(terms[-1])
@@ -72,7 +72,7 @@ async def test_crash_and_graceful_stop_are_distinguished(ensemble: RunningEnsemb
             successor.create(f"{CLUSTER}/initialize", b"7", makepath=True)
             successor.create(f"{CLUSTER}/members/pg2", b"{}", ephemeral=True, makepath=True)
             try:
-                async with Page(stack, "groups", "sessions") as page:
+                async with LiveClient(stack, "groups", "sessions") as page:
                     graceful = await fail_over(page, successor, crash=False)
                     crashed = await fail_over(page, successor, crash=True)
             finally:

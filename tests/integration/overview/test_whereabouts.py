@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from tests.support.ensemble import SCALE, RunningEnsemble
-from tests.support.stack import Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
+from tests.support.stack import LiveClient, Stack
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
 
 class Static(RunningEnsemble):
@@ -42,7 +42,7 @@ def static(tmp_path: Path) -> Iterator[Static]:
         ensemble.stop()
 
 
-def words(page: Page) -> str:
+def words(page: LiveClient) -> str:
     """All frames so far, as text: what was claimed at any time."""
     return str(page.frames)
 
@@ -53,7 +53,7 @@ async def test_servers_are_found_and_nothing_false_is_said_of_them(static: Stati
     stack = Stack(",".join(reversed(static.hosts.split(","))))
     topics = ("status", "ensemble", "servers", "summary", "alerts", "charts?span=10m")
     with stack:
-        async with Page(stack, *topics) as page:
+        async with LiveClient(stack, *topics) as page:
 
             def found() -> dict[str, Any]:
                 servers = page.values.get("ensemble", {}).get("servers", {})
@@ -96,7 +96,7 @@ async def test_servers_are_found_and_nothing_false_is_said_of_them(static: Stati
         stack.process("bridge").kill()
         stack.process("bridge").wait()
         stack.launch_bridge()
-        async with Page(stack, *topics) as page:
+        async with LiveClient(stack, *topics) as page:
             await page.until("they are found again", lambda: found() == expected, 40)
             await page.until("it is live", lambda: page.values["status"]["state"] == "live", 30)
             assert "elected another leader" not in words(page)

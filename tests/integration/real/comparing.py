@@ -8,8 +8,8 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-from tests.support.ensemble import SCALE
-from tests.support.stack import Page
+from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.stack import LiveClient
 
 
 class Told(NamedTuple):
@@ -20,7 +20,7 @@ class Told(NamedTuple):
     members: frozenset[str]
 
 
-def told(page: Page, path: str, called: Callable[[str], str]) -> Told | None:
+def told(page: LiveClient, path: str, called: Callable[[str], str]) -> Told | None:
     """What Zooscope says of the system at ``path``. ``called``: from its session the name of a member that does not
     write it into ZooKeeper."""
     group = page.values.get("groups", {}).get("groups", {}).get(path)
@@ -31,9 +31,11 @@ def told(page: Page, path: str, called: Callable[[str], str]) -> Told | None:
     return Told(group["layout"], name, names.get(group.get("leader_session"), ""), frozenset(names.values()))
 
 
-async def agree(page: Page, path: str, truth: Callable[[], Told | None], called: Callable[[str], str] = str) -> Told:
+async def agree(
+    page: LiveClient, path: str, truth: Callable[[], Told | None], called: Callable[[str], str] = str
+) -> Told:
     """Wait until Zooscope says what ``truth`` does, which answers None until the system is as the test wants it."""
-    deadline = time.monotonic() + 90 * SCALE
+    deadline = time.monotonic() + 90 * TIMEOUT_SCALE
     while True:
         true = await asyncio.to_thread(truth)
         said = told(page, path, called)
@@ -43,12 +45,12 @@ async def agree(page: Page, path: str, truth: Callable[[], Told | None], called:
         await asyncio.sleep(0.2)
 
 
-async def says(page: Page, path: str, pattern: str) -> None:
+async def says(page: LiveClient, path: str, pattern: str) -> None:
     """Wait until what is said of the system fits."""
     await _until(page, pattern, lambda: [page.values["groups"]["groups"][path]["message"]])
 
 
-async def tells(page: Page, pattern: str) -> None:
+async def tells(page: LiveClient, pattern: str) -> None:
     """Wait until a chapter of the story fits."""
 
     def chapters() -> list[str]:
@@ -58,7 +60,7 @@ async def tells(page: Page, pattern: str) -> None:
     await _until(page, pattern, chapters)
 
 
-async def _until(page: Page, pattern: str, said: Callable[[], list[str]]) -> None:
+async def _until(page: LiveClient, pattern: str, said: Callable[[], list[str]]) -> None:
     try:
         await page.until(f"{pattern!r} is said", lambda: any(re.fullmatch(pattern, one) for one in said()))
     except AssertionError as late:

@@ -79,7 +79,7 @@ class Programs:
     def holder(self, session: str, ensemble: RunningEnsemble) -> str:
         """The program that has a session, or had it when it was first asked for; '' for none."""
         # Servers list the port that each session comes from.
-        found = re.search(rf"^ /[\d.]+:(\d+)\[.*\bsid={session}\b", ensemble.ask("cons"), re.MULTILINE)
+        found = re.search(rf"^ /[\d.]+:(\d+)\[.*\bsid={session}\b", ensemble.four_letter_word("cons"), re.MULTILINE)
         if found and session not in self._holders:
             for process in _running(self.folder):
                 if int(found[1]) in {one.laddr.port for one in process.net_connections("tcp")}:

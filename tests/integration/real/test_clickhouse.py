@@ -11,7 +11,7 @@ import pytest
 from tests.integration.real.comparing import Told, agree, says, tells
 from tests.integration.real.programs import Programs, program
 from tests.support.ensemble import RunningEnsemble, wait_for
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
 
 PATH = "/clickhouse"
@@ -101,7 +101,7 @@ def clickhouse(ensemble: RunningEnsemble) -> Iterator[ClickHouse]:
 async def test_clickhouse(stack: Stack, clickhouse: ClickHouse) -> None:
     for name in ("ch-1", "ch-2"):
         await asyncio.to_thread(clickhouse.start, name)
-    async with Page(stack, "groups", "summary") as page:
+    async with LiveClient(stack, "groups", "summary") as page:
         await agree(page, PATH, lambda: clickhouse.said(active=2))
         await says(page, PATH, r"2 tables, all 4 replicas active\.")
         await asyncio.to_thread(clickhouse.kill, "ch-1")

@@ -14,7 +14,7 @@ from tests.integration.real.comparing import Told, agree
 from tests.integration.real.programs import Programs
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.lens import running
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 
 RECIPES = {
     "latch": "Curator LeaderLatch",
@@ -68,7 +68,7 @@ def test_curators_recipes_are_not_blamed(ensemble: RunningEnsemble, programs: Pr
 async def test_curator(stack: Stack, ensemble: RunningEnsemble, programs: Programs) -> None:
     for name in ("ann", "bob"):
         start(programs, name, ensemble.hosts)
-    async with Page(stack, "groups") as page:
+    async with LiveClient(stack, "groups") as page:
         leaders = [
             (await agree(page, f"/curator/{recipe}", partial(said, programs, "ann", recipe, members=2))).leader
             for recipe in RECIPES

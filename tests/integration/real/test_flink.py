@@ -11,7 +11,7 @@ import yaml
 from tests.integration.real.comparing import Told, agree, says, tells
 from tests.integration.real.programs import Programs, package
 from tests.support.ensemble import RunningEnsemble
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 from zkbridge.lab.java import find
 from zkbridge.launcher.readiness import free_ports
 
@@ -75,7 +75,7 @@ def flink(ensemble: RunningEnsemble) -> Iterator[Flink]:
 async def test_flink(stack: Stack, flink: Flink) -> None:
     for name in ("jobmanager-1", "jobmanager-2"):
         flink.start(name)
-    async with Page(stack, "groups", "summary") as page:
+    async with LiveClient(stack, "groups", "summary") as page:
         before = await agree(page, PATH, flink.said, flink.called)
         await says(page, PATH, rf"{before.leader} is the leading JobManager, .* is next in line\.")
         await asyncio.to_thread(flink.kill, flink.leading())

@@ -14,7 +14,7 @@ from kazoo.exceptions import KazooException
 
 from tests.integration.real.comparing import Told, agree, tells
 from tests.support.ensemble import RunningEnsemble
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 
 NAMES = ("ann", "bob")
 RECIPES = {
@@ -70,7 +70,7 @@ def said(client: KazooClient, recipe: str, members: int) -> Told | None:
 async def test_kazoo(stack: Stack, clients: dict[str, KazooClient]) -> None:
     for name, client in clients.items():
         await asyncio.to_thread(take_part, client, name)
-    async with Page(stack, "groups", "summary") as page:
+    async with LiveClient(stack, "groups", "summary") as page:
         for recipe in RECIPES:
             election = await agree(page, f"/kazoo/{recipe}", partial(said, clients["ann"], recipe, members=2))
         groups = page.values["groups"]["groups"]

@@ -14,7 +14,7 @@ from tests.integration.real.comparing import Told, agree, says, tells
 from tests.integration.real.programs import Programs, program
 from tests.support import postgres
 from tests.support.ensemble import RunningEnsemble
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
 
 PATH = "/service/orders-db"
@@ -81,7 +81,7 @@ def patroni(ensemble: RunningEnsemble) -> Iterator[Patroni]:
 async def test_patroni(stack: Stack, patroni: Patroni) -> None:
     for name in ("pg1", "pg2", "pg3"):
         patroni.start(name)
-    async with Page(stack, "groups", "summary") as page:
+    async with LiveClient(stack, "groups", "summary") as page:
         before = await agree(page, PATH, lambda: patroni.said(members=3))
         await says(page, PATH, rf"{before.leader} is the primary\.")
         await asyncio.to_thread(patroni.programs.kill, before.leader)

@@ -16,8 +16,8 @@ from urllib.request import urlopen
 import pytest
 
 from tests.integration.real.programs import Programs, program
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.stack import ROOT, Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.stack import ROOT, LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
 
 CHROOT = "/solr"
@@ -111,7 +111,7 @@ def _derive_health(shard: dict[str, Any]) -> str:
 
 def _request(node: str, action: str, **parameters: object) -> Any:
     query = urlencode({"action": action, **parameters})
-    with urlopen(f"http://{node}/solr/admin/collections?{query}", timeout=90 * SCALE) as response:
+    with urlopen(f"http://{node}/solr/admin/collections?{query}", timeout=90 * TIMEOUT_SCALE) as response:
         return json.load(response)
 
 
@@ -122,7 +122,7 @@ def _is_ready(node: str) -> bool:
         return False
 
 
-def _get_shown_status(page: Page, path: str) -> Status | None:
+def _get_shown_status(page: LiveClient, path: str) -> Status | None:
     group = page.values.get("groups", {}).get("groups", {}).get(path)
     if group is None:
         return None
@@ -135,13 +135,15 @@ def _get_shown_status(page: Page, path: str) -> Status | None:
     return Status(group.get("state", "unknown"), overseer, frozenset(labels.values()), shards, replicas)
 
 
-def _list_alerts(page: Page, rule: str) -> list[str]:
+def _list_alerts(page: LiveClient, rule: str) -> list[str]:
     """Return the severities of the rule's firing alerts."""
     return [alert["severity"] for alert in page.values["alerts"].get("firing", {}).values() if alert["rule"] == rule]
 
 
-async def _wait_for_agreement(solr: Solr, pages: dict[str, Page], state: str, leaderless_shards: int = 0) -> Status:
-    deadline = time.monotonic() + 90 * SCALE
+async def _wait_for_agreement(
+    solr: Solr, pages: dict[str, LiveClient], state: str, leaderless_shards: int = 0
+) -> Status:
+    deadline = time.monotonic() + 90 * TIMEOUT_SCALE
     while True:
         actual = await asyncio.to_thread(solr.fetch_status)
         shown = {_get_shown_status(page, path) for path, page in pages.items()}
@@ -165,7 +167,7 @@ async def test_status_matches_clusterstatus(ensemble: RunningEnsemble, stack: St
     await asyncio.to_thread(solr.create_collection, "plain", replicationFactor=2)
     await asyncio.to_thread(solr.create_collection, "prs", replicationFactor=2, perReplicaState="true")
     with Stack(ensemble.hosts + CHROOT) as chrooted_stack:
-        async with Page(stack, "groups", "alerts") as page, Page(chrooted_stack, "groups") as chrooted_page:
+        async with LiveClient(stack, "groups", "alerts") as page, LiveClient(chrooted_stack, "groups") as chrooted_page:
             pages = {CHROOT: page, "/live_nodes": chrooted_page}
             first_overseer = (await _wait_for_agreement(solr, pages, "ok")).overseer
             assert list(chrooted_page.values["groups"]["groups"]) == ["/live_nodes"]

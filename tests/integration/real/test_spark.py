@@ -13,7 +13,7 @@ import pytest
 from tests.integration.real.comparing import Told, agree, says, tells
 from tests.integration.real.programs import Programs, package
 from tests.support.ensemble import RunningEnsemble
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
 
 PATH = "/spark"
@@ -78,7 +78,7 @@ async def test_spark(stack: Stack, spark: Spark) -> None:
         spark.start_master(name)
     for name in ("worker-1", "worker-2"):
         spark.start_worker(name)
-    async with Page(stack, "groups", "summary") as page:
+    async with LiveClient(stack, "groups", "summary") as page:
         before = await agree(page, PATH, lambda: spark.said(masters=2), spark.called)
         await says(page, PATH, r"Session \S+ is the leading master, session \S+ is next in line\. 2 workers\.")
         await asyncio.to_thread(spark.programs.kill, before.leader)

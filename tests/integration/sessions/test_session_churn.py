@@ -8,13 +8,13 @@ from typing import Any
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import SCALE, RunningEnsemble, connected
-from tests.support.stack import Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected
+from tests.support.stack import LiveClient, Stack
 from zkbridge.zookeeper import mntr
 from zkbridge.zookeeper.four_letter_words import send
 from zkbridge.zookeeper.limits import takes
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 SESSION_COUNT = 120
 
@@ -29,13 +29,13 @@ async def test_counters_count_sessions_but_not_probes(ensemble: RunningEnsemble)
     (leader,) = [member for member in ensemble.plan.members if member.id == ensemble.leader()]
 
     async def read_counters() -> tuple[int, int]:
-        reply = await send(leader.host, leader.port, b"mntr", 5 * SCALE, 1 << 20)
+        reply = await send(leader.host, leader.port, b"mntr", 5 * TIMEOUT_SCALE, 1 << 20)
         counters = mntr.details(leader.id, 0, "mntr", mntr.of_mntr(reply)).session_counters
         assert counters is not None and counters.is_leader
         return counters.opened, counters.closed
 
     opened_before, closed_before = await read_counters()
-    assert await takes(leader.host, leader.port, 100, 5 * SCALE)
+    assert await takes(leader.host, leader.port, 100, 5 * TIMEOUT_SCALE)
     await asyncio.to_thread(open_and_close_sessions, leader.address, 5)
     opened, closed = await read_counters()
     assert opened - opened_before == 5
@@ -59,7 +59,7 @@ async def test_sessions_topic_shows_churn(
     stack = Stack(ensemble.hosts)
     stack.environment |= environment
     with stack:
-        async with Page(stack, "sessions") as page:
+        async with LiveClient(stack, "sessions") as page:
 
             def churn() -> dict[str, Any]:
                 value: dict[str, Any] = page.values.get("sessions", {}).get("churn", {})

@@ -14,15 +14,15 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.person import Person
-from tests.support.stack import Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.person import SignedInUser
+from tests.support.stack import LiveClient, Stack
 from zkbridge.model.observations import Member, format_hex
 from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, end, password
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.watches import WatchReader
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(90 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(90 * TIMEOUT_SCALE)]
 
 WITHIN = 1_000
 """ms within which ephemerals are gone, and their owner knows."""
@@ -39,7 +39,7 @@ class Client:
         self.heard: list[tuple[float, str]] = []
         self.kazoo = KazooClient(f"127.0.0.1:{ensemble.plan.ports[int(server) - 1].client}", timeout=6.0)
         self.kazoo.add_listener(lambda state: self.heard.append((clock(), str(state))))
-        self.kazoo.start(20 * SCALE)
+        self.kazoo.start(20 * TIMEOUT_SCALE)
 
     @property
     def session(self) -> int:
@@ -91,8 +91,8 @@ async def test_a_session_ends_on_another_server_and_no_other_does(ensemble: Runn
         assert other.kazoo.exists("/one", watch=watch)
         asked = clock()
         closed = await ended(ensemble, session, "3")
-        assert await asyncio.to_thread(gone.wait, 5 * SCALE)
-        assert moments[0] - asked < WITHIN * SCALE and closed.took < WITHIN * SCALE
+        assert await asyncio.to_thread(gone.wait, 5 * TIMEOUT_SCALE)
+        assert moments[0] - asked < WITHIN * TIMEOUT_SCALE and closed.took < WITHIN * TIMEOUT_SCALE
         wait_for("its owner has a new session", lambda: one.states()[-2:] == ["LOST", "CONNECTED"])
         assert one.states() == ["CONNECTED", "SUSPENDED", "LOST", "CONNECTED"]
         assert one.session != session
@@ -157,7 +157,7 @@ async def test_a_foreign_clusters_watches_are_drawn_once_somebody_has_asked(make
         second, third = (format_hex(one.session) for one in found[1:])
         for client, path in ((found[1], paths[0]), (found[2], paths[0]), (found[0], unheld)):
             client.kazoo.exists(path, watch=print)
-        async with Page(stack, "diagram") as page:
+        async with LiveClient(stack, "diagram") as page:
 
             def stage() -> dict[str, Any]:
                 return dict(page.values.get("diagram", {}))
@@ -167,7 +167,7 @@ async def test_a_foreign_clusters_watches_are_drawn_once_somebody_has_asked(make
 
             await page.until("all stand in line", lambda: len(stage().get("nodes", {})) == 4)
             assert (stage().get("leader", ""), stage()["blocked_by"], watches()) == ("", unheld, {})
-            await asyncio.to_thread(Person(stack.links["operator"]).get, "/api/watches")
+            await asyncio.to_thread(SignedInUser(stack.links["operator"]).get, "/api/watches")
             first = format_hex(found[0].session)
             drawn = {first: [unheld], second: [first], third: [first]}
             await page.until("they are drawn", lambda: watches() == drawn)
@@ -197,8 +197,8 @@ def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
 
 
 @pytest.fixture
-async def page(stack: Stack, ensemble: RunningEnsemble) -> AsyncIterator[Page]:
-    async with Page(stack, "sessions", "status", "summary") as page:
+async def page(stack: Stack, ensemble: RunningEnsemble) -> AsyncIterator[LiveClient]:
+    async with LiveClient(stack, "sessions", "status", "summary") as page:
         await page.until(
             "the list",
             lambda: (
@@ -210,9 +210,9 @@ async def page(stack: Stack, ensemble: RunningEnsemble) -> AsyncIterator[Page]:
 
 
 async def test_somebody_ends_a_session_with_a_name_and_everybody_is_told(
-    stack: Stack, ensemble: RunningEnsemble, page: Page
+    stack: Stack, ensemble: RunningEnsemble, page: LiveClient
 ) -> None:
-    person = Person(stack.links["operator"])
+    person = SignedInUser(stack.links["operator"])
     name = (await asyncio.to_thread(person.get, "/api/me"))["user"]
     with clients(ensemble, "1", "2", "3") as found:
         for number, client in enumerate(found):
@@ -236,7 +236,7 @@ async def test_somebody_ends_a_session_with_a_name_and_everybody_is_told(
         assert grown["problem"]["code"] == "invalid-state" and "LOST" not in first.states()
 
         _, done = await asyncio.to_thread(person.post, f"/api/sessions/{ident}/expire", {"owned": 1})
-        assert done["result"] == "ok" and done["owned"] == 1 and done["duration_ms"] < WITHIN * SCALE
+        assert done["result"] == "ok" and done["owned"] == 1 and done["duration_ms"] < WITHIN * TIMEOUT_SCALE
         await page.until("it is told", lambda: page.values["sessions"].get("ended", {}).get(ident))
         assert page.values["sessions"]["ended"][ident]["cause"] == "ended"
         assert page.values["sessions"]["ended"][ident]["user"] == name
@@ -249,7 +249,7 @@ async def test_somebody_ends_a_session_with_a_name_and_everybody_is_told(
 
 
 async def test_a_viewer_ends_nothing_and_asks_for_no_watches(stack: Stack, ensemble: RunningEnsemble) -> None:
-    viewer = Person(stack.links["viewer"])
+    viewer = SignedInUser(stack.links["viewer"])
     with clients(ensemble, "1") as (one,):
         ident = format_hex(one.session)
         _, refused = await asyncio.to_thread(viewer.post, f"/api/sessions/{ident}/expire", {})

@@ -15,12 +15,12 @@ from typing import Any
 import pytest
 
 from tests.support import students
-from tests.support.ensemble import SCALE, RunningEnsemble
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.lens import Lens, running
 from tests.support.students import Student
 from zkbridge.tracing.verdict import REST
 
-pytestmark = pytest.mark.timeout(180 * SCALE)
+pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 
 PATH = "/election"
 

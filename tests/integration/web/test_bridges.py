@@ -12,14 +12,14 @@ from pathlib import Path
 import pytest
 
 from tests.live.redis_server import RedisServer
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.person import Person
-from tests.support.stack import MANAGE, Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.person import SignedInUser
+from tests.support.stack import MANAGE, LiveClient, Stack
 from tests.zookeeper.certificates import Authority
 from zkbridge.launcher.readiness import free_ports, is_free
 from zkbridge.protocol.frames import USER_QUOTA
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 SEARCHES = USER_QUOTA[2]
 """That one person may have open."""
@@ -65,12 +65,12 @@ class TwoBridges(Stack):
                 settings=settings,
                 more=more,
             )
-            (self.folder / f"{name}.toml").write_text(text)
+            (self.directory / f"{name}.toml").write_text(text)
 
     def begin(self, name: str) -> None:
-        (self.folder / f"{name}.log").unlink(missing_ok=True)
-        self.environment["ZOOSCOPE_CONFIG"] = str(self.folder / f"{name}.toml")
-        own = ("--socket", str(self.folder / f"{name}.sock"), "--data-dir", str(self.folder / f"{name}-alerts"))
+        (self.directory / f"{name}.log").unlink(missing_ok=True)
+        self.environment["ZOOSCOPE_CONFIG"] = str(self.directory / f"{name}.toml")
+        own = ("--socket", str(self.directory / f"{name}.sock"), "--data-dir", str(self.directory / f"{name}-alerts"))
         self._launch(name, *MANAGE, "bridge", "--cluster", "tested", *own, *self.options)
 
     def listens(self, name: str) -> bool:
@@ -100,7 +100,7 @@ def started(stack: TwoBridges) -> Iterator[TwoBridges]:
 
 
 async def test_pages_go_on_from_another_bridge_when_one_is_killed(stack: TwoBridges) -> None:
-    async with Page(stack, "status") as page:
+    async with LiveClient(stack, "status") as page:
         await page.until("it is live", lambda: page.values.get("status", {}).get("state") == "live", 60)
         await changes_over(stack, page, "first")
         stack.begin("first")
@@ -111,7 +111,7 @@ async def test_pages_go_on_from_another_bridge_when_one_is_killed(stack: TwoBrid
 async def test_limits_presence_and_signing_out_hold_over_all_web_processes(stack: TwoBridges) -> None:
     """Within 2 s, also in one that begins when the bridge that was killed is back: it uses the same one as the
     others."""
-    ann = Person(stack.links["operator"])
+    ann = SignedInUser(stack.links["operator"])
     elsewhere = copy(ann)
     (port,) = free_ports(1)
     elsewhere.origin = f"http://127.0.0.1:{port}"
@@ -120,21 +120,25 @@ async def test_limits_presence_and_signing_out_hold_over_all_web_processes(stack
     wait_for("it listens again", lambda: stack.listens("first"))
     stack.launch_web(port)
     wait_for("one more web process listens", lambda: not is_free("127.0.0.1", port))
-    async with Page(ann) as one, Page(elsewhere) as other:
+    async with LiveClient(ann) as one, LiveClient(elsewhere) as other:
         pages = (one, other)
-        await one.until("both know their bridge", lambda: all(page.of("heartbeat") for page in pages))
+        await one.until("both know their bridge", lambda: all(page.frames_of_type("heartbeat") for page in pages))
         began = time.monotonic()
         for page in pages:
             for number in range(SEARCHES):
-                await page.say({"op": "subscribe", "topic": f"search?q={number}"})
-        await one.until("each sees two pages", lambda: {page.of("heartbeat")[-1]["viewers"] for page in pages} == {2})
-        await one.until("each keeps half", lambda: [len(page.of("error")) for page in pages] == [SEARCHES // 2] * 2)
-        assert time.monotonic() - began < 2 * SCALE
-        assert one.of("hello")[-1]["run"] == other.of("hello")[-1]["run"]
+                await page.send({"op": "subscribe", "topic": f"search?q={number}"})
+        await one.until(
+            "each sees two pages", lambda: {page.frames_of_type("heartbeat")[-1]["viewers"] for page in pages} == {2}
+        )
+        await one.until(
+            "each keeps half", lambda: [len(page.frames_of_type("error")) for page in pages] == [SEARCHES // 2] * 2
+        )
+        assert time.monotonic() - began < 2 * TIMEOUT_SCALE
+        assert one.frames_of_type("hello")[-1]["run"] == other.frames_of_type("hello")[-1]["run"]
         began = time.monotonic()
-        ann.leave()
-        await one.until("both are closed", lambda: all(page.closed for page in pages))
-        assert time.monotonic() - began < 2 * SCALE
+        ann.sign_out()
+        await one.until("both are closed", lambda: all(page.close_code for page in pages))
+        assert time.monotonic() - began < 2 * TIMEOUT_SCALE
 
 
 @pytest.mark.thorough
@@ -145,7 +149,7 @@ async def test_topics_come_through_redis_from_the_bridge_that_is_used(
     monkeypatch.setenv("REDIS", redis.address)
     try:
         with started(TwoBridges(ensemble.hosts, tmp_path, 'redis_url_env = "REDIS"')) as stack:
-            async with Page(stack, "status", "children?path=%2F") as page:
+            async with LiveClient(stack, "status", "children?path=%2F") as page:
                 for turn, name in enumerate(("first", "second"), 1):
                     await page.until("it is live", lambda: page.values.get("status", {}).get("state") == "live", 60)
                     await page.until(
@@ -161,11 +165,13 @@ async def test_topics_come_through_redis_from_the_bridge_that_is_used(
         redis.stop()
 
 
-async def changes_over(stack: TwoBridges, page: Page, name: str) -> None:
+async def changes_over(stack: TwoBridges, page: LiveClient, name: str) -> None:
     """Kill the bridge ``name``, from which the page gets its values."""
-    run, snapshots = page.of("hello")[-1]["run"], len(page.of("snapshot"))
+    run, snapshots = page.frames_of_type("hello")[-1]["run"], len(page.frames_of_type("snapshot"))
     stack.process(name).kill()
     killed = time.monotonic()
-    await page.until("the values of another one come", lambda: len(page.of("snapshot")) > snapshots)
-    assert time.monotonic() - killed < 2 * SCALE
-    assert page.of("hello")[-1]["run"] != run and {beat.get("bridge", "up") for beat in page.of("heartbeat")} == {"up"}
+    await page.until("the values of another one come", lambda: len(page.frames_of_type("snapshot")) > snapshots)
+    assert time.monotonic() - killed < 2 * TIMEOUT_SCALE
+    assert page.frames_of_type("hello")[-1]["run"] != run and {
+        beat.get("bridge", "up") for beat in page.frames_of_type("heartbeat")
+    } == {"up"}

@@ -18,10 +18,10 @@ import pytest
 from websockets.asyncio.client import connect
 
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.receiver import Receiver
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 IN_A_FILE, IN_THE_ENVIRONMENT = "s3cret-of-a-file", "s3cret-of-the-environment"
 
@@ -104,7 +104,7 @@ class Visitor:
         """The first frame of a cluster's socket that the question is true of."""
         cookie = "; ".join(f"{found.name}={found.value}" for found in self.jar)
         async with (
-            asyncio.timeout(seconds * SCALE),
+            asyncio.timeout(seconds * TIMEOUT_SCALE),
             connect(
                 f"{self.origin.replace('http', 'ws', 1)}/c/{cluster}/live",
                 origin=self.origin,  # type: ignore[arg-type]
@@ -127,7 +127,7 @@ class Visitor:
 
 def told_by(serve: Command, visitor: Visitor) -> dict[str, str]:
     """All that people, files and other processes can see of it."""
-    told = {"the terminal": serve.said, "pages and frames": visitor.seen}
+    told = {"the terminal": serve.output, "pages and frames": visitor.seen}
     for file in serve.path.rglob("*"):
         if file.is_file():
             told[str(file)] = file.read_bytes().decode(errors="replace")
@@ -144,9 +144,9 @@ def environments(serve: Command) -> dict[str, str]:
 @pytest.mark.thorough
 async def test_each_cluster_has_its_bridge_and_its_addresses_and_no_secret_is_told(serve: Command) -> None:
     await asyncio.to_thread(serve.wait_until_ready)
-    await asyncio.to_thread(serve.wait_for_words, "prod     live", 60)
-    await asyncio.to_thread(serve.wait_for_words, "gone     connecting: 127.0.0.1:1: nothing is listening", 60)
-    assert "Read-only clusters: spare, gone" in serve.said
+    await asyncio.to_thread(serve.wait_for_output, "prod     live", 60)
+    await asyncio.to_thread(serve.wait_for_output, "gone     connecting: 127.0.0.1:1: nothing is listening", 60)
+    assert "Read-only clusters: spare, gone" in serve.output
     running = serve.running()
     assert running.keys() == {"bridge-prod", "bridge-spare", "bridge-gone", "web"}
 
@@ -193,7 +193,7 @@ async def test_who_may_see_more_uses_a_second_entry_and_alerts_are_sent_once(
         assert await asyncio.to_thread(visitor.get, children) == 200
         assert await asyncio.to_thread(visitor.get, whole) == 403 and "hush" not in visitor.seen
         grant = ("users", "grant", "viewers", "cluster.view", "--group", "--cluster", "whole")
-        assert Command(tmp_path / "home", *grant).process.wait(60 * SCALE) == 0
+        assert Command(tmp_path / "home", *grant).process.wait(60 * TIMEOUT_SCALE) == 0
         await visitor.watch("whole", lambda frame: frame.get("data", {}).get("state") == "live")
         assert await asyncio.to_thread(visitor.get, whole) == 200 and "hush" in visitor.seen
         for name in ("prod", "whole"):
@@ -208,10 +208,10 @@ def test_a_file_that_cannot_be_used_starts_nothing(tmp_path: Path) -> None:
     (tmp_path / "z.toml").write_text("[clusters.a]\nzookeeper = 'zk'\ndigest = 'ann:s3cret'")
     command = Command(tmp_path, "serve", "--config", str(tmp_path / "z.toml"))
     try:
-        assert command.process.wait(30 * SCALE) == 2
+        assert command.process.wait(30 * TIMEOUT_SCALE) == 2
         wait_for(
-            "it says why", lambda: f"{tmp_path}/z.toml, [clusters.a], digest: secrets are not allowed" in command.said
+            "it says why", lambda: f"{tmp_path}/z.toml, [clusters.a], digest: secrets are not allowed" in command.output
         )
-        assert "s3cret" not in command.said and not any(tmp_path.glob("serve-*"))
+        assert "s3cret" not in command.output and not any(tmp_path.glob("serve-*"))
     finally:
         command.destroy()

@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 from kazoo.client import KazooClient
 
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.person import Person
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.person import SignedInUser
 from tests.support.stack import ROOT, Stack
 
 ABSENT = [tool for tool in ("bash", "curl", "jq") if shutil.which(tool) is None]
@@ -22,7 +22,7 @@ ABSENT = [tool for tool in ("bash", "curl", "jq") if shutil.which(tool) is None]
 pytestmark = [
     pytest.mark.ensemble,
     pytest.mark.thorough,
-    pytest.mark.timeout(120 * SCALE),
+    pytest.mark.timeout(120 * TIMEOUT_SCALE),
     pytest.mark.skipif(bool(ABSENT), reason=f"not installed: {', '.join(ABSENT)}; .ci/need curl jq installs them"),
 ]
 
@@ -125,14 +125,14 @@ class Shell:
 @pytest.fixture
 def stack(ensemble: RunningEnsemble) -> Iterator[Stack]:
     stack = Stack(ensemble.hosts)
-    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.folder / "kept")
+    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.directory / "kept")
     with stack:
         yield stack
 
 
 @pytest.fixture
 def shell(stack: Stack, tmp_path: Path) -> Iterator[Shell]:
-    operator = Person(stack.links["operator"])  # who is there from their first visit on
+    operator = SignedInUser(stack.links["operator"])  # who is there from their first visit on
 
     def recorded() -> bool:
         status, changes = operator.send("GET", "/api/history?path=/&recursive=true")

@@ -20,8 +20,8 @@ import kubernetes_validate
 import pytest
 import yaml
 
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.person import Person
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.person import SignedInUser
 from zkbridge.launcher.readiness import free_ports
 
 ROOT = Path(__file__).parents[3]
@@ -54,7 +54,7 @@ def folder() -> Iterator[Path]:
 
 @pytest.mark.ensemble
 @pytest.mark.thorough
-@pytest.mark.timeout(600 * SCALE)
+@pytest.mark.timeout(600 * TIMEOUT_SCALE)
 @pytest.mark.skipif(os.getuid() != 0 or sys.platform != "linux", reason="only root can become another user")
 def test_the_container_needs_to_write_only_its_volume(folder: Path, ensemble: RunningEnsemble) -> None:
     source, python, volume, (port,) = folder / "source", folder / "python", folder / "data", free_ports(1)
@@ -100,12 +100,12 @@ def test_the_container_needs_to_write_only_its_volume(folder: Path, ensemble: Ru
         for container in pod["containers"]:
             program, environment = command(container)
             process = subprocess.Popen(program, env=environment)
-            ends.callback(process.wait, 20 * SCALE)
+            ends.callback(process.wait, 20 * TIMEOUT_SCALE)
             ends.callback(process.terminate)
 
         def ready() -> bool:
             try:
-                with urlopen(f"{origin}/readyz", timeout=10 * SCALE) as answer:
+                with urlopen(f"{origin}/readyz", timeout=10 * TIMEOUT_SCALE) as answer:
                     return bool(json.load(answer)["bridges"] == {"prod": "up"})
             except OSError:
                 return False
@@ -113,5 +113,5 @@ def test_the_container_needs_to_write_only_its_volume(folder: Path, ensemble: Ru
         wait_for("the web process is ready and hears the bridge", ready, 60)
         program, environment = command(pod["containers"][1], "links")
         links = subprocess.run(program, env=environment, check=True, capture_output=True, text=True).stdout
-        person = Person(json.loads(links.splitlines()[0])["operator"])
+        person = SignedInUser(json.loads(links.splitlines()[0])["operator"])
         assert person.get("/api/children?path=/")["children"] == ["zookeeper"]

@@ -17,8 +17,8 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
-from tests.support.caller import Caller
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.caller import ApiClient
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.fuzzing import fuzz
 from tests.support.stack import Stack
 from zkbridge.protocol.calls import PERMISSIONS
@@ -59,7 +59,7 @@ FOR_VIEWERS = {
 }
 """What is no change: a job of one's own, which compares, can be cancelled."""
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout((2 * SECONDS + 240) * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout((2 * SECONDS + 240) * TIMEOUT_SCALE)]
 
 
 PLANTED = ("/app/a", "/app/b/c")
@@ -91,13 +91,13 @@ def planted(ensemble: RunningEnsemble) -> Iterator[None]:
 
 
 @pytest.fixture
-def admin(stack: Stack) -> Caller:
-    caller = Caller(stack)
+def admin(stack: Stack) -> ApiClient:
+    caller = ApiClient(stack)
     stack.manage("users", "role", "operator", "admin")
     return caller
 
 
-def of_page(caller: Caller) -> dict[str, str]:
+def of_page(caller: ApiClient) -> dict[str, str]:
     """What a page's requests have."""
     return {"Cookie": caller.cookie, "X-CSRFToken": caller.csrf, "Origin": caller.origin}
 
@@ -111,12 +111,12 @@ def done(answers: Counter[str], operation: str) -> int:
     return sum(answers[f"{operation} {status}"] for status in (200, 201, 202))
 
 
-def operations(admin: Caller) -> set[str]:
+def operations(admin: ApiClient) -> set[str]:
     paths = admin.get("/api/openapi.json")["paths"]
     return {f"{verb.upper()} {path}" for path, verbs in paths.items() for verb in verbs}
 
 
-def ask_as_script(stack: Stack, admin: Caller, folder: Path, every: set[str]) -> None:
+def ask_as_script(stack: Stack, admin: ApiClient, folder: Path, every: set[str]) -> None:
     """With a token that may do everything but make tokens."""
     scopes = [word for name in PERMISSIONS for word in ("--scope", name)]
     token = stack.manage("users", "token", "operator", "--name", "fuzz", *scopes).strip()
@@ -138,15 +138,15 @@ def ask_as_script(stack: Stack, admin: Caller, folder: Path, every: set[str]) ->
         assert not done(answers, operation), f"a token did {operation}"
 
 
-def ask_as_viewer(stack: Stack, admin: Caller, folder: Path, every: set[str]) -> None:
-    headers = of_page(Caller(stack, "viewer"))
+def ask_as_viewer(stack: Stack, admin: ApiClient, folder: Path, every: set[str]) -> None:
+    headers = of_page(ApiClient(stack, "viewer"))
     answers = fuzz(stack.origin, headers, folder, SEED, SECONDS // 3, "--phases", "fuzzing,stateful")
     assert operations_of(answers) == every
     for operation in every - FOR_VIEWERS:
         assert operation.startswith("GET ") or not done(answers, operation), f"a viewer did {operation}"
 
 
-def ask_for_tokens(stack: Stack, admin: Caller, folder: Path, every: set[str]) -> None:
+def ask_for_tokens(stack: Stack, admin: ApiClient, folder: Path, every: set[str]) -> None:
     """As an admin's page, which alone may make them."""
     only = ("--phases", "coverage,fuzzing", "--include-path-regex", "^/api/tokens")
     answers = fuzz(stack.origin, of_page(admin), folder, SEED, SECONDS // 6, *only)
@@ -156,7 +156,7 @@ def ask_for_tokens(stack: Stack, admin: Caller, folder: Path, every: set[str]) -
 
 @pytest.mark.parametrize("ask", [ask_as_viewer, ask_as_script, ask_for_tokens])
 def test_nothing_that_is_asked_breaks_it(
-    stack: Stack, admin: Caller, ensemble: RunningEnsemble, tmp_path: Path, ask: Callable[..., None]
+    stack: Stack, admin: ApiClient, ensemble: RunningEnsemble, tmp_path: Path, ask: Callable[..., None]
 ) -> None:
     web, bridge = stack.process("web").pid, stack.process("bridge").pid
     with planted(ensemble):

@@ -22,19 +22,19 @@ import pytest
 
 from dashboard.core.connections import POOL
 from tests.support import postgres
-from tests.support.ensemble import SCALE, wait_for
-from tests.support.person import Person
-from tests.support.stack import MANAGE, Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
+from tests.support.person import SignedInUser
+from tests.support.stack import MANAGE, LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
 
-pytestmark = pytest.mark.timeout(180 * SCALE)
+pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 
 needs_postgres = pytest.mark.skipif(postgres.find_bin_dir() is None, reason=postgres.NOT_INSTALLED_MESSAGE)
 
 
 def migrate_at_once(stack: Stack) -> None:
     """As three web processes do that are started together."""
-    (stack.folder / "web").mkdir(mode=0o700)
+    (stack.directory / "web").mkdir(mode=0o700)
     command = [*MANAGE, "migrate", "--no-input", "--verbosity", "0"]
     running = [subprocess.Popen(command, env=stack.environment, stderr=subprocess.PIPE, text=True) for _ in range(3)]
     said = [one.communicate()[1] for one in running]
@@ -59,7 +59,7 @@ def stack() -> Iterator[Stack]:
             for line in stack.manage("links", "--base", stack.origin).splitlines():
                 stack.links |= json.loads(line)
             stack.launch_web()
-            wait_for("the web process answers", stack.answers)
+            wait_for("the web process answers", stack.is_responding)
             yield stack
         finally:
             stack.stop()
@@ -77,14 +77,14 @@ def told(stack: Stack, what: str) -> int:
 @needs_postgres
 async def test_many_share_few_connections(stack: Stack) -> None:
     """Requests, jobs that go on after them, and pages."""
-    person = await asyncio.to_thread(Person, stack.links["viewer"])
+    person = await asyncio.to_thread(SignedInUser, stack.links["viewer"])
 
     def begin(_: int) -> int:
         return person.post("/api/jobs/diff", {"left": "/", "right": "/"})[0]
 
     async with contextlib.AsyncExitStack() as ends:
         for _ in range(12):
-            page = await ends.enter_async_context(Page(person, "status"))  # type: ignore[arg-type]
+            page = await ends.enter_async_context(LiveClient(person, "status"))  # type: ignore[arg-type]
             await page.until("it is let in", lambda: page.frames)  # noqa: B023
         with ThreadPoolExecutor(16) as pool:
             assert {*pool.map(begin, range(5))} == {202}
@@ -95,7 +95,7 @@ async def test_many_share_few_connections(stack: Stack) -> None:
 @pytest.mark.thorough
 @needs_postgres
 def test_without_its_database_pages_say_so(stack: Stack) -> None:
-    person, away = Person(stack.links["viewer"]), Path(f"{stack.folder}/away")
+    person, away = SignedInUser(stack.links["viewer"]), Path(f"{stack.directory}/away")
     socket = Path(stack.environment["DATABASE_URL"].partition("host=")[2], ".s.PGSQL.5432")
     told(stack, "pg_terminate_backend(pid)")
     socket.rename(away)
@@ -103,7 +103,7 @@ def test_without_its_database_pages_say_so(stack: Stack) -> None:
         status, answer = person.send("GET", "/api/me")
         assert (status, answer["problem"]["code"]) == (503, "database-unavailable")
         with pytest.raises(HTTPError) as refused:
-            person._opener.open(f"{stack.origin}/", timeout=60 * SCALE)
+            person._opener.open(f"{stack.origin}/", timeout=60 * TIMEOUT_SCALE)
         with refused.value as page:
             assert page.code == 503 and b"The database does not answer." in page.read()
     finally:
@@ -120,7 +120,9 @@ def test_commands_say_in_one_line_why_the_database_cannot_be_used(tmp_path: Path
 
     def said(settings: dict[str, str], *command: str) -> str:
         environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(tmp_path), **settings}
-        done = subprocess.run([*MANAGE, *command], env=environment, capture_output=True, text=True, timeout=60 * SCALE)
+        done = subprocess.run(
+            [*MANAGE, *command], env=environment, capture_output=True, text=True, timeout=60 * TIMEOUT_SCALE
+        )
         assert done.returncode == 1 and len(done.stderr.splitlines()) == 1, done.stderr
         return done.stderr
 
@@ -140,7 +142,7 @@ def test_commands_say_in_one_line_why_the_database_cannot_be_used(tmp_path: Path
 @needs_postgres
 def test_connections_that_the_server_ended_are_no_error(stack: Stack) -> None:
     """As after it was started anew."""
-    person = Person(stack.links["viewer"])
+    person = SignedInUser(stack.links["viewer"])
     assert told(stack, "pg_terminate_backend(pid)") > 0
     assert all(person.get("/api/me") for _ in range(10))
 

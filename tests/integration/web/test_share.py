@@ -18,11 +18,11 @@ from kazoo.security import ACL, Id, Permissions
 
 from tests.integration.history.test_history import recorded, shown_after
 from tests.support.commands import MANAGE
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.person import Person
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.person import SignedInUser
 from tests.support.stack import Stack
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
 HERE = [ACL(Permissions.ALL, Id("ip", "127.0.0.1"))]
 """Zooscope may read it, and so do its pages. But not everybody may."""
@@ -43,7 +43,7 @@ def test_a_file_has_only_what_everybody_may_read(ensemble: RunningEnsemble, tmp_
     assert (Path(__file__).parents[3] / "static/dist/recording.html").exists(), "build the page: 'make test'"
     stack = Stack(ensemble.hosts)
     stack.environment |= {
-        "ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept"),
+        "ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept"),
         "ZOOSCOPE_LEARNER": "plain",
         "ZOOSCOPE_REDACTED": "/redacted",
     }
@@ -53,8 +53,8 @@ def test_a_file_has_only_what_everybody_may_read(ensemble: RunningEnsemble, tmp_
             for path in ("/closed", f"/closed/{HUSH}", "/was-closed", "/now-closed", "/redacted"):
                 client.create(path, KEY, acl=ANYONE if path in ("/now-closed", "/redacted") else HERE)
             stack.start()
-            operator = Person(stack.links["operator"])
-            wait_for("the history has the tree", lambda: recorded(operator, f"/closed/{HUSH}"), 60 * SCALE)
+            operator = SignedInUser(stack.links["operator"])
+            wait_for("the history has the tree", lambda: recorded(operator, f"/closed/{HUSH}"), 60 * TIMEOUT_SCALE)
             time.sleep(1.5)  # until the recording has a value of each topic, which is where a file begins
             begin = time.time() * 1000
             client.create("/app/new", b"seen by all")
@@ -64,10 +64,10 @@ def test_a_file_has_only_what_everybody_may_read(ensemble: RunningEnsemble, tmp_
             client.delete(f"/gone-{HUSH}")
             client.set_acls("/was-closed", ANYONE)
             client.set_acls("/now-closed", HERE)
-            wait_for("all is recorded", lambda: recorded(operator, "/app/new"), 60 * SCALE)
+            wait_for("all is recorded", lambda: recorded(operator, "/app/new"), 60 * TIMEOUT_SCALE)
             at = f"/api/recording?at={time.time() * 1000}"
-            wait_for("pages show the group", lambda: HUSH.encode() in operator.raw(at), 60 * SCALE)
-            file = operator.raw(f"/api/recording/file?from={begin}&to={time.time() * 1000}").decode()
+            wait_for("pages show the group", lambda: HUSH.encode() in operator.get_bytes(at), 60 * TIMEOUT_SCALE)
+            file = operator.get_bytes(f"/api/recording/file?from={begin}&to={time.time() * 1000}").decode()
     finally:
         stack.stop()
     text = unpacked(file)
@@ -79,15 +79,17 @@ def test_a_file_has_only_what_everybody_may_read(ensemble: RunningEnsemble, tmp_
     (tmp_path / "lesson.html").write_text(file)
     (tmp_path / "other.html").write_text("<html></html>")
     command = [sys.executable, str(MANAGE), "replay"]
-    wrong = subprocess.run([*command, tmp_path / "other.html"], capture_output=True, text=True, timeout=60 * SCALE)
+    wrong = subprocess.run(
+        [*command, tmp_path / "other.html"], capture_output=True, text=True, timeout=60 * TIMEOUT_SCALE
+    )
     assert wrong.returncode and "other.html: The file is not a Zooscope recording." in wrong.stderr
     replay = subprocess.Popen([*command, tmp_path / "lesson.html"], stdout=subprocess.PIPE, text=True)
     try:
         assert replay.stdout is not None
-        with urlopen(replay.stdout.readline().strip(), timeout=30 * SCALE) as answer:
+        with urlopen(replay.stdout.readline().strip(), timeout=30 * TIMEOUT_SCALE) as answer:
             assert unpacked(answer.read().decode()) == text
         replay.send_signal(signal.SIGINT)
-        assert replay.wait(30 * SCALE) == 0
+        assert replay.wait(30 * TIMEOUT_SCALE) == 0
     finally:
         replay.kill()
         replay.wait()
@@ -96,7 +98,7 @@ def test_a_file_has_only_what_everybody_may_read(ensemble: RunningEnsemble, tmp_
 @pytest.mark.parametrize("learner", ["", pytest.param("plain", marks=pytest.mark.thorough)], ids=["watches", "learner"])
 def test_file_excludes_everything_derived_from_protected_znodes(ensemble: RunningEnsemble, learner: str) -> None:
     stack = Stack(ensemble.hosts)
-    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.folder / "history")
+    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.directory / "history")
     if learner:
         stack.environment["ZOOSCOPE_LEARNER"] = learner
     root = f"/export-{learner}"
@@ -112,7 +114,9 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
             def wait_until_recorded(*texts: str) -> None:
                 url = f"/api/recording?at={time.time() * 1000 + 60_000}"
                 wait_for(
-                    f"{texts} are recorded", lambda: all(t.encode() in operator.raw(url) for t in texts), 60 * SCALE
+                    f"{texts} are recorded",
+                    lambda: all(t.encode() in operator.get_bytes(url) for t in texts),
+                    60 * TIMEOUT_SCALE,
                 )
 
             first.create(root)
@@ -122,9 +126,9 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
             first.create(deleted_later, KEY)
             register(first, public_group, "public-member", ANYONE)
             stack.start()
-            operator = Person(stack.links["operator"])
-            wait_for("the baseline is recorded", lambda: recorded(operator, deleted_later), 60 * SCALE)
-            wait_for("recording has started", lambda: shown_after(operator, 0), 60 * SCALE)
+            operator = SignedInUser(stack.links["operator"])
+            wait_for("the baseline is recorded", lambda: recorded(operator, deleted_later), 60 * TIMEOUT_SCALE)
+            wait_for("recording has started", lambda: shown_after(operator, 0), 60 * TIMEOUT_SCALE)
             wait_until_recorded("public-member")
             begin = time.time() * 1000
             register(second, protected_group, f"{HUSH}-protected", ANYONE)
@@ -135,10 +139,10 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
             third.set_acls(member, HERE)
             third.delete(member)
             end = time.time() * 1000 + 1_500
-            wait_for("the deletion is recorded", lambda: shown_after(operator, end), 60 * SCALE)
+            wait_for("the deletion is recorded", lambda: shown_after(operator, end), 60 * TIMEOUT_SCALE)
             first.set_acls(deleted_later, HERE)
             first.delete(deleted_later)
-            text = unpacked(operator.raw(f"/api/recording/file?from={begin}&to={end}").decode())
+            text = unpacked(operator.get_bytes(f"/api/recording/file?from={begin}&to={end}").decode())
             first.delete(root, recursive=True)
     finally:
         stack.stop()

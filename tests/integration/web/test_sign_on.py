@@ -17,10 +17,10 @@ import pytest_asyncio
 from aiohttp import ClientSession, CookieJar, encode_basic_auth, web
 
 from tests.browser.nginx import Nginx
-from tests.support.ensemble import SCALE, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from tests.support.stack import ROOT, Stack
 
-pytestmark = [pytest.mark.timeout(90 * SCALE), pytest.mark.asyncio(loop_scope="module")]
+pytestmark = [pytest.mark.timeout(90 * TIMEOUT_SCALE), pytest.mark.asyncio(loop_scope="module")]
 
 
 SECRET = "known to both"  # noqa: S105
@@ -100,7 +100,7 @@ async def site(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Site]:
     try:
         stack.manage("migrate")
         stack.launch_web()
-        wait_for("the web process answers", stack.answers)
+        wait_for("the web process answers", stack.is_responding)
         yield Site(provider, stack)
     finally:
         stack.stop()

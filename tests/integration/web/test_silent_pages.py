@@ -18,9 +18,9 @@ from dashboard.live.open_page import MAX_UNACKED_BYTES
 from tests.benchmarks.crowd import Page as Plain
 from tests.live.support import FakeBridge, until
 from tests.support import latency_targets
-from tests.support.ensemble import SCALE
-from tests.support.patience import SECONDS
-from tests.support.stack import Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.patience import SHORT_ACK_TIMEOUT_SECONDS
+from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.frames import Delta, Snapshot
 
 SILENT = 20
@@ -43,7 +43,7 @@ def stack() -> Iterator[Stack]:
 @pytest_asyncio.fixture
 async def bridge(stack: Stack) -> AsyncIterator[FakeBridge]:
     """Sends each topic 20 times a second, with the moment in it."""
-    bridge = FakeBridge(stack.folder / "bridge.sock")
+    bridge = FakeBridge(stack.directory / "bridge.sock")
     await bridge.start()
     feeding = asyncio.create_task(feed(bridge))
     yield bridge
@@ -65,11 +65,11 @@ async def feed(bridge: FakeBridge) -> None:
         await asyncio.sleep(EVERY)
 
 
-def ages(page: Page) -> list[float]:
+def ages(page: LiveClient) -> list[float]:
     """Of the deltas, in seconds."""
     return [
         at - frame["patch"]["sent"]
-        for at, frame in zip(page.arrived, page.frames, strict=True)
+        for at, frame in zip(page.arrival_times, page.frames, strict=True)
         if frame["type"] == "delta"
     ]
 
@@ -77,7 +77,7 @@ def ages(page: Page) -> list[float]:
 def open_plain(stack: Stack) -> Plain:
     """A page that reads no more than its first snapshots."""
     page = Plain(stack.origin, stack.cookie, buffer=4_096)
-    page.socket.settimeout(10 * SCALE)
+    page.socket.settimeout(10 * TIMEOUT_SCALE)
     first = 0
     while first < len(TOPICS):
         first += sum(b'"type":"snapshot"' in payload[:30] for payload in page.read(TOPICS))
@@ -91,7 +91,7 @@ def sockets(web: psutil.Process) -> int:
 @pytest.mark.thorough
 async def test_twenty_pages_that_stop_reading(stack: Stack, bridge: FakeBridge) -> None:
     web = psutil.Process(stack.process("web").pid)
-    async with Page(stack, *TOPICS) as reading:
+    async with LiveClient(stack, *TOPICS) as reading:
         await reading.until("it reads", lambda: len(ages(reading)) > 40)
         lean, alone = web.memory_info().rss, sockets(web)
         silent = [await asyncio.to_thread(open_plain, stack) for _ in range(SILENT)]
@@ -103,10 +103,10 @@ async def test_twenty_pages_that_stop_reading(stack: Stack, bridge: FakeBridge) 
         back = silent.pop()
         frames = await asyncio.to_thread(come_back, back)
         await reading.until("the others are closed", lambda: sockets(web) == alone + 1, 30)
-        assert time.monotonic() - opened >= SECONDS
+        assert time.monotonic() - opened >= SHORT_ACK_TIMEOUT_SECONDS
         back.socket.close()
         latency_targets.assert_within("a frame's age beside twenty pages that do not read", max(ages(reading)), 1.0)
-        seqs = [frame["seq"] for frame in reading.of("delta") if frame["topic"] == "status"]
+        seqs = [frame["seq"] for frame in reading.frames_of_type("delta") if frame["topic"] == "status"]
         assert seqs == list(range(seqs[0], seqs[0] + len(seqs)))
     for page in silent:
         page.socket.close()
@@ -124,8 +124,8 @@ async def test_twenty_pages_that_stop_reading(stack: Stack, bridge: FakeBridge) 
 def come_back(page: Plain) -> list[dict[str, Any]]:
     """Read what had been waiting, acknowledge as a page does, and go on until deltas follow a snapshot."""
     frames: list[dict[str, Any]] = []
-    deadline = time.monotonic() + 10 * SCALE
-    page.socket.settimeout(1 * SCALE)
+    deadline = time.monotonic() + 10 * TIMEOUT_SCALE
+    page.socket.settimeout(1 * TIMEOUT_SCALE)
     while kinds(frames).count("snapshot") < len(TOPICS) or kinds(frames)[-8:] != ["delta"] * 8:
         assert time.monotonic() < deadline, kinds(frames)
         with contextlib.suppress(socket.timeout):

@@ -16,10 +16,10 @@ from collections.abc import Iterator
 import pytest
 
 from tests.support import latency_targets
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.stack import ROOT, Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.stack import ROOT, LiveClient, Stack
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 CHILDREN = "children?path=%2F"
 
@@ -31,12 +31,12 @@ def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
         yield stack
 
 
-async def live(page: Page) -> None:
+async def live(page: LiveClient) -> None:
     await page.until("the bridge is live", lambda: page.values.get("status", {}).get("state") == "live", 40)
 
 
 async def test_changes_are_pushed_and_frames_alone_rebuild_the_tree(stack: Stack, ensemble: RunningEnsemble) -> None:
-    async with Page(stack, "status", CHILDREN, "znode?path=%2Fa") as page:
+    async with LiveClient(stack, "status", CHILDREN, "znode?path=%2Fa") as page:
         await live(page)
         await page.until("the tree", lambda: CHILDREN in page.values)
         with ensemble.client() as client:
@@ -57,7 +57,7 @@ async def test_changes_are_pushed_and_frames_alone_rebuild_the_tree(stack: Stack
 
 @pytest.mark.thorough
 async def test_the_time_from_commit_to_page(stack: Stack, ensemble: RunningEnsemble) -> None:
-    async with Page(stack, "status", CHILDREN) as page:
+    async with LiveClient(stack, "status", CHILDREN) as page:
         await live(page)
         await page.until("the tree", lambda: CHILDREN in page.values)
         took = []
@@ -69,7 +69,7 @@ async def test_the_time_from_commit_to_page(stack: Stack, ensemble: RunningEnsem
                 await page.until("it is on the page", lambda name=name: name in page.values[CHILDREN]["rows"])
                 at = next(
                     at
-                    for at, frame in zip(page.arrived, page.frames, strict=True)
+                    for at, frame in zip(page.arrival_times, page.frames, strict=True)
                     if name in (frame.get("patch") or {}).get("rows", {})
                 )
                 took.append(max(0.0, at - committed) * 1000)
@@ -80,46 +80,46 @@ async def test_the_time_from_commit_to_page(stack: Stack, ensemble: RunningEnsem
 
 
 async def test_a_killed_bridge_is_told_and_snapshots_come_again(stack: Stack, ensemble: RunningEnsemble) -> None:
-    async with Page(stack, "status", CHILDREN) as page:
+    async with LiveClient(stack, "status", CHILDREN) as page:
         await live(page)
-        run = page.of("hello")[-1]["run"]
+        run = page.frames_of_type("hello")[-1]["run"]
         await page.until("the tree", lambda: CHILDREN in page.values)
         stack.process("bridge").kill()
-        await page.until("told", lambda: page.bridge() == "down", 2)
+        await page.until("told", lambda: page.bridge_state() == "down", 2)
         with ensemble.client() as client:
             await asyncio.to_thread(client.create, "/meanwhile", b"")
-        before = len(page.of("snapshot"))
+        before = len(page.frames_of_type("snapshot"))
         stack.launch_bridge()
         await page.until("what happened meanwhile", lambda: "meanwhile" in page.values[CHILDREN]["order"])
         await live(page)
-        assert page.bridge() == "up" and len(page.of("snapshot")) > before
-        assert page.of("hello")[-1]["run"] not in (run, "")
+        assert page.bridge_state() == "up" and len(page.frames_of_type("snapshot")) > before
+        assert page.frames_of_type("hello")[-1]["run"] not in (run, "")
 
 
 async def test_a_stopped_bridge_is_silent_within_five_seconds(stack: Stack) -> None:
-    async with Page(stack, "status") as page:
+    async with LiveClient(stack, "status") as page:
         await live(page)
         stack.process("bridge").send_signal(signal.SIGSTOP)
         began = time.monotonic()
-        await page.until("told", lambda: page.bridge() == "unresponsive", 5)
+        await page.until("told", lambda: page.bridge_state() == "unresponsive", 5)
         latency_targets.assert_within("SIGSTOP of the bridge, until pages are told", time.monotonic() - began, 5.0)
         stack.process("bridge").send_signal(signal.SIGCONT)
-        await page.until("up again", lambda: page.bridge() == "up", 5)
+        await page.until("up again", lambda: page.bridge_state() == "up", 5)
 
 
 async def test_a_killed_web_process_lets_pages_come_back(stack: Stack) -> None:
-    pages = [Page(stack, "status", CHILDREN) for _ in range(20)]
+    pages = [LiveClient(stack, "status", CHILDREN) for _ in range(20)]
     for page in pages:
         await page.__aenter__()
     for page in pages:
         await live(page)
     stack.process("web").kill()
     for page in pages:
-        await page.until("its socket broke", lambda page=page: page.closed is not None, 5)
+        await page.until("its socket broke", lambda page=page: page.close_code is not None, 5)
         await page.__aexit__()
     stack.launch_web()
-    await asyncio.to_thread(wait_for, "the web process answers", stack.answers)
-    for again in [Page(stack, "status", CHILDREN) for _ in range(20)]:
+    await asyncio.to_thread(wait_for, "the web process answers", stack.is_responding)
+    for again in [LiveClient(stack, "status", CHILDREN) for _ in range(20)]:
         async with again:
             await live(again)
             await again.until("the tree", lambda again=again: CHILDREN in again.values)
@@ -131,9 +131,9 @@ async def test_pages_that_come_before_the_bridge(stack: Stack) -> None:
         stack.process(name).kill()
         stack.process(name).wait()
     stack.launch_web()
-    await asyncio.to_thread(wait_for, "the web process answers", stack.answers)
-    async with Page(stack, "status") as page:
-        await page.until("told", lambda: page.bridge() == "down", 5)
+    await asyncio.to_thread(wait_for, "the web process answers", stack.is_responding)
+    async with LiveClient(stack, "status") as page:
+        await page.until("told", lambda: page.bridge_state() == "down", 5)
         stack.launch_bridge()
         await live(page)
 
@@ -147,7 +147,7 @@ def test_sigterm_ends_a_bridge_within_a_second_and_its_session_with_it(stack: St
         bridge.send_signal(number)
         assert bridge.wait(10) == 0
         latency_targets.assert_within("SIGTERM or SIGINT, until the bridge has ended", time.monotonic() - began, 1.5)
-        assert not (stack.folder / "bridge.sock").exists()
+        assert not (stack.directory / "bridge.sock").exists()
         before = stack.log("bridge").count("live on")
         bridge = stack.launch_bridge()
         wait_for("it is live again", lambda before=before: stack.log("bridge").count("live on") > before)  # type: ignore[misc]
@@ -155,7 +155,7 @@ def test_sigterm_ends_a_bridge_within_a_second_and_its_session_with_it(stack: St
 
 def test_the_client_in_the_document(stack: Stack) -> None:
     document = (ROOT / "docs/reference/protocol.md").read_text()
-    client = stack.folder / "client.py"
+    client = stack.directory / "client.py"
     client.write_text(re.search(r"```python\n(.*?)```", document, re.DOTALL).group(1))  # type: ignore[union-attr]
     process = subprocess.Popen([sys.executable, str(client), stack.links["viewer"], "status"], stdout=subprocess.PIPE)
     try:
@@ -170,7 +170,7 @@ def test_the_client_in_the_document(stack: Stack) -> None:
 
 
 def test_a_second_bridge_on_the_same_socket_is_refused_in_words(stack: Stack) -> None:
-    wait_for("the bridge listens", lambda: (stack.folder / "bridge.sock").exists())
+    wait_for("the bridge listens", lambda: (stack.directory / "bridge.sock").exists())
     first = stack.process("bridge")
     second = stack.launch_bridge()
     assert second.wait(20) == 1

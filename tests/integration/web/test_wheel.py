@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE
-from tests.support.person import Person
+from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.person import SignedInUser
 from zkbridge.launcher.readiness import free_ports
 
 ROOT = Path(__file__).parents[3]
@@ -24,7 +24,7 @@ def files(folder: Path) -> list[Path]:
 
 @pytest.mark.ensemble
 @pytest.mark.thorough
-@pytest.mark.timeout(300 * SCALE)
+@pytest.mark.timeout(300 * TIMEOUT_SCALE)
 def test_an_installed_demo_needs_no_checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
     def run(*command: object) -> None:
@@ -61,7 +61,7 @@ def test_an_installed_demo_needs_no_checkout(tmp_path: Path, monkeypatch: pytest
     )
     try:
         demo.wait_until_ready()
-        person = Person(demo.link("Operator"))
+        person = SignedInUser(demo.link("Operator"))
         assert person.get("/api/me")["role"] == "operator"
         for path in ("/static/mark.svg", "/static/swagger/swagger-ui-bundle.js", "/static/api_docs.json"):
             with urllib.request.urlopen(person.origin + path) as response:

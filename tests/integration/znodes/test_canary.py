@@ -18,8 +18,8 @@ import pytest
 from kazoo.security import make_digest_acl
 
 from tests.support import canary
-from tests.support.ensemble import BOB, LOCKED, SCALE, RunningEnsemble, connected, wait_for
-from tests.support.person import Person
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
+from tests.support.person import SignedInUser
 from tests.support.stack import Stack
 from zkbridge.protocol.calls import PERMISSIONS
 
@@ -68,7 +68,7 @@ AREAS = (
 )
 
 ACL_MARKER = PROTECTED.marker("acl")
-MARKED_ACL = [*LOCKED, make_digest_acl(ACL_MARKER, "password", all=True)]
+MARKED_ACL = [*BOB_ONLY_ACL, make_digest_acl(ACL_MARKER, "password", all=True)]
 MARKER_TITLES = {area.marker(kind): f"{kind} in {area.root}" for area in AREAS for kind in (*EVERYTHING, "acl")}
 
 NEVER_SUCCEEDS = {"/api/phones", "/api/sessions/{id}", "/audit", "/", "/api/tokens"}
@@ -82,13 +82,13 @@ class Deployment:
         self.stack = stack
         self.history = history
         self.proxy_address = proxy_address
-        self.user = Person(stack.links["operator"])
+        self.user = SignedInUser(stack.links["operator"])
         stack.manage("users", "role", "operator", "admin")
         scopes = [word for scope in PERMISSIONS for word in ("--scope", scope)]
         self.token = stack.manage("users", "token", "operator", "--name", "canary", *scopes).strip()
         self.clients = {area: cleanup.enter_context(connected(proxy_address)) for area in AREAS}
         for client in self.clients.values():
-            client.add_auth("digest", BOB)
+            client.add_auth("digest", BOB_CREDENTIALS)
         self.timestamps_ms: list[int] = []
         self.job_ids: list[str] = []
         self.audit_rows: list[int] = []
@@ -100,8 +100,8 @@ class Deployment:
         stack.process("web").kill()
         stack.process("web").wait()
         stack.launch_web()
-        stack.launch_bridge("", "--trace", self.proxy_address, str(stack.folder / "proxy.sock"))
-        wait_for("the web process answers", stack.answers)
+        stack.launch_bridge("", "--trace", self.proxy_address, str(stack.directory / "proxy.sock"))
+        wait_for("the web process answers", stack.is_responding)
         self.wait_until_recorded()
 
     def stop_bridge(self) -> None:
@@ -190,7 +190,7 @@ def deployment(request: pytest.FixtureRequest, ensemble: RunningEnsemble, tmp_pa
         stack.start(bridge=False)
         listener = cleanup.enter_context(socket.create_server(("127.0.0.1", 0)))
         command = [sys.executable, "-m", "zkbridge.tracing.proxy", "--fd", str(listener.fileno())]
-        command += ["--zookeeper", ensemble.hosts, "--socket", str(stack.folder / "proxy.sock")]
+        command += ["--zookeeper", ensemble.hosts, "--socket", str(stack.directory / "proxy.sock")]
         proxy = cleanup.enter_context(subprocess.Popen(command, pass_fds=[listener.fileno()]))
         cleanup.callback(proxy.terminate)
         yield Deployment(stack, f"127.0.0.1:{listener.getsockname()[1]}", tmp_path / "history", cleanup)
@@ -221,7 +221,7 @@ def assert_readable(area: Area, outputs: canary.Outputs) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.ensemble
-@pytest.mark.timeout(300 * SCALE)
+@pytest.mark.timeout(300 * TIMEOUT_SCALE)
 async def test_restricted_markers_appear_nowhere(deployment: Deployment) -> None:
     clients = deployment.clients
     for area in AREAS:

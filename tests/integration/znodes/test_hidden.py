@@ -10,13 +10,13 @@ from urllib.request import Request, urlopen
 
 import pytest
 
-from tests.support.ensemble import SCALE, RunningEnsemble
-from tests.support.person import Person
-from tests.support.stack import Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
+from tests.support.person import SignedInUser
+from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.calls import PERMISSIONS
 from zkbridge.protocol.topics import format_topic
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 HUSH, KEY = "hush7", "opensesame"
 """In every name, and every datum, that is hidden; in every datum that is redacted."""
@@ -62,7 +62,7 @@ def ask(stack: Stack, token: str, address: str) -> tuple[int, str]:
 
 async def test_what_is_hidden_or_redacted_reaches_nobody(stack: Stack, ensemble: RunningEnsemble) -> None:
     """Not even somebody who may do everything."""
-    admin = Person(stack.links["operator"])
+    admin = SignedInUser(stack.links["operator"])
     stack.manage("users", "role", "operator", "admin")
     scopes = [word for name in PERMISSIONS for word in ("--scope", name)]
     token = stack.manage("users", "token", "operator", "--name", "a", *scopes).strip()
@@ -76,7 +76,7 @@ async def test_what_is_hidden_or_redacted_reaches_nobody(stack: Stack, ensemble:
             client.create(f"/app/{HUSH}", HUSH.encode())
 
         await asyncio.to_thread(at_first)
-        async with Page(admin, *TOPICS) as page:  # type: ignore[arg-type]
+        async with LiveClient(admin, *TOPICS) as page:  # type: ignore[arg-type]
             await page.until("live", lambda: page.values.get("status", {}).get("state") == "live", 40)
             await page.until("all topics", lambda: all(topic in page.values for topic in TOPICS))
             shown = page.values["status"]["znodes"]

@@ -10,7 +10,7 @@ import pytest_asyncio
 from kazoo.client import KazooClient
 from kazoo.security import ACL, make_acl, make_digest_acl
 
-from tests.support.ensemble import BOB, RunningEnsemble
+from tests.support.ensemble import BOB_CREDENTIALS, RunningEnsemble
 from tests.support.mirroring import clock, mirroring
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.editing import AclEntry, IdentityChild, IdentityReadResult, make_digest_id
@@ -53,7 +53,7 @@ def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
 
 def only(*entries: ACL) -> list[ACL]:
     """These, and who clears the tree after the test."""
-    return [*entries, make_digest_acl(*BOB.split(":"), all=True)]
+    return [*entries, make_digest_acl(*BOB_CREDENTIALS.split(":"), all=True)]
 
 
 def eve(**perms: bool) -> ACL:
@@ -114,7 +114,7 @@ async def test_what_is_hidden_stays_hidden(look: Look, client: KazooClient) -> N
 
 async def test_each_look_ends_its_session(look: Look, client: KazooClient, ensemble: RunningEnsemble) -> None:
     def sessions() -> int:
-        return ensemble.ask("cons").count("sid=")
+        return ensemble.four_letter_word("cons").count("sid=")
 
     for number in range(MAX_LISTED_CHILDREN + 3):
         client.create(f"/many/{number:04d}", makepath=True)

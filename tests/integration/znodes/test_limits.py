@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.caller import Caller
-from tests.support.ensemble import SCALE, RunningEnsemble
+from tests.support.caller import ApiClient
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.mirroring import clock, mirroring
 from tests.support.stack import Stack
 from zkbridge.protocol.base import CommandError
@@ -18,16 +18,16 @@ from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.limits import takes
 from zkbridge.zookeeper.requests import Make
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 LARGE = b'\xff"' * 1_500_000
 
 
 async def test_a_server_tells_how_long_a_request_it_takes(ensemble: RunningEnsemble) -> None:
     port = ensemble.plan.ports[0].client
-    assert await takes("127.0.0.1", port, 1_048_575, 10 * SCALE) is True
-    assert await takes("127.0.0.1", port, 1_048_576, 10 * SCALE) is False
-    assert await takes("127.0.0.1", 1, 100, 10 * SCALE) is None
+    assert await takes("127.0.0.1", port, 1_048_575, 10 * TIMEOUT_SCALE) is True
+    assert await takes("127.0.0.1", port, 1_048_576, 10 * TIMEOUT_SCALE) is False
+    assert await takes("127.0.0.1", 1, 100, 10 * TIMEOUT_SCALE) is None
 
 
 async def test_what_one_server_would_not_take_is_not_sent_to_any(
@@ -60,19 +60,19 @@ def test_large_znodes_are_kept_and_moved_where_servers_take_them(
         client.create("/app", b"top")
         client.create("/app/large", LARGE)
         with Stack(roomy.hosts) as stack:
-            caller = Caller(stack)
-            caller.save("/app", file)
+            caller = ApiClient(stack)
+            caller.download("/app", file)
             for address, body in (
                 ("/api/jobs/copy", {"path": "/app", "to": "/copied"}),
                 ("/api/jobs/move", {"path": "/app", "to": "/moved", "confirm": "/app"}),
             ):
-                assert caller.finished(caller.post(address, body))["state"] == "done"
-            assert caller.finished(caller.send("/api/jobs/import", file, path="/app"))["state"] == "done"
+                assert caller.wait_for_job(caller.post(address, body))["state"] == "done"
+            assert caller.wait_for_job(caller.upload("/api/jobs/import", file, path="/app"))["state"] == "done"
             for path in ("/copied/large", "/moved/large", "/app/large"):
                 assert client.get(path)[0] == LARGE
     with Stack(ensemble.hosts) as small:
-        caller = Caller(small)
-        job = caller.finished(caller.send("/api/jobs/import", file, path="/app"))
+        caller = ApiClient(small)
+        job = caller.wait_for_job(caller.upload("/api/jobs/import", file, path="/app"))
         assert job["problem"]["code"] == "too-large" and "/app/large" in job["problem"]["message"], job
         with ensemble.client() as client:
             assert client.exists("/app") is None

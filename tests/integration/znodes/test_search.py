@@ -8,21 +8,21 @@ from typing import Any
 import pytest
 
 from dashboard.live.hub import MAX_USER_SEARCHES
-from tests.support.ensemble import SCALE, RunningEnsemble
-from tests.support.stack import Page, Stack
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
+from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.topics import format_topic
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 
-async def search(page: Page, **parameters: str) -> str:
+async def search(page: LiveClient, **parameters: str) -> str:
     """Ask for a search; the topic's name."""
     topic = format_topic("search", **{name.removesuffix("_"): value for name, value in parameters.items()})
-    await page.say({"op": "subscribe", "topic": topic})
+    await page.send({"op": "subscribe", "topic": topic})
     return topic
 
 
-async def ended(page: Page, topic: str) -> dict[str, Any]:
+async def ended(page: LiveClient, topic: str) -> dict[str, Any]:
     await page.until("the search is done", lambda: page.values.get(topic, {}).get("done"))
     value: dict[str, Any] = page.values[topic]
     return value
@@ -35,7 +35,7 @@ def shown(value: dict[str, Any]) -> list[str]:
 async def test_searches_by_path_and_data_stay_live(stack: Stack, ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         await asyncio.to_thread(fill, client)
-        async with Page(stack, "status") as page:
+        async with LiveClient(stack, "status") as page:
             await page.until("live", lambda: page.values.get("status", {}).get("state") == "live", 40)
             await page.until("all is read", lambda: page.values["status"].get("znodes", 0) > 600)
             topic = await search(page, q="lock-00")
@@ -50,7 +50,7 @@ async def test_searches_by_path_and_data_stay_live(stack: Stack, ensemble: Runni
             await asyncio.to_thread(client.create, "/locks/block-00", b"", ephemeral=True)
             await page.until("one more", lambda: "/locks/block-00" in shown(page.values[topic]))
             assert [hit["kind"] for hit in page.values[topic]["hits"].values()].count("ephemeral") == 1
-            await page.say({"op": "unsubscribe", "topic": topic})
+            await page.send({"op": "unsubscribe", "topic": topic})
 
             by_data = await search(page, q="owner-7 ", in_="data")
             value = await ended(page, by_data)
@@ -66,17 +66,17 @@ async def test_searches_by_path_and_data_stay_live(stack: Stack, ensemble: Runni
 
 
 async def test_a_bad_query_ends_its_topic_and_says_why(stack: Stack) -> None:
-    async with Page(stack, "status") as page:
+    async with LiveClient(stack, "status") as page:
         await page.until("live", lambda: page.values.get("status", {}).get("state") == "live", 40)
         topic = await search(page, q="(a", mode="regex")
-        await page.until("refused", lambda: page.of("error"))
-        (trouble,) = page.of("error")
+        await page.until("refused", lambda: page.frames_of_type("error"))
+        (trouble,) = page.frames_of_type("error")
         assert trouble["topic"] == topic and trouble["problem"]["code"] == "bad-query"
         assert "missing ): (a" in trouble["problem"]["message"]
         for n in range(MAX_USER_SEARCHES + 1):
             await search(page, q=f"a{n}")
-        await page.until("one too many is refused", lambda: len(page.of("error")) == 2)
-        assert page.of("error")[1]["problem"]["code"] == "too-many"
+        await page.until("one too many is refused", lambda: len(page.frames_of_type("error")) == 2)
+        assert page.frames_of_type("error")[1]["problem"]["code"] == "too-many"
 
 
 def fill(client: Any) -> None:

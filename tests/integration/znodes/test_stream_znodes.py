@@ -14,12 +14,12 @@ import pytest
 import pytest_asyncio
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
-from tests.support.person import Person
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.person import SignedInUser
 from tests.support.proxy import Proxy, proxied
 from tests.support.stack import Stack
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 HOSTILE = [
     "<img src=x onerror=alert(1)>",
@@ -47,21 +47,21 @@ HOSTILE = [
 """Data, and names of znodes: with another stroke in place of '/', and without what ZooKeeper takes in none."""
 
 
-def started(hosts: str) -> Iterator[tuple[Stack, Person]]:
+def started(hosts: str) -> Iterator[tuple[Stack, SignedInUser]]:
     with Stack(hosts) as stack:
-        person = Person(stack.links["operator"])
+        person = SignedInUser(stack.links["operator"])
         wait_for("the bridge is live", lambda: person.send("GET", "/api/znodes?path=/")[0] == 200)
         yield stack, person
 
 
 @pytest.fixture(scope="module")
-def shared(shared_ensemble: RunningEnsemble) -> Iterator[tuple[Stack, Person]]:
+def shared(shared_ensemble: RunningEnsemble) -> Iterator[tuple[Stack, SignedInUser]]:
     """For tests that break nothing."""
     yield from started(shared_ensemble.hosts)
 
 
 @pytest.fixture
-def person(shared: tuple[Stack, Person], ensemble: RunningEnsemble) -> Person:
+def person(shared: tuple[Stack, SignedInUser], ensemble: RunningEnsemble) -> SignedInUser:
     return shared[1]
 
 
@@ -73,7 +73,7 @@ def text(value: str) -> dict[str, str]:
     return {"encoding": "text", "value": value}
 
 
-def test_a_znode_from_its_creation_to_its_end(person: Person, ensemble: RunningEnsemble) -> None:
+def test_a_znode_from_its_creation_to_its_end(person: SignedInUser, ensemble: RunningEnsemble) -> None:
     status, made = person.send("POST", "/api/znodes", {"path": "/a/b", "data": text("1"), "parents": True})
     assert (status, made["path"], made["created_parents"]) == (201, "/a/b", ["/a"])
     status, read = person.send("GET", at("/a/b"))
@@ -103,7 +103,7 @@ def test_a_znode_from_its_creation_to_its_end(person: Person, ensemble: RunningE
     assert person.send("GET", at("/a/b"))[1]["exists"] is False
 
 
-def test_a_conflict_shows_what_is_there_now(person: Person, ensemble: RunningEnsemble) -> None:
+def test_a_conflict_shows_what_is_there_now(person: SignedInUser, ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/a", b"1")
         client.set("/a", b"theirs")
@@ -112,7 +112,7 @@ def test_a_conflict_shows_what_is_there_now(person: Person, ensemble: RunningEns
     assert base64.b64decode(answer["now"]["data"]) == b"theirs" and answer["now"]["version"] == 1
 
 
-def test_names_and_data_of_strangers_come_back_as_they_are(person: Person, ensemble: RunningEnsemble) -> None:
+def test_names_and_data_of_strangers_come_back_as_they_are(person: SignedInUser, ensemble: RunningEnsemble) -> None:
     names = {word.replace("/", "⁄").replace("😀", ""): word for word in HOSTILE}
     person.send("POST", "/api/znodes", {"path": "/x"})
     for name, word in names.items():
@@ -120,7 +120,7 @@ def test_names_and_data_of_strangers_come_back_as_they_are(person: Person, ensem
         status, made = person.send("POST", "/api/znodes", {"path": path, "data": text(word)})
         assert (status, made.get("path")) == (201, path), made
         assert person.send("GET", at(path))[1]["path"] == path
-        assert person.raw(at(path, "/api/data")) == word.encode()
+        assert person.get_bytes(at(path, "/api/data")) == word.encode()
     with ensemble.client() as client:
         client.sync("/")
         assert set(client.get_children("/x")) == set(names)
@@ -131,18 +131,18 @@ def test_names_and_data_of_strangers_come_back_as_they_are(person: Person, ensem
         assert client.get_children("/x") == []
 
 
-def test_every_byte_comes_back_up_to_a_megabyte(person: Person) -> None:
+def test_every_byte_comes_back_up_to_a_megabyte(person: SignedInUser) -> None:
     data = bytes(range(256)) * 4_095
     body = {"path": "/a", "data": {"encoding": "base64", "value": base64.b64encode(data).decode()}}
     assert person.send("POST", "/api/znodes", body)[0] == 201
-    assert person.raw(at("/a", "/api/data")) == data
+    assert person.get_bytes(at("/a", "/api/data")) == data
     body["data"] = {"encoding": "hex", "value": "00" * 1_048_575}
     status, answer = person.send("PUT", at("/a"), {"data": body["data"], "version": 0})
     assert (status, answer["problem"]["code"]) == (413, "too-large")
     assert person.send("GET", at("/a"))[1]["stat"]["version"] == 0
 
 
-async def test_a_double_submit_is_applied_once(person: Person, ensemble: RunningEnsemble) -> None:
+async def test_a_double_submit_is_applied_once(person: SignedInUser, ensemble: RunningEnsemble) -> None:
     key = {"X-Request-Id": str(uuid4())}
     body = {"path": "/n-", "sequential": True}
     answers = await asyncio.gather(
@@ -154,8 +154,8 @@ async def test_a_double_submit_is_applied_once(person: Person, ensemble: Running
         assert [name for name in client.get_children("/") if name.startswith("n-")] == [answers[0][1]["path"][1:]]
 
 
-def test_who_may_only_look_changes_nothing(shared: tuple[Stack, Person], person: Person) -> None:
-    viewer = Person(shared[0].links["viewer"])
+def test_who_may_only_look_changes_nothing(shared: tuple[Stack, SignedInUser], person: SignedInUser) -> None:
+    viewer = SignedInUser(shared[0].links["viewer"])
     assert viewer.send("GET", at("/"))[0] == 200
     status, answer = viewer.send("POST", "/api/znodes", {"path": "/a"})
     assert (status, answer["problem"]["code"]) == (403, "not-permitted")
@@ -167,7 +167,7 @@ def test_who_may_only_look_changes_nothing(shared: tuple[Stack, Person], person:
 
 
 @pytest_asyncio.fixture
-async def far(ensemble: RunningEnsemble) -> AsyncIterator[tuple[Stack, Person, Proxy]]:
+async def far(ensemble: RunningEnsemble) -> AsyncIterator[tuple[Stack, SignedInUser, Proxy]]:
     """A bridge that reaches its server through a proxy."""
     async with proxied(ensemble.plan.ports[0].client) as proxy:
         making = started(f"127.0.0.1:{proxy.port}")
@@ -178,11 +178,11 @@ async def far(ensemble: RunningEnsemble) -> AsyncIterator[tuple[Stack, Person, P
             await asyncio.to_thread(lambda: next(making, None))
 
 
-async def verdict(person: Person, answer: tuple[int, dict[str, Any]]) -> str:
+async def verdict(person: SignedInUser, answer: tuple[int, dict[str, Any]]) -> str:
     """Of a change whose result is unknown: what it turned out to be."""
     status, problem = answer
     assert (status, problem["problem"]["code"]) == (504, "unknown"), answer
-    for _ in range(int(600 * SCALE)):
+    for _ in range(int(600 * TIMEOUT_SCALE)):
         status, found = await asyncio.to_thread(person.send, "GET", f"/api/actions/{problem['audit_id']}")
         assert status == 200 and found["result"] == "unknown"
         if found["verdict"]:
@@ -192,7 +192,7 @@ async def verdict(person: Person, answer: tuple[int, dict[str, Any]]) -> str:
     raise AssertionError("no verdict came")
 
 
-def setting(person: Person, value: str, version: int) -> asyncio.Task[tuple[int, dict[str, Any]]]:
+def setting(person: SignedInUser, value: str, version: int) -> asyncio.Task[tuple[int, dict[str, Any]]]:
     """A change of /a that is under way."""
     return asyncio.create_task(
         asyncio.to_thread(person.send, "PUT", at("/a"), {"data": text(value), "version": version})
@@ -204,7 +204,9 @@ async def until(what: str, question: Callable[[], object]) -> None:
 
 
 @pytest.mark.thorough
-async def test_what_is_lost_is_unknown_then_told(far: tuple[Stack, Person, Proxy], ensemble: RunningEnsemble) -> None:
+async def test_what_is_lost_is_unknown_then_told(
+    far: tuple[Stack, SignedInUser, Proxy], ensemble: RunningEnsemble
+) -> None:
     stack, person, proxy = far
     with ensemble.client() as client:
         client.create("/a", b"0")
@@ -213,29 +215,29 @@ async def test_what_is_lost_is_unknown_then_told(far: tuple[Stack, Person, Proxy
             client.sync("/a")
             return bool(client.get("/a")[0] == data)
 
-        proxy.mute_at = b"one"
+        proxy.hold_replies_on = b"one"
         changing = setting(person, "one", 0)
         await until("it took effect", lambda: holds(b"one"))
         proxy.reset()
-        proxy.mute_at = b""
+        proxy.hold_replies_on = b""
         proxy.replies.set()
         assert await verdict(person, await changing) == "applied"
 
-        proxy.hold_at = b"two"
+        proxy.hold_requests_on = b"two"
         changing = setting(person, "two", 1)
         await until("it is held up", lambda: not proxy.requests.is_set())
         proxy.reset()
-        proxy.hold_at = b""
+        proxy.hold_requests_on = b""
         proxy.requests.set()
         assert await verdict(person, await changing) == "not-applied" and holds(b"one")
 
         # The bridge is killed while it waits; the one after it is asked what became of it.
-        proxy.mute_at = b"three"
+        proxy.hold_replies_on = b"three"
         changing = setting(person, "three", 1)
         await until("it took effect", lambda: holds(b"three"))
         stack.process("bridge").kill()
         answer = await changing
-        proxy.mute_at = b""
+        proxy.hold_replies_on = b""
         proxy.replies.set()
         assert (await setting(person, "four", 2))[1]["problem"]["code"] == "bridge-unavailable"
         stack.process("bridge").wait()

@@ -11,7 +11,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.security import ACL, OPEN_ACL_UNSAFE, Id, Permissions, make_digest_acl
 
-from tests.support.ensemble import BOB, LOCKED, RunningEnsemble
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
 from tests.support.mirroring import Mirroring, clock, mirroring
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import AclEntry, BatchResult, Operation, SubtreeCount, SubtreeEntry, SubtreePage
@@ -287,15 +287,15 @@ async def test_a_step_whose_connection_breaks_is_lost(ensemble: RunningEnsemble,
 async def test_what_was_locked_a_moment_ago_is_on_no_page(ensemble: RunningEnsemble) -> None:
     """No event tells of an ACL: the mirror still has the data."""
     with ensemble.client() as client:
-        client.add_auth("digest", BOB)
+        client.add_auth("digest", BOB_CREDENTIALS)
         for name in ("pw", "long", "admin"):
             client.create(f"/app/{name}", b"s3cret" * (1 if name == "pw" else 1_000), makepath=True)
         async with mirroring(ensemble.hosts) as found:
             await found.live()
             editing = Editing(found)
             for name in ("pw", "long"):
-                client.set_acls(f"/app/{name}", LOCKED)
-            client.set_acls("/app/admin", [*LOCKED, ACL(Permissions.ADMIN, Id("world", "anyone"))])
+                client.set_acls(f"/app/{name}", BOB_ONLY_ACL)
+            client.set_acls("/app/admin", [*BOB_ONLY_ACL, ACL(Permissions.ADMIN, Id("world", "anyone"))])
             assert found.tree.get("/app/pw").data == b"s3cret"
             for asked in ({}, {"acl": False}, {"data": False}):
                 top, *rest = entries(await editing.pages("/app", **asked))
@@ -309,10 +309,10 @@ async def test_what_was_locked_a_moment_ago_is_on_no_page(ensemble: RunningEnsem
 
 async def test_what_may_not_be_listed_is_counted_as_such(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
-        client.add_auth("digest", BOB)
+        client.add_auth("digest", BOB_CREDENTIALS)
         client.create("/app/mid/open/below", b"for all", makepath=True)
         client.create("/app/mid/other")
-        client.set_acls("/app/mid", LOCKED)
+        client.set_acls("/app/mid", BOB_ONLY_ACL)
         async with mirroring(ensemble.hosts) as found:
             await found.live()
             editing = Editing(found)
@@ -325,5 +325,5 @@ async def test_what_may_not_be_listed_is_counted_as_such(ensemble: RunningEnsemb
             ]
             named = await editing.call("subtree.names", path="/app/mid")
             assert (named.names, named.unlisted) == (["open"], 1)
-            client.create("/app/hers", b"x", acl=LOCKED)
+            client.create("/app/hers", b"x", acl=BOB_ONLY_ACL)
             assert "/app/hers" in [entry.path for entry in entries(await editing.pages("/app"))]

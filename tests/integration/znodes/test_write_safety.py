@@ -12,7 +12,7 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import BOB, LOCKED, SCALE, RunningEnsemble
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
 from tests.support.mirroring import clock, mirroring
 from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeLog
@@ -28,7 +28,7 @@ from zkbridge.znodes.commands import ZnodeCommands
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.requests import USUAL_REQUEST, Authenticate
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 
 class Commands:
@@ -77,13 +77,13 @@ def create_ephemerals(client: KazooClient, parent: str, total_bytes: int) -> lis
     """Use two-byte characters, so that counting characters would underestimate the size."""
     paths = [f"{parent}/{number:04}{'é' * 4_998}" for number in range(total_bytes // 10_000)]
     for result in [client.create_async(path, ephemeral=True) for path in paths]:
-        result.get(20 * SCALE)
+        result.get(20 * TIMEOUT_SCALE)
     return paths
 
 
 def delete_all(client: KazooClient, paths: list[str]) -> None:
     for result in [client.delete_async(path) for path in paths]:
-        result.get(20 * SCALE)
+        result.get(20 * TIMEOUT_SCALE)
 
 
 def session_id(client: KazooClient) -> str:
@@ -116,9 +116,9 @@ async def test_expire_refuses_large_session_until_its_ephemerals_are_deleted(ens
 @pytest.mark.parametrize("chroot", ["/app", ""], ids=["outside the chroot", "unreadable"])
 async def test_expire_counts_ephemerals_that_are_not_visible(ensemble: RunningEnsemble, chroot: str) -> None:
     with ensemble.client(20) as owner:
-        owner.add_auth("digest", BOB)
+        owner.add_auth("digest", BOB_CREDENTIALS)
         owner.create("/app/visible", ephemeral=True, makepath=True)
-        owner.create("/private", acl=LOCKED)
+        owner.create("/private", acl=BOB_ONLY_ACL)
         paths = ["/app/visible", *create_ephemerals(owner, "/private", 1_200_000)]
         session = session_id(owner)
         async with commands_on(ensemble, chroot) as commands:

@@ -9,12 +9,12 @@ import pytest
 from websockets.asyncio.client import connect
 
 from tests.support.commands import Command
-from tests.support.ensemble import SCALE
-from tests.support.person import Person
+from tests.support.ensemble import TIMEOUT_SCALE
+from tests.support.person import SignedInUser
 from tests.support.proxy import proxied
 from zkbridge.launcher.readiness import free_ports
 
-pytestmark = pytest.mark.timeout(90 * SCALE)
+pytestmark = pytest.mark.timeout(90 * TIMEOUT_SCALE)
 
 NAMED = "http://zoo.example:9000"
 
@@ -33,8 +33,8 @@ async def test_pages_are_live_wherever_they_may_be_opened(tmp_path: Path) -> Non
     try:
         command.wait_until_ready()
         link, own = command.link("Viewers"), f"127.0.0.1:{port}"
-        assert link.startswith(f"{NAMED}/invite/") and f"listening on http://{own}" in command.said
-        cookie = Person(link.replace(NAMED, f"http://{own}")).cookie
+        assert link.startswith(f"{NAMED}/invite/") and f"listening on http://{own}" in command.output
+        cookie = SignedInUser(link.replace(NAMED, f"http://{own}")).cookie
         async with proxied(port) as tunnel:
             far = f"127.0.0.1:{tunnel.port}"
             for place, origin, first in (

@@ -16,11 +16,11 @@ from kazoo.exceptions import KazooException
 from tests.integration.conftest import Factory
 from tests.soak.record import Op
 from tests.soak.transactions import HEADER, committed, read, records
-from tests.support.ensemble import LOCKED, SCALE, RunningEnsemble, wait_for
+from tests.support.ensemble import BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.listening import Listening, until
-from tests.support.person import Person
+from tests.support.person import SignedInUser
 from tests.support.secured import NETTY
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 from tests.zookeeper.certificates import Authority
 from zkbridge.lab import java
 from zkbridge.lab.links import HOST
@@ -29,7 +29,7 @@ from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.clusters import Tls
 from zkbridge.zookeeper.tls import TlsContext
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 
 def end(ensemble: RunningEnsemble, path: str) -> None:
@@ -61,7 +61,7 @@ def load(ensemble: RunningEnsemble) -> Iterator[None]:
                     multi.delete(f"{own}e") if turn % 2 else multi.check(own, 1)
                     multi.commit()
                     client.create_async(own)  # fails, and takes a zxid in some versions
-                    client.set_acls(own, LOCKED if turn % 3 == 0 else client.get_acls(own)[0])
+                    client.set_acls(own, BOB_ONLY_ACL if turn % 3 == 0 else client.get_acls(own)[0])
                     if stop.is_set():
                         break
             with contextlib.suppress(Exception):
@@ -161,9 +161,9 @@ async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: R
     with ensemble.client() as client:
         client.create("/app")
         stack = Stack(f"{ensemble.hosts}/app")
-        stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.folder / "kept")}
+        stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept")}
         with stack:
-            async with Page(stack, "changes", "status") as page:
+            async with LiveClient(stack, "changes", "status") as page:
                 await page.until("live", lambda: page.values.get("status", {}).get("state") == "live", 40)
 
                 def change() -> None:
@@ -175,7 +175,7 @@ async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: R
                     changes = page.values["changes"]["changes"]
                     return [(one["kind"], one.get("session", "")) for one in changes.values() if one["path"] == "/a"]
 
-                operator = Person(stack.links["operator"])
+                operator = SignedInUser(stack.links["operator"])
                 await until(
                     "the history has the tree", lambda: operator.send("GET", "/api/history?path=/&recursive=true")[1]
                 )

@@ -9,9 +9,9 @@ import msgspec
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import SCALE, RunningEnsemble, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.mirroring import clock, mirroring
-from tests.support.stack import Page, Stack
+from tests.support.stack import LiveClient, Stack
 from zkbridge.model.observations import Probe, ServerMetricsReport
 from zkbridge.zookeeper import mntr
 from zkbridge.zookeeper.probes import ServerProbes
@@ -26,7 +26,7 @@ async def test_a_real_ensemble(ensemble: RunningEnsemble) -> None:
         with ensemble.client(timeout=4.0) as client:
             session = client.client_id[0]
             probes = await server_probes.round()
-            deadline = time.monotonic() + 20 * SCALE
+            deadline = time.monotonic() + 20 * TIMEOUT_SCALE
             while any(p.missing_hint for p in probes):  # a fresh AdminServer is slow to answer for the first time
                 assert time.monotonic() < deadline, probes
                 probes = await server_probes.round()
@@ -72,7 +72,7 @@ async def test_what_real_servers_tell_beyond_srvr(ensemble: RunningEnsemble) -> 
             client.create("/seen", ephemeral=True)
             client.get("/seen", watch=lambda event: None)
             await server_probes.round()
-            deadline = time.monotonic() + 20 * SCALE
+            deadline = time.monotonic() + 20 * TIMEOUT_SCALE
             while len(told) < 3 or any(details.missing_metrics for details in told.values()):
                 assert time.monotonic() < deadline, told
                 await metrics_reader.round(lambda details: told.update({details.server: details}))
@@ -128,7 +128,7 @@ async def test_a_server_that_takes_no_more_connections_is_up(make_ensemble: Fact
             assert (await without_session.round())[0].at_connection_limit
             await without_session.close()
             asked = member
-            deadline = time.monotonic() + 20 * SCALE
+            deadline = time.monotonic() + 20 * TIMEOUT_SCALE
             while probe.mode != "leader":  # AdminServer's first answer takes a while.
                 assert time.monotonic() < deadline
                 (probe,) = await server_probes.round()
@@ -152,7 +152,7 @@ async def test_a_cluster_whose_admin_port_is_told(make_ensemble: Factory) -> Non
     stack = Stack(ensemble.hosts)
     stack.environment["ZOOSCOPE_ADMIN_PORT"] = str(ensemble.plan.members[0].admin_port)
     with stack:
-        async with Page(stack, "ensemble", "servers") as page:
+        async with LiveClient(stack, "ensemble", "servers") as page:
 
             def detail() -> dict[str, Any]:
                 found: dict[str, dict[str, Any]] = page.values.get("servers", {}).get("details", {})

@@ -11,12 +11,12 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.support.caller import Caller
-from tests.support.ensemble import SCALE
+from tests.support.caller import ApiClient
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import Stack
 from tests.support.strangers import sending, unfinished
 
-pytestmark = pytest.mark.timeout(180 * SCALE)
+pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 
 LARGEST = 2_000_000
 """Bytes of the largest file that this web process takes."""
@@ -37,15 +37,15 @@ def stack() -> Iterator[Stack]:
 
 
 @pytest.fixture(scope="module")
-def operator(stack: Stack) -> Caller:
-    return Caller(stack)
+def operator(stack: Stack) -> ApiClient:
+    return ApiClient(stack)
 
 
 async def answered(stack: Stack, path: str) -> tuple[int, float]:
     """Status and seconds of a GET of somebody at the same address; 0 where no answer came."""
     begun = time.monotonic()
     with contextlib.suppress(OSError, TimeoutError):
-        async with asyncio.timeout(15 * SCALE):
+        async with asyncio.timeout(15 * TIMEOUT_SCALE):
             reader, writer = await asyncio.open_connection("127.0.0.1", stack.port)
             writer.write(f"GET {path} HTTP/1.1\r\nHost: 127.0.0.1:{stack.port}\r\nConnection: close\r\n\r\n".encode())
             head = await reader.readline()
@@ -68,23 +68,23 @@ async def test_files_that_never_end_keep_nobody_from_sending_one(stack: Stack, t
     """Strangers' are not kept at all; one person has half of the room at the most."""
     file = tmp_path / "export"
     file.write_bytes(b"x" * LARGEST)
-    greedy, other = [await asyncio.to_thread(Caller, stack, "viewer") for _ in range(2)]
+    greedy, other = [await asyncio.to_thread(ApiClient, stack, "viewer") for _ in range(2)]
     begun = sending(stack.origin, LARGEST, _known(stack, greedy) if joined else "") + b"x" * (LARGEST - 1)
     async with unfinished(stack.origin, 3, begun):
-        said = await asyncio.to_thread(other.send, "/api/jobs/diff-file", file, path="/a")
+        said = await asyncio.to_thread(other.upload, "/api/jobs/diff-file", file, path="/a")
     assert "job" in said, said
 
 
-def _known(stack: Stack, caller: Caller) -> str:
+def _known(stack: Stack, caller: ApiClient) -> str:
     """Headers that tell who it is."""
     return f"Cookie: {caller.cookie}\r\nX-CSRFToken: {caller.csrf}\r\nOrigin: {stack.origin}\r\n"
 
 
-async def test_a_large_body_is_wanted_once_it_is_known_whose_it_is(stack: Stack, operator: Caller) -> None:
+async def test_a_large_body_is_wanted_once_it_is_known_whose_it_is(stack: Stack, operator: ApiClient) -> None:
     for more, status in (("", b"401"), (_known(stack, operator), b"100")):
         reader, writer = await asyncio.open_connection("127.0.0.1", stack.port)
         writer.write(sending(stack.origin, LARGEST, f"{more}Expect: 100-continue\r\n"))
-        async with asyncio.timeout(20 * SCALE):
+        async with asyncio.timeout(20 * TIMEOUT_SCALE):
             assert (await reader.readline()).split()[1] == status
         writer.close()
     data = {"encoding": "text", "value": "x" * 1_000_000}

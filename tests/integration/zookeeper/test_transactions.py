@@ -6,7 +6,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.soak.transactions import committed
-from tests.support.ensemble import SCALE, RunningEnsemble
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 
 pytestmark = pytest.mark.ensemble
 
@@ -57,7 +57,7 @@ def test_a_server_that_zookeeper_never_starts_again_rejoins_and_its_log_is_read(
     ensemble.kill(server)
     (ensemble.home(server) / "data/version-2/currentEpoch").write_text("0")
     ensemble.launch(server)
-    ensemble.processes[server].wait(20 * SCALE)
+    ensemble.processes[server].wait(20 * TIMEOUT_SCALE)
     ensemble.wait_until_serving()
     with ensemble.client() as client:
         last = client.set("/log", b"1")

@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.caller import Caller
-from tests.support.ensemble import SCALE
+from tests.support.caller import ApiClient
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.snapshots import set_version
 from tests.support.stack import Stack
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * SCALE)]
+pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 
 @pytest.mark.thorough
@@ -33,7 +33,7 @@ def test_znodes_are_saved_and_deleted_whatever_their_version(
     ensemble.launch("1")
     ensemble.wait_until_serving()
     with Stack(ensemble.hosts) as stack:
-        caller = Caller(stack)
+        caller = ApiClient(stack)
         for path, version in versions.items():
             address = f"/api/znodes?path={path}"
             stat = caller.get(address)["stat"]
