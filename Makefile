@@ -182,7 +182,7 @@ NEEDS = venv java
 
 # A class data sharing archive cuts the startup CPU time of each test server by a third.
 .venv/.classes: .venv/.zooscope-test .venv/.java
-	@.venv/bin/python -m tests.support.classes
+	@.venv/bin/python -m tests.support.class_data_archive
 	@touch $@
 
 $(NODE): static/package.json static/package-lock.json | .venv/.node

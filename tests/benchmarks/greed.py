@@ -25,8 +25,8 @@ from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.forest import plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.support.caller import ApiClient
-from tests.support.person import SignedInUser
+from tests.support.api_client import ApiClient
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
 from tests.support.strangers import sending, unfinished
 from zkbridge.protocol.topics import format_topic

@@ -16,7 +16,7 @@ import psutil
 
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.stack import LiveClient
 
 SECONDS = 12.0

@@ -11,7 +11,7 @@ from playwright.sync_api import Browser, Page, sync_playwright
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS
-from tests.support.commands import Command
+from tests.support.cli import Command
 
 TIMEOUT, TICK = 4.0, 1.0
 """Seconds, of the lab's nodes and servers."""

@@ -21,7 +21,7 @@ from tests.benchmarks.crowd import Page
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.running import Rounds, main
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
-from tests.support.commands import Command
+from tests.support.cli import Command
 from zkbridge.protocol.patch import apply_patch
 
 PHONES, ASLEEP = 300, 100

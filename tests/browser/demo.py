@@ -9,7 +9,7 @@ from pathlib import Path
 import psutil
 from kazoo.client import KazooClient
 
-from tests.support.commands import Command, manage
+from tests.support.cli import Command, manage
 from tests.support.ensemble import Running, connected
 from zkbridge.lab import description
 from zkbridge.launcher.readiness import free_ports

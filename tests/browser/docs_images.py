@@ -26,7 +26,7 @@ from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, ROOT
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.browser.sample_cluster import CHECKOUT_CONFIG, CONFIG_PATH, SampleCluster
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.ensemble import RunningEnsemble
 
 IMAGES = ROOT / "docs/images"

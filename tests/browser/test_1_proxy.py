@@ -12,7 +12,7 @@ from tests.browser.conftest import DESKTOP_VIEWPORT
 from tests.browser.demo import Demo
 from tests.browser.nginx import HOST, Nginx
 from tests.browser.page import Page, znode_url
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE
 from zkbridge.launcher.readiness import free_ports
 

@@ -19,7 +19,7 @@ from tests.browser.conftest import OpenPage, sign_in
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.browser.test_1_access import PHONE, faults
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE
 from zkbridge.launcher.readiness import free_ports
 

@@ -15,8 +15,7 @@ from tests.browser.demo import Demo
 from tests.browser.page import Page, Response
 from tests.browser.test_3_servers import in_role, roles
 from tests.support import latency_targets
-from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.ensemble import wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.model.process_log import ProcessRecord
 

@@ -27,7 +27,7 @@ import duckdb
 
 from dashboard.api import api
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from zkbridge.protocol.topics import TOPIC_PARAMETERS, format_topic
 

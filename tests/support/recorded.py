@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from zkbridge.history.frame_recorder import LAB_METRIC_FIELDS
 from zkbridge.protocol.patch import apply_patch

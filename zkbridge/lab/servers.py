@@ -36,7 +36,7 @@ JVM_FLAGS = (
     "-Dzookeeper.jmx.log4j.disable=true",
 )
 
-# A class data sharing archive, which cuts the CPU time of a server's startup by a third. `tests/support/classes.py`
+# A class data sharing archive, which cuts the CPU time of a server's startup by a third. `tests/support/class_data_archive.py`
 # creates it. Java ignores an archive that was built for another runtime or other jars.
 CLASS_DATA_ARCHIVE = Path(sys.prefix) / "zookeeper.jsa"
 

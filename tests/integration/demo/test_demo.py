@@ -13,9 +13,8 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support import latency_targets
-from tests.support.commands import Command
-from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.ensemble import wait_for
+from tests.support.cli import Command
+from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from zkbridge.launcher.run_dir import read_start_time
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]

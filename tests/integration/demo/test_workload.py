@@ -19,9 +19,9 @@ from kazoo.client import KazooClient
 from tests.soak.record import Op
 from tests.soak.transactions import committed
 from tests.support.ensemble import RunningEnsemble
+from tests.support.exactly_once import find_violations
 from tests.support.labour import Labour, labour
 from tests.support.mirroring import mirroring
-from tests.support.reckoning import find_violations
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.lab.workload.worker import LeadershipLostError, Master, NodeTasks, Worker, commit
 from zkbridge.model.workload import (
@@ -130,7 +130,7 @@ async def test_a_thousand_tasks_are_done_once_each_while_nodes_die(ensemble: Run
 @pytest.mark.thorough
 async def test_careless_workers_are_found_out(ensemble: RunningEnsemble, tmp_path: Path) -> None:
     """The same reckoning on nodes that write a result and let go of the task in two steps."""
-    async with labour(ensemble, tmp_path, 3, "-m", "tests.support.careless") as working:
+    async with labour(ensemble, tmp_path, 3, "-m", "tests.support.non_atomic_worker") as working:
         zxid = working.made.session.zxid
         started = await working.ordering.start({"tasks": 60, "work": 5})
 

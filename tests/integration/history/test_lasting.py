@@ -12,7 +12,7 @@ import pytest
 
 from dashboard.jobs.export_format import FORMAT, Header, Writer
 from dashboard.jobs.subtree import Item
-from tests.support.caller import ApiClient
+from tests.support.api_client import ApiClient
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.stack import LiveClient, Stack
 

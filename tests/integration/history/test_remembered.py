@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.integration.web.test_clusters import Visitor
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.proxy import Proxy
 from tests.support.receiver import Receiver

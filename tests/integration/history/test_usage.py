@@ -12,10 +12,10 @@ from urllib.parse import urlencode
 
 import pytest
 
-from tests.support.caller import ApiClient
+from tests.support.api_client import ApiClient
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.nodes import Nodes
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(180 * TIMEOUT_SCALE)]

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 
 
 @pytest.fixture(scope="package")

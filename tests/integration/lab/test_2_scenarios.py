@@ -16,10 +16,10 @@ import msgspec
 import pytest
 from kazoo.client import KazooClient
 
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, connected, wait_for
-from tests.support.person import SignedInUser
 from tests.support.recorded import compare
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from zkbridge.events.sentence import format_plain
 from zkbridge.history.frame_recorder import RECORDED_TOPICS
@@ -200,7 +200,9 @@ TABLES = {
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=[pytest.mark.thorough] * (name not in SHORT)) for name in HERE]
 )
-async def test_what_a_class_must_see_is_so(demo: Command, operator: SignedInUser, player: ScenarioClient, name: str) -> None:
+async def test_what_a_class_must_see_is_so(
+    demo: Command, operator: SignedInUser, player: ScenarioClient, name: str
+) -> None:
     """Its headlines are about the lesson, and it can be seen again later."""
     before = await asyncio.to_thread(standing, demo)
     told: list[ScenarioRun] = []

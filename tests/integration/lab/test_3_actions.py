@@ -12,9 +12,9 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.support import latency_targets
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from zkbridge.lab import description
 

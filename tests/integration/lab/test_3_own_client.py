@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, wait_for
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 
 pytestmark = pytest.mark.timeout(240 * TIMEOUT_SCALE)

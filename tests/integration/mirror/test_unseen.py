@@ -17,7 +17,7 @@ import pytest
 
 from dashboard.api import api
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 from zkbridge.protocol.calls import PERMISSIONS
 

@@ -15,7 +15,7 @@ from kazoo.client import KazooClient
 
 from tests.integration.conftest import Factory
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
 from zkbridge.model.observations import Member, format_hex
 from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, end, password

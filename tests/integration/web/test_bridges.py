@@ -13,7 +13,7 @@ import pytest
 
 from tests.live.redis_server import RedisServer
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import MANAGE, LiveClient, Stack
 from tests.zookeeper.certificates import Authority
 from zkbridge.launcher.readiness import free_ports, is_free

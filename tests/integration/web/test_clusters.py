@@ -17,7 +17,7 @@ import msgspec
 import pytest
 from websockets.asyncio.client import connect
 
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.receiver import Receiver
 

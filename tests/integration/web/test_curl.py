@@ -14,7 +14,7 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import ROOT, Stack
 
 ABSENT = [tool for tool in ("bash", "curl", "jq") if shutil.which(tool) is None]

@@ -21,7 +21,7 @@ import pytest
 import yaml
 
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from zkbridge.launcher.readiness import free_ports
 
 ROOT = Path(__file__).parents[3]

@@ -23,7 +23,7 @@ import pytest
 from dashboard.core.connections import POOL
 from tests.support import postgres
 from tests.support.ensemble import TIMEOUT_SCALE, wait_for
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import MANAGE, LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
 

@@ -17,9 +17,9 @@ from kazoo.client import KazooClient
 from kazoo.security import ACL, Id, Permissions
 
 from tests.integration.history.test_history import recorded, shown_after
-from tests.support.commands import MANAGE
+from tests.support.cli import MANAGE
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]

@@ -19,8 +19,8 @@ from tests.benchmarks.crowd import Page as Plain
 from tests.live.support import FakeBridge, until
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.patience import SHORT_ACK_TIMEOUT_SECONDS
 from tests.support.stack import LiveClient, Stack
+from tests.support.timeouts import SHORT_ACK_TIMEOUT_SECONDS
 from zkbridge.protocol.frames import Delta, Snapshot
 
 SILENT = 20
@@ -32,7 +32,7 @@ EVERY = 0.05
 @pytest.fixture
 def stack() -> Iterator[Stack]:
     stack = Stack("")
-    stack.application = "tests.support.impatient:application"
+    stack.application = "tests.support.short_timeout_app:application"
     try:
         stack.start(bridge=False)
         yield stack

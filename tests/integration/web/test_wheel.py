@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from zkbridge.launcher.readiness import free_ports
 
 ROOT = Path(__file__).parents[3]

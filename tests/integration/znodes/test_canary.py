@@ -19,7 +19,7 @@ from kazoo.security import make_digest_acl
 
 from tests.support import canary
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 from zkbridge.protocol.calls import PERMISSIONS
 

@@ -11,7 +11,7 @@ from urllib.request import Request, urlopen
 import pytest
 
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
-from tests.support.person import SignedInUser
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.calls import PERMISSIONS
 from zkbridge.protocol.topics import format_topic

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.caller import ApiClient
+from tests.support.api_client import ApiClient
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.mirroring import clock, mirroring
 from tests.support.stack import Stack

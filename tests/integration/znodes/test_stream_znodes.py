@@ -15,8 +15,8 @@ import pytest_asyncio
 
 from tests.integration.conftest import Factory
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.person import SignedInUser
 from tests.support.proxy import Proxy, proxied
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]

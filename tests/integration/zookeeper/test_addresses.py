@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from websockets.asyncio.client import connect
 
-from tests.support.commands import Command
+from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.person import SignedInUser
 from tests.support.proxy import proxied
+from tests.support.signed_in_user import SignedInUser
 from zkbridge.launcher.readiness import free_ports
 
 pytestmark = pytest.mark.timeout(90 * TIMEOUT_SCALE)

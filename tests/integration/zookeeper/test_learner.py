@@ -18,8 +18,8 @@ from tests.soak.record import Op
 from tests.soak.transactions import HEADER, committed, read, records
 from tests.support.ensemble import BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.listening import Listening, until
-from tests.support.person import SignedInUser
 from tests.support.secured import NETTY
+from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
 from tests.zookeeper.certificates import Authority
 from zkbridge.lab import java

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.caller import ApiClient
+from tests.support.api_client import ApiClient
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.snapshots import set_version
 from tests.support.stack import Stack

@@ -5,7 +5,7 @@ Run it in its own process, because importing it modifies the hub.
 
 from dashboard.asgi_server import application
 from dashboard.live import hub
-from tests.support.patience import SHORT_ACK_TIMEOUT_SECONDS
+from tests.support.timeouts import SHORT_ACK_TIMEOUT_SECONDS
 
 __all__ = ["application"]
 

@@ -14,7 +14,7 @@ from urllib.parse import quote
 from urllib.request import HTTPCookieProcessor, Request, build_opener
 
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.person import csrf_token
+from tests.support.signed_in_user import csrf_token
 from tests.support.stack import Stack
 
 CHUNK_BYTES = 1 << 16
