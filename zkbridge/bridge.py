@@ -20,16 +20,26 @@ from zkbridge.alerts.commands import AlertCommands
 from zkbridge.alerts.notifier import Monitoring, MonitoringService
 from zkbridge.alerts.sender_election import Election
 from zkbridge.cluster_state import ClusterState
+from zkbridge.ensemble.accept_command import AcceptCommand
+from zkbridge.ensemble.reconfig import ReconfigCommands
 from zkbridge.ensemble.restart_commands import RestartCommands
 from zkbridge.history.change_recorder import ChangeRecorder, HistoryConfig
 from zkbridge.history.frame_recorder import FrameRecorder
 from zkbridge.history.messages import MIN_RECONCILED_NUMBER, ReadChanges
+from zkbridge.history.playback_queries import PlaybackCommands
+from zkbridge.history.point_in_time import PointInTimeCommands
+from zkbridge.history.queries import ACL_CHECK_TIMEOUT_SECONDS, HistoryCommands, ValueAccess
+from zkbridge.history.session_activity import SessionActivityCommands
+from zkbridge.history.tree_playback import TreePlaybackCommands
+from zkbridge.history.usage import UsageCommands
+from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.lab.bridge_commands import LabCommands
-from zkbridge.lab.classroom.commands import build_classroom_handlers
+from zkbridge.lab.classroom.commands import register_classroom_commands
 from zkbridge.lab.client import BridgeLab
 from zkbridge.lab.description import LabDescription
 from zkbridge.lab.scenarios.engine import staged
 from zkbridge.lab.server_commands import LabServerCommands
+from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
@@ -51,21 +61,31 @@ from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.visibility import Visibility
+from zkbridge.overview.commands import DismissCommand
 from zkbridge.protocol.base import CommandError, Ms, Problem, Sources
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, Bridges, Cluster
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Hello
+from zkbridge.protocol.groups import Node
 from zkbridge.protocol.scenarios import Scenarios
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.protocol.znodes import Change
-from zkbridge.runtime.dispatcher import Commands, Dependencies, Dispatcher
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.runtime.server import StreamServer
 from zkbridge.runtime.subscriptions import Values
+from zkbridge.sessions.commands import SessionExpiryCommands
+from zkbridge.sessions.watches_query import WatchCommands
 from zkbridge.tracing import feed
 from zkbridge.znodes.acl_recheck import AclRecheck
+from zkbridge.znodes.batch_writes import BatchWriteCommands
+from zkbridge.znodes.commands import ZnodeCommands
+from zkbridge.znodes.impersonation import ImpersonationCommand
 from zkbridge.znodes.search import SearchStep, SearchTopics
+from zkbridge.znodes.search_query import SearchCommand
+from zkbridge.znodes.subtree_reader import SubtreeReadCommands
+from zkbridge.znodes.write_outcome import WriteOutcomeCommand
 from zkbridge.znodes.znode_topic import PreviewLoader, RedactionMarker
 from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.command_client import CommandClient
@@ -282,10 +302,10 @@ class Bridge:
             list_sources=self._cluster_state.list_sources,
         )
         self._lists = WatchReader(self._members, clock, tls, lambda: self._session.zxid, self._on_watches)
-        self._commands = self._commands_for(lab, preview, tls, identity, allowed)
+        self._dispatcher = Dispatcher(allow_changes=allowed)
         self._engine = staged(
             self._cluster_state.value,
-            lambda call: self._dispatcher.answer(call),
+            self._dispatcher.dispatch,
             clock,
             lambda: Session(self._session.hosts, clock, tls=tls, identity=identity),
             self._members,
@@ -297,16 +317,17 @@ class Bridge:
             hidden=bool(hidden),
         )
         self._restarts = RestartCommands(
-            self._cluster_state.restart_plan, self._ensemble, lambda call: self._dispatcher.answer(call), clock
+            self._cluster_state.restart_plan, self._ensemble, self._dispatcher.dispatch, clock
         )
-        self._dispatcher = self._dispatcher_for(allowed)
+        self._workload: WorkloadCommands | None = None
+        self._register_commands(lab, preview, tls, identity, allowed)
         self._reading: dict[tuple[str, Arrived], asyncio.Task[None]] = {}
         self._server = StreamServer(
             socket,
             values,
             hello=self._hello,
             epoch=lambda: self._tree.epoch,
-            answer=self._dispatcher.answer,
+            answer=self._dispatcher.dispatch,
             clock=clock,
             bridges=bridges,
         )
@@ -322,9 +343,9 @@ class Bridge:
             return hearing(login=self._lab.read_quorum_login, replays=math.inf)
         return hearing(tls=tls if kind == "tls" else None) if kind else None
 
-    def _commands_for(
+    def _register_commands(
         self, lab: LabDescription | None, preview: int, tls: TlsContext | None, identity: Identity | None, allowed: bool
-    ) -> Commands:
+    ) -> None:
         asker = CommandClient(
             self._session,
             self._standing,
@@ -333,48 +354,56 @@ class Bridge:
             tls,
             lambda who, zxid: self._recorder.attribute_to_user(who, zxid, self._session.id),
         )
-        return Commands(
-            Dependencies(
-                asker=asker,
-                shown=self._cluster_state.session_topics,
-                tree=self._tree,
-                preview=preview,
-                catch_up=self._mirror.catch_up,
-                look=self._mirror.recheck,
-                recorder=self._recorder,
-                recording=self._recording,
-                name_sources=lambda: self._cluster_state.used,
-                lines=self._cluster_state.lines,
-                called=self._cluster_state.called,
-                get_name_sources=self._cluster_state.get_name_sources,
-                accept=self._mirror.accept,
-                members=self._members,
-                ensemble=self._ensemble,
-                note=self._note,
-                clock=clock,
-                hidden=self._hidden,
-                tls=tls,
-                identity=identity,
-                lists=self._lists,
-                lab=lab is not None,
-                guarded=lab is not None and lab.guarded,
-                allow_changes=allowed,
-            )
-        )
+        state = self._cluster_state
+        tree = self._tree
+        hidden = self._hidden
+        mirror = self._mirror
+        dispatcher = self._dispatcher
+        sessions = state.session_topics
+        rights = ValueAccess(tree, hidden, mirror.recheck)
+        history = VisibleHistory(self._recorder, tree, self._visibility, mirror.recheck, state.called)
+        subtrees = SubtreeReadCommands(asker, tree, mirror.catch_up, hidden)
+        reconfig = ReconfigCommands(asker, self._ensemble, tls)
 
-    def _dispatcher_for(self, allowed: bool) -> Dispatcher:
-        client = phones = servers = None
-        if self._lab is not None:
-            client, phones = self._lab.client, self._lab.classroom
-            servers = LabServerCommands(self._commands.members, client, self._ensemble, self._say)
-        calls = {
-            **self._commands.calls,
-            **self._restarts.calls,
-            **AlertCommands(self._monitoring, self._cluster_state.alert_monitor.alerts, self._hidden).calls,
-            **build_classroom_handlers(phones),
-        }
-        lab_commands = LabCommands(self._cluster_state, client, self._write, clock, servers)
-        return Dispatcher(lab_commands, calls, self._engine.calls, allowed)
+        def find_node(node_id: str) -> Node | None:
+            return state.find_node(node_id, clock())
+
+        subtrees.register(dispatcher)
+        reconfig.register(dispatcher)
+        self._restarts.register(dispatcher)
+        ZnodeCommands(asker, hidden, allow_changes=allowed).register(dispatcher)
+        ImpersonationCommand(asker, hidden, tls).register(dispatcher)
+        WriteOutcomeCommand(asker).register(dispatcher)
+        SearchCommand(asker, tree, preview, subtrees.catch_up).register(dispatcher)
+        BatchWriteCommands(asker).register(dispatcher)
+        SessionExpiryCommands(
+            asker, sessions, tree, self._note, mirror.catch_up, self._members, hidden=hidden, tls=tls, identity=identity
+        ).register(dispatcher)
+        HistoryCommands(history, rights).register(dispatcher)
+        PointInTimeCommands(history, rights, state.lines, state.called).register(dispatcher)
+        TreePlaybackCommands(self._recorder, asker, hidden, state.lines, state.called, state.get_name_sources).register(
+            dispatcher
+        )
+        PlaybackCommands(self._recording, lambda: rights.refresh(state.used, ACL_CHECK_TIMEOUT_SECONDS)).register(
+            dispatcher
+        )
+        UsageCommands(history, tree, hidden, clock, sessions.known_sessions, self._session.hosts.chroot).register(
+            dispatcher
+        )
+        SessionActivityCommands(history, sessions, hidden).register(dispatcher)
+        WatchCommands(asker, self._lists, sessions, self._visibility).register(dispatcher)
+        AcceptCommand(mirror.accept).register(dispatcher)
+        AlertCommands(self._monitoring, state.alert_monitor.alerts, hidden).register(dispatcher)
+        DismissCommand(find_node, lambda node_id: state.dismiss(node_id, clock()), self._note, clock).register(
+            dispatcher
+        )
+        if lab is not None and self._lab is not None:
+            servers = LabServerCommands(reconfig, self._lab.client, self._ensemble, self._say)
+            LabCommands(state, find_node, self._lab.client, self._write, clock, servers).register(dispatcher)
+            register_classroom_commands(dispatcher, self._lab.classroom)
+            self._engine.register(dispatcher)
+            self._workload = WorkloadCommands(asker, lab.guarded, hidden)
+            self._workload.register(dispatcher)
 
     def stop(self) -> None:
         """End soon, cleanly."""
@@ -403,7 +432,7 @@ class Bridge:
                 self._discovery.run(self._on_discovery) if self._lab is None else self._asking_for_watches(),
                 self._gauging(),
                 *([self._lab.follow_classroom(self._on_class), self._restarts.run()] if self._lab is not None else []),
-                self._commands.ordering.run(),
+                *([self._workload.run()] if self._workload is not None else []),
                 self._recorder.run(),
                 self._recalling(),
                 self._recording.run(),

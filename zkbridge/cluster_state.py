@@ -58,7 +58,7 @@ from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
 from zkbridge.protocol.ensemble import Role
 from zkbridge.protocol.events import Timeline
-from zkbridge.protocol.groups import Groups
+from zkbridge.protocol.groups import Groups, Node
 from zkbridge.protocol.scenarios import Scenarios
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change
@@ -368,6 +368,9 @@ class ClusterState:
             self._stamps.touch("ensemble", "servers")
         self._stamps.touch("diagram", "timeline")
         self._settle(now)
+
+    def find_node(self, node_id: str, now: Ms) -> Node | None:
+        return self._stages.value(self.group_of(node_id), now).nodes.get(node_id)
 
     def group_of(self, node_id: str) -> str:
         """The path of a node's election. Of a client that is no node of the lab: the main group, or '' without one."""

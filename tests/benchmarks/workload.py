@@ -11,6 +11,7 @@ from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
 from tests.support.ensemble import RunningEnsemble
 from tests.support.labour import labour
+from zkbridge.protocol.workload import StartWorkload
 
 NODES, TASKS = 5, 5_000
 
@@ -32,7 +33,7 @@ async def work(ensemble: RunningEnsemble, home: Path) -> float:
     """Seconds from the order until the last result is in the mirrored tree, and every task has been checked."""
     async with labour(ensemble, home, NODES) as working:
         began = time.monotonic()
-        await working.ordering.start({"tasks": TASKS, "work": 0})
+        await working.ordering.start(StartWorkload(tasks=TASKS, work=0))
         await working.made.until("all is done", lambda: working.workload.done == TASKS, 120)
         took = time.monotonic() - began
         await working.made.until("all is checked", lambda: working.workload.checked == TASKS)

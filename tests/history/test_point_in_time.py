@@ -17,6 +17,7 @@ from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
 from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.history import ReadTopic
 from zkbridge.protocol.topics import format_topic
 
 
@@ -45,10 +46,10 @@ class Past:
         tree = Tree()
         tree.adopt(FreshTree(pack(Znode()), {"/": {"locked": pack(Znode())}}, {"/locked"}), 1, 1)
         rights = ValueAccess(tree, PathFilter(["/hidden"], ["/secret"]), look)
-        self.calls = PointInTimeCommands(Recorder(), rights, Lines, lambda session: "").calls  # type: ignore[arg-type]
+        self.command = PointInTimeCommands(Recorder(), rights, Lines, lambda session: "")  # type: ignore[arg-type]
 
     async def ask(self, topic: str, at: int, **parameters: str | int) -> Any:
-        found: Any = await self.calls["history.topic"]({"topic": format_topic(topic, **parameters), "at": at})
+        found: Any = await self.command.topic(ReadTopic(topic=format_topic(topic, **parameters), at=at))
         return found.value
 
 

@@ -14,7 +14,8 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, join, pack
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import UNKNOWN_ACL, AclEntry, SubtreeEntry
-from zkbridge.protocol.history import PastChange
+from zkbridge.protocol.history import PastChange, ReadHistory, ReadPastSubtree
+from zkbridge.runtime.command_helpers import parse_params
 
 
 def row(zxid: int, name: str, **more: Any) -> Row:
@@ -53,11 +54,11 @@ class History:
         self._command = HistoryCommands(Recorder(), ValueAccess(tree, hidden, look))  # type: ignore[arg-type]
 
     async def subtree(self) -> dict[str, SubtreeEntry]:
-        page = await self._command.subtree({"path": "/", "before": "0x9"})
+        page = await self._command.subtree(ReadPastSubtree(path="/", before="0x9"))
         return {entry.path: entry for entry in page.entries}
 
     async def read(self, **params: Any) -> list[PastChange]:
-        return (await self._command.read({"path": "/", "recursive": True, **params})).changes  # type: ignore[attr-defined,no-any-return]
+        return (await self._command.read(parse_params({"path": "/", "recursive": True, **params}, ReadHistory))).changes  # type: ignore[attr-defined,no-any-return]
 
 
 async def test_old_data_are_shown_only_where_they_may_be_read_today() -> None:

@@ -21,7 +21,7 @@ from zkbridge.protocol.base import Sources
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.protocol.patch import apply_patch
 from zkbridge.protocol.topics import format_topic
-from zkbridge.protocol.tree_playback import RecordedTree
+from zkbridge.protocol.tree_playback import ReadTree, RecordedTree
 from zkbridge.zookeeper.command_client import Answer
 from zkbridge.zookeeper.requests import NO_NODE
 from zkbridge.zookeeper.session import ZooKeeperError
@@ -64,10 +64,10 @@ class Shared(Past):
                 ]
 
         command = TreePlaybackCommands(Recorder(), Asker(), NO_FILTER, Lines, lambda _: "", lambda _: Sources())  # type: ignore[arg-type]
-        self.tree = command.calls["recording.tree"]
+        self.tree = command.read
 
     async def share(self, since: int, until: int) -> RecordedTree:
-        found = await self.tree({"since": since, "until": until})
+        found = await self.tree(ReadTree(since=since, until=until))
         assert isinstance(found, RecordedTree)
         return found
 

@@ -12,7 +12,7 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, pack
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.sessions import Session
-from zkbridge.protocol.usage import SubtreeUsage
+from zkbridge.protocol.usage import ReadUsage, SubtreeUsage
 
 
 class Recorder:
@@ -49,7 +49,7 @@ async def test_each_place_has_its_size_and_what_was_written(monkeypatch: pytest.
         SubtreeWrites("/gone", 9, 0, 1, [SessionWrites(7, "", 8), SessionWrites(0, "", 1)]),
         SubtreeWrites("/jobs", 5, 5, 0, [], 700),
     )
-    usage = await command(recorder).read({"hours": 1})
+    usage = await command(recorder).read(ReadUsage(hours=1))
     places = {place.path: place for place in usage.subtrees}
     assert set(recorder.asked[0].paths) == {"/big", "/jobs"} and recorder.asked[0].first_ms == 1_400_000
     each = ZNODE_OVERHEAD_BYTES + len("/chroot/jobs/0000") + 10
@@ -63,7 +63,7 @@ async def test_each_place_has_its_size_and_what_was_written(monkeypatch: pytest.
 
 
 async def test_without_a_history_sizes_are_told_all_the_same() -> None:
-    usage = await command(Recorder(history=False)).read({})
+    usage = await command(Recorder(history=False)).read(ReadUsage())
     assert usage.problem is not None and usage.since is None
     assert usage.root.writes is None and usage.root.bytes > 1_000_000
 
@@ -71,18 +71,18 @@ async def test_without_a_history_sizes_are_told_all_the_same() -> None:
 async def test_many_who_ask_at_once_cost_one_reading() -> None:
     recorder = Recorder()
     asked = command(recorder)
-    first, *others = [await asked.read({"hours": 24}) for _ in range(3)]
+    first, *others = [await asked.read(ReadUsage(hours=24)) for _ in range(3)]
     assert all(other is first for other in others) and len(recorder.asked) == 1
     for hours in range(module.MAX_CACHE_ENTRIES + 1):
-        await asked.read({"hours": hours})
-    assert (await asked.read({"hours": 24})) is not first
+        await asked.read(ReadUsage(hours=hours))
+    assert (await asked.read(ReadUsage(hours=24))) is not first
     with pytest.raises(CommandError):
-        await asked.read({"hours": -1})
+        await asked.read(ReadUsage(hours=-1))
 
 
 async def test_hidden_znodes_leave_no_trace() -> None:
     usage = await command(Recorder(SubtreeWrites("/hidden/a", 9, 9, 0, [])), PathFilter(["/hidden", "/jobs/x"])).read(
-        {}
+        ReadUsage()
     )
     places = {place.path: place for place in usage.subtrees}
     assert "/hidden/a" not in places

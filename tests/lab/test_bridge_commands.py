@@ -8,20 +8,20 @@ from typing import Any
 
 import pytest
 
+from tests.support.dispatching import make_dispatcher
 from zkbridge.lab.bridge_commands import ASSUME_DOWN_MS, SIGNALS, LabCommands
 from zkbridge.lab.client import LabError
 from zkbridge.model.process_log import ProcessRecord
+from zkbridge.overview.commands import DismissCommand
 from zkbridge.protocol.base import Message, Ms, Problem
-from zkbridge.protocol.calls import ALLOWED, CHANGES, READS
-from zkbridge.protocol.editing import ZnodeContents
+from zkbridge.protocol.calls import DEFAULT_TIMEOUT_SECONDS
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.protocol.groups import Diagram, Node
+from zkbridge.protocol.groups import Node
 from zkbridge.protocol.lab import Lab as LabTopic
 from zkbridge.protocol.lab import Link
 from zkbridge.protocol.topics import Topic
 from zkbridge.runtime import dispatcher
-from zkbridge.runtime.dispatcher import Dispatcher
 
 NOW = 1_000_000.0
 
@@ -51,8 +51,6 @@ class ClusterState:
         """One-way links that are cut."""
 
     def value(self, topic: Topic, now: Ms) -> Message:
-        if topic.name == "diagram":
-            return Diagram({node.id: node for node in self.nodes})
         if topic.name == "lab":
             links = {f"{a}>{b}": Link(a, b, "cut") for a, b in self.cuts}
             return LabTopic({}, links, {})
@@ -61,11 +59,8 @@ class ClusterState:
         quorum = Quorum(size, size // 2 + 1, size, 0, True, "")
         return Ensemble({server.id: server for server in self.servers}, quorum, leader, processes=self.beside)
 
-    def dismiss(self, node_id: str, now: Ms) -> None:
-        self.dismissed.append(node_id)
-
-    def group_of(self, node_id: str) -> str:
-        return ""
+    def find_node(self, node_id: str) -> Node | None:
+        return next((node for node in self.nodes if node.id == node_id), None)
 
 
 class Lab:
@@ -77,7 +72,7 @@ class Lab:
         self.ids = ["node-6"]
 
     async def add_nodes(self, count: int = 1, variant: str = "") -> list[str]:
-        what = f"add {variant}".rstrip()
+        what = f"add {variant}"
         await self._do(what if count == 1 else (what, count))
         return self.ids
 
@@ -145,12 +140,15 @@ class Bench:
         self.cluster_state, self.lab, self.now = ClusterState(), Lab(self.trail), NOW
         self.with_lab(self.lab, self.trail.append)
 
-    def with_lab(self, lab: Lab | None, write: Callable[[ProcessRecord], None]) -> None:
-        commands = LabCommands(self.cluster_state, lab, write, lambda: self.now, Servers(self.trail))
-        self.dispatcher = Dispatcher(commands, {}, {}, True)
+    def with_lab(self, lab: Lab, write: Callable[[ProcessRecord], None]) -> None:
+        state = self.cluster_state
+        self.dispatcher = make_dispatcher(
+            LabCommands(state, state.find_node, lab, write, lambda: self.now, Servers(self.trail)),
+            DismissCommand(state.find_node, state.dismissed.append, write, lambda: self.now),
+        )
 
     async def call(self, method: str, **params: Any) -> Result:
-        return await self.dispatcher.answer(Call(7, method, params, "ann"))
+        return await self.dispatcher.dispatch(Call(7, method, params, "ann"))
 
     async def refused(self, method: str, **params: Any) -> Problem:
         result = await self.call(method, **params)
@@ -161,27 +159,6 @@ class Bench:
 @pytest.fixture
 def bench() -> Bench:
     return Bench()
-
-
-async def test_a_bridge_that_may_change_nothing_refuses_whoever_asks() -> None:
-    asked: list[str] = []
-
-    def handler(method: str) -> Any:
-        async def carry_out(params: dict[str, Any]) -> Message:
-            asked.append(method)
-            return ZnodeContents("/a", False)
-
-        return carry_out
-
-    calls = {method: handler(method) for method in (*ALLOWED, *READS)}
-    for allowed in (False, True):
-        asked.clear()
-        dispatcher = Dispatcher(LabCommands(ClusterState(), None, [].append, lambda: NOW), calls, {}, allowed)
-        results = {method: await dispatcher.answer(Call(1, method, {}, "ann")) for method in calls}
-        codes = {result.problem.code for result in results.values() if result.problem is not None}
-        assert codes == (set() if allowed else {"not-permitted"})
-        assert set(asked) == (set(calls) if allowed else set(READS) - ALLOWED)
-    assert set(ALLOWED) >= {*CHANGES, "subtree.apply", "session.expire", "ensemble.reconfig"}
 
 
 @pytest.mark.parametrize(
@@ -200,7 +177,7 @@ async def test_signals_are_written_down_first(bench: Bench, method: str, ident: 
 
 async def test_adding_a_node_answers_its_id(bench: Bench) -> None:
     assert (await bench.call("node.add")).value == {"id": "node-6", "ids": ["node-6"]}
-    assert bench.trail == [ProcessRecord(NOW, "lab", "asked", action="node.add", by="ann"), "add"]
+    assert bench.trail == [ProcessRecord(NOW, "lab", "asked", action="node.add", by="ann"), "add chain"]
 
 
 async def test_adding_a_node_of_a_variant(bench: Bench) -> None:
@@ -389,13 +366,6 @@ async def test_a_server_that_is_down_already_may_be_killed_without_a_word(bench:
     assert (await bench.call("server.kill", id="3")).problem is None
 
 
-async def test_without_a_lab(bench: Bench) -> None:
-    bench.with_lab(None, bench.trail.append)
-    for method, params in (("node.add", {}), ("node.kill", {"id": "node-1"}), ("server.kill", {"id": "1"})):
-        assert (await bench.refused(method, **params)).code == "no-lab"
-    assert (await bench.call("node.dismiss", id="node-2")).problem is None
-
-
 async def test_no_record_no_action(bench: Bench) -> None:
     def full(record: ProcessRecord) -> None:
         raise OSError(28, "No space left on device")
@@ -411,12 +381,12 @@ async def test_the_labs_word_is_passed_on(bench: Bench) -> None:
 
 
 async def test_no_answer_is_unknown_and_not_repeated(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(dispatcher, "DEADLINE", 0.05)
+    monkeypatch.setattr(dispatcher, "TIMEOUT_MARGIN_SECONDS", DEFAULT_TIMEOUT_SECONDS - 0.05)
     bench.lab.hangs = True
     assert (await bench.refused("node.kill", id="node-1")).code == "unknown"
     assert bench.trail.count(("node-1", "KILL")) == 1
 
 
 async def test_names_are_cleaned_before_they_are_written(bench: Bench) -> None:
-    await bench.dispatcher.answer(Call(1, "node.add", {}, "a\nb\x1b[2J" + "x" * 500))
+    await bench.dispatcher.dispatch(Call(1, "node.add", {}, "a\nb\x1b[2J" + "x" * 500))
     assert bench.trail[0].by == "ab[2J" + "x" * 143

@@ -14,6 +14,7 @@ from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.model.dynamic_config import DynamicConfig, parse_config
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.ensemble import Ensemble, Preview, Quorum, Reconfigure, Reconfigured, ServerSpec
+from zkbridge.protocol.lab import RemovedServer, WipedServer
 
 THREE = "".join(f"server.{n}=127.0.0.1:{3000 + n}:{4000 + n}:participant;127.0.0.1:{2000 + n}\n" for n in (1, 2, 3))
 QUORUM = Quorum(3, 2, 3, 1, True, "")
@@ -39,7 +40,7 @@ class World:
     def ensemble(self) -> Ensemble:
         return Ensemble({}, QUORUM, processes=self.processes)  # type: ignore[arg-type]
 
-    async def configuration(self) -> DynamicConfig:
+    async def read_configuration(self) -> DynamicConfig:
         if self.cut_off:
             self.cut_off -= 1
             raise CommandError("not-live", "The bridge has no live connection.")
@@ -55,7 +56,7 @@ class World:
             raise CommandError(self.refuses.code, self.refuses.message)
         return Reconfigured("0x6", [], "4 servers")
 
-    async def hear(self, spec: ServerSpec) -> JoiningServer:
+    async def probe(self, spec: ServerSpec) -> JoiningServer:
         return self.heard.pop(0) if len(self.heard) > 1 else self.heard[0]
 
     async def add_server(self, role: str, members: Sequence[str]) -> tuple[str, str]:
@@ -102,7 +103,7 @@ async def test_one_is_started_follows_and_joins() -> None:
 async def test_a_connection_that_comes_back_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
     world = World()
     world.cut_off = 3
-    assert (await world.server_commands.remove("3", world.ask))["version"] == "0x6"
+    assert (await world.server_commands.remove("3", world.ask)).version == "0x6"
     monkeypatch.setattr(server_commands, "RECONNECT_TIMEOUT_SECONDS", 0.01)
     world.cut_off, world.done = 1_000, []
     assert (await refused(lambda: world.server_commands.remove("3", world.ask))).code == "not-live" and world.done == []
@@ -144,7 +145,7 @@ async def test_what_cannot_be_undone_is_said() -> None:
 
 async def test_one_that_leaves_is_taken_out_before_it_ends() -> None:
     world = World()
-    assert await world.server_commands.remove("3", world.ask) == {"version": "0x6", "message": "4 servers"}
+    assert await world.server_commands.remove("3", world.ask) == RemovedServer("0x6", "4 servers")
     assert world.done == ["asked", "reconfig 3", "server-3 left", "end server-3"]
 
 
@@ -168,7 +169,7 @@ async def test_one_that_left_and_may_still_run_is_unknown() -> None:
 
 async def test_one_that_is_no_member_is_only_ended() -> None:
     world = World()
-    assert await world.server_commands.remove("4", world.ask) == {}
+    assert await world.server_commands.remove("4", world.ask) == RemovedServer()
     assert world.done == ["asked", "end server-4"]
 
 
@@ -177,7 +178,7 @@ async def test_one_is_wiped(comes_back: bool, monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(server_commands, "SERVER_START_TIMEOUT_SECONDS", 0.05)
     world = World()
     world.heard = [JoiningServer("follower")] if comes_back else [JoiningServer(reason="connection refused")]
-    assert await world.server_commands.wipe("3", lambda: world.wipe_server("server-3")) == {"serving": comes_back}
+    assert await world.server_commands.wipe("3", lambda: world.wipe_server("server-3")) == WipedServer(comes_back)
     assert world.done[:2] == ["wipe server-3", "server-3 wiped"]
 
 

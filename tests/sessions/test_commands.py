@@ -10,6 +10,7 @@ from typing import Any
 import msgspec
 import pytest
 
+from tests.support.dispatching import make_dispatcher
 from zkbridge.history.point_in_time import build_partial_tree
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import NO_FILTER, PathFilter
@@ -18,7 +19,15 @@ from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.visibility import Visibility
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import CommandError, Problem
-from zkbridge.protocol.sessions import ExpiryPreview, GroupImpact, Session, SessionCoverage
+from zkbridge.protocol.sessions import (
+    ExpireSession,
+    ExpiryPreview,
+    GroupImpact,
+    ReadWatches,
+    ResolveExpiryOutcome,
+    Session,
+    SessionCoverage,
+)
 from zkbridge.sessions import commands as ensemble_state
 from zkbridge.sessions.commands import SessionExpiryCommands, parse_session_id
 from zkbridge.sessions.registry import WatchCounts, preview_fingerprint
@@ -119,7 +128,9 @@ class Bench:
         self.notes.append(record)
 
     async def expire(self, session: int, **more: Any) -> Any:
-        return await self.expiring.expire({"id": format_hex(session), "by": "ann", **more})
+        return await make_dispatcher(self.expiring).execute(
+            "session.expire", {"id": format_hex(session), **more}, "ann"
+        )
 
     async def refused(self, session: int, **more: Any) -> Problem:
         with pytest.raises(CommandError) as caught:
@@ -204,7 +215,7 @@ async def test_where_something_is_hidden_no_session_is_ended(monkeypatch: pytest
 async def test_what_is_no_id(monkeypatch: pytest.MonkeyPatch, ident: str) -> None:
     bench = Bench(monkeypatch)
     with pytest.raises(CommandError) as caught:
-        await bench.expiring.expire({"id": ident})
+        await bench.expiring.expire(ExpireSession(id=ident))
     assert caught.value.problem.code == "bad-request"
 
 
@@ -259,7 +270,7 @@ async def test_without_a_record_nothing_is_done(monkeypatch: pytest.MonkeyPatch)
 
 async def test_what_became_of_one_whose_end_was_lost(monkeypatch: pytest.MonkeyPatch) -> None:
     bench = Bench(monkeypatch)
-    lost = {"id": format_hex(A), "at": bench.asker.now}
+    lost = ResolveExpiryOutcome(id=format_hex(A), at=bench.asker.now)
     with pytest.raises(CommandError) as caught:
         await bench.expiring.verdict(lost)
     assert caught.value.problem.code == "invalid-state", "it may end yet"
@@ -288,7 +299,7 @@ async def test_a_session_that_nobody_tells_of_is_not_said_to_be_gone(
     bench.cluster_state.coverage = coverage
     bench.cluster_state.there.discard(A)
     del bench.tree.owners[A]
-    lost = {"id": format_hex(A), "at": bench.asker.now, "owned": owned}
+    lost = ResolveExpiryOutcome(id=format_hex(A), at=bench.asker.now, owned=owned)
     if at_once:
         assert (await bench.expiring.verdict(lost)).verdict == at_once
     else:
@@ -313,7 +324,7 @@ def reading(watchers: dict[str, list[int]], hosts: str = "a:1", hidden: PathFilt
 
 
 async def test_watches_by_znode_and_by_session() -> None:
-    found = await reading({"/b": [A], "/a": [B, A, A]}).read({})
+    found = await reading({"/b": [A], "/a": [B, A, A]}).read(ReadWatches())
     assert list(found.paths) == ["/a", "/b"] and found.paths["/a"].sessions == [format_hex(A), format_hex(B)]
     assert list(found.sessions) == [format_hex(A), format_hex(B)], "those with a name first"
     assert found.sessions[format_hex(A)].name == "name 1"
@@ -323,17 +334,17 @@ async def test_watches_by_znode_and_by_session() -> None:
 
 async def test_watches_on_one_znode_or_of_one_session() -> None:
     ensemble_state = reading({"/b": [A], "/a": [B, A]})
-    assert list((await ensemble_state.read({"path": "/b"})).sessions) == [format_hex(A)]
-    assert list((await ensemble_state.read({"session": format_hex(B)})).paths) == ["/a"]
+    assert list((await ensemble_state.read(ReadWatches(path="/b"))).sessions) == [format_hex(A)]
+    assert list((await ensemble_state.read(ReadWatches(session=format_hex(B)))).paths) == ["/a"]
     for wrong in ({"path": "b"}, {"session": "7"}, {"other": 1}):
         with pytest.raises(CommandError):
-            await ensemble_state.read(wrong)
+            await make_dispatcher(ensemble_state).execute("watches.read", wrong)
 
 
 async def test_watches_on_what_is_hidden_or_outside_the_chroot_are_not_told() -> None:
     found = await reading(
         {"/app/secret/x": [A], "/app/open": [B], "/elsewhere": [A]}, "a:1/app", PathFilter(["/secret"])
-    ).read({})
+    ).read(ReadWatches())
     assert list(found.paths) == ["/open"] and list(found.sessions) == [format_hex(B)]
     assert found.servers[0].watches == 1 and "secret" not in str(found)
 
@@ -349,7 +360,7 @@ async def test_an_answer_is_bounded_and_holds_up_nobody() -> None:
             waits.append(time.thread_time() - before)
 
     other = asyncio.create_task(beside())
-    found = await reading(many).read({})
+    found = await reading(many).read(ReadWatches())
     other.cancel()
     assert found.znodes == 1_200 and found.watches == 300_000 and len(found.paths) <= MAX_ENTRIES
     assert all(len(watchers.sessions) == MAX_ITEMS_PER_ENTRY < watchers.count for watchers in found.paths.values())

@@ -77,7 +77,7 @@ class Labour:
         asker = CommandClient(
             made.session, lambda: Status("live" if made.mirror.live else "stale", 0, "tested", 1), clock
         )
-        self.ordering = WorkloadCommands(asker, True)
+        self.ordering = WorkloadCommands(asker)
 
     def _changed(self, changes: list[Any]) -> None:
         self.follow()

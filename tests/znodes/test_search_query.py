@@ -9,7 +9,8 @@ import pytest
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.znode import PackedZnode, Znode, pack
 from zkbridge.protocol.base import CommandError
-from zkbridge.protocol.search import SearchResults
+from zkbridge.protocol.search import ReadSearch, SearchResults
+from zkbridge.runtime.command_helpers import parse_params
 from zkbridge.znodes import search_query as module
 from zkbridge.znodes.search_query import SearchCommand
 from zkbridge.zookeeper.command_client import Answer
@@ -50,7 +51,7 @@ async def caught_up() -> None: ...
 async def search(ensemble: Ensemble, **asked: object) -> SearchResults:
     tree = Tree()
     tree.adopt(FreshTree(pack(Znode()), {"/": {path[1:]: packed(path) for path in DATA}}), 1, 1)
-    return await SearchCommand(ensemble, tree, PREVIEW, caught_up).read(asked)  # type: ignore[arg-type]
+    return await SearchCommand(ensemble, tree, PREVIEW, caught_up).read(parse_params(asked, ReadSearch))  # type: ignore[arg-type]
 
 
 def told(found: SearchResults) -> list[tuple[str, str]]:

@@ -9,7 +9,7 @@ import pytest
 
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.znode import Znode, pack
-from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.editing import AclEntry, ReadZnode
 from zkbridge.protocol.status import Status
 from zkbridge.znodes.commands import ZnodeCommands
 from zkbridge.zookeeper.command_client import Answer, CommandClient
@@ -38,6 +38,6 @@ class SkipAclClient(CommandClient):
 async def test_concurrent_reads_send_one_probe_and_none_in_read_only_mode(allow_changes: bool) -> None:
     client = SkipAclClient(Session(parse_connect_string("host"), float), lambda: Status("live", 0, "tested", 1), float)
     znodes = ZnodeCommands(client, allow_changes=allow_changes)
-    results = await asyncio.gather(*(znodes.read({"path": "/a"}) for _ in range(10)))
+    results = await asyncio.gather(*(znodes.read(ReadZnode(path="/a")) for _ in range(10)))
     assert client.write_count == int(allow_changes)
     assert {result.data_problem is None for result in results} == {allow_changes}

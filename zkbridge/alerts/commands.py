@@ -10,12 +10,12 @@ import msgspec
 from zkbridge.alerts.notifier import MonitoringService
 from zkbridge.alerts.rules import describe
 from zkbridge.alerts.topic import Alerts
-from zkbridge.lab.bridge_commands import check_param_names
 from zkbridge.model.hidden import PathFilter
+from zkbridge.protocol import calls
 from zkbridge.protocol.alert_rules import InvalidRuleError, Rule, parse_rules
 from zkbridge.protocol.alerts import AlertRules, ChangeRules, EvaluateRule, RuleTestResult
-from zkbridge.protocol.base import CommandError, Message
-from zkbridge.znodes.commands import Handler, read_params
+from zkbridge.protocol.base import CommandError, Request
+from zkbridge.runtime.dispatcher import Dispatcher
 
 
 class AlertCommands:
@@ -23,26 +23,23 @@ class AlertCommands:
 
     def __init__(self, monitoring: MonitoringService, alerts: Alerts, hidden: PathFilter) -> None:
         self._monitoring, self._alerts, self._hidden = monitoring, alerts, hidden
-        self.calls: dict[str, Handler] = {
-            "alerts.read": self.read,
-            "alerts.change": self.change,
-            "alerts.test": self.test,
-        }
 
-    async def read(self, params: dict[str, Any]) -> Message:
-        check_param_names(params)
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.ALERTS_READ, self.read)
+        dispatcher.register(calls.ALERTS_CHANGE, self.change)
+        dispatcher.register(calls.ALERTS_TEST, self.test)
+
+    async def read(self, request: Request) -> AlertRules:
         changed = self._monitoring.changed
         rules = {name: msgspec.to_builtins(rule) for name, rule in self._alerts.rules.items()}
         by, at = (changed.by, changed.at) if changed is not None else ("", None)
         return AlertRules(rules, self._monitoring.receivers, by, at)
 
-    async def change(self, params: dict[str, Any]) -> Message:
-        asked = read_params(params, ChangeRules)
+    async def change(self, asked: ChangeRules) -> AlertRules:
         await self._monitoring.change(self._parsed(asked.rules) if asked.rules is not None else None, asked.by)
-        return await self.read({})
+        return await self.read(Request())
 
-    async def test(self, params: dict[str, Any]) -> Message:
-        asked = read_params(params, EvaluateRule)
+    async def test(self, asked: EvaluateRule) -> RuleTestResult:
         (rule,) = self._parsed({asked.name: asked.rule}).values()
         now = self._alerts.look(rule)
         sent = await self._monitoring.test(asked.name, rule, asked.by) if asked.send else {}

@@ -19,6 +19,7 @@ from zkbridge.model.dynamic_config import (
 )
 from zkbridge.model.observations import format_address
 from zkbridge.model.znode import unpack
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.editing import WriteOutcome
 from zkbridge.protocol.ensemble import (
@@ -31,7 +32,7 @@ from zkbridge.protocol.ensemble import (
     ResolveReconfigOutcome,
     ServerSpec,
 )
-from zkbridge.znodes.commands import Handler, Params, read_params
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper import errors
 from zkbridge.zookeeper.command_client import AFTER, UNSURE, Answer, CommandClient
 from zkbridge.zookeeper.error_messages import Identities, identity, may_be_super
@@ -405,11 +406,11 @@ class ReconfigCommands:
         self._ensemble = ensemble
         self._tls = tls
         self._disabled_by_session: dict[int, bool] = {}  # Holds only the current session.
-        self.calls: dict[str, Handler] = {
-            "ensemble.preview": lambda params: self.preview(read_params(params, Reconfigure)),
-            "ensemble.reconfig": lambda params: self.reconfig(read_params(params, Reconfigure)),
-            "ensemble.verdict": self.verdict,
-        }
+
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.ENSEMBLE_PREVIEW, self.preview)
+        dispatcher.register(calls.ENSEMBLE_RECONFIG, self.reconfig)
+        dispatcher.register(calls.ENSEMBLE_VERDICT, self.verdict)
 
     async def read_configuration(self) -> DynamicConfig:
         """Read the current configuration after a sync with the leader. Raise `CommandError` if that fails."""
@@ -456,9 +457,8 @@ class ReconfigCommands:
             return await self._reconcile(change, error)
         return _build_result(change, parse_config(reply.value))
 
-    async def verdict(self, params: Params) -> WriteOutcome:
+    async def verdict(self, query: ResolveReconfigOutcome) -> WriteOutcome:
         """Determine the outcome of a change whose reply was lost."""
-        query = read_params(params, ResolveReconfigOutcome)
         config = await self.read_configuration()
         if _matches_request(config, query.wanted):
             return WriteOutcome("applied", f"The requested configuration is active, at version {config.version_hex}.")

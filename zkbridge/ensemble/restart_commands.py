@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import Any
 
 from zkbridge.ensemble.rolling_restart import RestartPlan
-from zkbridge.protocol.base import CommandError, Message, Ms
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.ensemble import Ensemble, RestartServers, RollingRestart
 from zkbridge.protocol.frames import Call, Result
-from zkbridge.znodes.commands import Handler, read_params
+from zkbridge.runtime.dispatcher import Dispatcher
 
 POLL_INTERVAL_SECONDS = 0.25
 
@@ -32,10 +32,11 @@ class RestartCommands:
         self._ensemble = ensemble
         self._dispatch = dispatch
         self._clock = clock
-        self.calls: dict[str, Handler] = {"ensemble.restart": self.restart}
 
-    async def restart(self, params: dict[str, Any]) -> Message:
-        request = read_params(params, RestartServers)
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.ENSEMBLE_RESTART, self.restart)
+
+    async def restart(self, request: RestartServers) -> RollingRestart:
         ensemble = self._ensemble()
         now = self._clock()
         if request.action == "start":

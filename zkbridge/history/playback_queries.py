@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 
 from zkbridge.history.frame_recorder import FrameRecorder
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.recording import MAX_OVERVIEW_BUCKETS, EncodedSegment, Overview, ReadOverview, ReadSegment
-from zkbridge.znodes.commands import Handler, Params, read_params
+from zkbridge.runtime.dispatcher import Dispatcher
 
 
 class PlaybackCommands:
@@ -16,14 +17,16 @@ class PlaybackCommands:
     def __init__(self, recorder: FrameRecorder, recheck_acls: Callable[[], Awaitable[object]]) -> None:
         self._recheck_acls = recheck_acls
         self._recorder = recorder
-        self.calls: dict[str, Handler] = {"recording.read": self.read, "recording.overview": self.overview}
 
-    async def read(self, params: Params) -> EncodedSegment:
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.RECORDING_READ, self.read)
+        dispatcher.register(calls.RECORDING_OVERVIEW, self.overview)
+
+    async def read(self, request: ReadSegment) -> EncodedSegment:
         await self._recheck_acls()
-        return await self._recorder.read(read_params(params, ReadSegment).at)
+        return await self._recorder.read(request.at)
 
-    async def overview(self, params: Params) -> Overview:
-        request = read_params(params, ReadOverview)
+    async def overview(self, request: ReadOverview) -> Overview:
         if not 1 <= request.parts <= MAX_OVERVIEW_BUCKETS:
             raise CommandError("bad-request", f"The number of parts must be from 1 to {MAX_OVERVIEW_BUCKETS:,}.")
         return await self._recorder.overview(request)

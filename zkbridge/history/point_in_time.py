@@ -19,11 +19,12 @@ from zkbridge.mirror.tree import Tree, TreeReader
 from zkbridge.model.observations import format_hex
 from zkbridge.model.transactions import Transaction, Write
 from zkbridge.model.znode import Znode, join, name_of, parent_of, unpack
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Hex, Message, Path
 from zkbridge.protocol.history import PastTopic, ReadTopic
 from zkbridge.protocol.topics import InvalidTopicError, Topic, parse_topic
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes import changes_topic, children_topic, znode_topic
-from zkbridge.znodes.commands import Handler, Params, read_params
 
 # The number of children that are loaded to detect groups, such as an election.
 MAX_CHILDREN_SCANNED = 500
@@ -48,10 +49,11 @@ class PointInTimeCommands:
         self._access = access
         self._create_detector = create_detector
         self._session_name = session_name
-        self.calls: dict[str, Handler] = {"history.topic": self.topic}
 
-    async def topic(self, params: Params) -> PastTopic:
-        request = read_params(params, ReadTopic)
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.HISTORY_TOPIC, self.topic)
+
+    async def topic(self, request: ReadTopic) -> PastTopic:
         at_ms = int(min(max(request.at, 0.0), 1e15))
         builders = {"children": self._build_children, "znode": self._build_znode, "changes": self._build_changes}
         try:

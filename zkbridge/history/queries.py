@@ -15,6 +15,7 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
 from zkbridge.model.visibility import Access, Visibility
 from zkbridge.model.znode import join
+from zkbridge.protocol import calls
 from zkbridge.protocol import history as protocol
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.editing import MAX_DATA_BYTES, UNKNOWN_ACL, AclEntry, SubtreeEntry
@@ -29,8 +30,9 @@ from zkbridge.protocol.history import (
     ZnodeDiff,
 )
 from zkbridge.protocol.znodes import MissingDataReason, MissingValue
+from zkbridge.runtime.command_helpers import validate_path
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.sessions.commands import parse_session_id
-from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
 
 ACL_CHECK_TIMEOUT_SECONDS = 1.5
 
@@ -83,14 +85,13 @@ class HistoryCommands:
         self._history = history
         self._access = access
         self._hidden = access.hidden
-        self.calls: dict[str, Handler] = {
-            "history.read": self.read,
-            "history.subtree": self.subtree,
-            "history.differences": self.differences,
-        }
 
-    async def read(self, params: Params) -> History:
-        request = read_params(params, ReadHistory)
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.HISTORY_READ, self.read)
+        dispatcher.register(calls.HISTORY_SUBTREE, self.subtree)
+        dispatcher.register(calls.HISTORY_DIFFERENCES, self.differences)
+
+    async def read(self, request: ReadHistory) -> History:
         validate_path(request.path)
         if not 1 <= request.limit <= MAX_CHANGES_PER_PAGE:
             raise CommandError("bad-request", f"The limit must be from 1 to {MAX_CHANGES_PER_PAGE:,}.")
@@ -126,8 +127,7 @@ class HistoryCommands:
             changes.append(msgspec.structs.replace(change, client=result.clients.get(row.session, "")))
         return History(changes)
 
-    async def subtree(self, params: Params) -> PastSubtreePage:
-        request = read_params(params, ReadPastSubtree)
+    async def subtree(self, request: ReadPastSubtree) -> PastSubtreePage:
         validate_path(request.path)
         before = _parse_position(request.before, 0)
         if before is None:
@@ -140,8 +140,7 @@ class HistoryCommands:
             entries, _format_change_id(*result.before), result.znodes[-1].path if result.has_more else ""
         )
 
-    async def differences(self, params: Params) -> DiffPage:
-        request = read_params(params, protocol.ReadDiff)
+    async def differences(self, request: protocol.ReadDiff) -> DiffPage:
         validate_path(request.path)
         if not 0 <= request.since <= request.until <= 1e15:
             raise CommandError("bad-request", "The start time must be before the end time.")

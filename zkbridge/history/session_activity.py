@@ -7,6 +7,7 @@ from zkbridge.history.visible_history import VisibleHistory
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import join
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE
 from zkbridge.protocol.sessions import Session
@@ -18,9 +19,10 @@ from zkbridge.protocol.usage import (
     SessionActivityList,
     SubtreeUsage,
 )
+from zkbridge.runtime.command_helpers import validate_path
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.sessions.commands import parse_session_id
 from zkbridge.sessions.registry import SessionTopics
-from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
 
 MAX_DELETED_EPHEMERALS = 200
 
@@ -30,10 +32,12 @@ class SessionActivityCommands:
         self._history = history
         self._sessions = sessions
         self._hidden = hidden
-        self.calls: dict[str, Handler] = {"session.lives": self.list_activity, "session.life": self.read_activity}
 
-    async def list_activity(self, params: Params) -> SessionActivityList:
-        request = read_params(params, ListSessionActivity)
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.SESSION_LIVES, self.list_activity)
+        dispatcher.register(calls.SESSION_LIFE, self.read_activity)
+
+    async def list_activity(self, request: ListSessionActivity) -> SessionActivityList:
         validate_path(request.path)
         if not 1 <= request.limit <= MAX_CHANGES_PER_PAGE:
             raise CommandError("bad-request", f"The limit must be from 1 to {MAX_CHANGES_PER_PAGE:,}.")
@@ -50,8 +54,8 @@ class SessionActivityCommands:
         activities = [self._build_activity(past, live_sessions.get(past.session)) for past in result.sessions]
         return SessionActivityList(float(result.since_ms), result.writes, result.unattributed_writes, activities)
 
-    async def read_activity(self, params: Params) -> SessionActivityDetail:
-        session = parse_session_id(read_params(params, ReadSessionActivity).id)
+    async def read_activity(self, request: ReadSessionActivity) -> SessionActivityDetail:
+        session = parse_session_id(request.id)
         result = await self._history.read_sessions(ReadSessions(session=session))
         live_session = self._sessions.known_sessions({session}).get(session)
         if not result.sessions and live_session is None:

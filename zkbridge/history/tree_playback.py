@@ -28,6 +28,7 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
 from zkbridge.model.visibility import ancestors, is_world_readable
 from zkbridge.model.znode import Znode, join, name_of, parent_of, unpack
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Hex, Path, Sources
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.groups import Group
@@ -35,10 +36,10 @@ from zkbridge.protocol.patch import Json, create_patch
 from zkbridge.protocol.topics import format_topic, parse_topic
 from zkbridge.protocol.tree_playback import ExportScope, ReadTree, RecordedTree
 from zkbridge.protocol.znodes import Change, Changes
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes import changes_topic as changes
 from zkbridge.znodes import znode_topic
 from zkbridge.znodes.children_topic import TOMBSTONE_TTL_MS, ChildrenTopic, Window
-from zkbridge.znodes.commands import Handler, Params, read_params
 from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.requests import NO_NODE, ReadAcl
 from zkbridge.zookeeper.session import ZooKeeperError
@@ -88,10 +89,11 @@ class TreePlaybackCommands:
         self._create_detector = create_detector
         self._session_name = session_name
         self._name_sources = name_sources
-        self.calls: dict[str, Handler] = {"recording.tree": self.read}
 
-    async def read(self, params: Params) -> RecordedTree:
-        request = read_params(params, ReadTree)
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.RECORDING_TREE, self.read)
+
+    async def read(self, request: ReadTree) -> RecordedTree:
         first_ms, last_ms = (int(min(max(time_ms, 0.0), END_OF_TIME_MS)) for time_ms in (request.since, request.until))
         span = await self._recorder.read_span(
             ReadSpan(first_ms, last_ms, MAX_ZNODES, MAX_CHANGES, znode_topic.MAX_PREVIEW_BYTES, MAX_DATA_BYTES)

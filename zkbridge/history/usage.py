@@ -17,10 +17,11 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
 from zkbridge.model.subtree_sizes import PATHS_PER_STEP, SubtreeSizes
 from zkbridge.model.znode import Znode, join, length_of, next_sequence_number
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Ms, Path
 from zkbridge.protocol.sessions import Session
 from zkbridge.protocol.usage import MAX_USAGE_HOURS, ReadUsage, SubtreeUsage, Usage, Writer
-from zkbridge.znodes.commands import Handler, Params, read_params
+from zkbridge.runtime.dispatcher import Dispatcher
 
 # The size of a znode in a snapshot, excluding its path and data: two lengths, an ACL reference and the Stat.
 ZNODE_OVERHEAD_BYTES = 76
@@ -68,10 +69,12 @@ class UsageCommands:
         self._access_version = (0, 0)
         # Maps a number of hours to the expiry time and the result.
         self._cache: dict[int, tuple[float, Usage]] = {}
-        self.calls: dict[str, Handler] = {"usage.read": self.read}
 
-    async def read(self, params: Params) -> Usage:
-        hours = read_params(params, ReadUsage).hours
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.USAGE_READ, self.read)
+
+    async def read(self, request: ReadUsage) -> Usage:
+        hours = request.hours
         if not 0 <= hours <= MAX_USAGE_HOURS:
             raise CommandError("bad-request", f"'hours' must be from 0 to {MAX_USAGE_HOURS:,}.")
         async with self._lock:  # Concurrent requests share one computation.

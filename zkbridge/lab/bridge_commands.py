@@ -1,83 +1,48 @@
-"""Bridge commands that control the lab's nodes, servers and links. Each is validated and recorded before it runs."""
+"""Bridge commands that control the lab's nodes, servers and links. Each is recorded before it runs."""
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable
-from typing import Any, Literal
+from functools import partial
+from typing import Literal
 
-from zkbridge.cluster_state import ClusterState
 from zkbridge.lab.client import LabClient, LabError
 from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.quorum import QuorumRule, ServerPair, describe_quorum_loss, directed_links, server_pairs
-from zkbridge.protocol.base import CommandError, Ms
+from zkbridge.overview.commands import require_node
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import CommandError, Message, Ms
 from zkbridge.protocol.ensemble import VOTING_ROLES, Ensemble, Server
-from zkbridge.protocol.frames import Call
-from zkbridge.protocol.groups import Diagram, Node
+from zkbridge.protocol.groups import Node
+from zkbridge.protocol.lab import (
+    AddedNodes,
+    AddedServer,
+    AddNodes,
+    AddServer,
+    HealAll,
+    HealedFaults,
+    InjectedFault,
+    LinkTarget,
+    PartitionLink,
+    PauseNode,
+    RemovedServer,
+    SlowLink,
+    TakeDownServer,
+    Target,
+    WipedServer,
+    WipeServer,
+)
 from zkbridge.protocol.lab import Lab as LabTopic
-from zkbridge.protocol.topics import format_topic, parse_topic
-
-MAX_FAULT_SECONDS = 3_600
-
-
-def check_param_names(params: dict[str, Any], *allowed: str) -> None:
-    """Reject parameters that are not in ``allowed``, and a ``force`` that is not a boolean."""
-    for name in params.keys() - set(allowed):
-        raise CommandError(
-            "bad-request", f"Unknown parameter {name[:80]!r}.", f"Allowed: {', '.join(allowed) or 'none'}."
-        )
-    if not isinstance(params.get("force", False), bool):
-        raise CommandError("bad-request", "The parameter 'force' must be true or false.")
-
-
-def read_endpoint(params: dict[str, Any], name: str) -> str:
-    """Return the parameter ``name``, which must be a link endpoint."""
-    endpoint = params.get(name)
-    if not isinstance(endpoint, str) or not endpoint or len(endpoint) > 40:
-        raise CommandError(
-            "bad-request",
-            f"The parameter {name!r} is missing or is not a link endpoint.",
-            "An endpoint looks like 'ensemble', 'server-2' or 'node-3'.",
-        )
-    return endpoint
-
-
-def read_seconds(params: dict[str, Any]) -> float | None:
-    if params.get("seconds") is None:
-        return None
-    seconds = read_number(params, "seconds")
-    if not 1 <= seconds <= MAX_FAULT_SECONDS:
-        raise CommandError("bad-request", f"The parameter 'seconds' must be a number from 1 to {MAX_FAULT_SECONDS:,}.")
-    return seconds
-
-
-def read_number(params: dict[str, Any], name: str) -> float:
-    value = params[name]
-    if not isinstance(value, int | float) or isinstance(value, bool) or not 0 <= value <= 1e9:
-        raise CommandError("bad-request", f"The parameter {name!r} must be a non-negative number.")
-    return value
-
-
-def read_id(params: dict[str, Any]) -> str:
-    target_id = params.get("id")
-    if not isinstance(target_id, str) or not target_id:
-        raise CommandError(
-            "bad-request",
-            "The parameter 'id' is missing or is not a string.",
-            "Use the ID of a node, such as 'node-3', or of a server, such as '2'.",
-        )
-    return target_id
-
-
-def sanitize_username(text: str) -> str:
-    return "".join(character for character in text[:150] if character.isprintable())
-
+from zkbridge.protocol.topics import parse_topic
+from zkbridge.runtime.command_helpers import record_request
+from zkbridge.runtime.dispatcher import Dispatcher
+from zkbridge.runtime.topics import TopicSource
 
 # A server that was stopped, killed or paused here counts as down for this long, regardless of the last probe.
 ASSUME_DOWN_MS = 15_000.0
 
-MAX_NODES_PER_CALL = 40
 
 SLOW_LINK_PARAMS = ("latency", "jitter", "rate", "loss")
 
@@ -91,184 +56,166 @@ logger = logging.getLogger(__name__)
 
 
 class LabCommands:
-    """Validate lab commands and forward them to the supervisor.
+    """Check that lab commands apply and keep the quorum, then forward them to the supervisor.
 
     Args:
-        lab: The supervisor client, or None if the cluster is not a lab.
+        find_node: Returns a node as the diagram shows it.
+        lab: The supervisor client.
         write_record: Appends to the lab's process log. It is called before each action.
     """
 
     def __init__(
         self,
-        cluster_state: ClusterState,
-        lab: LabClient | None,
+        topics: TopicSource,
+        find_node: Callable[[str], Node | None],
+        lab: LabClient,
         write_record: Callable[[ProcessRecord], None],
         clock: Callable[[], Ms],
-        servers: LabServerCommands | None = None,
+        servers: LabServerCommands,
     ) -> None:
-        self._cluster_state = cluster_state
+        self._topics = topics
+        self._find_node = find_node
         self._lab = lab
         self._server_commands = servers
         self._write_record = write_record
         self._clock = clock
         self._downed_at_ms: dict[str, Ms] = {}
 
-    async def execute(self, call: Call) -> dict[str, Any]:
-        """Execute a call, without retrying.
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.NODE_ADD, self.add_nodes)
+        dispatcher.register(calls.NODE_START, self.start_node)
+        dispatcher.register(calls.NODE_STOP, partial(self.signal_node, "stop"))
+        dispatcher.register(calls.NODE_KILL, partial(self.signal_node, "kill"))
+        dispatcher.register(calls.NODE_PAUSE, partial(self.signal_node, "pause"))
+        dispatcher.register(calls.NODE_RESUME, partial(self.signal_node, "resume"))
+        dispatcher.register(calls.SERVER_ADD, self.add_server)
+        dispatcher.register(calls.SERVER_STOP, partial(self.take_down_server, "stop"))
+        dispatcher.register(calls.SERVER_KILL, partial(self.take_down_server, "kill"))
+        dispatcher.register(calls.SERVER_PAUSE, partial(self.take_down_server, "pause"))
+        dispatcher.register(calls.SERVER_START, partial(self.bring_up_server, "start"))
+        dispatcher.register(calls.SERVER_RESUME, partial(self.bring_up_server, "resume"))
+        dispatcher.register(calls.SERVER_REMOVE, self.remove_server)
+        dispatcher.register(calls.SERVER_WIPE, self.wipe_server)
+        dispatcher.register(calls.LINK_CUT, self.partition_link)
+        dispatcher.register(calls.LINK_SLOW, self.slow_link)
+        dispatcher.register(calls.LINK_HEAL, self.heal_link)
+        dispatcher.register(calls.LAB_HEAL, self.heal_all)
 
-        Raises:
-            CommandError: The call is invalid or would lose the quorum.
-            LabError: The supervisor rejected the call or did not respond.
-        """
-        kind, _, action = call.method.partition(".")
-        if call.method == "node.add":
-            return await self._add_nodes(call)
-        if kind == "link":
-            return await self._control_link(call, action)
-        if call.method == "server.add":
-            check_param_names(call.params, "role")
-            self._require_lab()
-            return await self._required_server_commands.add(
-                str(call.params.get("role", "participant")), lambda: self._record_request("", call)
-            )
-        if call.method == "lab.heal":
-            check_param_names(call.params)
-            lab = self._require_lab()
-            self._record_request("", call)
-            self._downed_at_ms.clear()
-            return dict(await lab.heal_all(sanitize_username(call.by)))
-        if kind == "node":
-            await self._control_node(call, action)
-            return {}
-        return await self._control_server(call, action)
+    async def add_nodes(self, request: AddNodes) -> AddedNodes:
+        self._record_request("node.add", request.by)
+        ids = await self._lab.add_nodes(request.count, request.variant)
+        warning = f"{len(ids)} of {request.count} nodes were started." if len(ids) < request.count else ""
+        return AddedNodes(ids[0], ids, warning)
 
-    async def _add_nodes(self, call: Call) -> dict[str, Any]:
-        check_param_names(call.params, "count", "variant")
-        count = call.params.get("count", 1)
-        if not isinstance(count, int) or isinstance(count, bool) or not 1 <= count <= MAX_NODES_PER_CALL:
-            raise CommandError(
-                "bad-request", f"The parameter 'count' must be an integer from 1 to {MAX_NODES_PER_CALL}."
-            )
-        variant = call.params.get("variant", "")
-        if not isinstance(variant, str):
-            raise CommandError(
-                "bad-request", "The parameter 'variant' must be a string.", "The variants are 'chain' and 'herd'."
-            )
-        lab = self._require_lab()
-        self._record_request("", call)
-        ids = await lab.add_nodes(count, variant)
-        warning = {"warning": f"{len(ids)} of {count} nodes were started."} if len(ids) < count else {}
-        return {"id": ids[0], "ids": ids} | warning
+    async def start_node(self, request: Target) -> Message:
+        self._check_node_action(request.id, "start")
+        self._record_request("node.start", request.by, request.id)
+        await self._lab.start_node(request.id)
+        return Message()
 
-    async def _control_link(self, call: Call, action: str) -> dict[str, Any]:
-        duration_params = () if action == "heal" else ("seconds",)
-        extra_params = {"slow": SLOW_LINK_PARAMS, "cut": ("force",)}.get(action, ())
-        check_param_names(call.params, "from", "to", "both", *duration_params, *extra_params)
-        origin = read_endpoint(call.params, "from")
-        to = read_endpoint(call.params, "to")
-        both = call.params.get("both", True)
-        if not isinstance(both, bool):
-            raise CommandError("bad-request", "The parameter 'both' must be true or false.")
-        seconds = read_seconds(call.params)
-        link_settings = {name: read_number(call.params, name) for name in SLOW_LINK_PARAMS if name in call.params}
-        lab = self._require_lab()
-        by = sanitize_username(call.by)
-        if action == "cut" and call.params.get("force") is not True:
-            self._check_quorum_after_partition(origin, to, both)
-        self._record_request("", call, f"{origin} {'and' if both else 'to'} {to}")
-        if action == "cut":
-            return {"fault": await lab.cut(origin, to, both, seconds, by)}
-        if action == "slow":
-            return {"fault": await lab.slow(origin, to, both, seconds, by, link_settings)}
-        await lab.heal(origin, to, both, by)
-        return {}
+    async def signal_node(self, action: str, request: Target) -> Message:
+        self._check_node_action(request.id, action)
+        self._record_request(f"node.{action}", request.by, request.id)
+        seconds = request.seconds if isinstance(request, PauseNode) else None
+        await self._lab.signal(request.id, SIGNALS[action], seconds, request.by)
+        return Message()
 
-    async def _control_node(self, call: Call, action: str) -> None:
-        check_param_names(call.params, "id", *(("seconds",) if action == "pause" else ()))
-        node_id = read_id(call.params)
-        group = self._cluster_state.group_of(node_id)
-        diagram = self._cluster_state.value(
-            parse_topic(format_topic("diagram", group=group) if group else "diagram"), self._clock()
+    async def add_server(self, request: AddServer) -> AddedServer:
+        return await self._server_commands.add(request.role, lambda: self._record_request("server.add", request.by))
+
+    async def take_down_server(self, action: str, request: TakeDownServer) -> Message:
+        server = self._check_server_action(request.id, action)
+        if not request.force:
+            self._check_quorum_without(self._read_ensemble(), server)
+        name = f"server-{request.id}"
+        self._record_request(f"server.{action}", request.by, name)
+        await self._take_down(request.id, self._lab.signal(name, SIGNALS[action], request.seconds, request.by))
+        return Message()
+
+    async def bring_up_server(self, action: str, request: Target) -> Message:
+        self._check_server_action(request.id, action)
+        name = f"server-{request.id}"
+        self._record_request(f"server.{action}", request.by, name)
+        if action == "resume":
+            await self._lab.signal(name, "CONT", None, request.by)
+        else:
+            await self._lab.start_server(name)
+        self._downed_at_ms.pop(request.id, None)
+        return Message()
+
+    async def remove_server(self, request: Target) -> RemovedServer:
+        ensemble = self._read_ensemble()
+        # A process that is not a member of the ensemble can always be removed.
+        if request.id in ensemble.servers or request.id not in ensemble.processes:
+            self._check_server_action(request.id, "remove")
+        return await self._server_commands.remove(
+            request.id, lambda: self._record_request("server.remove", request.by, f"server-{request.id}")
         )
-        assert isinstance(diagram, Diagram)
-        node = diagram.nodes.get(node_id)
-        if node is None:
-            raise CommandError(
-                "no-such-node", f"There is no node {node_id[:80]!r}.", "It may have been removed. Check the diagram."
-            )
-        if action == "dismiss":
-            if action not in node.actions:
-                raise CommandError("invalid-state", f"{node.name} is {node.state}. Only dead nodes can be dismissed.")
-            if node.lab and self._lab is not None:
-                self._record_request(node_id, call)
-            self._cluster_state.dismiss(node_id, self._clock())
-            return
+
+    async def wipe_server(self, request: WipeServer) -> WipedServer:
+        server = self._check_server_action(request.id, "wipe")
+        if not request.force:
+            self._check_quorum_without(self._read_ensemble(), server)
+        name = f"server-{request.id}"
+
+        async def wipe() -> None:
+            self._record_request("server.wipe", request.by, name)
+            await self._take_down(request.id, self._lab.wipe_server(name))
+
+        result = await self._server_commands.wipe(request.id, wipe)
+        self._downed_at_ms.pop(request.id, None)
+        return result
+
+    async def partition_link(self, request: PartitionLink) -> InjectedFault:
+        if not request.force:
+            self._check_quorum_after_partition(request.origin, request.to, request.both)
+        self._record_link_request("link.cut", request)
+        return InjectedFault(await self._lab.cut(request.origin, request.to, request.both, request.seconds, request.by))
+
+    async def slow_link(self, request: SlowLink) -> InjectedFault:
+        settings = {name: value for name in SLOW_LINK_PARAMS if (value := getattr(request, name)) is not None}
+        self._record_link_request("link.slow", request)
+        return InjectedFault(
+            await self._lab.slow(request.origin, request.to, request.both, request.seconds, request.by, settings)
+        )
+
+    async def heal_link(self, request: LinkTarget) -> Message:
+        self._record_link_request("link.heal", request)
+        await self._lab.heal(request.origin, request.to, request.both, request.by)
+        return Message()
+
+    async def heal_all(self, request: HealAll) -> HealedFaults:
+        self._record_request("lab.heal", request.by)
+        self._downed_at_ms.clear()
+        return HealedFaults(**await self._lab.heal_all(request.by))
+
+    def _check_node_action(self, node_id: str, action: str) -> None:
+        """Raise `CommandError` unless the action applies to the node in its current state."""
+        node = require_node(self._find_node, node_id)
         if not node.lab:
             raise CommandError(
                 "no-lab",
                 f"{node.name} was not started by a lab, so Zooscope cannot {action} it.",
                 "Do this on the node's own host.",
             )
-        lab = self._require_lab()
         if action not in node.actions:
             raise CommandError(
                 "invalid-state", f"{node.name} cannot be {_PAST_PARTICIPLES[action]}: {_describe_state(node)}."
             )
-        seconds = read_seconds(call.params)
-        self._record_request(node_id, call)
-        if action == "start":
-            await lab.start_node(node_id)
-        else:
-            await lab.signal(node_id, SIGNALS[action], seconds, sanitize_username(call.by))
 
-    async def _control_server(self, call: Call, action: str) -> dict[str, Any]:
-        takes_down = action in ("stop", "kill", "pause")
-        check_param_names(
-            call.params, "id", *(("force", "seconds") if takes_down else ("force",) if action == "wipe" else ())
-        )
-        server_id = read_id(call.params)
-        lab = self._require_lab()
-        ensemble = self._cluster_state.value(_ENSEMBLE, self._clock())
-        assert isinstance(ensemble, Ensemble)
-        server = ensemble.servers.get(server_id)
-        if server is None and action == "remove" and server_id in ensemble.processes:
-            return await self._required_server_commands.remove(
-                server_id, lambda: self._record_request(f"server-{server_id}", call)
-            )
+    def _check_server_action(self, server_id: str, action: str) -> Server:
+        """Return the server. Raise `CommandError` unless the action applies to it in its current state."""
+        servers = self._read_ensemble().servers
+        server = servers.get(server_id)
         if server is None:
-            known_ids = ", ".join(ensemble.servers) or "none yet"
+            known_ids = ", ".join(servers) or "none yet"
             raise CommandError("no-such-server", f"There is no server {server_id[:80]!r}.", f"Servers: {known_ids}.")
         if action not in server.actions:
             state = server.process or server.role
             raise CommandError(
                 "invalid-state", f"Server {server_id} cannot be {_PAST_PARTICIPLES[action]}: it is {state}."
             )
-        seconds = read_seconds(call.params)
-        name = f"server-{server_id}"
-        by = sanitize_username(call.by)
-        if (takes_down or action == "wipe") and call.params.get("force") is not True:
-            self._check_quorum_without(ensemble, server)
-        if action == "remove":
-            return await self._required_server_commands.remove(server_id, lambda: self._record_request(name, call))
-        if action == "wipe":
-
-            async def wipe() -> None:
-                self._record_request(name, call)
-                await self._take_down(server_id, lab.wipe_server(name))
-
-            result = await self._required_server_commands.wipe(server_id, wipe)
-            self._downed_at_ms.pop(server_id, None)
-            return result
-        self._record_request(name, call)
-        if takes_down:
-            await self._take_down(server_id, lab.signal(name, SIGNALS[action], seconds, by))
-            return {}
-        if action == "resume":
-            await lab.signal(name, "CONT", None, by)
-        else:
-            await lab.start_server(name)
-        self._downed_at_ms.pop(server_id, None)
-        return {}
+        return server
 
     async def _take_down(self, server_id: str, operation: Awaitable[None]) -> None:
         """Await ``operation``, and count the server as down immediately, before any probe has failed."""
@@ -279,12 +226,6 @@ class LabCommands:
             if error.problem.code != "unknown":
                 del self._downed_at_ms[server_id]
             raise
-
-    @property
-    def _required_server_commands(self) -> LabServerCommands:
-        if self._server_commands is None:
-            raise CommandError("no-lab", "This cluster is not a lab, so servers cannot be added or removed.")
-        return self._server_commands
 
     def _check_quorum_without(self, ensemble: Ensemble, server: Server) -> None:
         """Raise `CommandError` if taking ``server`` down would lose the quorum."""
@@ -310,8 +251,7 @@ class LabCommands:
 
     def _check_quorum_after_partition(self, origin: str, to: str, both: bool) -> None:
         """Raise `CommandError` if partitioning this link would lose the quorum."""
-        ensemble = self._cluster_state.value(_ENSEMBLE, self._clock())
-        assert isinstance(ensemble, Ensemble)
+        ensemble = self._read_ensemble()
         rule = QuorumRule.from_members(ensemble.servers.values())
         servers = [f"server-{server_id}" for server_id in ensemble.servers]
         new_partitions = server_pairs(directed_links(origin, to, both, servers))
@@ -335,31 +275,23 @@ class LabCommands:
 
     def _partitioned_pairs(self) -> frozenset[ServerPair]:
         """Return the pairs of servers that a network partition separates."""
-        lab = self._cluster_state.value(_LAB, self._clock())
+        lab = self._topics.value(_LAB, self._clock())
         links = lab.links.values() if isinstance(lab, LabTopic) else ()
         return server_pairs((link.origin, link.to) for link in links if link.state == "cut")
 
-    def _require_lab(self) -> LabClient:
-        if self._lab is None:
-            raise CommandError(
-                "no-lab",
-                "This cluster was not started by a lab, so Zooscope cannot control its processes.",
-                "Control the processes on their own hosts.",
-            )
-        return self._lab
+    def _record_request(self, method: str, username: str, process_name: str = "lab", link: str = "") -> None:
+        record = ProcessRecord(self._clock(), process_name, "asked", action=method, by=username, to=link)
+        record_request(self._write_record, record)
 
-    def _record_request(self, process_name: str, call: Call, to: str = "") -> None:
-        """Record the request in the process log. If that fails, raise `CommandError` so that the action does not run."""
-        record = ProcessRecord(
-            self._clock(), process_name or "lab", "asked", action=call.method, by=sanitize_username(call.by), to=to
+    def _record_link_request(self, method: str, request: LinkTarget) -> None:
+        self._record_request(
+            method, request.by, link=f"{request.origin} {'and' if request.both else 'to'} {request.to}"
         )
-        try:
-            self._write_record(record)
-        except OSError as error:
-            raise CommandError(
-                "failed", f"This action cannot be recorded, so nothing was done: {error.strerror}."
-            ) from error
-        logger.info("%s %s by %s", call.method, process_name, record.by)
+
+    def _read_ensemble(self) -> Ensemble:
+        ensemble = self._topics.value(_ENSEMBLE, self._clock())
+        assert isinstance(ensemble, Ensemble)
+        return ensemble
 
 
 _PAST_PARTICIPLES = {

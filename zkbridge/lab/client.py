@@ -19,7 +19,7 @@ from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.model.connect_string import ConnectString, ConnectStringError, parse_connect_string
 from zkbridge.model.observations import LabInfo, Member, ResourceUsage
 from zkbridge.model.process_log import ProcessRecord
-from zkbridge.protocol.base import Problem
+from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.zookeeper.sasl import DigestMd5
 
@@ -27,12 +27,11 @@ from zkbridge.zookeeper.sasl import DigestMd5
 REQUEST_TIMEOUT_SECONDS = 8.0
 
 
-class LabError(Exception):
+class LabError(CommandError):
     """The supervisor refused a request or did not respond. With the code ``unknown``, it may still have acted."""
 
     def __init__(self, problem: Problem) -> None:
-        super().__init__(problem.message)
-        self.problem = problem
+        super().__init__(problem.code, problem.message, problem.hint)
 
 
 class LabClient:

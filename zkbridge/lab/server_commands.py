@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import Any
 
 from zkbridge.ensemble.reconfig import JoiningServer, ReconfigCommands
 from zkbridge.lab.client import LabClient, LabError
 from zkbridge.model.dynamic_config import DynamicConfig, parse_config
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.ensemble import Ensemble, Reconfigure, ServerSpec
+from zkbridge.protocol.lab import AddedServer, RemovedServer, WipedServer
 
 # The time from starting a server until it follows the leader. A fast machine needs about one second.
 SERVER_START_TIMEOUT_SECONDS = 28.0
@@ -46,7 +46,7 @@ class LabServerCommands:
         self._record_progress = record_progress
         self._lock = asyncio.Lock()
 
-    async def add(self, role: str, record_request: Callable[[], None]) -> dict[str, Any]:
+    async def add(self, role: str, record_request: Callable[[], None]) -> AddedServer:
         """Start a server and add it to the ensemble.
 
         ``record_request`` is called before anything changes.
@@ -65,14 +65,14 @@ class LabServerCommands:
                 await self._wait_until_serving(name, spec)
                 self._record_progress(name, "caught-up")
                 result = await self._reconfig_commands.reconfig(Reconfigure(add=[spec]))
-            except (CommandError, LabError) as error:
+            except CommandError as error:
                 if error.problem.code == "unknown":
                     raise
                 raise await self._roll_back(name, error) from None
             self._record_progress(name, "joined")
-            return {"id": spec.id, "version": result.version, "message": result.message}
+            return AddedServer(spec.id, result.version, result.message)
 
-    async def remove(self, server_id: str, record_request: Callable[[], None]) -> dict[str, Any]:
+    async def remove(self, server_id: str, record_request: Callable[[], None]) -> RemovedServer:
         """Remove a server from the ensemble and stop its process."""
         async with self._lock:
             config = await self._read_configuration()
@@ -98,9 +98,9 @@ class LabServerCommands:
                     f"Server {server_id} has left the ensemble, but its process may still run: {error.problem.message}",
                     "Remove the server again.",
                 ) from None
-            return {"version": result.version, "message": result.message} if result is not None else {}
+            return RemovedServer(result.version, result.message) if result is not None else RemovedServer()
 
-    async def wipe(self, server_id: str, wipe_server: Callable[[], Awaitable[None]]) -> dict[str, Any]:
+    async def wipe(self, server_id: str, wipe_server: Callable[[], Awaitable[None]]) -> WipedServer:
         """Restart a member without its data, so that it syncs everything from the leader.
 
         Returns:
@@ -126,9 +126,9 @@ class LabServerCommands:
             try:
                 await self._wait_until_serving(f"server-{server_id}", spec)
             except CommandError:
-                return {"serving": False}
+                return WipedServer(serving=False)
             self._record_progress(f"server-{server_id}", "caught-up")
-            return {"serving": True}
+            return WipedServer(serving=True)
 
     async def _read_configuration(self) -> DynamicConfig:
         """Read the current configuration, waiting for the bridge to reconnect after a previous change."""
@@ -159,7 +159,7 @@ class LabServerCommands:
             f"See logs/{name}.log.",
         )
 
-    async def _roll_back(self, name: str, cause: CommandError | LabError) -> CommandError:
+    async def _roll_back(self, name: str, cause: CommandError) -> CommandError:
         """Remove the server that was just started, and return an error that describes the cause and the rollback."""
         problem = cause.problem
         self._record_progress(name, "undone")

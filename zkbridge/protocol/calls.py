@@ -1,13 +1,192 @@
-"""What a hub may ask of the bridge, and what people may be permitted to do.
+"""The command table, and the permissions that users can be granted.
 
-The method of a `zkbridge.protocol.frames.Call` is one of `METHODS`, `CHANGES` or `READS`. What a person asks for is one
-of `PERMISSIONS`: these are also the names of audit rows. Parameters and values of calls on znodes are described in
-`zkbridge.protocol.editing`, those on an ensemble's members in `zkbridge.protocol.ensemble`.
+A web process runs a command by sending a `zkbridge.protocol.frames.Call` to the bridge, where a feature has registered
+the handler. Both processes read the command's requirements from this table.
 """
 
 from __future__ import annotations
 
-from typing import Literal, get_args
+from dataclasses import dataclass
+from typing import Any, Generic, Literal, TypeVar, get_args
+
+from zkbridge.protocol import (
+    alerts,
+    classroom,
+    editing,
+    ensemble,
+    history,
+    lab,
+    recording,
+    scenarios,
+    search,
+    sessions,
+    tree_playback,
+    usage,
+    workload,
+)
+from zkbridge.protocol.base import Message, Request
+
+ParamsT = TypeVar("ParamsT", bound=Request)
+ResultT = TypeVar("ResultT", bound=Message)
+
+DEFAULT_TIMEOUT_SECONDS = 10.0
+
+# Every other permission on a cluster also requires this one. An API token has it wherever its user does.
+VIEW = "cluster.view"
+
+
+@dataclass(frozen=True)
+class Command(Generic[ParamsT, ResultT]):
+    """The declaration of a bridge command.
+
+    Attributes:
+        name: The method of the call, and the action in the audit log.
+        params: Validates the parameters. If it has a field ``by``, the bridge sets that to the calling user.
+        result: The type of the response.
+        permission: What the web process requires of the user.
+        mutates: Whether the command writes to ZooKeeper on a user's behalf, which requires ``--allow-changes``.
+        timeout_seconds: How long the web process waits before it reports the outcome as unknown.
+    """
+
+    name: str
+    params: type[ParamsT]
+    result: type[ResultT]
+    permission: str
+    mutates: bool
+    timeout_seconds: float
+
+
+COMMANDS: dict[str, Command[Any, Any]] = {}
+
+
+def _declare(
+    name: str,
+    params: type[ParamsT],
+    result: type[ResultT],
+    permission: str = VIEW,
+    *,
+    mutates: bool = False,
+    timeout_seconds: float = DEFAULT_TIMEOUT_SECONDS,
+) -> Command[ParamsT, ResultT]:
+    command = Command(name, params, result, permission, mutates, timeout_seconds)
+    COMMANDS[name] = command
+    return command
+
+
+# Znodes
+ZNODE_CREATE = _declare("znode.create", editing.CreateZnode, editing.WriteResult, "znode.create", mutates=True)
+ZNODE_SET = _declare("znode.set", editing.SetData, editing.WriteResult, "znode.set", mutates=True)
+ZNODE_DELETE = _declare("znode.delete", editing.DeleteZnode, editing.WriteResult, "znode.delete", mutates=True)
+ZNODE_ACL = _declare("znode.acl", editing.SetAcl, editing.WriteResult, "znode.acl", mutates=True)
+ZNODE_READ = _declare("znode.read", editing.ReadZnode, editing.ZnodeContents)
+ZNODE_MARK = _declare("znode.mark", editing.CaptureBaseline, editing.WriteBaseline)
+ZNODE_VERDICT = _declare("znode.verdict", editing.ResolveOutcome, editing.WriteOutcome)
+IDENTITY_USE = _declare("identity.use", editing.UseIdentity, editing.IdentityReadResult, "identity.use")
+SEARCH_READ = _declare("search.read", search.ReadSearch, search.SearchResults, timeout_seconds=35)
+
+# The steps of subtree jobs. The web process checks the job's permission before the first step.
+SUBTREE_COUNT = _declare("subtree.count", editing.CountSubtree, editing.SubtreeCount)
+SUBTREE_NAMES = _declare("subtree.names", editing.ListChildNames, editing.ChildNames)
+SUBTREE_PAGE = _declare("subtree.page", editing.ReadSubtreePage, editing.SubtreePage)
+SUBTREE_CHECK = _declare("subtree.check", editing.ApplyBatch, editing.BatchResult)
+SUBTREE_APPLY = _declare("subtree.apply", editing.ApplyBatch, editing.BatchResult, mutates=True)
+
+# History
+HISTORY_READ = _declare("history.read", history.ReadHistory, history.History)
+HISTORY_SUBTREE = _declare("history.subtree", history.ReadPastSubtree, history.PastSubtreePage, timeout_seconds=60)
+HISTORY_DIFFERENCES = _declare("history.differences", history.ReadDiff, history.DiffPage, timeout_seconds=60)
+HISTORY_TOPIC = _declare("history.topic", history.ReadTopic, history.PastTopic)
+RECORDING_READ = _declare("recording.read", recording.ReadSegment, recording.EncodedSegment)
+RECORDING_OVERVIEW = _declare("recording.overview", recording.ReadOverview, recording.Overview)
+RECORDING_TREE = _declare("recording.tree", tree_playback.ReadTree, tree_playback.RecordedTree, timeout_seconds=120)
+USAGE_READ = _declare("usage.read", usage.ReadUsage, usage.Usage, timeout_seconds=60)
+SESSION_LIVES = _declare("session.lives", usage.ListSessionActivity, usage.SessionActivityList, timeout_seconds=60)
+SESSION_LIFE = _declare("session.life", usage.ReadSessionActivity, usage.SessionActivityDetail, timeout_seconds=60)
+
+# Sessions
+SESSION_PREVIEW = _declare("session.preview", sessions.PreviewExpiry, sessions.ExpiryPreview)
+SESSION_EXPIRE = _declare(
+    "session.expire", sessions.ExpireSession, sessions.ExpiredSession, "session.expire", mutates=True
+)
+SESSION_VERDICT = _declare("session.verdict", sessions.ResolveExpiryOutcome, editing.WriteOutcome)
+WATCHES_READ = _declare("watches.read", sessions.ReadWatches, sessions.Watches, "watches.read")
+
+# Ensemble
+ENSEMBLE_PREVIEW = _declare("ensemble.preview", ensemble.Reconfigure, ensemble.Preview, "ensemble.reconfig")
+ENSEMBLE_RECONFIG = _declare(
+    "ensemble.reconfig",
+    ensemble.Reconfigure,
+    ensemble.Reconfigured,
+    "ensemble.reconfig",
+    mutates=True,
+    timeout_seconds=20,
+)
+ENSEMBLE_VERDICT = _declare("ensemble.verdict", ensemble.ResolveReconfigOutcome, editing.WriteOutcome)
+ENSEMBLE_RESTART = _declare("ensemble.restart", ensemble.RestartServers, ensemble.RollingRestart, "ensemble.restart")
+ENSEMBLE_ACCEPT = _declare("ensemble.accept", Request, Message, "ensemble.accept")
+
+# Alerts
+ALERTS_READ = _declare("alerts.read", Request, alerts.AlertRules)
+ALERTS_CHANGE = _declare("alerts.change", alerts.ChangeRules, alerts.AlertRules, "alerts.change")
+ALERTS_TEST = _declare("alerts.test", alerts.EvaluateRule, alerts.RuleTestResult, "alerts.change", timeout_seconds=65)
+
+# Overview
+NODE_DISMISS = _declare("node.dismiss", lab.Target, Message, "node.dismiss")
+
+# The remaining commands have a handler only in the lab.
+NODE_ADD = _declare("node.add", lab.AddNodes, lab.AddedNodes, "node.add")
+NODE_STOP = _declare("node.stop", lab.Target, Message, "node.stop")
+NODE_KILL = _declare("node.kill", lab.Target, Message, "node.kill")
+NODE_PAUSE = _declare("node.pause", lab.PauseNode, Message, "node.pause")
+NODE_RESUME = _declare("node.resume", lab.Target, Message, "node.resume")
+NODE_START = _declare("node.start", lab.Target, Message, "node.start")
+SERVER_ADD = _declare("server.add", lab.AddServer, lab.AddedServer, "server.add", timeout_seconds=50)
+SERVER_STOP = _declare("server.stop", lab.TakeDownServer, Message, "server.stop")
+SERVER_KILL = _declare("server.kill", lab.TakeDownServer, Message, "server.kill")
+SERVER_PAUSE = _declare("server.pause", lab.TakeDownServer, Message, "server.pause")
+SERVER_RESUME = _declare("server.resume", lab.Target, Message, "server.resume")
+SERVER_START = _declare("server.start", lab.Target, Message, "server.start")
+SERVER_REMOVE = _declare("server.remove", lab.Target, lab.RemovedServer, "server.remove", timeout_seconds=25)
+SERVER_WIPE = _declare("server.wipe", lab.WipeServer, lab.WipedServer, "server.wipe", timeout_seconds=50)
+LINK_CUT = _declare("link.cut", lab.PartitionLink, lab.InjectedFault, "link.cut")
+LINK_SLOW = _declare("link.slow", lab.SlowLink, lab.InjectedFault, "link.slow")
+LINK_HEAL = _declare("link.heal", lab.LinkTarget, Message, "link.heal")
+LAB_HEAL = _declare("lab.heal", lab.HealAll, lab.HealedFaults, "lab.heal")
+SCENARIO_RUN = _declare("scenario.run", scenarios.RunScenario, scenarios.RunReference, "scenario.run")
+SCENARIO_CANCEL = _declare("scenario.cancel", scenarios.CancelScenario, scenarios.RunReference, "scenario.run")
+SCENARIO_RESET = _declare("scenario.reset", scenarios.ResetScenario, scenarios.RunReference, "scenario.run")
+WORKLOAD_START = _declare("workload.start", workload.StartWorkload, workload.WorkloadStarted, "workload.run")
+WORKLOAD_STOP = _declare("workload.stop", workload.StopWorkload, workload.WorkloadStopped, "workload.run")
+WORKLOAD_CLEAR = _declare("workload.clear", workload.StopWorkload, workload.WorkloadStopped, "workload.run")
+PHONE_JOIN = _declare("phone.join", classroom.ParticipantRequest, classroom.ParticipantIdentity)
+PHONE_LEAVE = _declare("phone.leave", classroom.ParticipantRequest, classroom.ParticipantIdentity)
+PHONE_CRASH = _declare("phone.crash", classroom.ParticipantRequest, classroom.ParticipantIdentity)
+PHONE_HEARD = _declare("phone.heard", classroom.ParticipantHeartbeat, Message)
+PHONE_ANSWER = _declare("phone.answer", classroom.AnswerQuestion, classroom.ParticipantIdentity)
+PHONE_READ = _declare("phone.read", classroom.ParticipantRequest, classroom.ParticipantIdentity)
+CLASSROOM_OPEN = _declare("classroom.open", Request, Message, "scenario.run")
+CLASSROOM_CLOSE = _declare("classroom.close", Request, Message, "scenario.run")
+CLASSROOM_END = _declare("classroom.end", Request, Message, "scenario.run")
+CLASSROOM_SHOW = _declare("classroom.show", classroom.ShowPage, Message, "scenario.run")
+CLASSROOM_QUESTION = _declare("classroom.question", classroom.AskQuestion, classroom.QuestionOpened, "scenario.run")
+CLASSROOM_QUESTION_CLOSE = _declare("classroom.question.close", classroom.CloseVoting, Message, "scenario.run")
+CLASSROOM_QUESTION_SKIP = _declare("classroom.question.skip", Request, Message, "scenario.run")
+
+ALLOWED = frozenset(name for name, command in COMMANDS.items() if command.mutates)
+
+# Commands that every viewer can run, and the steps of jobs.
+READS = tuple(name for name, command in COMMANDS.items() if command.permission == VIEW)
+
+PATIENCE = {
+    name: command.timeout_seconds
+    for name, command in COMMANDS.items()
+    if command.timeout_seconds != DEFAULT_TIMEOUT_SECONDS
+}
+
+SCENARIO = (SCENARIO_CANCEL.name, SCENARIO_RESET.name)
+WORKLOAD = (WORKLOAD_START.name, WORKLOAD_STOP.name, WORKLOAD_CLEAR.name)
+IDENTITY = IDENTITY_USE.name
+ACCEPT = ENSEMBLE_ACCEPT.name
 
 NodeAction = Literal["stop", "kill", "pause", "resume", "start", "dismiss"]
 ServerAction = Literal["stop", "kill", "pause", "resume", "start", "remove", "wipe"]
@@ -17,6 +196,7 @@ NODE_ACTIONS: tuple[str, ...] = get_args(NodeAction)
 SERVER_ACTIONS: tuple[str, ...] = get_args(ServerAction)
 LINK_ACTIONS: tuple[str, ...] = get_args(LinkAction)
 
+# Actions on the lab's nodes, servers and links. Each has a permission of the same name.
 METHODS: tuple[str, ...] = (
     "node.add",
     "server.add",
@@ -25,106 +205,20 @@ METHODS: tuple[str, ...] = (
     *(f"link.{action}" for action in LINK_ACTIONS),
     "lab.heal",
 )
-"""``node.add`` takes ``count`` (1 when absent) and answers ``{"id": "node-6", "ids": ["node-6", …]}``; with ``warning``
-if fewer were started than requested. All others of nodes and servers take ``{"id": …}``.
 
-``server.add`` takes ``{"role": "participant"}`` or 'observer' and answers ``{"id": "4"}`` once it is a member.
-
-``seconds`` (at most 3,600) says after how long the lab itself puts things right: it resumes what was paused (60 when
-absent), starts a server that was stopped or killed (never when absent), opens a link (60 when absent).
-
-``server.stop``, ``server.kill``, ``server.pause`` and ``server.wipe`` are refused where they would break the quorum,
-unless ``{"force": true}`` is given too; so is ``link.cut``. ``server.remove`` is always refused then.
-
-``node.start`` starts a node that has ended once more, under the same name, once its znodes are gone.
-
-``link.cut``, ``link.slow`` and ``link.heal`` take ``from`` and ``to``: 'node-2',
-'server-1', or 'ensemble' for all servers; where ``both`` is false (true when absent), only what goes that way.
-``link.slow`` takes ``latency`` and ``jitter`` (ms), ``rate`` (kilobytes a second) and ``loss`` (percent). ``lab.heal``
-ends all faults, and answers how many ``links`` it opened, processes it ``resumed`` and servers it ``started``."""
-
+# Writes to a single znode. Each has a permission of the same name.
 CHANGES: tuple[str, ...] = ("znode.create", "znode.set", "znode.delete", "znode.acl")
-"""Changes of one znode. These are calls, and permissions with the same names."""
 
-READS: tuple[str, ...] = (
-    "znode.read",
-    "znode.mark",
-    "znode.verdict",
-    "history.read",
-    "history.subtree",
-    "history.topic",
-    "recording.read",
-    "recording.overview",
-    "history.differences",
-    "usage.read",
-    "search.read",
-    "recording.tree",
-    "subtree.count",
-    "subtree.names",
-    "subtree.page",
-    "subtree.check",
-    "subtree.apply",
-    "session.lives",
-    "session.life",
-    "session.preview",
-    "session.verdict",
-    "alerts.read",
-    "alerts.test",
-    "ensemble.preview",
-    "ensemble.verdict",
-    "phone.join",
-    "phone.leave",
-    "phone.crash",
-    "phone.heard",
-    "phone.answer",
-    "phone.read",
-)
-"""Calls that a person cannot ask for by name. ``subtree.apply`` changes znodes, as a step of a job in `LONG`. Those of
-a phone are in `zkbridge.protocol.classroom`, and need no permission but `VIEW`."""
-
-ALLOWED: frozenset[str] = frozenset({*CHANGES, "subtree.apply", "session.expire", "ensemble.reconfig"})
-"""Calls that change a cluster. A bridge without ``--allow-changes`` refuses them."""
-
+# The permissions for subtree jobs, which the web process runs in steps.
 LONG: tuple[str, ...] = ("subtree.delete", "subtree.copy", "subtree.move", "subtree.import", "subtree.acl")
-"""Jobs on whole subtrees; these are permissions. The web process carries them out in steps."""
 
-SESSIONS: tuple[str, ...] = ("session.expire", "watches.read")
-"""Calls about sessions, and permissions with the same names; see `zkbridge.protocol.sessions`."""
-
-IDENTITY = "identity.use"
-"""Call and permission: see a znode as another identity of ZooKeeper sees it. The password is a parameter."""
-
-BY: frozenset[str] = frozenset(
-    {
-        "session.expire",
-        "ensemble.restart",
-        "alerts.change",
-        "alerts.test",
-        "phone.join",
-        "phone.leave",
-        "phone.crash",
-        "phone.answer",
-        "phone.read",
-    }
-)
-"""Calls that get the name of the person in the parameter ``by``, for the records."""
-
-DEMONSTRATIONS: tuple[str, ...] = ("scenario.run", "workload.run")
-"""Demonstrations in a lab."""
-
-SCENARIO: tuple[str, ...] = ("scenario.cancel", "scenario.reset")
-"""Other calls that need the permission ``scenario.run``."""
-
-WORKLOAD: tuple[str, ...] = ("workload.start", "workload.stop", "workload.clear")
-"""Calls that need the permission ``workload.run``; see `zkbridge.protocol.workload`."""
-
-ACCEPT = "ensemble.accept"
-"""Call and permission: accept the current state of an ensemble that has lost changes. It changes only what is shown."""
-
+# All permissions except `VIEW`, in the order in which the UI lists them.
 PERMISSIONS: tuple[str, ...] = (
     *METHODS,
-    *DEMONSTRATIONS,
-    *SESSIONS,
+    "scenario.run",
+    "workload.run",
+    "session.expire",
+    "watches.read",
     IDENTITY,
     *CHANGES,
     *LONG,
@@ -137,29 +231,8 @@ PERMISSIONS: tuple[str, ...] = (
     "users.manage",
     "ensemble.reconfig",
 )
-"""All permissions except `VIEW`."""
 
-VIEW = "cluster.view"
-"""The permission to look at a cluster. Nothing else is allowed there without it. Tokens do not need it: they can look
-where their user can."""
-
-PATIENCE: dict[str, float] = {
-    "alerts.test": 65.0,
-    "server.add": 50.0,
-    "server.wipe": 50.0,
-    "server.remove": 25.0,
-    "ensemble.reconfig": 20.0,
-    "history.subtree": 60.0,
-    "history.differences": 60.0,
-    "usage.read": 60.0,
-    "search.read": 35.0,
-    "session.lives": 60.0,
-    "session.life": 60.0,
-    "recording.tree": 120.0,
-}
-"""Seconds to wait for calls that take longer than others, because servers start, a leader is elected, or a
-large history is searched."""
-
+# The HTTP status for each problem code.
 PROBLEM_STATUS: dict[str, int] = {
     "bad-request": 400,
     "not-authenticated": 401,
@@ -195,4 +268,3 @@ PROBLEM_STATUS: dict[str, int] = {
     "unknown": 504,
     "failed": 500,
 }
-"""The HTTP status for each code with which a call can end."""

@@ -171,7 +171,3 @@ class ParticipantHeartbeat(Request, frozen=True):
     """
 
     logins: list[str]
-
-
-class NoParameters(Request, frozen=True):
-    """Parameters of ``classroom.open``, ``classroom.close``, ``classroom.end`` and ``classroom.question.skip``."""

@@ -1,10 +1,24 @@
-"""The ``lab`` topic: injected faults, and the resource usage of the lab's processes."""
+"""The ``lab`` topic, and the parameters and results of the commands on nodes, servers and links."""
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
-from zkbridge.protocol.base import Message, Ms
+import msgspec
+
+from zkbridge.protocol.base import Hex, Message, Ms, Request
+from zkbridge.protocol.ensemble import PeerType
+
+MAX_NODES_PER_CALL = 40
+MAX_FAULT_SECONDS = 3_600
+
+# The lab undoes a fault after this long. By default, a pause or a link fault lasts 60 s, and a stopped server stays down.
+FaultSeconds = Annotated[float, msgspec.Meta(ge=1, le=MAX_FAULT_SECONDS)]
+
+# 'node-2', 'server-1', or 'ensemble' for all servers.
+Endpoint = Annotated[str, msgspec.Meta(min_length=1, max_length=40)]
+
+LinkSetting = Annotated[float, msgspec.Meta(ge=0, le=1e9)]
 
 FaultKind = Literal[
     "link.cut",
@@ -94,3 +108,109 @@ class Lab(Message, frozen=True):
     """A warning for each link between servers whose partition would lose the quorum. The keys are as in ``links``, and
     the second end can be ``ensemble``.
     """
+
+
+class Target(Request, frozen=True):
+    """The node ('node-3') or server ('2') that a command acts on."""
+
+    id: Annotated[str, msgspec.Meta(min_length=1)]
+    by: str = ""
+
+
+class PauseNode(Target, frozen=True):
+    seconds: FaultSeconds | None = None
+
+
+class TakeDownServer(Target, frozen=True):
+    """Stop, kill or pause a server. Without ``force``, this is refused if it would lose the quorum."""
+
+    seconds: FaultSeconds | None = None
+    force: bool = False
+
+
+class WipeServer(Target, frozen=True):
+    """Restart a server without its data. Without ``force``, this is refused if it would lose the quorum."""
+
+    force: bool = False
+
+
+class WipedServer(Message, frozen=True):
+    serving: bool
+
+
+class AddNodes(Request, frozen=True):
+    count: Annotated[int, msgspec.Meta(ge=1, le=MAX_NODES_PER_CALL)] = 1
+    variant: Literal["chain", "herd"] = "chain"
+    by: str = ""
+
+
+class AddedNodes(Message, frozen=True):
+    """The new nodes. ``id`` is the first, and ``warning`` is set if fewer started than were requested."""
+
+    id: str
+    ids: list[str]
+    warning: str = ""
+
+
+class AddServer(Request, frozen=True):
+    role: PeerType = "participant"
+    by: str = ""
+
+
+class AddedServer(Message, frozen=True):
+    """A server that has joined the ensemble, and the version of the new configuration."""
+
+    id: str
+    version: Hex
+    message: str
+
+
+class RemovedServer(Message, frozen=True):
+    """The version of the new configuration. Both fields are absent if the server was not a member."""
+
+    version: Hex = ""
+    message: str = ""
+
+
+class LinkTarget(Request, frozen=True):
+    """The link that a command acts on. Unless ``both`` is set, only traffic from ``from`` to ``to`` is affected."""
+
+    origin: Endpoint = msgspec.field(name="from")
+    to: Endpoint
+    both: bool = True
+    by: str = ""
+
+
+class PartitionLink(LinkTarget, frozen=True):
+    """Drop a link's traffic. Without ``force``, this is refused if it would lose the quorum."""
+
+    seconds: FaultSeconds | None = None
+    force: bool = False
+
+
+class SlowLink(LinkTarget, frozen=True):
+    """Degrade a link. ``latency`` and ``jitter`` are in ms, ``rate`` in kB/s and ``loss`` in percent."""
+
+    seconds: FaultSeconds | None = None
+    latency: LinkSetting | None = None
+    jitter: LinkSetting | None = None
+    rate: LinkSetting | None = None
+    loss: LinkSetting | None = None
+
+
+class InjectedFault(Message, frozen=True):
+    """The ID of the new `Fault`."""
+
+    fault: str
+
+
+class HealAll(Request, frozen=True):
+    by: str = ""
+
+
+class HealedFaults(Message, frozen=True):
+    """The numbers of links restored, processes resumed and servers started."""
+
+    links: int
+    resumed: int
+    started: int

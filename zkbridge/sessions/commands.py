@@ -6,15 +6,15 @@ A session is closed at most once. A second server is tried only if the first one
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member, format_address, format_hex, parse_hex
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
-from zkbridge.protocol import prefixes
-from zkbridge.protocol.base import CommandError, Message
+from zkbridge.protocol import calls, prefixes
+from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import WriteOutcome
 from zkbridge.protocol.sessions import (
     ExpiredSession,
@@ -24,13 +24,13 @@ from zkbridge.protocol.sessions import (
     ResolveExpiryOutcome,
     Session,
 )
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.sessions.registry import (
     OWN_SESSION_PROBLEM,
     SessionTopics,
     describe_fingerprint_change,
     too_large_to_close,
 )
-from zkbridge.znodes.commands import Params, read_params
 from zkbridge.znodes.subtree_reader import CatchUp
 from zkbridge.zookeeper.auth import Identity
 from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, Unsure, end
@@ -76,17 +76,16 @@ class SessionExpiryCommands:
         self._tls = tls
         self._identity = identity
         self._expiring: set[int] = set()
-        self.calls: dict[str, Callable[[Params], Awaitable[Message]]] = {
-            "session.preview": self.preview,
-            "session.expire": self.expire,
-            "session.verdict": self.verdict,
-        }
 
-    async def preview(self, params: Params) -> ExpiryPreview:
-        return self._registry.expiry_preview(format_hex(parse_session_id(read_params(params, PreviewExpiry).id)))
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.SESSION_PREVIEW, self.preview)
+        dispatcher.register(calls.SESSION_EXPIRE, self.expire)
+        dispatcher.register(calls.SESSION_VERDICT, self.verdict)
 
-    async def expire(self, params: Params) -> ExpiredSession:
-        request = read_params(params, ExpireSession)
+    async def preview(self, request: PreviewExpiry) -> ExpiryPreview:
+        return self._registry.expiry_preview(format_hex(parse_session_id(request.id)))
+
+    async def expire(self, request: ExpireSession) -> ExpiredSession:
         session = parse_session_id(request.id)
         if self._hidden.hidden:
             raise CommandError(
@@ -109,9 +108,8 @@ class SessionExpiryCommands:
             self._expiring.discard(session)
         return ExpiredSession(format_hex(session), closed.server, closed.took, ephemeral_count, details.name)
 
-    async def verdict(self, params: Params) -> WriteOutcome:
+    async def verdict(self, request: ResolveExpiryOutcome) -> WriteOutcome:
         """Determine the outcome of an expiry that was not acknowledged."""
-        request = read_params(params, ResolveExpiryOutcome)
         session = parse_session_id(request.id)
         self._client.need_live()
         await self._sync_mirror("so the result is not known yet")

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
 
 from zkbridge.model.observations import format_hex
 from zkbridge.model.visibility import Visibility
-from zkbridge.protocol.base import Hex, Message, Path
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import Hex, Path
 from zkbridge.protocol.sessions import ReadWatches, Session, SessionWatches, Watchers, Watches, WatchSource
+from zkbridge.runtime.command_helpers import validate_path
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.sessions.commands import parse_session_id
 from zkbridge.sessions.registry import SessionTopics, WatchCounts
-from zkbridge.znodes.commands import Params, read_params, validate_path
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.watches import Round, WatchReader
 
@@ -37,10 +38,11 @@ class WatchCommands:
         self._registry = registry
         self._visibility = visibility
         self._hosts = client.session.hosts
-        self.calls: dict[str, Callable[[Params], Awaitable[Message]]] = {"watches.read": self.read}
 
-    async def read(self, params: Params) -> Watches:
-        request = read_params(params, ReadWatches)
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.WATCHES_READ, self.read)
+
+    async def read(self, request: ReadWatches) -> Watches:
         if request.path:
             validate_path(request.path)
         session_filter = parse_session_id(request.session) if request.session else 0

@@ -9,6 +9,7 @@ from contextlib import suppress
 import msgspec
 
 from zkbridge.model.observations import format_hex
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import (
     OPEN_ACL,
@@ -22,7 +23,9 @@ from zkbridge.protocol.editing import (
     SetAcl,
     SetData,
 )
-from zkbridge.znodes.commands import Handler, Params, read_params, validate_acl, validate_path
+from zkbridge.runtime.command_helpers import validate_path
+from zkbridge.runtime.dispatcher import Dispatcher
+from zkbridge.znodes.commands import validate_acl
 from zkbridge.zookeeper.command_client import AFTER, Answer, CommandClient
 from zkbridge.zookeeper.error_messages import Change, FoundAfterwards, explain
 from zkbridge.zookeeper.requests import NO_AUTH, Check, Make, Multi, Remove, Sent, WhoAmI, WriteAcl, WriteData, blamed
@@ -39,17 +42,18 @@ class BatchWriteCommands:
 
     def __init__(self, client: CommandClient) -> None:
         self._client = client
-        self.calls: dict[str, Handler] = {"subtree.apply": self.apply, "subtree.check": self.check}
 
-    async def check(self, params: Params) -> BatchResult:
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.SUBTREE_APPLY, self.apply)
+        dispatcher.register(calls.SUBTREE_CHECK, self.check)
+
+    async def check(self, batch: ApplyBatch) -> BatchResult:
         """Raise `CommandError` if the batch is invalid or too large for the servers. Nothing is written."""
-        batch = read_params(params, ApplyBatch)
         await self._client.need_room(Multi(build_requests(batch, self._client.session.hosts.to_absolute)))
         return BatchResult(0)
 
-    async def apply(self, params: Params) -> BatchResult:
+    async def apply(self, batch: ApplyBatch) -> BatchResult:
         """Apply the batch. Writes are never retried."""
-        batch = read_params(params, ApplyBatch)
         if any(op.keep for op in batch.ops):
             own_entries = await self._own_acl_entries()
             batch = ApplyBatch([with_own_access(op, own_entries) if op.keep else op for op in batch.ops], batch.atomic)

@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from ipaddress import ip_address, ip_network
 from itertools import islice
-from typing import Any, TypeVar
-
-import msgspec
 
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import format_hex
 from zkbridge.model.transaction_size import close_session_bytes
 from zkbridge.model.znode import Znode, name_of, parent_of, to_stat, unpack
-from zkbridge.protocol.base import CommandError, Message, Path, Request
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.editing import (
     HIDDEN_DIGEST_SUFFIX,
     OPEN_ACL,
@@ -29,8 +27,9 @@ from zkbridge.protocol.editing import (
     WriteResult,
     ZnodeContents,
 )
-from zkbridge.protocol.topics import InvalidTopicError, check_new_path, check_path
 from zkbridge.protocol.znodes import Stat, get_sequence_number
+from zkbridge.runtime.command_helpers import validate_path
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper import errors
 from zkbridge.zookeeper.command_client import AFTER, PREPARE, SMALL_REQUEST, Answer, CommandClient
 from zkbridge.zookeeper.error_messages import Change, FoundAfterwards, Identities, denied, explain, may_be_super, short
@@ -55,10 +54,6 @@ from zkbridge.zookeeper.requests import (
 )
 from zkbridge.zookeeper.session import ZooKeeperError
 
-Params = dict[str, Any]
-Handler = Callable[[Params], Awaitable[Message]]
-T = TypeVar("T", bound=Request)
-
 MAX_TTL_MS = (1 << 40) - 1  # EphemeralType.TTL stores the TTL in 40 bits.
 MAX_CREATED_PARENTS = 64
 
@@ -79,19 +74,18 @@ class ZnodeCommands:
         hosts = client.session.hosts
         self._absolute = hosts.to_absolute
         self._relative = hosts.to_relative
-        self.calls: dict[str, Handler] = {
-            "znode.create": self.create,
-            "znode.set": self.set,
-            "znode.delete": self.delete,
-            "znode.acl": self.set_acl,
-            "znode.read": self.read,
-            "znode.mark": self.mark,
-        }
+
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.ZNODE_CREATE, self.create)
+        dispatcher.register(calls.ZNODE_SET, self.set)
+        dispatcher.register(calls.ZNODE_DELETE, self.delete)
+        dispatcher.register(calls.ZNODE_ACL, self.set_acl)
+        dispatcher.register(calls.ZNODE_READ, self.read)
+        dispatcher.register(calls.ZNODE_MARK, self.mark)
 
     # Writes
 
-    async def create(self, params: Params) -> WriteResult:
-        request = read_params(params, CreateZnode)
+    async def create(self, request: CreateZnode) -> WriteResult:
         _validate_create(request)
         if request.kind != "ephemeral":
             return await self._create(request)
@@ -174,22 +168,19 @@ class ZnodeCommands:
             return None
         return to_stat(unpack(stat.value)) if isinstance(stat, Answer) else None
 
-    async def set(self, params: Params) -> WriteResult:
-        request = read_params(params, SetData)
+    async def set(self, request: SetData) -> WriteResult:
         validate_path(request.path)
         reply = await self._write(WriteData(self._absolute(request.path), request.data, request.version), request)
         return WriteResult(request.path, to_stat(unpack(reply.value)), format_hex(reply.zxid))
 
-    async def delete(self, params: Params) -> WriteResult:
-        request = read_params(params, DeleteZnode)
+    async def delete(self, request: DeleteZnode) -> WriteResult:
         validate_path(request.path)
         if request.path == "/":
             raise CommandError("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
         reply = await self._write(Remove(self._absolute(request.path), request.version), request)
         return WriteResult(request.path, zxid=format_hex(reply.zxid))
 
-    async def set_acl(self, params: Params) -> WriteResult:
-        request = read_params(params, SetAcl)
+    async def set_acl(self, request: SetAcl) -> WriteResult:
         validate_path(request.path)
         validate_acl(request.acl)
         if not request.acl:
@@ -219,8 +210,8 @@ class ZnodeCommands:
 
     # Reads
 
-    async def read(self, params: Params) -> ZnodeContents:
-        path = read_params(params, ReadZnode).path
+    async def read(self, request: ReadZnode) -> ZnodeContents:
+        path = request.path
         validate_path(path)
         absolute_path = self._absolute(path)
         data, acl, stat, whoami = await self._synced_read(
@@ -278,9 +269,8 @@ class ZnodeCommands:
                 pass  # The read is still answered, from the ACL alone.
         return self._skips_acls_by_epoch.get(epoch, False)
 
-    async def mark(self, params: Params) -> WriteBaseline:
+    async def mark(self, request: CaptureBaseline) -> WriteBaseline:
         """Record the state before a write, so that `write_outcome` can determine the outcome if the reply is lost."""
-        request = read_params(params, CaptureBaseline)
         validate_path(request.path, sequential=request.sequential)
         self._client.need_live()
         paths = ([] if request.sequential else [request.path]) + list(
@@ -376,28 +366,6 @@ def _ancestors(path: Path) -> Iterator[Path]:
     while path != "/":
         path = parent_of(path)
         yield path
-
-
-def read_params(params: Params, params_type: type[T]) -> T:
-    """Convert a command's parameters to ``params_type``. Raise `CommandError` if any is invalid or unknown."""
-    try:
-        return msgspec.convert(params, params_type)
-    except (msgspec.ValidationError, ValueError) as error:
-        raise CommandError("bad-request", f"The parameters are not valid: {error}.") from None
-
-
-def validate_path(path: Path, *, sequential: bool = False, new: bool = False) -> None:
-    """Raise `CommandError` if ``path`` is invalid.
-
-    Args:
-        path: The path to validate.
-        sequential: The server will append a sequence number, so the path may end with '/'.
-        new: Apply the stricter rules for a znode that is about to be created.
-    """
-    try:
-        (check_new_path if new else check_path)(path + "0" * 10 if sequential else path)
-    except InvalidTopicError as error:
-        raise CommandError("bad-path", error.problem.message, error.problem.hint or "Paths look like /a/b.") from None
 
 
 def validate_acl(acl: list[AclEntry]) -> None:

@@ -16,8 +16,8 @@ import msgspec
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import join
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
-from zkbridge.protocol.calls import IDENTITY
 from zkbridge.protocol.editing import (
     HIDDEN_DIGEST_SUFFIX,
     AclEntry,
@@ -26,7 +26,9 @@ from zkbridge.protocol.editing import (
     UseIdentity,
     make_digest_id,
 )
-from zkbridge.znodes.commands import Handler, Params, ZnodeCommands, read_params, validate_path
+from zkbridge.runtime.command_helpers import validate_path
+from zkbridge.runtime.dispatcher import Dispatcher
+from zkbridge.znodes.commands import ZnodeCommands
 from zkbridge.zookeeper.auth import Digest
 from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.error_messages import Identities, may_be_super
@@ -47,10 +49,11 @@ class ImpersonationCommand:
         self._hidden = hidden
         self._tls = tls
         self._session_slots = asyncio.Semaphore(MAX_CONCURRENT_SESSIONS)
-        self.calls: dict[str, Handler] = {IDENTITY: self.use}
 
-    async def use(self, params: Params) -> IdentityReadResult:
-        request = read_params(params, UseIdentity)
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.IDENTITY_USE, self.use)
+
+    async def use(self, request: UseIdentity) -> IdentityReadResult:
         validate_path(request.path)
         self._client.need_live(reading=True)
         bridge_view = await ZnodeCommands(self._client, self._hidden).read({"path": request.path})

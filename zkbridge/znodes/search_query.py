@@ -8,11 +8,12 @@ from itertools import islice
 
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import STAT, displayed_kind, join, length_of, unpack
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.search import MAX_SEARCH_LIMIT, ReadSearch, SearchResult, SearchResults
 from zkbridge.protocol.topics import InvalidTopicError
 from zkbridge.protocol.znodes import ReportedZnodeKind
-from zkbridge.znodes.commands import Handler, Params, read_params
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes.search import MAX_OMITTED_COUNT, Match, Query, Scan, match_data
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.requests import MultiRead
@@ -37,10 +38,11 @@ class SearchCommand:
         self._preview_bytes = preview_bytes
         self._catch_up = catch_up
         self._thread_lock = asyncio.Lock()
-        self.calls: dict[str, Handler] = {"search.read": self.read}
 
-    async def read(self, params: Params) -> SearchResults:
-        request = read_params(params, ReadSearch)
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.SEARCH_READ, self.read)
+
+    async def read(self, request: ReadSearch) -> SearchResults:
         if not 0 < request.limit <= MAX_SEARCH_LIMIT:
             raise CommandError("bad-request", f"The limit must be from 1 to {MAX_SEARCH_LIMIT:,}.")
         try:

@@ -18,6 +18,7 @@ from zkbridge.mirror.walk import MOST_CHARACTERS
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import Znode, join, kind_of, next_sequence_number, unpack
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import (
     AclEntry,
@@ -29,7 +30,8 @@ from zkbridge.protocol.editing import (
     SubtreeEntry,
     SubtreePage,
 )
-from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
+from zkbridge.runtime.command_helpers import validate_path
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes.subtree_order import SubtreeOrder
 from zkbridge.zookeeper import errors
 from zkbridge.zookeeper.command_client import Answer, CommandClient
@@ -74,15 +76,15 @@ class SubtreeReadCommands:
         self._order = SubtreeOrder(tree)
         self._mirror_catch_up = catch_up
         self._absolute = client.session.hosts.to_absolute
-        self.calls: dict[str, Handler] = {
-            "subtree.count": self.count,
-            "subtree.names": self.names,
-            "subtree.page": self.page,
-        }
 
-    async def count(self, params: Params) -> SubtreeCount:
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.SUBTREE_COUNT, self.count)
+        dispatcher.register(calls.SUBTREE_NAMES, self.names)
+        dispatcher.register(calls.SUBTREE_PAGE, self.page)
+
+    async def count(self, request: CountSubtree) -> SubtreeCount:
         """Count a subtree in the mirror, after rechecking that its first znodes are still readable."""
-        root = read_params(params, CountSubtree).path
+        root = request.path
         validate_path(root)
         await self.catch_up(root)
         await self.catch_up(*islice(filter(None, self._order.parents_first(root)), COUNT_RECHECK_ZNODES))
@@ -120,9 +122,8 @@ class SubtreeReadCommands:
             zxid,
         )
 
-    async def names(self, params: Params) -> ChildNames:
+    async def names(self, request: ListChildNames) -> ChildNames:
         """Return the next page of child names from the mirror."""
-        request = read_params(params, ListChildNames)
         validate_path(request.path)
         if not 0 < request.limit <= MAX_PAGE_NAMES:
             raise CommandError("bad-request", f"The limit must be from 1 to {MAX_PAGE_NAMES:,}.")
@@ -143,9 +144,8 @@ class SubtreeReadCommands:
                 names.append(name)
         return ChildNames(request.path, True, names, "", zxid, unlisted)
 
-    async def page(self, params: Params) -> SubtreePage:
+    async def page(self, request: ReadSubtreePage) -> SubtreePage:
         """Read the next page of znodes, omitting those that are deleted during the read."""
-        request = read_params(params, ReadSubtreePage)
         _validate_page_request(request)
         self._client.need_live(reading=True)
         if not request.after:

@@ -14,6 +14,7 @@ import msgspec
 
 from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.znode import Znode, next_sequence_number, parent_of, unpack, version_distance
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.editing import (
     AclEntry,
@@ -26,7 +27,8 @@ from zkbridge.protocol.editing import (
     WriteOutcome,
 )
 from zkbridge.protocol.znodes import Stat
-from zkbridge.znodes.commands import Handler, Params, read_params, validate_path
+from zkbridge.runtime.command_helpers import parse_params, validate_path
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.error_messages import Change, short
 from zkbridge.zookeeper.errors import name_of
@@ -312,11 +314,12 @@ class WriteOutcomeCommand:
     def __init__(self, client: CommandClient) -> None:
         self._client = client
         self._absolute = client.session.hosts.to_absolute
-        self.calls: dict[str, Handler] = {"znode.verdict": self.verdict}
 
-    async def verdict(self, params: Params) -> WriteOutcome:
-        request = read_params(params, ResolveOutcome)
-        change: Change = read_params(request.params, PARAMS_TYPE_BY_METHOD[request.method])
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.ZNODE_VERDICT, self.verdict)
+
+    async def verdict(self, request: ResolveOutcome) -> WriteOutcome:
+        change: Change = parse_params(request.params, PARAMS_TYPE_BY_METHOD[request.method])
         validate_path(change.path, sequential=isinstance(change, CreateZnode) and change.sequential)
         self._client.need_live()
         outcome = determine_outcome(change, request.mark, await self._read_current_state(change, request.mark))

@@ -18,6 +18,7 @@ from kazoo.client import KazooClient
 
 from tests.soak.record import Op
 from tests.soak.transactions import committed
+from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import RunningEnsemble
 from tests.support.exactly_once import find_violations
 from tests.support.labour import Labour, labour
@@ -36,6 +37,7 @@ from zkbridge.model.workload import (
 )
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.status import Status
+from zkbridge.protocol.workload import StartWorkload, StopWorkload
 from zkbridge.zookeeper.command_client import CommandClient
 
 pytestmark = pytest.mark.ensemble
@@ -110,7 +112,7 @@ async def wake(pid: int) -> None:
 async def test_a_thousand_tasks_are_done_once_each_while_nodes_die(ensemble: RunningEnsemble, tmp_path: Path) -> None:
     async with labour(ensemble, tmp_path, 7) as working:
         zxid = working.made.session.zxid
-        started = await working.ordering.start({"tasks": 1_000, "work": 75})
+        started = await working.ordering.start(StartWorkload(tasks=1_000, work=75))
         wanted = range(started.first, started.first + 1_000)
         breaking = asyncio.create_task(break_things(working))
         try:
@@ -132,7 +134,7 @@ async def test_careless_workers_are_found_out(ensemble: RunningEnsemble, tmp_pat
     """The same reckoning on nodes that write a result and let go of the task in two steps."""
     async with labour(ensemble, tmp_path, 3, "-m", "tests.support.non_atomic_worker") as working:
         zxid = working.made.session.zxid
-        started = await working.ordering.start({"tasks": 60, "work": 5})
+        started = await working.ordering.start(StartWorkload(tasks=60, work=5))
 
         def hasty() -> list[str]:
             return [line["node"] for line in working.journal if line["what"] == "done"]
@@ -152,26 +154,26 @@ async def test_a_workload_is_stopped_and_cleared_away(ensemble: RunningEnsemble,
         ordering = working.ordering
         for wrong in ({}, {"tasks": 1, "rate": 1}, {"tasks": 100_001}, {"rate": 500, "seconds": 600}, {"work": "a"}):
             with pytest.raises(CommandError):
-                await ordering.start(wrong)
+                await make_dispatcher(ordering).execute("workload.start", wrong)
         with pytest.raises(CommandError, match="no workload"):
-            await ordering.stop({})
-        await ordering.start({"rate": 50, "seconds": 600, "work": 10})
+            await ordering.stop(StopWorkload())
+        await ordering.start(StartWorkload(rate=50, seconds=600, work=10))
         await working.made.until("tasks are done", lambda: working.workload.done >= 50)
         with pytest.raises(CommandError, match="already running"):
-            await ordering.start({"tasks": 5})
-        stopped = await ordering.stop({})
+            await ordering.start(StartWorkload(tasks=5))
+        stopped = await ordering.stop(StopWorkload())
         await working.made.until("the rest is done", lambda: working.workload.state == "done")
         assert working.workload.stopped and working.workload.done == working.workload.created == stopped.tasks
-        again = await ordering.start({"tasks": 20_000, "work": 50})
+        again = await ordering.start(StartWorkload(tasks=20_000, work=50))
         assert again.first == stopped.tasks, "numbers go on"
         await working.made.until("workers are busy", lambda: working.workload.assigned > 20)
-        await ordering.clear({})
+        await ordering.clear(StopWorkload())
         await working.made.until("nothing is shown", lambda: working.workload.state == "")
         with ensemble.client() as client:
             assert [client.get_children(root) for root in (TASKS_PATH, ASSIGN_PATH, STATUS_PATH)] == [[], [], []]
         with pytest.raises(CommandError, match="no workload"):
-            await ordering.clear({})
-        third = await ordering.start({"tasks": 200, "work": 0})
+            await ordering.clear(StopWorkload())
+        third = await ordering.start(StartWorkload(tasks=200, work=0))
         assert third.first > again.first
         await working.made.until("all is done", lambda: working.workload.done == 200)
         assert working.workload.violation_count == 0
@@ -183,15 +185,17 @@ async def test_two_that_order_at_once_do_not_clear_each_others_tasks_away(ensemb
     async with mirroring(ensemble.hosts) as made:
         await made.live()
         asker = CommandClient(made.session, lambda: Status("live", 0, "tested", 1), lambda: 0.0)
-        ordering = WorkloadCommands(asker, True)
-        await ordering.start({"tasks": 1})
+        ordering = WorkloadCommands(asker)
+        await ordering.start(StartWorkload(tasks=1))
         with ensemble.client() as client:
             results = [client.create_async(f"{STATUS_PATH}/task-{number:010d}") for number in range(1_500)]
             assert all(one.get(20) for one in results)
-        await ordering.stop({})
+        await ordering.stop(StopWorkload())
         making = asyncio.create_task(ordering.run())
         try:
-            ends = await asyncio.gather(*(ordering.start({"tasks": 300}) for _ in range(2)), return_exceptions=True)
+            ends = await asyncio.gather(
+                *(ordering.start(StartWorkload(tasks=300)) for _ in range(2)), return_exceptions=True
+            )
             refused = [one for one in ends if isinstance(one, CommandError)]
             assert len(refused) == 1 and refused[0].problem.code == "invalid-state", ends
             await made.until("all tasks are there", lambda: len(made.tree.names(TASKS_PATH)) == 300)

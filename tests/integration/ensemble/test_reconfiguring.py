@@ -22,6 +22,7 @@ from kazoo.security import make_acl, make_digest_acl
 
 from tests.integration.conftest import Factory
 from tests.support import latency_targets
+from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
 from tests.support.mirroring import Mirroring, clock, mirroring
 from zkbridge.ensemble.reconfig import MAX_SEND_DELAY_MS, ReconfigCommands
@@ -47,7 +48,7 @@ class Bridge:
         self.mirroring, self.room, self.later = mirroring, EnsembleState(0), 0.0
         self.asker = CommandClient(mirroring.session, self._standing, lambda: clock() + self.later)
         self._reconfiguring = ReconfigCommands(self.asker, lambda: self.room.value(clock()))
-        self._calls = self._reconfiguring.calls
+        self._dispatcher = make_dispatcher(self._reconfiguring)
         self._server_probes = ServerProbes(lambda: mirroring.mirror.members, clock, hurry=lambda: True)
 
     async def run(self) -> None:
@@ -79,14 +80,14 @@ class Bridge:
         deadline = time.monotonic() + 20 * TIMEOUT_SCALE
         while True:
             try:
-                found: Preview = await self._calls["ensemble.preview"](msgspec.to_builtins(wanted))
+                found: Preview = await self._dispatcher.execute("ensemble.preview", msgspec.to_builtins(wanted))
                 return found
             except CommandError as refused:
                 assert refused.problem.code == "not-live" and time.monotonic() < deadline, refused.problem
             await asyncio.sleep(0.1)
 
     async def reconfig(self, **wanted: Any) -> Reconfigured:
-        done: Reconfigured = await self._calls["ensemble.reconfig"](msgspec.to_builtins(wanted))
+        done: Reconfigured = await self._dispatcher.execute("ensemble.reconfig", msgspec.to_builtins(wanted))
         return done
 
     async def once_live(self, **wanted: Any) -> Reconfigured:
@@ -102,11 +103,11 @@ class Bridge:
 
     async def refused(self, method: str, **wanted: Any) -> Problem:
         with pytest.raises(CommandError) as refused:
-            await self._calls[method](msgspec.to_builtins(wanted))
+            await self._dispatcher.execute(method, msgspec.to_builtins(wanted))
         return refused.value.problem
 
     async def verdict(self, wanted: dict[str, Any], at: float) -> Any:
-        return await self._calls["ensemble.verdict"](msgspec.to_builtins({"wanted": wanted, "at": at}))
+        return await self._dispatcher.execute("ensemble.verdict", msgspec.to_builtins({"wanted": wanted, "at": at}))
 
 
 @pytest.fixture(scope="module")

@@ -13,7 +13,7 @@ from kazoo.security import ACL, make_acl, make_digest_acl
 from tests.support.ensemble import BOB_CREDENTIALS, RunningEnsemble
 from tests.support.mirroring import clock, mirroring
 from zkbridge.model.hidden import PathFilter
-from zkbridge.protocol.editing import AclEntry, IdentityChild, IdentityReadResult, make_digest_id
+from zkbridge.protocol.editing import AclEntry, IdentityChild, IdentityReadResult, UseIdentity, make_digest_id
 from zkbridge.protocol.status import Status
 from zkbridge.znodes.impersonation import MAX_LISTED_CHILDREN, ImpersonationCommand, check_password
 from zkbridge.zookeeper.command_client import CommandClient
@@ -38,7 +38,7 @@ async def look(ensemble: RunningEnsemble) -> AsyncIterator[Look]:
         )
 
         async def use(path: str, user: str = "eve", password: str = "secret") -> IdentityReadResult:  # noqa: S107
-            seen = await command.use({"path": path, "user": user, "password": password})
+            seen = await command.use(UseIdentity(path=path, user=user, password=password))
             assert isinstance(seen, IdentityReadResult)
             return seen
 

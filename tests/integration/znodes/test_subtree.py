@@ -11,6 +11,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.security import ACL, OPEN_ACL_UNSAFE, Id, Permissions, make_digest_acl
 
+from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
 from tests.support.mirroring import Mirroring, clock, mirroring
 from zkbridge.protocol.base import CommandError
@@ -33,14 +34,13 @@ class Editing:
     def __init__(self, mirroring: Mirroring) -> None:
         self.state = "live"
         asker = CommandClient(mirroring.session, lambda: Status(self.state, 0, "tested", 1), clock)  # type: ignore[arg-type]
-        self._calls = (
-            SubtreeReadCommands(asker, mirroring.tree, mirroring.mirror.catch_up).calls
-            | BatchWriteCommands(asker).calls
+        self._dispatcher = make_dispatcher(
+            SubtreeReadCommands(asker, mirroring.tree, mirroring.mirror.catch_up), BatchWriteCommands(asker)
         )
         self._mirroring = mirroring
 
     async def call(self, method: str, **params: Any) -> Any:
-        return await self._calls[method](msgspec.to_builtins(params))
+        return await self._dispatcher.execute(method, msgspec.to_builtins(params))
 
     async def count(self, path: str) -> SubtreeCount:
         found: SubtreeCount = await self.call("subtree.count", path=path)

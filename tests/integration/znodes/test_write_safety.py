@@ -12,6 +12,7 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.integration.conftest import Factory
+from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
 from tests.support.mirroring import clock, mirroring
 from zkbridge.cluster_state import ClusterState
@@ -48,17 +49,15 @@ class Commands:
             mirrored.mirror.catch_up,
             lambda: ensemble.plan.members,
         )
-        self._calls = {
-            **ZnodeCommands(client, allow_changes=True).calls,
-            **BatchWriteCommands(client).calls,
-            **expiring.calls,
-        }
+        self._dispatcher = make_dispatcher(
+            ZnodeCommands(client, allow_changes=True), BatchWriteCommands(client), expiring
+        )
 
     async def call(self, method: str, **params: Any) -> Any:
         await self._mirrored.mirror.catch_up()
         self._sessions.on_change()
         self._sessions.tick(clock())
-        return await self._calls[method](msgspec.to_builtins(params))
+        return await self._dispatcher.execute(method, msgspec.to_builtins(params))
 
     async def refusal(self, method: str, **params: Any) -> Problem:
         with pytest.raises(CommandError) as caught:

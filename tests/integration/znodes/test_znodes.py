@@ -14,6 +14,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 from kazoo.security import ACL, Id, Permissions, make_digest_acl
 
+from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import RunningEnsemble
 from tests.support.mirroring import Mirroring, clock, mirroring
 from tests.support.proxy import Proxy, proxied
@@ -39,14 +40,14 @@ class Bridge:
     def __init__(self, mirroring: Mirroring) -> None:
         self.mirroring, self.session, self.later = mirroring, mirroring.session, 0.0
         asker = CommandClient(self.session, self._standing, lambda: clock() + self.later)
-        self._calls = ZnodeCommands(asker).calls | WriteOutcomeCommand(asker).calls
+        self._dispatcher = make_dispatcher(ZnodeCommands(asker), WriteOutcomeCommand(asker))
 
     def _standing(self) -> Status:
         facts = self.mirroring.mirror.facts
         return Status(facts.state, 0, "tested", facts.epoch, server=facts.server)
 
     async def call(self, method: str, path: str, **params: Any) -> Any:
-        return await self._calls[method](msgspec.to_builtins({"path": path, **params}))
+        return await self._dispatcher.execute(method, msgspec.to_builtins({"path": path, **params}))
 
     async def create(self, path: str, data: bytes = b"", **more: Any) -> WriteResult:
         done: WriteResult = await self.call("znode.create", path, data=data, **more)
@@ -67,7 +68,7 @@ class Bridge:
 
     async def verdict(self, mark: WriteBaseline, method: str, path: str, **params: Any) -> WriteOutcome:
         question = {"method": method, "params": {"path": path, **params}, "mark": mark}
-        verdict: WriteOutcome = await self._calls["znode.verdict"](msgspec.to_builtins(question))
+        verdict: WriteOutcome = await self._dispatcher.execute("znode.verdict", msgspec.to_builtins(question))
         return verdict
 
 
@@ -303,7 +304,7 @@ async def test_nothing_is_sent_unless_all_is_well(bridge: Bridge, monkeypatch: p
         "znode.mark": {},
     }.items():
         with pytest.raises(CommandError) as refused:
-            await ZnodeCommands(asker).calls[method]({"path": "/a", **params})
+            await make_dispatcher(ZnodeCommands(asker)).execute(method, {"path": "/a", **params})
         assert refused.value.problem.code == (state if state in ("read-only", "no-quorum") else "not-live")
         assert "nothing was done" in refused.value.problem.message
     assert bridge.session.traffic.requests == requests

@@ -12,6 +12,7 @@ from typing import IO, Any
 import msgspec
 import pytest
 
+from tests.support.dispatching import make_dispatcher
 from zkbridge.lab.faults import EXPIRING_KINDS
 from zkbridge.lab.scenarios import audience
 from zkbridge.lab.scenarios.engine import LIMIT, LOOKS, SCENARIOS, Engine
@@ -23,7 +24,7 @@ from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Diagram, Node
 from zkbridge.protocol.lab import Fault, Lab
-from zkbridge.protocol.scenarios import ScenarioRun, Scenarios
+from zkbridge.protocol.scenarios import CancelScenario, RunScenario, ScenarioRun, Scenarios
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.workload import Workload
@@ -156,7 +157,7 @@ class Bench:
     """Whether nothing can be recorded."""
 
     async def run(self, by: str = "ann", **manner: bool) -> None:
-        await self.engine.run(Call(1, "scenario.run", {"name": "one", **manner}, by))
+        await self.engine.run(RunScenario("one", by=by, **manner))
 
     async def end(self) -> ScenarioRun:
         assert self.engine._task is not None
@@ -259,12 +260,12 @@ async def test_cancelled_it_is_put_back() -> None:
     bench = Bench(endless)
     await bench.run()
     await asyncio.sleep(0.02)
-    await bench.engine.cancel(Call(2, "scenario.cancel", {"name": "one"}))
+    await bench.engine.cancel(CancelScenario("one"))
     play = await bench.end()
     assert (play.state, play.message) == ("cancelled", "The scenario was canceled.")
     assert bench.lab.down == set() and bench.lab.nodes == 3
     with pytest.raises(CommandError, match="No scenario is running"):
-        await bench.engine.cancel(Call(3, "scenario.cancel"))
+        await bench.engine.cancel(CancelScenario())
 
 
 async def test_cancelling_twice_does_not_stop_the_way_back() -> None:
@@ -275,8 +276,8 @@ async def test_cancelling_twice_does_not_stop_the_way_back() -> None:
     bench = Bench(endless)
     await bench.run()
     await asyncio.sleep(0.02)
-    for number in (2, 3):
-        await bench.engine.cancel(Call(number, "scenario.cancel"))
+    for _ in (2, 3):
+        await bench.engine.cancel(CancelScenario())
     assert (await bench.end()).state == "cancelled" and bench.lab.down == set()
 
 
@@ -284,16 +285,16 @@ async def test_refusals_say_why() -> None:
     bench = Bench(breaks)
     for params, words in (
         ({"name": "two"}, "Unknown scenario 'two'"),
-        ({}, "Invalid parameters"),
-        ({"name": "one", "x": 1}, "Invalid parameters"),
+        ({}, "parameters are not valid"),
+        ({"name": "one", "x": 1}, "parameters are not valid"),
     ):
         with pytest.raises(CommandError, match=words):
-            await bench.engine.run(Call(1, "scenario.run", params))
+            await make_dispatcher(bench.engine).execute("scenario.run", params)
     await bench.run()
     with pytest.raises(CommandError, match="'One' is running"):
         await bench.run()
     with pytest.raises(CommandError, match="Another scenario is running: 'One'"):
-        await bench.engine.cancel(Call(1, "scenario.cancel", {"name": "two"}))
+        await bench.engine.cancel(CancelScenario("two"))
     await bench.end()
     for change, words in (
         ({"down": {"1"}}, "Server 1 is not serving requests"),
@@ -309,8 +310,6 @@ async def test_refusals_say_why() -> None:
         with pytest.raises(CommandError, match=words):
             await bench.run()
         assert bench.lab.asked == []
-    with pytest.raises(CommandError, match="only in a lab"):
-        await Bench(breaks, lab=False).run()
 
 
 async def test_nothing_is_played_where_something_is_hidden() -> None:
@@ -470,8 +469,8 @@ async def test_what_has_just_begun_is_not_broken_off_by_cancelling() -> None:
     bench.lab.slow = asyncio.Event()
     await bench.run()
     await asyncio.sleep(0.02)
-    for number in (2, 3):
-        await bench.engine.cancel(Call(number, "scenario.cancel", {"name": "one"}))
+    for _ in (2, 3):
+        await bench.engine.cancel(CancelScenario("one"))
         await asyncio.sleep(0.02)
     assert bench.lab.asked == ["server.kill 2"] and bench.lab.down == set()
     bench.lab.slow.set()

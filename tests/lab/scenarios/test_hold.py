@@ -11,11 +11,10 @@ from tests.lab.scenarios.test_engine import Bench, breaks, endless, forget
 from zkbridge.lab.scenarios.engine import LIMIT
 from zkbridge.lab.scenarios.script import Question, Script
 from zkbridge.protocol.base import CommandError
-from zkbridge.protocol.frames import Call
-from zkbridge.protocol.scenarios import ScenarioRun
+from zkbridge.protocol.scenarios import CancelScenario, ResetScenario, ScenarioRun
 
-PUT_BACK = Call(2, "scenario.reset", {"name": "one"})
-CANCEL = Call(2, "scenario.cancel", {"name": "one"})
+PUT_BACK = ResetScenario("one")
+CANCEL = CancelScenario("one")
 
 
 def now(bench: Bench) -> ScenarioRun:
@@ -105,7 +104,7 @@ async def test_no_other_begins_while_it_holds() -> None:
     with pytest.raises(CommandError, match="The scenario 'One' has not been reset yet"):
         await bench.run()
     with pytest.raises(CommandError, match="Another scenario is running: 'One'"):
-        await bench.engine.put_back(Call(3, "scenario.reset", {"name": "two"}))
+        await bench.engine.put_back(ResetScenario("two"))
     await bench.engine.put_back(PUT_BACK)
     await bench.end()
     assert (await bench.played()).state == "passed"

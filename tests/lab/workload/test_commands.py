@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from tests.support.dispatching import make_dispatcher
 from zkbridge.lab.workload.commands import WorkloadCommands, validate_start
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import NO_FILTER, PathFilter
@@ -16,10 +17,10 @@ from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.session import Session
 
 
-def ordering(lab: bool = True, hidden: PathFilter = NO_FILTER) -> WorkloadCommands:
+def ordering(hidden: PathFilter = NO_FILTER) -> WorkloadCommands:
     session = Session(parse_connect_string("host"), lambda: 1_000.0)
     return WorkloadCommands(
-        CommandClient(session, lambda: Status("live", 0, "tested", 1), lambda: 1_000.0), lab, hidden=hidden
+        CommandClient(session, lambda: Status("live", 0, "tested", 1), lambda: 1_000.0), hidden=hidden
     )
 
 
@@ -57,19 +58,11 @@ def test_what_is_not(wanted: StartWorkload, words: str) -> None:
         validate_start(wanted)
 
 
-@pytest.mark.parametrize("method", ["workload.start", "workload.stop", "workload.clear"])
-async def test_only_a_lab_has_nodes_that_work(method: str) -> None:
-    params = {"tasks": 5} if method == "workload.start" else {}
-    with pytest.raises(CommandError) as refused:
-        await ordering(lab=False).calls[method](params)
-    assert refused.value.problem.code == "no-lab"
-
-
 @pytest.mark.parametrize("hidden", [PathFilter(["/tasks"]), PathFilter(["/assign"]), PathFilter([], ["/status"])])
 async def test_what_is_hidden_is_not_worked_on(hidden: PathFilter) -> None:
     for method in ("workload.stop", "workload.clear"):
         with pytest.raises(CommandError) as refused:
-            await ordering(hidden=hidden).calls[method]({})
+            await make_dispatcher(ordering(hidden=hidden)).execute(method, {})
         assert refused.value.problem.code == "protected" and "/" not in refused.value.problem.message
 
 

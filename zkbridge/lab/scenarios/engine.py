@@ -12,7 +12,7 @@ import logging
 import uuid
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
-from typing import IO, Any
+from typing import IO
 
 import msgspec
 
@@ -36,7 +36,7 @@ from zkbridge.lab.scenarios.restore import broken, lab_state, put_back
 from zkbridge.lab.scenarios.script import NotSo, Scenario, ScenarioContext, Script, World, count
 from zkbridge.model.observations import Member
 from zkbridge.model.process_log import LabState, ProcessRecord
-from zkbridge.protocol import CLI_COMMAND
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Hex, Message, Ms
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.scenarios import (
@@ -52,6 +52,7 @@ from zkbridge.protocol.scenarios import (
 from zkbridge.protocol.scenarios import Scenario as Known
 from zkbridge.protocol.status import SERVED_STATES
 from zkbridge.protocol.topics import Topic
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper.session import Session
 
 LIMIT = 600.0
@@ -116,11 +117,11 @@ class Engine:
         self._value = Scenarios({}, [])
         self._known: dict[str, Known] = {}
         self._looked: Ms = 0
-        self.calls: dict[str, Callable[[Call], Awaitable[Message]]] = {
-            "scenario.run": self.run,
-            "scenario.cancel": self.cancel,
-            "scenario.reset": self.put_back,
-        }
+
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.SCENARIO_RUN, self.run)
+        dispatcher.register(calls.SCENARIO_CANCEL, self.cancel)
+        dispatcher.register(calls.SCENARIO_RESET, self.put_back)
 
     @property
     def running(self) -> bool:
@@ -174,14 +175,7 @@ class Engine:
 
     # ── calls ───────────────────────────────────────────────────────────────
 
-    async def run(self, call: Call) -> RunReference:
-        asked = _read(call, RunScenario)
-        if not self._lab:
-            raise CommandError(
-                "no-lab",
-                "Scenarios can run only in a lab.",
-                f"Run '{CLI_COMMAND} scenario' to start a temporary lab.",
-            )
+    async def run(self, asked: RunScenario) -> RunReference:
         scenario = self._scenarios.get(asked.name)
         if scenario is None:
             known = ", ".join(self._scenarios)
@@ -204,7 +198,7 @@ class Engine:
         if hindered:
             hint = "" if scenario.fits(conditions.servers) else f"Run: {' or '.join(scenario.commands)}"
             raise CommandError("invalid-state", f"'{scenario.title}' cannot run now. {hindered}", hint)
-        by = call.by or "an unknown user"
+        by = asked.by or "an unknown user"
         world = World(self._around, f"scenario {scenario.name}, for {by}")
         play = ScenarioRun(uuid.uuid4().hex[:12], scenario.name, scenario.title, "running", by, world.began)
         before = lab_state(world)
@@ -231,8 +225,8 @@ class Engine:
         await asyncio.sleep(0)
         return RunReference(play.run)
 
-    async def cancel(self, call: Call) -> RunReference:
-        play = self._under_way(_read(call, CancelScenario).name)
+    async def cancel(self, request: CancelScenario) -> RunReference:
+        play = self._under_way(request.name)
         if play.state == "holding":
             # The run is over and its result stays. Only put everything back.
             self._hold.let_go()
@@ -243,9 +237,9 @@ class Engine:
             self._task.cancel()
         return RunReference(play.run)
 
-    async def put_back(self, call: Call) -> RunReference:
+    async def put_back(self, request: ResetScenario) -> RunReference:
         """End the hold. A second call does no harm, because two people may press the button at the same time."""
-        play = self._under_way(_read(call, ResetScenario).name)
+        play = self._under_way(request.name)
         if play.state == "running":
             raise CommandError(
                 "invalid-state",
@@ -397,13 +391,6 @@ class _Conditions(msgspec.Struct, frozen=True):
     nodes: int
     live: bool
     broken: str
-
-
-def _read(call: Call, kind: type[Any]) -> Any:
-    try:
-        return msgspec.convert(call.params, kind)
-    except msgspec.ValidationError as error:
-        raise CommandError("bad-request", f"Invalid parameters: {error}.") from None
 
 
 # All scenarios of the course, in its order. The one for a person's own client is beside them.

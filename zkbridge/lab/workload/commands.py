@@ -34,11 +34,11 @@ from zkbridge.model.workload import (
     encode_json,
 )
 from zkbridge.model.znode import Znode, join, next_sequence_number, unpack
-from zkbridge.protocol import CLI_COMMAND
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL
 from zkbridge.protocol.workload import StartWorkload, StopWorkload, WorkloadStarted, WorkloadStopped
-from zkbridge.znodes.commands import Handler, Params, read_params
+from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper.command_client import Answer, CommandClient
 from zkbridge.zookeeper.requests import Check, Make, Multi, MultiRead, Remove, Sent, Sync, WriteAcl, WriteData, blamed
 from zkbridge.zookeeper.session import ZooKeeperError
@@ -71,30 +71,27 @@ class WorkloadCommands:
     """Handle the workload commands, and create tasks in `run`.
 
     Args:
-        lab: Whether the cluster is a lab.
         guarded: Whether other clients get read-only access to the workload's znodes.
     """
 
-    def __init__(self, client: CommandClient, lab: bool, guarded: bool = False, hidden: PathFilter = NO_FILTER) -> None:
+    def __init__(self, client: CommandClient, guarded: bool = False, hidden: PathFilter = NO_FILTER) -> None:
         self._is_hidden = any(hidden.hides(path) or hidden.redacts(path) for path in WORKLOAD_ROOTS)
         self._client = client
-        self._is_lab = lab
         self._acl = READ_ONLY_ACL if guarded else OPEN_ACL
         self._absolute = client.session.hosts.to_absolute
         self._order_written = asyncio.Event()
         # Serializes start, stop and clear. Otherwise clearing an old workload could delete the tasks of a new one.
         self._lock = asyncio.Lock()
-        self.calls: dict[str, Handler] = {
-            "workload.start": self.start,
-            "workload.stop": self.stop,
-            "workload.clear": self.clear,
-        }
 
-    async def start(self, params: Params) -> WorkloadStarted:
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.WORKLOAD_START, self.start)
+        dispatcher.register(calls.WORKLOAD_STOP, self.stop)
+        dispatcher.register(calls.WORKLOAD_CLEAR, self.clear)
+
+    async def start(self, request: StartWorkload) -> WorkloadStarted:
         """Start a workload and delete the znodes of the previous one, which must have finished."""
-        request = read_params(params, StartWorkload)
         validate_start(request)
-        self._require_lab()
+        self._require_visible()
         async with self._lock:
             return await self._start(request)
 
@@ -130,10 +127,9 @@ class WorkloadCommands:
         self._order_written.set()
         return WorkloadStarted(tasks, first)
 
-    async def stop(self, params: Params) -> WorkloadStopped:
+    async def stop(self, request: StopWorkload) -> WorkloadStopped:
         """Stop creating tasks. Workers still process the existing ones."""
-        read_params(params, StopWorkload)
-        self._require_lab()
+        self._require_visible()
         async with self._lock:
             roots = await self._read_roots()
             self._require_order(roots)
@@ -142,15 +138,14 @@ class WorkloadCommands:
             # Count again: tasks may have been created until the order was written.
             return WorkloadStopped(self._count_created(await self._read_roots()))
 
-    async def clear(self, params: Params) -> WorkloadStopped:
+    async def clear(self, request: StopWorkload) -> WorkloadStopped:
         """Stop creating tasks and delete the existing ones.
 
         The three roots are kept because they hold the sequence counter. Task numbers are therefore never reused, and a
         worker that
         still holds an old task is harmless.
         """
-        read_params(params, StopWorkload)
-        self._require_lab()
+        self._require_visible()
         async with self._lock:
             roots = await self._read_roots()
             if roots.tasks is None or not roots.order.state and not await self._list_children(WORKLOAD_ROOTS):
@@ -162,8 +157,6 @@ class WorkloadCommands:
 
     async def run(self) -> None:
         """Create tasks whenever a workload is active. Runs until canceled."""
-        if not self._is_lab:
-            await asyncio.Event().wait()
         while True:
             # Clear the event before reading, so that an order written during the step is not missed.
             self._order_written.clear()
@@ -197,16 +190,10 @@ class WorkloadCommands:
             await self._commit([version_check, *[create] * count])
         return STEP_INTERVAL_SECONDS
 
-    def _require_lab(self) -> None:
+    def _require_visible(self) -> None:
         if self._is_hidden:
             raise CommandError(
                 "protected", "The znodes of the workload are hidden on this cluster.", "Ask an administrator."
-            )
-        if not self._is_lab:
-            raise CommandError(
-                "no-lab",
-                "Workloads can run only in a lab.",
-                f"Start a lab with '{CLI_COMMAND} demo'.",
             )
 
     def _require_order(self, roots: Roots) -> None:

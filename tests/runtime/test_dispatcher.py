@@ -1,0 +1,51 @@
+"""The dispatcher enforces the command table before a handler runs."""
+
+from __future__ import annotations
+
+import pytest
+
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import Message
+from zkbridge.protocol.frames import Call
+from zkbridge.protocol.lab import Target
+from zkbridge.runtime.dispatcher import Dispatcher
+
+
+async def get_problem_code(dispatcher: Dispatcher, method: str, **params: object) -> str | None:
+    result = await dispatcher.dispatch(Call(1, method, params, "ann"))
+    return result.problem.code if result.problem is not None else None
+
+
+@pytest.mark.parametrize("allow_changes", [False, True])
+async def test_only_mutating_commands_require_allow_changes(allow_changes: bool) -> None:
+    dispatcher = Dispatcher(allow_changes=allow_changes)
+    denied = {name for name in calls.COMMANDS if await get_problem_code(dispatcher, name) == "not-permitted"}
+    mutating = {*calls.CHANGES, "subtree.apply", "session.expire", "ensemble.reconfig"}
+    assert denied == (set() if allow_changes else mutating)
+
+
+@pytest.mark.parametrize("method", ["node.add", "server.kill", "workload.start", "scenario.run", "phone.join"])
+async def test_command_without_handler_requires_a_lab(method: str) -> None:
+    assert await get_problem_code(Dispatcher(allow_changes=True), method) == "no-lab"
+
+
+async def test_unknown_method_is_rejected() -> None:
+    assert await get_problem_code(Dispatcher(allow_changes=True), "node.dance") == "no-such-method"
+
+
+async def test_handler_receives_validated_parameters_and_the_real_caller() -> None:
+    requests = []
+
+    async def handle(request: Target) -> Message:
+        requests.append(request)
+        return Message()
+
+    dispatcher = Dispatcher(allow_changes=False)
+    dispatcher.register(calls.NODE_DISMISS, handle)
+    assert await get_problem_code(dispatcher, "node.dismiss", id=3) == "bad-request"
+    assert await get_problem_code(dispatcher, "node.dismiss", id="node-1", by="mallory") is None
+    assert requests == [Target("node-1", by="ann")]
+
+
+def test_every_command_requires_a_permission_that_exists() -> None:
+    assert {command.permission for command in calls.COMMANDS.values()} <= {calls.VIEW, *calls.PERMISSIONS}

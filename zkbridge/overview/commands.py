@@ -1,0 +1,51 @@
+"""The ``node.dismiss`` command, which removes a dead node from the diagram."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from zkbridge.model.process_log import ProcessRecord, is_node
+from zkbridge.protocol import calls
+from zkbridge.protocol.base import CommandError, Message, Ms
+from zkbridge.protocol.groups import Node
+from zkbridge.protocol.lab import Target
+from zkbridge.runtime.command_helpers import record_request
+from zkbridge.runtime.dispatcher import Dispatcher
+
+
+def require_node(find_node: Callable[[str], Node | None], node_id: str) -> Node:
+    """Return a node of the diagram, or raise `CommandError` if there is none with this ID."""
+    node = find_node(node_id)
+    if node is None:
+        raise CommandError(
+            "no-such-node", f"There is no node {node_id[:80]!r}.", "It may have been removed. Check the diagram."
+        )
+    return node
+
+
+class DismissCommand:
+    def __init__(
+        self,
+        find_node: Callable[[str], Node | None],
+        remove_node: Callable[[str], object],
+        write_record: Callable[[ProcessRecord], None],
+        clock: Callable[[], Ms],
+    ) -> None:
+        self._find_node = find_node
+        self._remove_node = remove_node
+        self._write_record = write_record
+        self._clock = clock
+
+    def register(self, dispatcher: Dispatcher) -> None:
+        dispatcher.register(calls.NODE_DISMISS, self.dismiss)
+
+    async def dismiss(self, request: Target) -> Message:
+        node = require_node(self._find_node, request.id)
+        if "dismiss" not in node.actions:
+            raise CommandError("invalid-state", f"{node.name} is {node.state}. Only dead nodes can be dismissed.")
+        if is_node(node.id):
+            # The process log is replayed after a restart, which would otherwise bring the node back.
+            record = ProcessRecord(self._clock(), node.id, "asked", action=calls.NODE_DISMISS.name, by=request.by)
+            record_request(self._write_record, record)
+        self._remove_node(node.id)
+        return Message()
