@@ -35,9 +35,9 @@ from dashboard.api import (
     workload,
     znodes,
 )
-from dashboard.api.auth import joined
+from dashboard.api.auth import authenticate
 from dashboard.api.parameters import reject_unknown_parameters
-from dashboard.api.schemas import BoundedParser, Described
+from dashboard.api.schemas import BoundedParser, ZooscopeApi
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 
@@ -59,7 +59,7 @@ TAG_DESCRIPTIONS = {
     "classroom": "Participants and questions in the demo's classroom.",
 }
 
-api = Described(
+api = ZooscopeApi(
     title="Zooscope REST API",
     version="1",
     description=(
@@ -70,7 +70,7 @@ api = Described(
     docs_url=None,
     openapi_url=None,
     parser=BoundedParser(),
-    auth=joined,
+    auth=authenticate,
 )
 api.add_decorator(reject_unknown_parameters)
 api.add_router("/me", me.router)
@@ -88,28 +88,31 @@ api.add_router("/identity", identity.router)
 api.add_router("/tracing", tracing.router)
 api.add_router("/ensemble", ensemble.router)
 api.add_router("/links", links.router)
-api.add_router("/lab", links.lab)
+api.add_router("/lab", links.lab_router)
 api.add_router("/scenarios", scenarios.router)
 api.add_router("/workload", workload.router)
 api.add_router("/phones", classroom.router)
-api.add_router("/classroom", classroom.lecturer)
+api.add_router("/classroom", classroom.lecturer_router)
 api.add_router("/alerts", alerts.router)
 api.add_router("/actions", actions.router)
 api.add_router("/tokens", tokens.router)
 api.add_router("/users", users.router)
 api.add_router("/jobs", jobs.router)
-for several in (znodes, subtrees, decoders, audit):  # each has more than one address
-    api.add_router("", several.router)
+for module in (znodes, subtrees, decoders, audit):  # These modules serve several top-level URLs.
+    api.add_router("", module.router)
 
 
 @require_safe
-async def description(request: HttpRequest) -> HttpResponse:
-    """For everybody. Ninja's own view would make it again for each request, in the thread that the database needs."""
-    return HttpResponse(api.text(request.META["SCRIPT_NAME"]), content_type="application/json")
+async def openapi_view(request: HttpRequest) -> HttpResponse:
+    """Serve the cached OpenAPI document, without authentication.
+
+    Ninja's own view would rebuild it for each request, in Django's single database thread.
+    """
+    return HttpResponse(api.get_openapi_json(request.META["SCRIPT_NAME"]), content_type="application/json")
 
 
 @api.exception_handler(RequestError)
-def refused(request: HttpRequest, error: RequestError) -> HttpResponse:
+def handle_refusal(request: HttpRequest, error: RequestError) -> HttpResponse:
     response = errors.json_response(error.problem)
     if error.problem.code == "not-authenticated":
         response["WWW-Authenticate"] = "Bearer"
@@ -119,31 +122,31 @@ def refused(request: HttpRequest, error: RequestError) -> HttpResponse:
 
 
 @api.exception_handler(ValidationError)
-def invalid(request: HttpRequest, error: ValidationError) -> HttpResponse:
-    """Says where the error is, without repeating the value."""
-    first = error.errors[:20]
-    missing = ", ".join(_place(found) for found in first if found["type"] == "missing")
-    wrong = ", ".join(_place(found) for found in first if found["type"] != "missing")
-    words = [f"Missing: {missing[:200]}."] if missing else []
-    words += [f"Unknown or invalid: {wrong[:200]}."] if wrong else []
+def handle_validation_error(request: HttpRequest, error: ValidationError) -> HttpResponse:
+    """Report which parameters are missing or invalid, without echoing their values."""
+    details = error.errors[:20]
+    missing = ", ".join(_format_location(detail) for detail in details if detail["type"] == "missing")
+    invalid = ", ".join(_format_location(detail) for detail in details if detail["type"] != "missing")
+    sentences = [f"Missing: {missing[:200]}."] if missing else []
+    sentences += [f"Unknown or invalid: {invalid[:200]}."] if invalid else []
     return errors.json_response(
-        errors.make_problem("bad-request", " ".join(words), "See /api/docs for the parameters.")
+        errors.make_problem("bad-request", " ".join(sentences), "See /api/docs for the parameters.")
     )
 
 
-def _place(found: dict[str, Any]) -> str:
-    """'limit' of the query, 'data.value' of the body: without the names that only the code has."""
-    source, *steps = found["loc"]
-    if source == "body" or len(steps) > 1:
-        steps = steps[1:]
-    return ".".join(map(str, steps)) or "the body"
+def _format_location(detail: dict[str, Any]) -> str:
+    """Format an error location such as "limit" or "data.value", dropping the name of the view's argument."""
+    source, *segments = detail["loc"]
+    if source == "body" or len(segments) > 1:
+        segments = segments[1:]
+    return ".".join(map(str, segments)) or "the body"
 
 
 @api.exception_handler(HttpError)
-def unreadable(request: HttpRequest, error: HttpError) -> HttpResponse:
-    """Ninja has one for all that its parser raises."""
+def handle_http_error(request: HttpRequest, error: HttpError) -> HttpResponse:
+    """Handle parser errors, all of which Ninja wraps in `HttpError`."""
     if isinstance(error.__cause__, RequestError):
-        return refused(request, error.__cause__)
+        return handle_refusal(request, error.__cause__)
     return errors.json_response(
         errors.make_problem("bad-request", "The body is not JSON.", "Send a JSON object, or no body.")
     )

@@ -1,6 +1,7 @@
-"""Carries out actions: permission, audit row, call, result. /api/actions gives the result of an action later.
+"""Run audited actions: check the permission, open an audit log entry, call the bridge, record the result.
 
-A call is made once and never repeated. It continues even if the person disconnects.
+A call is made once and never retried, and it continues if the client disconnects. /api/actions reports its outcome
+afterwards.
 """
 
 from __future__ import annotations
@@ -28,14 +29,14 @@ from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import PATIENCE
 
-WAIT_FOR_FIRST = 14.0
-"""Seconds that a repeated request waits for the first one."""
+# How long a duplicate request waits for the original one to finish.
+DUPLICATE_WAIT_SECONDS = 14.0
 
 router = Router(tags=["audit"])
 
 logger = logging.getLogger(__name__)
 
-_under_way: set[asyncio.Task[HttpResponse]] = set()
+_command_tasks: set[asyncio.Task[HttpResponse]] = set()
 
 
 class EmptyRequest(Schema):
@@ -46,74 +47,81 @@ class EmptyRequest(Schema):
 
 @dataclass
 class Command:
-    """What to do when the permission has been checked. This one is a single call of the bridge."""
+    """An audited action that consists of one bridge call. Subclasses override the hooks below."""
 
     method: str
     target: str
     parameters: dict[str, Any]
 
     @property
-    def recorded(self) -> dict[str, Any]:
-        """The parameters for the audit row, without data and secrets."""
+    def audit_parameters(self) -> dict[str, Any]:
+        """The parameters to record in the audit log, without znode data or secrets."""
         return self.parameters
 
-    async def do(self, hub: Any, who: str) -> dict[str, Any]:
-        """Do it once, and return its value. Raise `CallFailed`."""
-        value: dict[str, Any] = await hub.call(self.method, self.parameters, who)
+    async def execute(self, hub: Any, username: str) -> dict[str, Any]:
+        """Run the command once and return its result, or raise `CallFailed`."""
+        value: dict[str, Any] = await hub.call(self.method, self.parameters, username)
         return value
 
-    async def beside(self, hub: Any, problem: Problem, row: int) -> dict[str, Any]:
-        """What an answer has besides ``problem``. It is read for each answer and kept nowhere."""
+    async def get_error_details(self, hub: Any, problem: Problem, audit_id: int) -> dict[str, Any]:
+        """Return extra fields for an error response. They are computed for each response and are not stored."""
         return {}
 
-    def lost(self, hub: Any, row: AuditEntry) -> None:
-        """The result is unknown, and the row says so. Make sure that somebody finds it out."""
+    def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
+        """Start resolving an outcome that the audit log has recorded as unknown."""
 
 
-async def act(
+async def run_action(
     request: HttpRequest,
     method: str,
     target: str = "",
     *,
     status: int = 200,
     permission: str = "",
-    about: str = "",
-    **more: Any,
+    audit_target: str = "",
+    **extra: Any,
 ) -> HttpResponse:
-    """Call ``method`` of the bridge on ``target``, with the parameters in ``more``, for the person who sent
-    ``request``. ``about`` is for the audit row, if there is not a single ``target``. The permission has the name of the
-    method, unless another is given. Answers with the result and ``status``, or with the problem."""
+    """Check the permission, call ``method`` on the bridge, and respond with the result.
+
+    Args:
+        target: The ID of the node or server to act on, if any.
+        status: The HTTP status on success.
+        permission: The required permission. Defaults to ``method``.
+        audit_target: What the audit log records as the target. Defaults to ``target``.
+        extra: Further parameters of the call.
+    """
     await permissions.require(request.auth, permission or method)
-    parameters = {"id": target, **more} if target else more
-    return await carry_out(request, Command(method, about or target, parameters), status)
+    parameters = {"id": target, **extra} if target else extra
+    return await execute_command(request, Command(method, audit_target or target, parameters), status)
 
 
-async def carry_out(request: HttpRequest, command: Command, status: int = 200) -> HttpResponse:
-    """Record the command, do it once, and answer with the result and ``status``, or with the problem. The caller must
-    have checked the permission of the person who sent ``request``."""
+async def execute_command(request: HttpRequest, command: Command, status: int = 200) -> HttpResponse:
+    """Audit and run a command, and respond with its result. The caller must have checked the permission."""
     try:
-        row = await written_down(request, command.method, command.target, command.recorded)
-    except audit_log.DuplicateRequestError as repeated:
-        return await _first_answer(request, command, repeated.entry)
-    # A task of its own: Django cancels a view when its client disconnects, and the row must be closed all the same.
-    task = asyncio.create_task(_do(request, command, row, status))
-    _under_way.add(task)
-    task.add_done_callback(_under_way.discard)
+        entry = await open_audit_entry(request, command.method, command.target, command.audit_parameters)
+    except audit_log.DuplicateRequestError as duplicate:
+        return await _replay_response(request, command, duplicate.entry)
+    # Django cancels a view when its client disconnects, so a separate task ensures that the entry is closed.
+    task = asyncio.create_task(_execute_and_record(request, command, entry, status))
+    _command_tasks.add(task)
+    task.add_done_callback(_command_tasks.discard)
     return await asyncio.shield(task)
 
 
-async def written_down(request: HttpRequest, method: str, target: str, recorded: dict[str, Any]) -> AuditEntry:
-    """Write the audit row before the action. Raise as `writing` does."""
-    row = audit_row(request, method, target, recorded)
-    with writing(row):
-        await sync_to_async(audit_log.open_entry)(row)
-    return row
-
-
-def audit_row(
-    request: HttpRequest, method: str, target: str, recorded: dict[str, Any], other_cluster: str = ""
+async def open_audit_entry(
+    request: HttpRequest, method: str, target: str, audit_parameters: dict[str, Any]
 ) -> AuditEntry:
-    """A new row, not written yet. The request's key is for the row of its own cluster."""
+    """Write a pending audit log entry. See `handle_audit_errors` for the exceptions."""
+    entry = build_audit_entry(request, method, target, audit_parameters)
+    with handle_audit_errors(entry):
+        await sync_to_async(audit_log.open_entry)(entry)
+    return entry
+
+
+def build_audit_entry(
+    request: HttpRequest, method: str, target: str, audit_parameters: dict[str, Any], other_cluster: str = ""
+) -> AuditEntry:
+    """Build an unsaved audit log entry. Only the entry for the request's own cluster gets the request ID."""
     return AuditEntry(
         user=request.auth.get_username(),
         client_ip=request.META.get("REMOTE_ADDR") or "",
@@ -121,25 +129,29 @@ def audit_row(
         action=method,
         cluster=other_cluster or clusters.get_cluster(request).name,
         target=target,
-        parameters=json.dumps(recorded),
-        request_id=None if other_cluster else _key(request),
+        parameters=json.dumps(audit_parameters),
+        request_id=None if other_cluster else _get_request_id(request),
     )
 
 
 @contextlib.contextmanager
-def writing(row: AuditEntry) -> Iterator[None]:
-    """While ``row`` is written. Raise if the same request was sent with the same key, and
-    `RequestError` if the key was used for something else, or if the row cannot be written."""
+def handle_audit_errors(entry: AuditEntry) -> Iterator[None]:
+    """Translate the errors that occur while ``entry`` is written.
+
+    Raises:
+        DuplicateRequestError: The same request was already sent with this request ID.
+        RequestError: The request ID was used for a different request, or the entry could not be written.
+    """
     try:
         yield
-    except audit_log.DuplicateRequestError as repeated:
-        if _asked(repeated.entry) != _asked(row):
+    except audit_log.DuplicateRequestError as duplicate:
+        if _request_fingerprint(duplicate.entry) != _request_fingerprint(entry):
             raise RequestError(
                 errors.make_problem("bad-request", "This X-Request-Id was already used for another action.")
             ) from None
         raise
     except Exception:
-        logger.exception("Could not write the audit log entry for %s; the action was not run", row.action)
+        logger.exception("Could not write the audit log entry for %s; the action was not run", entry.action)
         raise RequestError(
             errors.make_problem(
                 "failed",
@@ -150,119 +162,129 @@ def writing(row: AuditEntry) -> Iterator[None]:
 
 
 @contextlib.asynccontextmanager
-async def sending(row: AuditEntry, words: Callable[[], str]) -> AsyncIterator[None]:
-    """While a file is sent. Its audit row then says whether all of it was, and in ``words`` what is in it."""
-    result, code = Result.FAILED, "interrupted"
+async def audit_download(entry: AuditEntry, get_message: Callable[[], str]) -> AsyncIterator[None]:
+    """Close ``entry`` after a download, recording whether it completed and a summary of its contents."""
+    result = Result.FAILED
+    code = "interrupted"
     try:
         yield
-        result, code = Result.OK, ""
-    except (CallFailed, RequestError) as failed:
-        code = failed.problem.code
+        result = Result.OK
+        code = ""
+    except (CallFailed, RequestError) as error:
+        code = error.problem.code
         raise
     finally:
-        await audit_log.close_entry(row, result, {"message": words()}, code)
+        await audit_log.close_entry(entry, result, {"message": get_message()}, code)
 
 
-def _asked(row: AuditEntry) -> tuple[object, ...]:
-    return row.action, row.cluster, row.target, json.loads(row.parameters)
+def _request_fingerprint(entry: AuditEntry) -> tuple[object, ...]:
+    return entry.action, entry.cluster, entry.target, json.loads(entry.parameters)
 
 
-async def _do(request: HttpRequest, command: Command, row: AuditEntry, status: int) -> HttpResponse:
-    result, answer, code = Result.UNKNOWN, {"problem": as_dict(_LOST)}, _LOST.code
+async def _execute_and_record(request: HttpRequest, command: Command, entry: AuditEntry, status: int) -> HttpResponse:
+    result = Result.UNKNOWN
+    payload: dict[str, Any] = {"problem": serialize_problem(_RESULT_LOST)}
+    code = _RESULT_LOST.code
     try:
-        value = await command.do(hub(request), row.user)
-        result, answer, code = Result.OK, {"result": "ok", **value}, ""
-    except CallFailed as failed:
-        code = failed.problem.code
+        value = await command.execute(get_hub(request), entry.user)
+        result = Result.OK
+        payload = {"result": "ok", **value}
+        code = ""
+    except CallFailed as error:
+        code = error.problem.code
         result = Result.UNKNOWN if code == "unknown" else Result.FAILED
-        answer = {"problem": as_dict(failed.problem)}
+        payload = {"problem": serialize_problem(error.problem)}
     except Exception:
-        logger.exception("Unexpected error in %s", row.action)
+        logger.exception("Unexpected error in %s", entry.action)
     finally:
         try:
-            await audit_log.close_entry(row, result, {"status": status, **answer}, code)
+            await audit_log.close_entry(entry, result, {"status": status, **payload}, code)
             if result == Result.UNKNOWN:
-                command.lost(hub(request).unasked, row)
+                command.on_result_lost(get_hub(request).unchecked, entry)
         except Exception:
-            logger.exception("Could not store the result of audit log entry %s: %s", row.pk, result)
-    return await _answer(request, command, row, answer, status)
+            logger.exception("Could not store the result of audit log entry %s: %s", entry.pk, result)
+    return await _build_response(request, command, entry, payload, status)
 
 
-async def _first_answer(request: HttpRequest, command: Command, row: AuditEntry) -> HttpResponse:
-    """What the first request with this key was answered, once it has been."""
-    give_up = asyncio.get_running_loop().time() + max(WAIT_FOR_FIRST, PATIENCE.get(command.method, 0) + 4)
-    while row.result == Result.PENDING:
-        if asyncio.get_running_loop().time() > give_up:
-            raise RequestError(_LOST)
+async def _replay_response(request: HttpRequest, command: Command, entry: AuditEntry) -> HttpResponse:
+    """Wait for the original request with this request ID to finish, and repeat its response."""
+    deadline = asyncio.get_running_loop().time() + max(DUPLICATE_WAIT_SECONDS, PATIENCE.get(command.method, 0) + 4)
+    while entry.result == Result.PENDING:
+        if asyncio.get_running_loop().time() > deadline:
+            raise RequestError(_RESULT_LOST)
         await asyncio.sleep(0.1)
-        row = await audit_log.get_entry(row.pk)
-    answer = json.loads(row.response)
-    return await _answer(request, command, row, answer, answer.pop("status"))
+        entry = await audit_log.get_entry(entry.pk)
+    payload = json.loads(entry.response)
+    return await _build_response(request, command, entry, payload, payload.pop("status"))
 
 
-async def _answer(
-    request: HttpRequest, command: Command, row: AuditEntry, answer: dict[str, Any], status: int
+async def _build_response(
+    request: HttpRequest, command: Command, entry: AuditEntry, payload: dict[str, Any], status: int
 ) -> HttpResponse:
-    if "problem" not in answer:
-        return JsonResponse(answer, status=status)
-    problem = Problem(**answer["problem"])
+    if "problem" not in payload:
+        return JsonResponse(payload, status=status)
+    problem = Problem(**payload["problem"])
     try:
-        more = await command.beside(hub(request), problem, row.pk)
+        extra = await command.get_error_details(get_hub(request), problem, entry.pk)
     except (CallFailed, RequestError):
-        more = {}
-    return errors.json_response(problem, **more)
+        extra = {}
+    return errors.json_response(problem, **extra)
 
 
-def hub(request: HttpRequest) -> PersonsHub:
-    """The hub of the request's cluster, for the person who sent it. Raise `CallFailed` if there is none."""
-    found = getattr(request, "scope", {}).get("hub")
-    if found is None:
+def get_hub(request: HttpRequest) -> AuthorizedHub:
+    """Return the hub of the request's cluster on behalf of its user. Raise `CallFailed` if there is none."""
+    hub = getattr(request, "scope", {}).get("hub")
+    if hub is None:
         raise CallFailed(
             errors.make_problem(
                 "bridge-unavailable", "The bridge for this cluster is unavailable. Nothing was changed."
             )
         )
-    return PersonsHub(found, request.auth)
+    return AuthorizedHub(hub, request.auth)
 
 
-class PersonsHub:
-    """The hub, for the person who sent a request. It checks the permission again before each call.
+class AuthorizedHub:
+    """Wrap a hub so that the user's permissions are rechecked before each call.
 
-    Everything that is done or read for a person goes through this, even long after the request.
+    Every bridge call on behalf of a user goes through this class, including those made long after the request.
     """
 
-    def __init__(self, hub: Any, user: permissions.User, *, asks: bool = True) -> None:
-        self._hub, self._user, self._asks = hub, user, asks
+    def __init__(self, hub: Any, user: permissions.User, *, recheck: bool = True) -> None:
+        self._hub = hub
+        self._user = user
+        self._should_recheck = recheck
 
-    async def call(self, method: str, params: dict[str, Any], by: str) -> dict[str, Any]:
-        before = self._still if self._asks else None
-        found: dict[str, Any] = await self._hub.call(method, params, by, before_send=before)
-        return found
+    async def call(self, method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
+        before = self._recheck if self._should_recheck else None
+        result: dict[str, Any] = await self._hub.call(method, params, username, before_send=before)
+        return result
 
-    async def shown(self, topics: Sequence[str], patience: float) -> dict[str, Any]:
-        """Values of these topics, as pages get them. Topics that do not come in ``patience`` seconds are left out."""
-        await self._still()
-        found: dict[str, Any] = await self._hub.fetch_topics(topics, patience)
-        return found
+    async def get_snapshots(self, topics: Sequence[str], timeout_seconds: float) -> dict[str, Any]:
+        """Return the current values of ``topics``, omitting those that do not arrive in time."""
+        await self._recheck()
+        snapshots: dict[str, Any] = await self._hub.fetch_topics(topics, timeout_seconds)
+        return snapshots
 
-    async def exports(self, path: str) -> bool:
-        """Whether the person may export ``path``, with the digests in its ACLs."""
+    async def can_export(self, path: str) -> bool:
+        """Return whether the user can export ``path``, and therefore read the password digests in its ACLs."""
         return await permissions.allows(self._user, "subtree.export", path)
 
     @property
-    def unasked(self) -> PersonsHub:
-        """For work that must be finished even if the person has lost the permission: finding out the result of a
-        change, and closing what was open for a moment."""
-        return PersonsHub(self._hub, self._user, asks=False)
+    def unchecked(self) -> AuthorizedHub:
+        """A hub for work that must finish even if the user has lost the permission.
 
-    async def _still(self) -> None:
+        It is used to resolve unknown outcomes and to remove temporary ACL entries.
+        """
+        return AuthorizedHub(self._hub, self._user, recheck=False)
+
+    async def _recheck(self) -> None:
         try:
             await permissions.recheck(self._user)
-        except RequestError as refused:
-            raise CallFailed(refused.problem) from None
+        except RequestError as error:
+            raise CallFailed(error.problem) from None
 
 
-def _key(request: HttpRequest) -> UUID | None:
+def _get_request_id(request: HttpRequest) -> UUID | None:
     text = request.headers.get("X-Request-Id")
     if text is None:
         return None
@@ -272,83 +294,85 @@ def _key(request: HttpRequest) -> UUID | None:
         raise RequestError(errors.make_problem("bad-request", "X-Request-Id is not a UUID.")) from None
 
 
-async def ask(request: HttpRequest, method: str, parameters: dict[str, Any]) -> dict[str, Any]:
-    """The bridge's answer to a question that changes nothing. Raise `RequestError`."""
+async def query_bridge(request: HttpRequest, method: str, parameters: dict[str, Any]) -> dict[str, Any]:
+    """Make a read-only, unaudited call to the bridge. Raise `RequestError` if it fails."""
     try:
-        return await hub(request).call(method, parameters, request.auth.get_username())
-    except CallFailed as failed:
-        raise RequestError(_NO_ANSWER if failed.problem.code == "unknown" else failed.problem) from None
+        return await get_hub(request).call(method, parameters, request.auth.get_username())
+    except CallFailed as error:
+        raise RequestError(_BRIDGE_UNRESPONSIVE if error.problem.code == "unknown" else error.problem) from None
 
 
-def as_dict(problem: Problem) -> dict[str, str]:
+def serialize_problem(problem: Problem) -> dict[str, str]:
     return {"code": problem.code, "message": problem.message, "hint": problem.hint}
 
 
-_LOST = errors.make_problem(
+_RESULT_LOST = errors.make_problem(
     "unknown",
     "The result was lost: the action may or may not have happened.",
     "Check the current state before you try again.",
 )
-_NO_ANSWER = errors.make_problem(
+_BRIDGE_UNRESPONSIVE = errors.make_problem(
     "bridge-unavailable", "The bridge for this cluster did not respond.", "Try again shortly."
 )
 
 
 class ActionStatus(Schema):
     result: Literal["pending", "ok", "failed", "unknown"]
+    # What an unknown result turned out to be; empty until that is determined.
     verdict: Literal["", "applied", "not-applied", "undetermined"]
-    """What an unknown result turned out to be; '' until that is known."""
     verdict_message: str
-    """The explanation of the verdict."""
 
 
 @router.get("/{int:audit_id}", response=ActionStatus, summary="Get the outcome of one of your actions")
-async def read(request: HttpRequest, audit_id: int) -> ActionStatus:
-    found = await audit_log.get_user_entry(request.auth.get_username(), audit_id)
-    if found is None:
+async def get_outcome(request: HttpRequest, audit_id: int) -> ActionStatus:
+    entry = await audit_log.get_user_entry(request.auth.get_username(), audit_id)
+    if entry is None:
         raise RequestError(errors.make_problem("no-such-action"))
-    return ActionStatus(result=found.result, verdict=found.verdict, verdict_message=found.verdict_message)
+    return ActionStatus(result=entry.result, verdict=entry.verdict, verdict_message=entry.verdict_message)
 
 
-PAUSES = (0.5, 1.0, 2.0, 4.0, 8.0)
-"""Seconds between two questions. The last pause is repeated."""
+# The last delay repeats.
+VERDICT_RETRY_DELAYS_SECONDS = (0.5, 1.0, 2.0, 4.0, 8.0)
 
-LONGEST = 280.0
-"""Seconds after which nobody asks any more. A page waits longer for the verdict."""
-
-
-_verdicts_under_way: set[asyncio.Task[None]] = set()
+# The front end waits longer than this for a verdict.
+VERDICT_TIMEOUT_SECONDS = 280.0
 
 
-def find_verdict(hub: Any, row: AuditEntry, question: dict[str, Any], method: str = "znode.verdict") -> None:
-    """Find out in the background what became of a change whose result was lost, and write it into its row, once.
+_verdict_tasks: set[asyncio.Task[None]] = set()
 
-    ``question``: the parameters of ``method``, which is asked until there is an answer. Only questions are repeated,
-    never a change. When this process ends before the ensemble has answered, the row stays
-    'unknown', without a verdict.
+
+def resolve_in_background(
+    hub: Any, entry: AuditEntry, parameters: dict[str, Any], method: str = "znode.verdict"
+) -> None:
+    """Determine the outcome of a change whose result was lost, and record the verdict in its audit log entry.
+
+    This polls the read-only ``method`` with ``parameters``; the change itself is never retried. If this process exits
+    first, the entry stays unknown, without a verdict.
     """
-    task = asyncio.create_task(_find_verdict(hub, row, question, method))
-    _verdicts_under_way.add(task)
-    task.add_done_callback(_verdicts_under_way.discard)
+    task = asyncio.create_task(_poll_verdict(hub, entry, parameters, method))
+    _verdict_tasks.add(task)
+    task.add_done_callback(_verdict_tasks.discard)
 
 
-async def _find_verdict(hub: Any, row: AuditEntry, question: dict[str, Any], method: str = "znode.verdict") -> None:
-    """Ask until there is an answer, or too much time has passed; write the verdict."""
-    give_up = asyncio.get_running_loop().time() + LONGEST
-    verdict = {"verdict": "undetermined", "words": f"The ensemble did not respond for {LONGEST / 60:.0f} minutes."}
-    turn = 0
-    while asyncio.get_running_loop().time() < give_up:
-        await asyncio.sleep(PAUSES[min(turn, len(PAUSES) - 1)])
-        turn += 1
+async def _poll_verdict(hub: Any, entry: AuditEntry, parameters: dict[str, Any], method: str = "znode.verdict") -> None:
+    deadline = asyncio.get_running_loop().time() + VERDICT_TIMEOUT_SECONDS
+    verdict = {
+        "verdict": "undetermined",
+        "words": f"The ensemble did not respond for {VERDICT_TIMEOUT_SECONDS / 60:.0f} minutes.",
+    }
+    attempt = 0
+    while asyncio.get_running_loop().time() < deadline:
+        await asyncio.sleep(VERDICT_RETRY_DELAYS_SECONDS[min(attempt, len(VERDICT_RETRY_DELAYS_SECONDS) - 1)])
+        attempt += 1
         try:
-            verdict = await hub.call(method, question, row.user)
+            verdict = await hub.call(method, parameters, entry.user)
             break
-        except CallFailed as failed:
-            logger.info("The outcome of audit log entry %s is still unknown: %s", row.pk, failed.problem.code)
-            if failed.problem.code in ("bad-request", "no-such-method"):
-                verdict = {"verdict": "undetermined", "words": failed.problem.message}
+        except CallFailed as error:
+            logger.info("The outcome of audit log entry %s is still unknown: %s", entry.pk, error.problem.code)
+            if error.problem.code in ("bad-request", "no-such-method"):
+                verdict = {"verdict": "undetermined", "words": error.problem.message}
                 break
     try:
-        await audit_log.record_verdict(row, verdict["verdict"], verdict["words"])
+        await audit_log.record_verdict(entry, verdict["verdict"], verdict["words"])
     except Exception:
-        logger.exception("Could not store the verdict of audit log entry %s: %s", row.pk, verdict["verdict"])
+        logger.exception("Could not store the verdict of audit log entry %s: %s", entry.pk, verdict["verdict"])

@@ -7,55 +7,59 @@ from ninja import Router, Schema
 from pydantic import ConfigDict, Field
 
 from dashboard.accounts import permissions
-from dashboard.api.actions import act, ask
-from dashboard.api.schemas import answers
+from dashboard.api.actions import query_bridge, run_action
+from dashboard.api.schemas import protocol_response
 from zkbridge.protocol.alerts import AlertRules, RuleTestResult
 
 router = Router(tags=["alerts"])
 
 PERMISSION = "alerts.change"
 
-Name = Annotated[str, Field(min_length=1, max_length=60)]
-Table = Annotated[dict[str, Any], Field(max_length=20)]
-"""A rule as in the configuration."""
+RuleName = Annotated[str, Field(min_length=1, max_length=60)]
+# A rule in the format of the configuration file.
+RuleDefinition = Annotated[dict[str, Any], Field(max_length=20)]
 
 
 class RulesRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    rules: Annotated[dict[Name, Table], Field(max_length=50)]
+    rules: Annotated[dict[RuleName, RuleDefinition], Field(max_length=50)]
 
 
 class RuleTestRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    name: Name
-    rule: Table
+    name: RuleName
+    rule: RuleDefinition
+    # Whether to send a test notification to the rule's receivers.
     send: bool = False
-    """Whether to send a test notification to the rule's receivers."""
 
 
-@router.get("", summary="List alert rules", openapi_extra=answers(AlertRules))
-async def read(request: HttpRequest) -> HttpResponse:
+@router.get("", summary="List alert rules", openapi_extra=protocol_response(AlertRules))
+async def list_rules(request: HttpRequest) -> HttpResponse:
     await permissions.require(request.auth, PERMISSION)
-    return JsonResponse(await ask(request, "alerts.read", {}))
+    return JsonResponse(await query_bridge(request, "alerts.read", {}))
 
 
-@router.put("", summary="Replace alert rules", openapi_extra=answers(AlertRules, acted=True))
-async def change(request: HttpRequest, body: RulesRequest) -> HttpResponse:
+@router.put("", summary="Replace alert rules", openapi_extra=protocol_response(AlertRules, is_action=True))
+async def replace_rules(request: HttpRequest, body: RulesRequest) -> HttpResponse:
     """Replace all rules. They persist across restarts and override the configuration until they are reset."""
-    return await act(request, PERMISSION, about=", ".join(body.rules)[:200], rules=body.rules)
+    return await run_action(request, PERMISSION, audit_target=", ".join(body.rules)[:200], rules=body.rules)
 
 
-@router.delete("", summary="Reset alert rules to the configuration", openapi_extra=answers(AlertRules, acted=True))
-async def configured(request: HttpRequest) -> HttpResponse:
-    return await act(request, PERMISSION, about="as configured", rules=None)
+@router.delete(
+    "", summary="Reset alert rules to the configuration", openapi_extra=protocol_response(AlertRules, is_action=True)
+)
+async def reset_rules(request: HttpRequest) -> HttpResponse:
+    return await run_action(request, PERMISSION, audit_target="as configured", rules=None)
 
 
-@router.post("/test", summary="Test an alert rule", openapi_extra=answers(RuleTestResult))
-async def test(request: HttpRequest, body: RuleTestRequest) -> HttpResponse:
+@router.post("/test", summary="Test an alert rule", openapi_extra=protocol_response(RuleTestResult))
+async def test_rule(request: HttpRequest, body: RuleTestRequest) -> HttpResponse:
     """Evaluate a rule against the current state without saving it."""
     if body.send:
-        return await act(request, "alerts.test", permission=PERMISSION, about=body.name, **body.model_dump())
+        return await run_action(
+            request, "alerts.test", permission=PERMISSION, audit_target=body.name, **body.model_dump()
+        )
     await permissions.require(request.auth, PERMISSION)
-    return JsonResponse(await ask(request, "alerts.test", body.model_dump()))
+    return JsonResponse(await query_bridge(request, "alerts.test", body.model_dump()))

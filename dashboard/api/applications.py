@@ -15,45 +15,47 @@ from zkbridge.protocol.status import SERVED_STATES, Status
 
 router = Router(tags=["applications"])
 
-PATIENCE = 5.0
-"""Seconds that the bridge may take to tell."""
+SNAPSHOT_TIMEOUT_SECONDS = 5.0
 
 
 class Application(Schema):
     """An application instance. `application` is its type, such as Kafka, or empty for an unrecognized layout."""
 
     application: str
+    # The name of the instance.
     name: str
-    """The name of the instance."""
     path: str
+    # The leader's member name, or '' if there is no leader.
     leader: str
-    """The leader's member name, or '' if there is no leader."""
     members: list[str]
     state: Annotated[GroupHealth, Field(description="broken: a required leader is missing, or data is unavailable")]
+    # The status, in one or two sentences.
     message: str
-    """The status, in one or two sentences."""
+    # One sentence for each problem.
     problems: list[str]
-    """What needs attention, a sentence each."""
+    # Members that were seen leaving in the last 24 hours and have not rejoined.
     missing: list[str]
-    """Members that were seen leaving in the last 24 hours and have not rejoined."""
     since: Annotated[float | None, Field(description="when the leader was elected (Unix ms); null if unknown")]
 
 
 @router.get("", response=list[Application], summary="List applications with their leader and status")
-async def running(request: HttpRequest) -> HttpResponse:
-    """Returns 503 without a live connection to the ensemble. If the list is truncated, applications that need
-    attention come first, and the `Zooscope-Omitted-Count` header gives the number omitted."""
+async def list_applications(request: HttpRequest) -> HttpResponse:
+    """Returns 503 without a live connection to the ensemble.
+
+    If the list is truncated, applications that need attention come first, and the `Zooscope-Omitted-Count` header gives
+    the number omitted.
+    """
     try:
-        known = await actions.hub(request).shown(("status", "groups"), PATIENCE)
-    except CallFailed as failed:
-        raise RequestError(failed.problem) from None
-    if len(known) < 2:
-        words = "Applications cannot be listed because the bridge is unavailable."
-        raise RequestError(errors.make_problem("bridge-unavailable", words, "Try again soon."))
-    if msgspec.convert(known["status"], Status).state not in SERVED_STATES:
-        words = "Applications cannot be listed because Zooscope is not connected to the ensemble."
-        raise RequestError(errors.make_problem("not-live", words, "Try again when the status is LIVE."))
-    groups = msgspec.convert(known["groups"], Groups)
+        snapshots = await actions.get_hub(request).get_snapshots(("status", "groups"), SNAPSHOT_TIMEOUT_SECONDS)
+    except CallFailed as error:
+        raise RequestError(error.problem) from None
+    if len(snapshots) < 2:
+        reason = "Applications cannot be listed because the bridge is unavailable."
+        raise RequestError(errors.make_problem("bridge-unavailable", reason, "Try again soon."))
+    if msgspec.convert(snapshots["status"], Status).state not in SERVED_STATES:
+        reason = "Applications cannot be listed because Zooscope is not connected to the ensemble."
+        raise RequestError(errors.make_problem("not-live", reason, "Try again when the status is LIVE."))
+    groups = msgspec.convert(snapshots["groups"], Groups)
     return JsonResponse(
         [
             {
@@ -65,8 +67,8 @@ async def running(request: HttpRequest) -> HttpResponse:
                 "state": group.state,
                 "message": group.message,
                 "problems": group.problems,
-                "missing": [one.name for one in group.missing],
-                "since": _since(group, groups.leader_history.get(group.path, [])),
+                "missing": [member.name for member in group.missing],
+                "since": _get_leader_since(group, groups.leader_history.get(group.path, [])),
             }
             for group in groups.groups.values()
         ],
@@ -75,6 +77,10 @@ async def running(request: HttpRequest) -> HttpResponse:
     )
 
 
-def _since(group: Group, led: list[Leadership]) -> float | None:
-    last = led[-1] if led and group.leader else None
-    return last.since if last is not None and last.until is None and not last.since_or_earlier else None
+def _get_leader_since(group: Group, terms: list[Leadership]) -> float | None:
+    last_term = terms[-1] if terms and group.leader else None
+    return (
+        last_term.since
+        if last_term is not None and last_term.until is None and not last_term.since_or_earlier
+        else None
+    )

@@ -1,6 +1,7 @@
-"""/api/audit: the audit log, for people who may read it. As pages and as files."""
+"""/api/audit: list and export the audit log."""
 
-from collections.abc import AsyncIterator, Callable
+import contextlib
+from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Annotated, Any
 
 from django.http import HttpRequest, HttpResponse, JsonResponse, StreamingHttpResponse
@@ -9,7 +10,7 @@ from ninja import Field, Query, Router, Schema
 from dashboard.accounts import audit_search, permissions
 from dashboard.accounts.audit_search import Filters, InvalidFilterError, Visibility
 from dashboard.accounts.permissions import User
-from dashboard.api.schemas import file_of
+from dashboard.api.schemas import file_response
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 
@@ -22,21 +23,21 @@ Stream = Callable[[Filters, User], AsyncIterator[str]]
 class AuditQuery(Schema):
     user: Text = ""
     action: Text = ""
+    # Matches entries whose target, or whose copy or move destination, is at or under this path.
     path: Text = ""
-    """The znode, or one below it; also if something was copied or moved there."""
+    # 'ok', 'failed', 'unknown' or 'pending'
     result: Text = ""
-    """'ok', 'failed', 'unknown' or 'pending'"""
     since: Text = ""
+    # ISO 8601, in UTC by default.
     until: Text = ""
-    """ISO 8601, in UTC unless it says otherwise."""
 
     def filters(self) -> Filters:
         return Filters(**self.model_dump(include=set(Filters.__dataclass_fields__)))
 
 
 class AuditPageQuery(AuditQuery):
+    # The `next` value of the previous page.
     before: Annotated[int, Field(ge=1, lt=1 << 63)] | None = None
-    """``next`` of the last page."""
     limit: Annotated[int, Field(ge=1, le=500)] = 100
 
 
@@ -62,52 +63,52 @@ class AuditEntry(Schema):
 
 class AuditPage(Schema):
     entries: list[AuditEntry]
+    # Send this as `before` to get older entries; null on the last page.
     next: int | None
-    """Send this as ``before`` to get older rows; null at the end."""
 
 
 @router.get("/audit", response=AuditPage, summary="List audit log entries, newest first")
-async def list_entries(request: HttpRequest, wanted: Query[AuditPageQuery]) -> HttpResponse:
-    reach = await _may(request)
-    with _understood():
-        listed, following = await audit_search.get_page(wanted.filters(), reach, wanted.before, wanted.limit)
-    return JsonResponse({"entries": [audit_search.serialize_entry(row) for row in listed], "next": following})
+async def list_entries(request: HttpRequest, query: Query[AuditPageQuery]) -> HttpResponse:
+    visibility = await _require_audit_access(request)
+    with _reject_invalid_filters():
+        entries, next_cursor = await audit_search.get_page(query.filters(), visibility, query.before, query.limit)
+    return JsonResponse({"entries": [audit_search.serialize_entry(entry) for entry in entries], "next": next_cursor})
 
 
-@router.get("/audit.csv", summary="Export the audit log as CSV", openapi_extra=file_of("text/csv"))
-async def as_csv(request: HttpRequest, wanted: Query[AuditQuery]) -> Any:
-    return await _file(request, wanted, audit_search.stream_csv, "csv", "text/csv; charset=utf-8")
+@router.get("/audit.csv", summary="Export the audit log as CSV", openapi_extra=file_response("text/csv"))
+async def export_csv(request: HttpRequest, query: Query[AuditQuery]) -> Any:
+    return await _stream_file(request, query, audit_search.stream_csv, "csv", "text/csv; charset=utf-8")
 
 
 @router.get(
-    "/audit.json", summary="Export the audit log as JSON", openapi_extra=file_of("application/json", {"type": "array"})
+    "/audit.json",
+    summary="Export the audit log as JSON",
+    openapi_extra=file_response("application/json", {"type": "array"}),
 )
-async def as_json(request: HttpRequest, wanted: Query[AuditQuery]) -> Any:
-    return await _file(request, wanted, audit_search.stream_json, "json", "application/json")
+async def export_json(request: HttpRequest, query: Query[AuditQuery]) -> Any:
+    return await _stream_file(request, query, audit_search.stream_json, "json", "application/json")
 
 
-async def _file(
-    request: HttpRequest, wanted: AuditQuery, stream: Stream, ending: str, kind: str
+async def _stream_file(
+    request: HttpRequest, query: AuditQuery, stream: Stream, extension: str, content_type: str
 ) -> StreamingHttpResponse:
-    reach = await _may(request)
-    with _understood():
-        audit_search.search(wanted.filters(), reach)
-    response = StreamingHttpResponse(stream(wanted.filters(), request.auth), content_type=kind)
-    response["Content-Disposition"] = f'attachment; filename="audit.{ending}"'
+    visibility = await _require_audit_access(request)
+    with _reject_invalid_filters():
+        audit_search.search(query.filters(), visibility)
+    response = StreamingHttpResponse(stream(query.filters(), request.auth), content_type=content_type)
+    response["Content-Disposition"] = f'attachment; filename="audit.{extension}"'
     return response
 
 
-async def _may(request: HttpRequest) -> Visibility:
-    """How much of the log is read; raise `RequestError` for who may read none."""
+async def _require_audit_access(request: HttpRequest) -> Visibility:
+    """Require ``audit.read`` and return which entries the user can read."""
     await permissions.require(request.auth, "audit.read")
     return await audit_search.get_visibility(request.auth)
 
 
-class _understood:  # noqa: N801 - reads as a word
-    """Turns a filter that cannot be meant into the answer."""
-
-    def __enter__(self) -> None: ...
-
-    def __exit__(self, kind: object, error: object, trace: object) -> None:
-        if isinstance(error, InvalidFilterError):
-            raise RequestError(errors.make_problem("bad-request", str(error), "See /api/docs.")) from None
+@contextlib.contextmanager
+def _reject_invalid_filters() -> Iterator[None]:
+    try:
+        yield
+    except InvalidFilterError as error:
+        raise RequestError(errors.make_problem("bad-request", str(error), "See /api/docs.")) from None

@@ -1,4 +1,4 @@
-"""Who can use the API: people who have joined, from a page of this dashboard, and their scripts."""
+"""Authenticate API requests with an API token or a browser session."""
 
 from functools import partial
 
@@ -12,59 +12,64 @@ from dashboard.core.addresses import get_client_network
 from dashboard.core.errors import RequestError
 from dashboard.core.sharing import CapacityError, Claimant, FairQueue
 
-SAFE = ("GET", "HEAD", "OPTIONS")
+SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 
-bodies = FairQueue(80, 800)
-"""Limits the large bodies that are read into memory to 200 MB, and how many can wait."""
+# Limits the large bodies in memory to 200 MB in total, and the number of requests that wait to be read.
+large_body_slots = FairQueue(80, 800)
 
 
-async def joined(request: HttpRequest) -> AbstractBaseUser:
-    """The user of this token or session. Without a token, every request that changes something must have the session's
-    CSRF token. Only then a large body is read: JSON here, and a file later (`dashboard.api.uploads`)."""
+async def authenticate(request: HttpRequest) -> AbstractBaseUser:
+    """Return the user of the request's API token or session.
+
+    A session-authenticated write must also have the CSRF token. A large body is read only after authentication: JSON
+    here, and files in `dashboard.api.uploads`.
+    """
     token = token_auth.get_bearer_token(request)
     if token is not None:
-        number = await revision.aget_current()
+        revision_number = await revision.aget_current()
         user = await token_auth.authenticate(request, token)
-        permissions.track_authorization(user, partial(token_auth.get_token_user, token), number)
+        permissions.track_authorization(user, partial(token_auth.get_token_user, token), revision_number)
         await permissions.require_view(user)
     else:
         cluster = clusters.get_cluster(request)
-        user, rights, _ = await permissions.load_session_access(request.session, cluster)
+        user, cluster_permissions, _ = await permissions.load_session_access(request.session, cluster)
         if not user.is_authenticated:
             raise RequestError(errors.make_problem("not-authenticated"))
-        if not rights.can_view:
+        if not cluster_permissions.can_view:
             raise RequestError(permissions.no_access_problem(cluster))
-    if request.method not in SAFE:
-        kind = "application/x-ndjson" if request.path_info in settings.UPLOADS else "application/json"
-        if request.headers.get("Content-Length", "0") not in ("", "0") and request.content_type != kind:
-            what = "an export" if kind == "application/x-ndjson" else "JSON"
-            raise RequestError(errors.make_problem("bad-request", f"The body is not {what}.", f"Send it as {kind}."))
+    if request.method not in SAFE_METHODS:
+        content_type = "application/x-ndjson" if request.path_info in settings.UPLOADS else "application/json"
+        if request.headers.get("Content-Length", "0") not in ("", "0") and request.content_type != content_type:
+            expected = "an export" if content_type == "application/x-ndjson" else "JSON"
+            raise RequestError(
+                errors.make_problem("bad-request", f"The body is not {expected}.", f"Send it as {content_type}.")
+            )
         if token is None:
             csrf.verify_request(request)
     if request.path_info not in settings.UPLOADS:
-        await _read(request, user)
+        await _read_large_body(request, user)
     return user
 
 
-async def _read(request: HttpRequest, user: AbstractBaseUser) -> None:
-    """Take a large body into memory, in its turn. Until then it stays in the network."""
+async def _read_large_body(request: HttpRequest, user: AbstractBaseUser) -> None:
+    """Wait for a free slot, and then read a large body from the socket into memory."""
     body = getattr(request, "scope", {}).get("body")
     if body is None:
         return
     try:
-        async with bodies.enqueue(_person(request, user)):
-            request._body = b"".join([piece async for piece in body])
+        async with large_body_slots.enqueue(_get_quota_identity(request, user)):
+            request._body = b"".join([chunk async for chunk in body])
     except CapacityError:
-        words = "Too many large requests are in progress."
-        raise RequestError(errors.make_problem("too-many", words, "Try again in a minute.")) from None
+        message = "Too many large requests are in progress."
+        raise RequestError(errors.make_problem("too-many", message, "Try again in a minute.")) from None
 
 
-def asking(request: HttpRequest, *, acts: bool = False) -> Claimant:
-    """The person who sent ``request``, for limits. ``acts``: whether the request changes something."""
-    return _person(request, request.auth, acts)
+def get_requester(request: HttpRequest, *, is_write: bool = False) -> Claimant:
+    """Return the identity that quotas and fair scheduling charge for this request."""
+    return _get_quota_identity(request, request.auth, is_write)
 
 
-def _person(request: HttpRequest, user: AbstractBaseUser, acts: bool = False) -> Claimant:
+def _get_quota_identity(request: HttpRequest, user: AbstractBaseUser, is_write: bool = False) -> Claimant:
     return viewers.get_quota_identity(
-        user.get_username(), get_client_network(request.META.get("REMOTE_ADDR") or ""), acts
+        user.get_username(), get_client_network(request.META.get("REMOTE_ADDR") or ""), is_write
     )

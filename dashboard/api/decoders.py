@@ -1,4 +1,4 @@
-"""Shows what the data of a znode mean: /api/decoded, /api/decode and /api/encode, and the list /api/decoders."""
+"""/api/decoded, /api/decode, /api/encode and /api/decoders: convert znode data to and from readable text."""
 
 import base64
 from typing import Annotated, Any, Literal
@@ -8,9 +8,9 @@ from django.http import HttpRequest
 from ninja import Query, Router, Schema
 from pydantic import ConfigDict, Field
 
-from dashboard.api.auth import asking
+from dashboard.api.auth import get_requester
 from dashboard.api.schemas import Data, ZnodePath
-from dashboard.api.znodes import readable, sound
+from dashboard.api.znodes import read_unredacted_znode, validate_path
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from dashboard.core.sharing import CapacityError
@@ -22,40 +22,40 @@ from zkbridge.protocol.base import Problem
 
 router = Router(tags=["decoders"])
 
-_NAME = r"^[a-z][a-z0-9_-]{0,39}$"
+_DECODER_NAME_PATTERN = r"^[a-z][a-z0-9_-]{0,39}$"
 
 
 class Choice(Schema):
     name: str
+    # The display name, such as "gzip" or "JSON".
     label: str
-    """The name for people: 'gzip', 'JSON'."""
 
 
 class Decoded(Schema):
     """Decoded znode data: either ``text`` or ``hex``, up to 1 MB."""
 
+    # The last decoder that was used; 'text' or 'raw' if the bytes were not decoded.
     decoder: str
-    """The last decoder that was used; 'text' or 'raw' if the bytes were not decoded."""
+    # The decoders that were applied, outermost first: at most four wrappers and the final one.
     layers: list[Choice]
-    """All decoders that were used, the outermost first: at most 4 and the last one."""
     language: Literal["json", "xml", "yaml", "properties", "text", ""]
     text: str | None
     hex: str | None
+    # The length in bytes before truncation.
     length: int
-    """The full length in bytes, before anything was cut off."""
     truncated: bool
+    # Describes truncation and decoder failures.
     warning: str
-    """What was cut off, and which decoder did not work."""
+    # Other decoders that may fit, the most likely first.
     choices: list[Choice]
-    """Other decoders that may fit, the most likely first."""
+    # A possible encoding, if the bytes were not decoded. It is often wrong.
     guess: Choice | None
-    """A possible encoding, if the bytes were not decoded. It is often wrong."""
 
 
 class DecodedZnode(Decoded):
     path: str
+    # The size of the znode's data in bytes.
     size: int
-    """Bytes of the znode's data."""
     version: int
     mzxid: str
 
@@ -64,9 +64,8 @@ class DecoderInfo(Schema):
     name: str
     label: str
     plugin: bool
-    """Whether it is a plug-in."""
+    # Why the decoder is unavailable; empty if it works.
     problem: str
-    """Why it does not work; '' if it works."""
 
 
 class DecoderList(Schema):
@@ -77,39 +76,46 @@ class DecodeRequest(Schema):
     model_config = ConfigDict(extra="forbid", populate_by_name=True)
 
     data: Data
+    # The znode that the data belongs to, which some plugins depend on.
     path: str = "/"
-    """The path for the bytes, because some plug-ins depend on it."""
-    as_: Annotated[str, Field(alias="as", pattern=_NAME)] = AUTO
+    as_: Annotated[str, Field(alias="as", pattern=_DECODER_NAME_PATTERN)] = AUTO
 
 
 class EncodeRequest(Schema):
     model_config = ConfigDict(extra="forbid", populate_by_name=True)
 
     text: str
-    as_: Annotated[str, Field(alias="as", pattern=_NAME, json_schema_extra={"enum": [one.name for one in ENCODINGS]})]
-    """The decoder for the encoding, such as 'text-gbk'."""
+    # The decoder for the encoding, such as 'text-gbk'.
+    as_: Annotated[
+        str,
+        Field(
+            alias="as",
+            pattern=_DECODER_NAME_PATTERN,
+            json_schema_extra={"enum": [encoding.name for encoding in ENCODINGS]},
+        ),
+    ]
 
 
 class Encoded(Schema):
+    # Base64.
     data: str
-    """In base64."""
 
 
 @router.get("/decoded", response=DecodedZnode, summary="Decode a znode's data")
-async def decoded(
+async def decode_znode(
     request: HttpRequest,
     path: ZnodePath,
-    wanted: str = Query(AUTO, alias="as", pattern=_NAME),  # noqa: B008
+    decoder_name: str = Query(AUTO, alias="as", pattern=_DECODER_NAME_PATTERN),  # noqa: B008
 ) -> dict[str, Any]:
     """Reads the complete value and decodes it. ``as`` is 'auto' or a decoder name."""
-    znode = await readable(request, path)
+    znode = await read_unredacted_znode(request, path)
     assert znode.stat is not None
     if znode.locked:
-        words = "The ACL of this znode does not grant Zooscope the 'read' permission."
-        raise RequestError(errors.make_problem("acl-denied", words, "Ask the znode's owner to grant it."))
-    found = await _decoded(request, znode.data, path, wanted)
+        message = "The ACL of this znode does not grant Zooscope the 'read' permission."
+        raise RequestError(errors.make_problem("acl-denied", message, "Ask the znode's owner to grant it."))
+    result = await _run_decoder(request, znode.data, path, decoder_name)
     return {
-        **found,
+        **result,
         "path": path,
         "size": len(znode.data),
         "version": znode.stat.version,
@@ -119,28 +125,34 @@ async def decoded(
 
 @router.post("/decode", response=Decoded, summary="Decode bytes")
 async def decode(request: HttpRequest, body: DecodeRequest) -> dict[str, Any]:
-    return await _decoded(request, body.data.read(request.body), sound(body.path), body.as_)
+    return await _run_decoder(request, body.data.to_bytes(request.body), validate_path(body.path), body.as_)
 
 
 @router.post("/encode", response=Encoded, summary="Encode text in a character encoding")
 async def encode(request: HttpRequest, body: EncodeRequest) -> dict[str, str]:
-    encoding = next((one for one in ENCODINGS if one.name == body.as_), None)
+    encoding = next((candidate for candidate in ENCODINGS if candidate.name == body.as_), None)
     if encoding is None:
         raise RequestError(errors.make_problem("bad-request", "Unknown encoding.", "See /api/decoders."))
     try:
         return {"data": base64.b64encode(encoding.encode(body.text)).decode()}
     except UnicodeEncodeError as error:
-        line, column = body.text.count("\n", 0, error.start) + 1, error.start - body.text.rfind("\n", 0, error.start)
-        words = f"The character at line {line}, column {column} cannot be encoded in {encoding.label}."
+        line = body.text.count("\n", 0, error.start) + 1
+        column = error.start - body.text.rfind("\n", 0, error.start)
+        message = f"The character at line {line}, column {column} cannot be encoded in {encoding.label}."
         raise RequestError(
-            errors.make_problem("bad-request", words, "Use another character, or save the text as UTF-8.")
+            errors.make_problem("bad-request", message, "Use another character, or save the text as UTF-8.")
         ) from None
 
 
 @router.get("/decoders", response=DecoderList, summary="List decoders")
-async def decoders(request: HttpRequest) -> dict[str, Any]:
+async def list_decoders(request: HttpRequest) -> dict[str, Any]:
     try:
-        return {"decoders": [msgspec.structs.asdict(one) for one in await _decoders(request).listed(asking(request))]}
+        return {
+            "decoders": [
+                msgspec.structs.asdict(decoder)
+                for decoder in await _get_decoders(request).listed(get_requester(request))
+            ]
+        }
     except CapacityError:
         raise RequestError(_BUSY) from None
     except Ended:
@@ -151,14 +163,16 @@ async def decoders(request: HttpRequest) -> dict[str, Any]:
         ) from None
 
 
-async def _decoded(request: HttpRequest, data: bytes, path: str, wanted: str) -> dict[str, Any]:
+async def _run_decoder(request: HttpRequest, data: bytes, path: str, decoder_name: str) -> dict[str, Any]:
     try:
-        return msgspec.to_builtins(await _decoders(request).decode(data, path, wanted, asking(request)))
+        return msgspec.to_builtins(
+            await _get_decoders(request).decode(data, path, decoder_name, get_requester(request))
+        )
     except CapacityError:
         raise RequestError(_BUSY) from None
 
 
-def _decoders(request: HttpRequest) -> Decoders:
+def _get_decoders(request: HttpRequest) -> Decoders:
     decoders = getattr(request, "scope", {}).get("decoders")
     assert isinstance(decoders, Decoders)
     return decoders

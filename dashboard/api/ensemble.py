@@ -1,4 +1,4 @@
-"""/api/ensemble: preview and make changes of the ensemble's members."""
+"""/api/ensemble: reconfiguration and rolling restarts."""
 
 import time
 from dataclasses import dataclass
@@ -11,8 +11,8 @@ from pydantic import ConfigDict, Field
 from dashboard.accounts import permissions
 from dashboard.accounts.audit_log import AuditEntry
 from dashboard.api import actions
-from dashboard.api.actions import Command, EmptyRequest, act, ask, carry_out
-from dashboard.api.schemas import ActionResult, answers
+from dashboard.api.actions import Command, EmptyRequest, execute_command, query_bridge, run_action
+from dashboard.api.schemas import ActionResult, protocol_response
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from zkbridge.protocol.base import Problem
@@ -22,7 +22,7 @@ from zkbridge.protocol.ensemble import Preview, Reconfigured, RollingRestart
 router = Router(tags=["ensemble"])
 
 Port = Annotated[int, Field(ge=1, le=65_535)]
-Id = Annotated[str, Field(pattern=r"^[1-9][0-9]{0,18}$")]
+ServerId = Annotated[str, Field(pattern=r"^[1-9][0-9]{0,18}$")]
 Host = Annotated[str, Field(min_length=1, max_length=253)]
 Role = Literal["participant", "observer"]
 
@@ -38,80 +38,87 @@ class AddedServer(Schema):
     election: Port
     client: Port
     role: Role = "participant"
+    # The client address. Defaults to all interfaces.
     client_host: Annotated[str, Field(max_length=253)] = ""
-    """The client address. Defaults to all interfaces."""
 
 
 class ReconfigRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
+    # The expected configuration version, from a preview. Required for a reconfiguration.
     version: Annotated[str, Field(pattern=r"^(0x[0-9a-f]{1,16})?$")] = ""
-    """The expected configuration version, from a preview. Required for a reconfiguration."""
     add: list[AddedServer] = Field(default_factory=list, max_length=50)
-    remove: list[Id] = Field(default_factory=list, max_length=50)
-    roles: dict[Id, Role] = Field(default_factory=dict, max_length=50)
-    """New roles, by server ID."""
+    remove: list[ServerId] = Field(default_factory=list, max_length=50)
+    # New roles, by server ID.
+    roles: dict[ServerId, Role] = Field(default_factory=dict, max_length=50)
+    # Add a server even if it does not respond.
     force: bool = False
-    """Add a server even if it does not respond."""
 
 
 @dataclass
 class Reconfiguration(Command):
-    """``began``: when the change was requested, in ms since 1970."""
+    """A reconfiguration. If its result is lost, the verdict is based on the changes since ``started_at_ms``."""
 
-    began: float = 0.0
+    started_at_ms: float = 0.0
 
-    async def do(self, hub: Any, who: str) -> dict[str, Any]:
-        self.began = time.time() * 1000
-        return await super().do(hub, who)
+    async def execute(self, hub: Any, username: str) -> dict[str, Any]:
+        self.started_at_ms = time.time() * 1000
+        return await super().execute(hub, username)
 
-    async def beside(self, hub: Any, problem: Problem, row: int) -> dict[str, Any]:
-        return {"audit_id": row} if problem.code == "unknown" else {}
+    async def get_error_details(self, hub: Any, problem: Problem, audit_id: int) -> dict[str, Any]:
+        return {"audit_id": audit_id} if problem.code == "unknown" else {}
 
-    def lost(self, hub: Any, row: AuditEntry) -> None:
-        question = {"wanted": self.parameters, "at": self.began}
-        actions.find_verdict(hub, row, question, method="ensemble.verdict")
+    def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
+        parameters = {"wanted": self.parameters, "at": self.started_at_ms}
+        actions.resolve_in_background(hub, entry, parameters, method="ensemble.verdict")
 
 
-@router.post("/preview", summary="Preview a reconfiguration", openapi_extra=answers(Preview))
+@router.post("/preview", summary="Preview a reconfiguration", openapi_extra=protocol_response(Preview))
 async def preview(request: HttpRequest, body: ReconfigRequest) -> HttpResponse:
     """Changes nothing. New servers are probed on their client ports."""
     await permissions.require(request.auth, "ensemble.reconfig")
-    return JsonResponse(await ask(request, "ensemble.preview", body.dict()))
+    return JsonResponse(await query_bridge(request, "ensemble.preview", body.dict()))
 
 
-@router.post("/reconfig", summary="Reconfigure the ensemble", openapi_extra=answers(Reconfigured, acted=True))
+@router.post(
+    "/reconfig", summary="Reconfigure the ensemble", openapi_extra=protocol_response(Reconfigured, is_action=True)
+)
 async def reconfig(request: HttpRequest, body: ReconfigRequest) -> HttpResponse:
     """Applies the change only if the configuration still has this ``version``. It is never retried."""
     await permissions.require(request.auth, "ensemble.reconfig")
     if not body.version:
-        words = "The configuration version is required."
-        raise RequestError(errors.make_problem("bad-request", words, "Use the version that the preview returns."))
-    changed = [*(spec.id for spec in body.add), *body.remove, *body.roles]
-    return await carry_out(request, Reconfiguration("ensemble.reconfig", ", ".join(changed)[:200], body.dict()))
+        message = "The configuration version is required."
+        raise RequestError(errors.make_problem("bad-request", message, "Use the version that the preview returns."))
+    server_ids = [*(spec.id for spec in body.add), *body.remove, *body.roles]
+    return await execute_command(
+        request, Reconfiguration("ensemble.reconfig", ", ".join(server_ids)[:200], body.dict())
+    )
 
 
 class RollingRestartRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     action: Literal["start", "skip", "cancel"] = "start"
+    # The server to skip.
     id: Annotated[str, Field(max_length=80)] = ""
-    """The server to skip."""
+    # Start even if restarting a server loses the quorum.
     force: bool = False
-    """Start even if restarting a server loses the quorum."""
 
 
 @router.post(
     "/restart",
     summary="Control a rolling restart",
-    openapi_extra=answers(RollingRestart, acted=True),
+    openapi_extra=protocol_response(RollingRestart, is_action=True),
 )
 async def restart(request: HttpRequest, body: RollingRestartRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
-    """In a lab, Zooscope restarts the servers. Otherwise it reports which server is safe to restart next, and detects
-    each restart. Topic `servers` reports the progress."""
+    """In a lab, Zooscope restarts the servers.
+
+    Otherwise it reports which server is safe to restart next, and detects each restart. The `servers` topic reports the
+    progress.
+    """
     step = (body or RollingRestartRequest()).model_dump(exclude_defaults=True)
-    about = step.get("action", "start") + (f" {step['id']}" if "id" in step else "")
-    return await act(request, "ensemble.restart", about=about, **step)
+    audit_target = step.get("action", "start") + (f" {step['id']}" if "id" in step else "")
+    return await run_action(request, "ensemble.restart", audit_target=audit_target, **step)
 
 
 @router.post(
@@ -119,4 +126,4 @@ async def restart(request: HttpRequest, body: RollingRestartRequest | None = Bod
 )
 async def accept(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     """Does not modify the ensemble. Fails if Zooscope has not detected lost transactions."""
-    return await act(request, ACCEPT)
+    return await run_action(request, ACCEPT)

@@ -1,7 +1,7 @@
-"""/api/identity: a znode as another identity of ZooKeeper sees it, to check an ACL.
+"""/api/identity: view a znode as another ZooKeeper identity, to test an ACL.
 
-Somebody could guess passwords with this. So each new user and password is a try, of which there are few. Later requests
-show the ``ticket`` of the first, and are no tries. The password itself is kept nowhere.
+This could be used to guess passwords, so each new pair of user and password counts against a rate limit. Requests that
+present the ``ticket`` from an earlier response do not count. The password is never stored.
 """
 
 from dataclasses import dataclass, field
@@ -16,9 +16,9 @@ from pydantic import ConfigDict
 
 from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.api import schemas
-from dashboard.api.actions import Command, carry_out
+from dashboard.api.actions import Command, execute_command
 from dashboard.api.schemas import ZnodePath
-from dashboard.api.znodes import NO_ANSWER, sound
+from dashboard.api.znodes import CLUSTER_UNREACHABLE, validate_path
 from dashboard.core import clusters
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.calls import IDENTITY
@@ -26,8 +26,7 @@ from zkbridge.protocol.editing import IdentityReadResult
 
 router = Router(tags=["znodes"])
 
-LASTS = 3_600
-"""Seconds for which a ticket is valid."""
+TICKET_LIFETIME_SECONDS = 3_600
 
 _SALT = "dashboard.identity"
 
@@ -38,75 +37,81 @@ class IdentityRequest(Schema):
     path: ZnodePath
     user: Annotated[str, Field(min_length=1, max_length=200, pattern="^[^:\0]+$")]
     password: Annotated[str, Field(min_length=1, max_length=1_000)]
+    # From an earlier response for this user and password. Without it, the request counts as a new attempt.
     ticket: Annotated[str, Field(max_length=300)] = ""
-    """From the last answer for this user and password. Without it, the request is a new try."""
 
 
 class IdentityChild(Schema):
     name: str
+    # Whether the identity is denied read access.
     locked: bool
-    """Whether the identity may not read it."""
 
 
 class IdentityView(Schema):
-    """``permissions`` lists the letters from 'cdrwa' that the ACL grants. ``unverified_permissions`` also apply if the
-    password is correct, which ZooKeeper does not report."""
+    """A znode as another identity sees it.
+
+    ``permissions`` lists the letters from 'cdrwa' that the ACL grants. ``unverified_permissions`` also apply if the
+    password is correct, which ZooKeeper does not report.
+    """
 
     znode: schemas.Znode
     permissions: str
     unverified_permissions: str
+    # What the ACL reveals about the password, if anything.
     password: Literal["right", "wrong", ""]
-    """Whether the ACL shows that the password is right, or that it is wrong."""
+    # If false, the identity may have more permissions than listed.
     acl_known: bool
-    """False if the ACL is not known. Then the identity may have more permissions."""
+    # The ACL has no entry for the identity. The read succeeded only because of Zooscope's address or certificate, or
+    # because the servers skip ACL checks.
     no_acl_entry: bool
-    """The ACL does not name it. It could read the data only because of Zooscope's address or certificate, or because
-    the servers ignore ACLs."""
+    # The first children by name; null if the identity cannot list them.
     children: list[IdentityChild] | None
-    """The first ones by name; null if it may not list them."""
     omitted_count: int
     ticket: str
 
 
 @dataclass
-class Look(Command):
-    """Reads a znode. The audit row has neither the password nor what was found."""
+class IdentityRead(Command):
+    """Read a znode as another identity, keeping the password and the result out of the audit log."""
 
-    found: dict[str, Any] = field(default_factory=dict)
+    result: dict[str, Any] = field(default_factory=dict)
 
     @property
-    def recorded(self) -> dict[str, Any]:
+    def audit_parameters(self) -> dict[str, Any]:
         return {"user": self.parameters["user"]}
 
-    async def do(self, hub: Any, who: str) -> dict[str, Any]:
+    async def execute(self, hub: Any, username: str) -> dict[str, Any]:
         try:
-            self.found = await super().do(hub, who)
-        except CallFailed as failed:
-            raise CallFailed(NO_ANSWER if failed.problem.code == "unknown" else failed.problem) from None
+            self.result = await super().execute(hub, username)
+        except CallFailed as error:
+            raise CallFailed(CLUSTER_UNREACHABLE if error.problem.code == "unknown" else error.problem) from None
         return {}
 
 
 @router.post("", response=IdentityView, summary="View a znode as another ZooKeeper identity")
-async def use(request: HttpRequest, body: IdentityRequest) -> HttpResponse:
+async def view_as_identity(request: HttpRequest, body: IdentityRequest) -> HttpResponse:
     await permissions.check(request.auth, IDENTITY, "/")
-    sound(body.path)
-    who, cluster = request.auth.get_username(), clusters.get_cluster(request).name
-    mark = salted_hmac(_SALT, f"{who}\0{cluster}\0{body.user}:{body.password}").hexdigest()
-    if not _is_valid(body.ticket, mark):
+    validate_path(body.path)
+    username = request.auth.get_username()
+    cluster = clusters.get_cluster(request).name
+    credentials_mac = salted_hmac(_SALT, f"{username}\0{cluster}\0{body.user}:{body.password}").hexdigest()
+    if not _is_valid_ticket(body.ticket, credentials_mac):
         await identity_rate_limit.count_attempt(request, body.user)
-    look = Look(IDENTITY, body.path, {"path": body.path, "user": body.user, "password": body.password})
-    response = await carry_out(request, look)
-    if not look.found:
+    command = IdentityRead(IDENTITY, body.path, {"path": body.path, "user": body.user, "password": body.password})
+    response = await execute_command(request, command)
+    if not command.result:
         return response
-    found = msgspec.convert(look.found, IdentityReadResult)
-    children = None if found.children is None else [msgspec.structs.asdict(one) for one in found.children]
-    ticket = signing.dumps(mark, salt=_SALT)
-    answer = {"znode": schemas.znode(found.znode), "children": children, "ticket": ticket}
-    return JsonResponse(msgspec.structs.asdict(found) | answer)
+    result = msgspec.convert(command.result, IdentityReadResult)
+    children = None if result.children is None else [msgspec.structs.asdict(child) for child in result.children]
+    ticket = signing.dumps(credentials_mac, salt=_SALT)
+    payload = {"znode": schemas.serialize_znode(result.znode), "children": children, "ticket": ticket}
+    return JsonResponse(msgspec.structs.asdict(result) | payload)
 
 
-def _is_valid(ticket: str, mark: str) -> bool:
+def _is_valid_ticket(ticket: str, credentials_mac: str) -> bool:
     try:
-        return constant_time_compare(signing.loads(ticket, salt=_SALT, max_age=LASTS), mark)
+        return constant_time_compare(
+            signing.loads(ticket, salt=_SALT, max_age=TICKET_LIFETIME_SECONDS), credentials_mac
+        )
     except signing.BadSignature:
         return False

@@ -1,4 +1,4 @@
-"""/api/jobs: long work on subtrees."""
+"""/api/jobs: start, inspect and cancel background jobs on subtrees."""
 
 from __future__ import annotations
 
@@ -17,22 +17,22 @@ from pydantic import ConfigDict, Field
 from dashboard import models
 from dashboard.accounts import audit_log, identity_rate_limit, permissions
 from dashboard.api import actions, schemas
-from dashboard.api.auth import asking
-from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, takes_file
+from dashboard.api.auth import get_requester
+from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, file_request
 from dashboard.api.uploads import UploadSpace
-from dashboard.api.znodes import AclEntryRequest, existing, highest, sound, written
+from dashboard.api.znodes import AclEntryRequest, find_topmost_creatable, parse_acl, read_existing_znode, validate_path
 from dashboard.core import acl, clusters, errors
 from dashboard.core.errors import RequestError
 from dashboard.core.sharing import CapacityError
 from dashboard.jobs import runner, store
 from dashboard.jobs.acls import AclChange
-from dashboard.jobs.compare import Comparison, Moments
-from dashboard.jobs.context import Asking, JobContext, Stopped
+from dashboard.jobs.compare import HistoryDiff, SubtreeDiff
+from dashboard.jobs.context import BridgeClient, JobContext, JobFailedError
 from dashboard.jobs.delete import Deletion
-from dashboard.jobs.move import Moving
+from dashboard.jobs.move import Move
 from dashboard.jobs.runner import JobWork
-from dashboard.jobs.sources import Export, Past, Subtree
-from dashboard.jobs.transfer import Rules, Transfer
+from dashboard.jobs.sources import FileSource, HistorySource, LiveSource
+from dashboard.jobs.transfer import Transfer, TransferRules
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
@@ -41,13 +41,14 @@ from zkbridge.protocol.editing import AclEntry
 
 router = Router(tags=["jobs"])
 
-MOST_SHOWN = 100
+MAX_LISTED_JOBS = 100
 
-imported, compared = UploadSpace(), UploadSpace()
-"""Two limits, because everybody can compare, but only few people can import."""
+# The quotas are separate so that diffs, which any user can run, cannot block imports.
+import_uploads = UploadSpace()
+diff_uploads = UploadSpace()
 
-Existing = Literal["fail", "skip", "overwrite"]
-Ephemerals = Literal["skip", "persistent"]
+ExistingPolicy = Literal["fail", "skip", "overwrite"]
+EphemeralPolicy = Literal["skip", "persistent"]
 Count = Annotated[int, Field(ge=1, lt=1 << 31)]
 
 
@@ -61,7 +62,9 @@ class Difference(Schema):
 
 class CounterReset(Schema):
     """The next sequential child of ``path`` gets the number ``next``, although numbers up to ``highest`` were used.
-    ``breaks_order``: it can sort before an existing child."""
+
+    ``breaks_order`` means that it can sort before an existing child.
+    """
 
     path: str
     next: int
@@ -70,8 +73,10 @@ class CounterReset(Schema):
 
 
 class Report(Schema):
-    """``truncated``: whether there are more differences than listed. ``counter_resets``: the first of the
-    ``counter_reset_count`` parents whose sequence counter is not preserved."""
+    """The differences that a job found. ``truncated`` is true if there are more than listed.
+
+    ``counter_resets`` lists the first of the ``counter_reset_count`` parents whose sequence counter is not preserved.
+    """
 
     counts: dict[str, int]
     differences: list[Difference]
@@ -107,10 +112,10 @@ class Jobs(Schema):
     jobs: list[Job]
 
 
+# Not validated as a UUID, so that a malformed ID gets the same response as an unknown one.
 JobId = Annotated[str, Field(json_schema_extra={"format": "uuid"})]
-"""A wrong id gets the same answer as an id that does not exist."""
 
-BEGUN = {202: JobResponse}
+ACCEPTED_RESPONSE = {202: JobResponse}
 
 
 class JobRequest(Schema):
@@ -120,62 +125,62 @@ class JobRequest(Schema):
 
 
 class DeleteRequest(JobRequest):
+    # Must repeat the path.
     confirm: ZnodePath
-    """The path, typed again."""
+    # The number of znodes that the user was shown.
     znodes: Count
-    """The number of znodes that the person saw."""
+    # The maximum number of znodes to delete. Defaults to `znodes`.
     max_znodes: Count | None = None
-    """Delete at most this many; by default as many as the person saw."""
 
 
 class TransferRequest(JobRequest):
-    ephemerals: Ephemerals = "skip"
-    """Leave ephemeral znodes out, or make them persistent."""
-    existing: Existing = "fail"
-    """What to do with existing znodes that differ. Those that are the same are always left alone."""
+    # Skip ephemeral znodes, or create them as persistent ones.
+    ephemerals: EphemeralPolicy = "skip"
+    # How to handle existing znodes that differ. Identical znodes are never written.
+    existing: ExistingPolicy = "fail"
+    # Whether to copy ACLs. If false, new znodes get the open ACL.
     acl: bool = True
-    """Whether to copy ACLs too. Without them, the new znodes are open to everybody."""
 
     @property
-    def rules(self) -> Rules:
-        return Rules(self.existing, self.ephemerals, self.acl)
+    def rules(self) -> TransferRules:
+        return TransferRules(self.existing, self.ephemerals, self.acl)
 
 
 class DestinationRequest(TransferRequest):
+    # The destination path.
     to: ZnodePath
-    """The new path."""
+    # Also create missing ancestors of `to`, without data and with the ACL of the nearest existing ancestor.
     parents: bool = False
-    """Also create missing parents of ``to``, without data and with the ACL of the znode above them."""
 
 
 class CopyRequest(DestinationRequest):
+    # The destination cluster. Defaults to the current one.
     cluster: str = ""
-    """The name of another cluster of this Zooscope, to copy there."""
+    # Only report what would change.
     dry_run: bool = False
-    """Only say what would change."""
 
 
 class MoveRequest(DestinationRequest):
+    # Must repeat the source path.
     confirm: ZnodePath
-    """The old path, typed again."""
+    # Only report what would be created at the new path.
     dry_run: bool = False
-    """Only report what would be created at the new path."""
 
 
 class RecursiveAclRequest(JobRequest):
     confirm: ZnodePath
     acl: Annotated[list[AclEntryRequest], Field(min_length=1, max_length=acl.MOST)]
+    # Replace the ACL, or add or remove these permissions.
     mode: Literal["replace", "add", "remove"]
-    """Replace the ACL, or add or remove these permissions."""
+    # Remove permissions even if no identity could change the ACL afterwards.
     force: bool = False
-    """Remove permissions even if nobody can change an ACL afterwards."""
 
 
 class RestoreRequest(TransferRequest):
+    # The subtree is restored to its state just before this change.
     before: Annotated[ChangeId, Field(min_length=1)]
-    """The subtree comes back as it was just before this change."""
+    # Only report what would change.
     dry_run: bool = False
-    """Only say what would change."""
 
 
 class HistoryDiffRequest(Schema):
@@ -183,8 +188,8 @@ class HistoryDiffRequest(Schema):
 
     path: ZnodePath
     since: Annotated[float, Field(alias="from", ge=0, le=1e15)]
+    # Unix time in ms.
     until: Annotated[float, Field(alias="to", ge=0, le=1e15)]
-    """In ms since 1970."""
 
 
 class DiffRequest(Schema):
@@ -194,92 +199,104 @@ class DiffRequest(Schema):
     right: ZnodePath
 
 
-# What begins one. These addresses come before '/{id}', which would match them too.
+# Endpoints that start a job. They must be registered before "/{id}", which would also match them.
 
 
-@router.post("/delete", response=BEGUN, summary="Delete a subtree recursively")
+@router.post("/delete", response=ACCEPTED_RESPONSE, summary="Delete a subtree recursively")
 async def delete(request: HttpRequest, body: DeleteRequest) -> HttpResponse:
-    _confirmed(body.path, body.confirm)
-    await permissions.check(request.auth, "subtree.delete", _not_root(body.path), recursive=True)
-    cap = body.max_znodes or body.znodes
-    parameters = {"path": body.path, "znodes": body.znodes, "max_znodes": cap}
-    return await begin(
-        request, "subtree.delete", body.path, parameters, lambda context: Deletion(context, body.path, cap)
+    _check_confirmation(body.path, body.confirm)
+    await permissions.check(request.auth, "subtree.delete", _validate_non_root_path(body.path), recursive=True)
+    max_znodes = body.max_znodes or body.znodes
+    parameters = {"path": body.path, "znodes": body.znodes, "max_znodes": max_znodes}
+    return await start_job(
+        request, "subtree.delete", body.path, parameters, lambda context: Deletion(context, body.path, max_znodes)
     )
 
 
-@router.post("/copy", response=BEGUN, summary="Copy a subtree")
+@router.post("/copy", response=ACCEPTED_RESPONSE, summary="Copy a subtree")
 async def copy(request: HttpRequest, body: CopyRequest) -> HttpResponse:
-    there = None
+    destination = None
     if body.cluster in ("", clusters.get_cluster(request).name):
-        _apart(body.path, body.to)
+        _check_disjoint(body.path, body.to)
     else:
-        sound(body.path)
-        there = await _other_cluster(request, body.cluster, body.to)
-    user = request.auth if there is None else there.user
-    await permissions.check(user, "subtree.copy", _not_root(body.to), recursive=True)
-    parameters = {**_recorded(body), "dry_run": body.dry_run}
-    if there is not None:
-        parameters["cluster"] = _told(there.cluster)
-    above = await _highest(user, "subtree.copy", body.to, body.parents)
+        validate_path(body.path)
+        destination = await _get_remote_destination(request, body.cluster, body.to)
+    user = request.auth if destination is None else destination.user
+    await permissions.check(user, "subtree.copy", _validate_non_root_path(body.to), recursive=True)
+    parameters = {**_audit_parameters(body), "dry_run": body.dry_run}
+    if destination is not None:
+        parameters["cluster"] = _format_cluster(destination.cluster)
+    topmost_parent = await _get_topmost_parent(user, "subtree.copy", body.to, body.parents)
 
-    def make(context: JobContext) -> Transfer:
-        reading = context.asking if there is None else Asking(actions.hub(request), request.auth.get_username())
-        source = Subtree(reading, body.path, acl=body.acl)
-        where = "" if there is None else _told(there.cluster)
-        return Transfer(context, source, body.to, body.rules, "Copied", dry=body.dry_run, highest=above, cluster=where)
+    def create_work(context: JobContext) -> Transfer:
+        source_client = (
+            context.client
+            if destination is None
+            else BridgeClient(actions.get_hub(request), request.auth.get_username())
+        )
+        source = LiveSource(source_client, body.path, acl=body.acl)
+        cluster_label = "" if destination is None else _format_cluster(destination.cluster)
+        return Transfer(
+            context,
+            source,
+            body.to,
+            body.rules,
+            "Copied",
+            dry_run=body.dry_run,
+            topmost_parent=topmost_parent,
+            cluster=cluster_label,
+        )
 
-    return await begin(request, "subtree.copy", body.path, parameters, make, there=there)
+    return await start_job(request, "subtree.copy", body.path, parameters, create_work, destination=destination)
 
 
-@router.post("/move", response=BEGUN, summary="Move or rename a subtree")
+@router.post("/move", response=ACCEPTED_RESPONSE, summary="Move or rename a subtree")
 async def move(request: HttpRequest, body: MoveRequest) -> HttpResponse:
-    _confirmed(body.path, body.confirm)
-    _apart(body.path, body.to)
+    _check_confirmation(body.path, body.confirm)
+    _check_disjoint(body.path, body.to)
     for path in (body.path, body.to):
-        await permissions.check(request.auth, "subtree.move", _not_root(path), recursive=True)
-    parameters = {**_recorded(body), **({"dry_run": True} if body.dry_run else {})}
-    above = await _highest(request.auth, "subtree.move", body.to, body.parents)
+        await permissions.check(request.auth, "subtree.move", _validate_non_root_path(path), recursive=True)
+    parameters = {**_audit_parameters(body), **({"dry_run": True} if body.dry_run else {})}
+    topmost_parent = await _get_topmost_parent(request.auth, "subtree.move", body.to, body.parents)
 
-    def make(context: JobContext) -> JobWork:
+    def create_work(context: JobContext) -> JobWork:
         if body.dry_run:
-            source = Subtree(context.asking, body.path, acl=body.acl)
-            return Transfer(context, source, body.to, body.rules, "Moved", dry=True, highest=above)
-        return Moving(context, body.path, body.to, body.rules, above)
+            source = LiveSource(context.client, body.path, acl=body.acl)
+            return Transfer(context, source, body.to, body.rules, "Moved", dry_run=True, topmost_parent=topmost_parent)
+        return Move(context, body.path, body.to, body.rules, topmost_parent)
 
-    return await begin(request, "subtree.move", body.path, parameters, make)
+    return await start_job(request, "subtree.move", body.path, parameters, create_work)
 
 
-@router.post("/acl", response=BEGUN, summary="Set ACLs recursively")
-async def change_acl(request: HttpRequest, body: RecursiveAclRequest) -> HttpResponse:
-    _confirmed(body.path, body.confirm)
-    await permissions.check(request.auth, "subtree.acl", sound(body.path), recursive=True)
-    entries = written(body.acl)
-    await identity_rate_limit.count_acl_attempts(
-        request, body.path, entries
-    )  # the job says how many znodes had them already
+@router.post("/acl", response=ACCEPTED_RESPONSE, summary="Set ACLs recursively")
+async def set_acl(request: HttpRequest, body: RecursiveAclRequest) -> HttpResponse:
+    _check_confirmation(body.path, body.confirm)
+    await permissions.check(request.auth, "subtree.acl", validate_path(body.path), recursive=True)
+    entries = parse_acl(body.acl)
+    # The job reports how many znodes already had these entries, which reveals whether a password is correct.
+    await identity_rate_limit.count_acl_attempts(request, body.path, entries)
     if any(map(acl.is_masked, entries)):
-        entries = await _unmasked(request, body.path, entries)
-    told = [{**msgspec.to_builtins(ace), "id": acl.masked(ace).id} for ace in entries]
-    parameters = {"path": body.path, "acl": told, "mode": body.mode, **({"force": True} if body.force else {})}
+        entries = await _unmask_digests(request, body.path, entries)
+    masked_acl = [{**msgspec.to_builtins(ace), "id": acl.masked(ace).id} for ace in entries]
+    parameters = {"path": body.path, "acl": masked_acl, "mode": body.mode, **({"force": True} if body.force else {})}
 
-    def make(context: JobContext) -> AclChange:
+    def create_work(context: JobContext) -> AclChange:
         return AclChange(context, body.path, entries, body.mode, force=body.force)
 
-    return await begin(request, "subtree.acl", body.path, parameters, make)
+    return await start_job(request, "subtree.acl", body.path, parameters, create_work)
 
 
 @router.post(
     "/import",
-    response=BEGUN,
+    response=ACCEPTED_RESPONSE,
     summary="Import an export file",
-    openapi_extra=takes_file(NDJSON),
+    openapi_extra=file_request(NDJSON),
 )
 async def import_(
     request: HttpRequest,
     path: ZnodePath | None = None,
-    existing: Annotated[Existing, Query()] = "fail",
-    ephemerals: Annotated[Ephemerals, Query()] = "skip",
+    existing: Annotated[ExistingPolicy, Query()] = "fail",
+    ephemerals: Annotated[EphemeralPolicy, Query()] = "skip",
     acl: bool = True,
     parents: bool = False,
     dry_run: bool = False,
@@ -288,155 +305,160 @@ async def import_(
     if path is None:
         await permissions.require_anywhere(request.auth, "subtree.import")
     else:
-        await permissions.check(request.auth, "subtree.import", sound(path), recursive=True)
-    upload = await imported.receive(request)
-    source = Export(upload.file, acl=acl)
+        await permissions.check(request.auth, "subtree.import", validate_path(path), recursive=True)
+    upload = await import_uploads.receive(request)
+    source = FileSource(upload.file, acl=acl)
     if path is None:
-        path = await _origin(source)
-        await permissions.check(request.auth, "subtree.import", sound(path), recursive=True)
-    rules = Rules(existing, ephemerals, acl)
+        path = await _get_original_path(source)
+        await permissions.check(request.auth, "subtree.import", validate_path(path), recursive=True)
+    rules = TransferRules(existing, ephemerals, acl)
     parameters = {
         "path": path,
         **msgspec.structs.asdict(rules),
         "parents": parents,
         "dry_run": dry_run,
-        **upload.described,
+        **upload.audit_parameters,
     }
-    above = await _highest(request.auth, "subtree.import", path, parents)
+    topmost_parent = await _get_topmost_parent(request.auth, "subtree.import", path, parents)
 
-    def make(context: JobContext) -> Transfer:
-        return Transfer(context, source, path, rules, "Imported", dry=dry_run, highest=above)
+    def create_work(context: JobContext) -> Transfer:
+        return Transfer(context, source, path, rules, "Imported", dry_run=dry_run, topmost_parent=topmost_parent)
 
-    return await begin(request, "subtree.import", path, parameters, make)
+    return await start_job(request, "subtree.import", path, parameters, create_work)
 
 
-async def _origin(source: Export) -> str:
+async def _get_original_path(source: FileSource) -> str:
     try:
-        found = await source.origin()
-    except Stopped as stopped:
-        raise RequestError(stopped.problem) from None
-    if not found:
-        words = "This file does not record its original path."
-        raise RequestError(errors.make_problem("bad-request", words, "Specify the path parameter."))
-    return found
+        original_path = await source.get_original_path()
+    except JobFailedError as error:
+        raise RequestError(error.problem) from None
+    if not original_path:
+        message = "This file does not record its original path."
+        raise RequestError(errors.make_problem("bad-request", message, "Specify the path parameter."))
+    return original_path
 
 
-@router.post("/restore", response=BEGUN, summary="Restore a subtree from the history")
-async def bring_back(request: HttpRequest, body: RestoreRequest) -> HttpResponse:
+@router.post("/restore", response=ACCEPTED_RESPONSE, summary="Restore a subtree from the history")
+async def restore(request: HttpRequest, body: RestoreRequest) -> HttpResponse:
     """Equivalent to importing the result of `GET /api/export?before=`."""
-    await permissions.check(request.auth, "subtree.export", sound(body.path))
+    await permissions.check(request.auth, "subtree.export", validate_path(body.path))
     await permissions.check(request.auth, "subtree.import", body.path, recursive=True)
 
-    def make(context: JobContext) -> Transfer:
-        source = Past(context.asking, body.path, body.before, acl=body.acl)
-        return Transfer(context, source, body.path, body.rules, "Restored", dry=body.dry_run)
+    def create_work(context: JobContext) -> Transfer:
+        source = HistorySource(context.client, body.path, body.before, acl=body.acl)
+        return Transfer(context, source, body.path, body.rules, "Restored", dry_run=body.dry_run)
 
-    return await begin(request, "subtree.import", body.path, body.dict(), make, audited=not body.dry_run)
+    return await start_job(request, "subtree.import", body.path, body.dict(), create_work, audited=not body.dry_run)
 
 
-@router.post("/diff", response=BEGUN, summary="Diff two subtrees")
-async def compare(request: HttpRequest, body: DiffRequest) -> HttpResponse:
+@router.post("/diff", response=ACCEPTED_RESPONSE, summary="Diff two subtrees")
+async def diff(request: HttpRequest, body: DiffRequest) -> HttpResponse:
     for path in (body.left, body.right):
-        sound(path)
+        validate_path(path)
 
-    def make(context: JobContext) -> Comparison:
-        left, right = (Subtree(context.asking, path, acl=True) for path in (body.left, body.right))
-        return Comparison(context, left, right)
+    def create_work(context: JobContext) -> SubtreeDiff:
+        left = LiveSource(context.client, body.left, acl=True)
+        right = LiveSource(context.client, body.right, acl=True)
+        return SubtreeDiff(context, left, right)
 
     parameters = {"left": body.left, "right": body.right}
-    return await begin(request, "subtree.diff", body.left, parameters, make, audited=False)
+    return await start_job(request, "subtree.diff", body.left, parameters, create_work, audited=False)
 
 
 @router.post(
     "/diff-file",
-    response=BEGUN,
+    response=ACCEPTED_RESPONSE,
     summary="Diff a subtree (left) against an export file (right)",
-    openapi_extra=takes_file(NDJSON),
+    openapi_extra=file_request(NDJSON),
 )
-async def compare_file(request: HttpRequest, path: ZnodePath) -> HttpResponse:
-    sound(path)
-    upload = await compared.receive(request)
+async def diff_file(request: HttpRequest, path: ZnodePath) -> HttpResponse:
+    validate_path(path)
+    upload = await diff_uploads.receive(request)
 
-    def make(context: JobContext) -> Comparison:
-        left, right = Subtree(context.asking, path, acl=True), Export(upload.file, acl=True)
-        return Comparison(context, left, right)
+    def create_work(context: JobContext) -> SubtreeDiff:
+        left = LiveSource(context.client, path, acl=True)
+        right = FileSource(upload.file, acl=True)
+        return SubtreeDiff(context, left, right)
 
-    parameters = {"left": path, **upload.described}
-    return await begin(request, "subtree.diff", path, parameters, make, audited=False)
+    parameters = {"left": path, **upload.audit_parameters}
+    return await start_job(request, "subtree.diff", path, parameters, create_work, audited=False)
 
 
-@router.post("/diff-history", response=BEGUN, summary="Diff a subtree between two points in time")
-async def compare_moments(request: HttpRequest, body: HistoryDiffRequest) -> HttpResponse:
+@router.post("/diff-history", response=ACCEPTED_RESPONSE, summary="Diff a subtree between two points in time")
+async def diff_history(request: HttpRequest, body: HistoryDiffRequest) -> HttpResponse:
     """`GET /api/history/diff` returns the same diff as a file that includes the data."""
-    sound(body.path)
+    validate_path(body.path)
     parameters = {"left": body.path, "from": body.since, "to": body.until}
 
-    def make(context: JobContext) -> Moments:
-        return Moments(context, body.path, body.since, body.until)
+    def create_work(context: JobContext) -> HistoryDiff:
+        return HistoryDiff(context, body.path, body.since, body.until)
 
-    return await begin(request, "subtree.diff", body.path, parameters, make, audited=False)
+    return await start_job(request, "subtree.diff", body.path, parameters, create_work, audited=False)
 
 
-async def _unmasked(request: HttpRequest, path: str, entries: list[AclEntry]) -> list[AclEntry]:
-    """With the digests that the top has: all below it get them, and so does whoever may export there."""
+async def _unmask_digests(request: HttpRequest, path: str, entries: list[AclEntry]) -> list[AclEntry]:
+    """Replace masked digests with those in the ACL of ``path``.
+
+    This requires ``subtree.export`` at ``path``, because a user who can export a descendant could then read them.
+    """
     if not await permissions.allows(request.auth, "subtree.export", path):
-        words = (
+        message = (
             f"You do not have the subtree.export permission at {path}, so Zooscope cannot copy its password "
             "digests to the descendants."
         )
-        raise RequestError(errors.make_problem("not-permitted", words, "Provide the password instead."))
-    found = await existing(request, path)
+        raise RequestError(errors.make_problem("not-permitted", message, "Provide the password instead."))
+    znode = await read_existing_znode(request, path)
     try:
-        return acl.unmasked(entries, found.acl or [])
-    except acl.BadAcl as bad:
-        raise RequestError(errors.make_problem("bad-acl", str(bad), "Nothing was changed.")) from None
+        return acl.unmasked(entries, znode.acl or [])
+    except acl.BadAcl as error:
+        raise RequestError(errors.make_problem("bad-acl", str(error), "Nothing was changed.")) from None
 
 
-def _recorded(body: DestinationRequest) -> dict[str, Any]:
+def _audit_parameters(body: DestinationRequest) -> dict[str, Any]:
     return {"path": body.path, "to": body.to, **msgspec.structs.asdict(body.rules), "parents": body.parents}
 
 
-async def _highest(user: permissions.User, permission: str, path: str, parents: bool) -> str | None:
-    """The topmost parent that the job may create; None if all parents must exist."""
-    return await highest(user, permission, path) if parents else None
+async def _get_topmost_parent(user: permissions.User, permission: str, path: str, parents: bool) -> str | None:
+    """Return the topmost ancestor that the job is allowed to create, or None if all ancestors must exist."""
+    return await find_topmost_creatable(user, permission, path) if parents else None
 
 
 @dataclass(frozen=True)
-class OtherCluster:
-    """Where a job copies to, if this is another cluster than that of the request."""
+class RemoteDestination:
+    """The destination of a copy to another cluster."""
 
     cluster: Cluster
     path: str
+    # The requesting user, bound to the destination cluster.
     user: permissions.User
-    """The person who sent the request, for the other cluster."""
     hub: Any
 
 
-async def _other_cluster(request: HttpRequest, name: str, path: str) -> OtherCluster:
-    """Raise `RequestError` with the same answer if there is no such cluster, and if the person may not look at it."""
+async def _get_remote_destination(request: HttpRequest, name: str, path: str) -> RemoteDestination:
+    """Look up another cluster. An unknown cluster and an inaccessible one raise the same `RequestError`."""
     for cluster, hub in clusters.get_other_hubs(request):
         if cluster.name == name and await permissions.get_visible_clusters(request.auth, [cluster]):
-            return OtherCluster(cluster, path, permissions.copy_for_cluster(request.auth, cluster), hub)
-    words = "The destination cluster does not exist, or you do not have access to it."
+            return RemoteDestination(cluster, path, permissions.copy_for_cluster(request.auth, cluster), hub)
+    message = "The destination cluster does not exist, or you do not have access to it."
     raise RequestError(
-        errors.make_problem("bad-request", words, "GET /api/me lists the clusters that you can copy to.")
+        errors.make_problem("bad-request", message, "GET /api/me lists the clusters that you can copy to.")
     )
 
 
-def _told(cluster: Cluster) -> str:
-    """What the records of another cluster call it. People may read them who may not know of a private one."""
+def _format_cluster(cluster: Cluster) -> str:
+    """Name a cluster in another cluster's records, whose readers must not learn the names of private clusters."""
     return "a private cluster" if cluster.private else cluster.name
 
 
-def _confirmed(path: str, confirm: str) -> None:
+def _check_confirmation(path: str, confirm: str) -> None:
     if path != confirm:
         raise RequestError(
             errors.make_problem("bad-request", "The confirmation does not match the path.", "Type the path exactly.")
         )
 
 
-def _not_root(path: str) -> str:
-    if sound(path) == "/":
+def _validate_non_root_path(path: str) -> str:
+    if validate_path(path) == "/":
         raise RequestError(
             errors.make_problem(
                 "bad-path", "This operation is not allowed on the root znode.", "Choose one of its descendants."
@@ -445,12 +467,12 @@ def _not_root(path: str) -> str:
     return path
 
 
-def _apart(path: str, to: str) -> None:
-    """Raise `RequestError` where one lies in the other, or both are the same."""
-    if prefixes.covers(sound(path), sound(to)):
-        where = "is the same as the source" if path == to else "is inside the source subtree"
+def _check_disjoint(path: str, to: str) -> None:
+    """Raise `RequestError` if the paths are equal or one is inside the other."""
+    if prefixes.covers(validate_path(path), validate_path(to)):
+        relation = "is the same as the source" if path == to else "is inside the source subtree"
         raise RequestError(
-            errors.make_problem("bad-path", f"{to} {where}.", "Choose a destination outside the source.")
+            errors.make_problem("bad-path", f"{to} {relation}.", "Choose a destination outside the source.")
         )
     if prefixes.covers(to, path):
         raise RequestError(
@@ -462,27 +484,27 @@ def _apart(path: str, to: str) -> None:
         )
 
 
-# What becomes of it.
+# Endpoints that inspect and cancel jobs.
 
 
 @router.get("", response=Jobs, summary="List your recent jobs (all users' jobs with audit.read)")
-async def newest(request: HttpRequest) -> HttpResponse:
-    await store.find_abandoned()
-    who = None if await _sees_others(request) else request.auth.get_username()
+async def list_jobs(request: HttpRequest) -> HttpResponse:
+    await store.close_abandoned()
+    username = None if await _can_view_all_jobs(request) else request.auth.get_username()
     cluster = clusters.get_cluster(request)
-    jobs = await store.newest(cluster.name, who, MOST_SHOWN)
-    return JsonResponse({"jobs": [shown(job) for job in jobs if not store.is_withheld(job, cluster)]})
+    jobs = await store.list_recent(cluster.name, username, MAX_LISTED_JOBS)
+    return JsonResponse({"jobs": [serialize_job(job) for job in jobs if not store.is_withheld(job, cluster)]})
 
 
 @router.get("/{id}", response=JobResponse, summary="Get a job's progress or result")
-async def read(request: HttpRequest, id: JobId) -> HttpResponse:
-    await store.find_abandoned()
-    return JsonResponse({"job": shown(await _visible(request, id))})
+async def get(request: HttpRequest, id: JobId) -> HttpResponse:
+    await store.close_abandoned()
+    return JsonResponse({"job": serialize_job(await _get_visible_job(request, id))})
 
 
 @router.post("/{id}/cancel", response=JobResponse, summary="Cancel a job after its current step")
 async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
-    job = await _visible(request, id)
+    job = await _get_visible_job(request, id)
     if job.user != request.auth.get_username() and not await permissions.allows(request.auth, job.kind, job.path):
         raise RequestError(
             errors.make_problem(
@@ -491,17 +513,17 @@ async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
                 "To cancel it, you need the permission that the job required.",
             )
         )
-    await store.cancelled(job.pk)
-    return JsonResponse({"job": shown(await _visible(request, id))})
+    await store.request_cancel(job.pk)
+    return JsonResponse({"job": serialize_job(await _get_visible_job(request, id))})
 
 
-async def _visible(request: HttpRequest, id: str) -> models.Job:
-    job = await _found(request, id)
-    mine = job is not None and job.user == request.auth.get_username()
+async def _get_visible_job(request: HttpRequest, id: str) -> models.Job:
+    job = await _find_job(request, id)
+    is_own = job is not None and job.user == request.auth.get_username()
     if (
         job is None
         or store.is_withheld(job, clusters.get_cluster(request))
-        or not (mine or await _sees_others(request))
+        or not (is_own or await _can_view_all_jobs(request))
     ):
         raise RequestError(
             errors.make_problem(
@@ -511,51 +533,58 @@ async def _visible(request: HttpRequest, id: str) -> models.Job:
     return job
 
 
-async def _found(request: HttpRequest, id: str) -> models.Job | None:
+async def _find_job(request: HttpRequest, id: str) -> models.Job | None:
     try:
-        return await store.read(UUID(id), clusters.get_cluster(request).name)
+        return await store.get(UUID(id), clusters.get_cluster(request).name)
     except ValueError:
         return None
 
 
-async def _sees_others(request: HttpRequest) -> bool:
-    """Whether jobs of others are shown to who asks: their words may name what is hidden."""
+async def _can_view_all_jobs(request: HttpRequest) -> bool:
+    """Return whether the user can view other users' jobs, whose messages may mention hidden or redacted paths."""
     cluster = clusters.get_cluster(request)
     return not (cluster.hidden or cluster.redacted) and await permissions.allows(request.auth, "audit.read")
 
 
-# How one begins: audit row, a row of its own, a task that goes on alone.
+# Starting a job.
 
-Make = Callable[[JobContext], JobWork]
+WorkFactory = Callable[[JobContext], JobWork]
 
 
-async def begin(
+async def start_job(
     request: HttpRequest,
     kind: str,
     path: str,
     parameters: dict[str, Any],
-    make: Make,
+    create_work: WorkFactory,
     *,
     audited: bool = True,
-    there: OtherCluster | None = None,
+    destination: RemoteDestination | None = None,
 ) -> HttpResponse:
-    """Start a job. If an earlier request with the same key has started one, answer with that one. The caller must have
-    checked the permission. ``there``: the cluster that it changes, if this is another one. It gets an audit row too."""
-    # A task of its own: Django cancels a view when its client disconnects, which must not leave half a job behind.
+    """Start a job, or return the job that an earlier request with the same request ID started.
+
+    The caller must have checked the permission.
+
+    Args:
+        destination: The other cluster that the job writes to, if any. It gets its own audit log entry.
+    """
+    # Django cancels a view when its client disconnects, so a separate task ensures that no job is left half-started.
     try:
-        return await asyncio.shield(asyncio.create_task(_begin(request, kind, path, parameters, make, audited, there)))
-    except audit_log.DuplicateRequestError as repeated:
-        return await _first(repeated.entry)
+        return await asyncio.shield(
+            asyncio.create_task(_start_job(request, kind, path, parameters, create_work, audited, destination))
+        )
+    except audit_log.DuplicateRequestError as duplicate:
+        return await _replay_response(duplicate.entry)
 
 
-async def _begin(
+async def _start_job(
     request: HttpRequest,
     kind: str,
     path: str,
     parameters: dict[str, Any],
-    make: Make,
+    create_work: WorkFactory,
     audited: bool,
-    there: OtherCluster | None,
+    destination: RemoteDestination | None,
 ) -> HttpResponse:
     job = models.Job(
         kind=kind,
@@ -563,35 +592,41 @@ async def _begin(
         cluster=clusters.get_cluster(request).name,
         path=path,
         parameters=json.dumps(parameters),
-        worker=runner.WORKER,
+        worker=runner.WORKER_ID,
     )
-    if there is not None:
-        source = {**parameters, "from": _told(clusters.get_cluster(request))}
-        job.target_audit_entry = actions.audit_row(request, kind, there.path, source, there.cluster.name)
+    if destination is not None:
+        destination_parameters = {**parameters, "from": _format_cluster(clusters.get_cluster(request))}
+        job.target_audit_entry = actions.build_audit_entry(
+            request, kind, destination.path, destination_parameters, destination.cluster.name
+        )
     if audited:
-        job.audit_entry = actions.audit_row(request, kind, path, parameters)
-        with actions.writing(job.audit_entry):
-            await store.opened(job)
+        job.audit_entry = actions.build_audit_entry(request, kind, path, parameters)
+        with actions.handle_audit_errors(job.audit_entry):
+            await store.create(job)
     else:
-        await store.opened(job)
+        await store.create(job)
     try:
-        hub = actions.hub(request) if there is None else actions.PersonsHub(there.hub, there.user)
-        turn = runner.turns.enqueue(asking(request, acts=audited))
+        hub = (
+            actions.get_hub(request)
+            if destination is None
+            else actions.AuthorizedHub(destination.hub, destination.user)
+        )
+        slot = runner.job_slots.enqueue(get_requester(request, is_write=audited))
     except CapacityError:
-        raise await _refused(job, runner.CROWDED) from None
-    except (CallFailed, RequestError) as failed:
-        raise await _refused(job, failed.problem) from None
-    runner.begin(job, Asking(hub, job.user), make, turn)
-    return accepted(job)
+        raise await _abort_job(job, runner.QUEUE_FULL) from None
+    except (CallFailed, RequestError) as error:
+        raise await _abort_job(job, error.problem) from None
+    runner.start(job, BridgeClient(hub, job.user), create_work, slot)
+    return _accepted_response(job)
 
 
-def accepted(job: models.Job) -> HttpResponse:
-    return JsonResponse({"job": shown(job)}, status=202)
+def _accepted_response(job: models.Job) -> HttpResponse:
+    return JsonResponse({"job": serialize_job(job)}, status=202)
 
 
-def shown(job: models.Job) -> dict[str, Any]:
-    """A job in the form of `GET /api/jobs/<id>`. Unknown values are left out."""
-    found: dict[str, Any] = {
+def serialize_job(job: models.Job) -> dict[str, Any]:
+    """Serialize a job as a `Job`, omitting unknown values."""
+    fields: dict[str, Any] = {
         "id": str(job.pk),
         "kind": job.kind,
         "user": job.user,
@@ -604,18 +639,18 @@ def shown(job: models.Job) -> dict[str, Any]:
         "started_at": job.started_at.timestamp() * 1000,
     }
     if job.total is not None:
-        found["total"] = job.total
+        fields["total"] = job.total
     if job.problem:
-        found["problem"] = {"hint": "", **json.loads(job.problem)}
+        fields["problem"] = {"hint": "", **json.loads(job.problem)}
     if job.report:
-        found["report"] = json.loads(job.report)
+        fields["report"] = json.loads(job.report)
     if job.ended_at is not None:
-        found["ended_at"] = job.ended_at.timestamp() * 1000
-    return found
+        fields["ended_at"] = job.ended_at.timestamp() * 1000
+    return fields
 
 
-async def _first(row: audit_log.AuditEntry) -> HttpResponse:
-    job = await store.of_row(row)
+async def _replay_response(entry: audit_log.AuditEntry) -> HttpResponse:
+    job = await store.get_by_audit_entry(entry)
     if job is None:
         raise RequestError(
             errors.make_problem(
@@ -624,12 +659,14 @@ async def _first(row: audit_log.AuditEntry) -> HttpResponse:
                 "Check /api/jobs, then send another request.",
             )
         )
-    return accepted(job)
+    return _accepted_response(job)
 
 
-async def _refused(job: models.Job, problem: Problem) -> RequestError:
-    """The rows in the audit log say why there is no job."""
-    for row in job.audit_entries:
-        await audit_log.close_entry(row, audit_log.Result.FAILED, {"problem": actions.as_dict(problem)}, problem.code)
+async def _abort_job(job: models.Job, problem: Problem) -> RequestError:
+    """Delete a job that could not start, record the reason in its audit log entries, and return the error to raise."""
+    for entry in job.audit_entries:
+        await audit_log.close_entry(
+            entry, audit_log.Result.FAILED, {"problem": actions.serialize_problem(problem)}, problem.code
+        )
     await job.adelete()
     return RequestError(problem)

@@ -1,4 +1,4 @@
-"""/api/links: the network between the lab's processes. /api/lab: everything that is broken in the lab."""
+"""/api/links: inject network faults between the lab's processes. /api/lab: heal all faults."""
 
 from typing import Annotated
 
@@ -7,16 +7,16 @@ from ninja import Body, Field, Router, Schema
 from pydantic import ConfigDict
 
 from dashboard.api import schemas
-from dashboard.api.actions import EmptyRequest, act
+from dashboard.api.actions import EmptyRequest, run_action
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from zkbridge.protocol.calls import LINK_ACTIONS
 
 router = Router(tags=["lab"])
-lab = Router(tags=["lab"])
+lab_router = Router(tags=["lab"])
 
 Seconds = Annotated[float, Field(ge=1, le=3600)]
-End = Annotated[str, Field(pattern=r"^(ensemble|(server|node)-[0-9]{1,6})$")]
+Endpoint = Annotated[str, Field(pattern=r"^(ensemble|(server|node)-[0-9]{1,6})$")]
 
 
 class LinkActionRequest(Schema):
@@ -24,34 +24,34 @@ class LinkActionRequest(Schema):
 
     model_config = ConfigDict(extra="forbid", populate_by_name=True)
 
-    origin: End = Field(alias="from")
-    to: End
+    origin: Endpoint = Field(alias="from")
+    to: Endpoint
+    # If false, only traffic from `from` to `to` is affected.
     both: bool = True
-    """If false, only traffic from ``from`` to ``to`` is affected."""
+    # Duration of the fault; 60 by default. Not for 'heal'.
     seconds: Seconds | None = None
-    """Duration of the fault; 60 by default. Not for 'heal'."""
+    # In ms. Latency, jitter, rate and loss apply only to 'slow'.
     latency: Annotated[float, Field(ge=0, le=60_000)] | None = None
-    """In ms. This and the next three are for 'slow'."""
+    # The maximum deviation from the latency, in ms.
     jitter: Annotated[float, Field(ge=0, le=60_000)] | None = None
-    """In ms, up and down."""
+    # Bandwidth limit in kB/s.
     rate: Annotated[float, Field(ge=0, le=1_000_000)] | None = None
-    """Bandwidth limit in kB/s."""
+    # Packet loss in percent.
     loss: Annotated[float, Field(ge=0, le=90)] | None = None
-    """Packet loss in percent."""
+    # For 'cut': partition even if the ensemble loses its quorum.
     force: bool = False
-    """For 'cut': do it even if the ensemble loses its quorum."""
 
 
 @router.post("/{action}", response=schemas.ActionResult, summary="Partition, slow down or heal a link")
-async def on_link(request: HttpRequest, action: str, body: LinkActionRequest) -> HttpResponse:
+async def run_link_action(request: HttpRequest, action: str, body: LinkActionRequest) -> HttpResponse:
     if action not in LINK_ACTIONS:
-        text = f"Available actions: {', '.join(LINK_ACTIONS)}."
-        raise RequestError(errors.make_problem("no-such-method", "Unknown link action.", text))
-    given = body.model_dump(by_alias=True, exclude_none=True, exclude=None if body.force else {"force"})
-    about = f"{body.origin} {'and' if body.both else 'to'} {body.to}"
-    return await act(request, f"link.{action}", about=about, **given)
+        hint = f"Available actions: {', '.join(LINK_ACTIONS)}."
+        raise RequestError(errors.make_problem("no-such-method", "Unknown link action.", hint))
+    parameters = body.model_dump(by_alias=True, exclude_none=True, exclude=None if body.force else {"force"})
+    audit_target = f"{body.origin} {'and' if body.both else 'to'} {body.to}"
+    return await run_action(request, f"link.{action}", audit_target=audit_target, **parameters)
 
 
-@lab.post("/heal", response=schemas.ActionResult, summary="Heal all faults in the lab")
+@lab_router.post("/heal", response=schemas.ActionResult, summary="Heal all faults in the lab")
 async def heal(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
-    return await act(request, "lab.heal")
+    return await run_action(request, "lab.heal")

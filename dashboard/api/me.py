@@ -1,4 +1,4 @@
-"""GET /api/me: who I am and what I may do here."""
+"""/api/me: the current user and their permissions on this cluster."""
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
@@ -13,41 +13,40 @@ router = Router(tags=["users"])
 
 class Granted(Schema):
     permission: str
+    # The permission applies at and under this path.
     prefix: str
-    """The permission holds at this path and below; '/' means everywhere."""
 
 
 class Me(Schema):
     user: str
+    # 'viewer', 'operator' or 'admin'
     role: str
-    """'viewer', 'operator' or 'admin'"""
+    # The permissions that apply to at least one path, such as 'node.kill' or 'znode.set'.
     permissions: list[str]
-    """What I may do at least somewhere: 'node.kill', 'znode.set' …"""
     grants: list[Granted]
-    """Where each permission holds."""
+    # Paths that cannot be modified through Zooscope.
     protected: list[str]
-    """Paths that nobody can change."""
+    # Whether Zooscope was started without --allow-changes.
     read_only: bool
-    """Whether this Zooscope was started without --allow-changes, so that nobody can change the tree."""
+    # Whether Zooscope has ZooKeeper credentials. Without them, the ACL scheme 'auth' matches no identity.
     has_zookeeper_auth: bool
-    """Whether Zooscope has an identity in the ensemble. Without one, the scheme 'auth' in an ACL means nobody."""
+    # The other clusters that the user can copy subtrees to.
     copy_targets: list[str] = []
-    """Other clusters of this Zooscope to which I may copy subtrees."""
+    # The invite link for viewers. Only operators and admins get it.
     invite_url: str = ""
-    """The link for viewers, which operators can pass on."""
 
 
 @router.get("", response=Me, summary="Get the current user and their permissions")
-async def me(request: HttpRequest) -> Me:
+async def get_current_user(request: HttpRequest) -> Me:
     cluster = clusters.get_cluster(request)
-    rights = await permissions.get_permissions(request.auth)
-    role = permissions.get_role(request.auth, rights)
-    passes_on = role in ("operator", "admin") and not permissions.uses_api_token(request.auth)
+    cluster_permissions = await permissions.get_permissions(request.auth)
+    role = permissions.get_role(request.auth, cluster_permissions)
+    can_invite = role in ("operator", "admin") and not permissions.uses_api_token(request.auth)
     return Me(
         user=request.auth.get_username(),
         role=role,
-        permissions=rights.names,
-        grants=[Granted(permission=permission, prefix=prefix) for permission, prefix in rights.grants],
+        permissions=cluster_permissions.names,
+        grants=[Granted(permission=permission, prefix=prefix) for permission, prefix in cluster_permissions.grants],
         protected=permissions.get_protected_paths(cluster),
         read_only=not cluster.allow_changes,
         has_zookeeper_auth=cluster.has_credentials,
@@ -57,14 +56,18 @@ async def me(request: HttpRequest) -> Me:
             if "subtree.copy"
             in (await permissions.get_permissions(permissions.copy_for_cluster(request.auth, other))).names
         ],
-        invite_url=f"{_base(request)}/invite/{await sync_to_async(access_links.get_invite_token)()}"
-        if passes_on
+        invite_url=f"{_get_public_origin(request)}/invite/{await sync_to_async(access_links.get_invite_token)()}"
+        if can_invite
         else "",
     )
 
 
-def _base(request: HttpRequest) -> str:
-    """Where an address to pass on begins: at ZOOSCOPE_URL. If that is not set, at the origin asked at, unless only this
-    machine can reach it and there is another."""
-    here = f"{request.scheme}://{request.get_host()}"
-    return settings.URL or (here if here in settings.FAR_ORIGINS else next(iter(settings.FAR_ORIGINS), here))
+def _get_public_origin(request: HttpRequest) -> str:
+    """Return the origin for links that are shared with others.
+
+    This is ZOOSCOPE_URL if set. Otherwise it is the request's origin, unless that is local and a public one exists.
+    """
+    request_origin = f"{request.scheme}://{request.get_host()}"
+    return settings.URL or (
+        request_origin if request_origin in settings.FAR_ORIGINS else next(iter(settings.FAR_ORIGINS), request_origin)
+    )

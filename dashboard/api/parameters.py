@@ -1,4 +1,4 @@
-"""Rejects parameters that a mutating endpoint would otherwise ignore.
+"""Reject parameters that a mutating endpoint would otherwise ignore.
 
 Django Ninja drops query parameters that a view does not declare, and never reads the body of a view without one.
 Unknown fields in a JSON body are rejected by its schema (``extra="forbid"``), which a test checks for every endpoint.
@@ -13,7 +13,7 @@ from typing import Any
 from django.conf import settings
 from django.http import HttpRequest
 
-from dashboard.api.auth import SAFE
+from dashboard.api.auth import SAFE_METHODS
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 
@@ -25,7 +25,7 @@ def reject_unknown_parameters(view: View) -> View:
 
     @functools.wraps(view)
     async def checked_view(request: HttpRequest, **arguments: Any) -> Any:
-        if request.method not in SAFE:
+        if request.method not in SAFE_METHODS:
             assert request.resolver_match is not None
             _check_query(request, [name for name in arguments if name not in ("body", *request.resolver_match.kwargs)])
             takes_body = "body" in arguments or request.path_info in settings.UPLOADS
@@ -45,5 +45,5 @@ def _check_query(request: HttpRequest, accepted: list[str]) -> None:
             raise _bad_request(f"The query parameter {name!r} is given more than once.", "Send it once.")
 
 
-def _bad_request(text: str, hint: str) -> RequestError:
-    return RequestError(errors.make_problem("bad-request", f"{text} Nothing was done.", hint))
+def _bad_request(message: str, hint: str) -> RequestError:
+    return RequestError(errors.make_problem("bad-request", f"{message} Nothing was done.", hint))

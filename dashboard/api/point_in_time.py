@@ -1,4 +1,4 @@
-"""/api/recording/topic: what pages showed of znodes at a moment."""
+"""/api/recording/topic: the value of a znode topic at a point in time."""
 
 import asyncio
 import json
@@ -9,48 +9,48 @@ from typing import Annotated
 from django.http import HttpRequest, HttpResponse
 from ninja import Field, Query, Router, Schema
 
-from dashboard.api.actions import ask
+from dashboard.api.actions import query_bridge
 from dashboard.core import clusters
 from zkbridge.protocol.topics import MAX_TOPIC_KEY_LENGTH
 
 router = Router(tags=["recording"])
 
-FRESH = 3.0
-"""Seconds in which everybody gets the same answer, as Zooscope checks every 3 s whether it may show a znode."""
+# Matches the interval at which the bridge rechecks whether a znode is readable.
+CACHE_TTL_SECONDS = 3.0
 
-KEPT = 100
-"""Answers that are kept that long."""
+MAX_CACHE_ENTRIES = 100
 
-_answers: OrderedDict[tuple[str, str, int], tuple[float, asyncio.Task[bytes]]] = OrderedDict()
-"""Of each cluster, topic and moment: when it was asked for, and the answer."""
+# Maps (cluster, topic, timestamp) to the time of the request and the task that fetches the response.
+_cache: OrderedDict[tuple[str, str, int], tuple[float, asyncio.Task[bytes]]] = OrderedDict()
 
 
 class RecordedTopicQuery(Schema):
+    # `children`, `znode` or `changes` with its parameters, as docs/reference/protocol.md describes them.
     topic: Annotated[str, Field(max_length=MAX_TOPIC_KEY_LENGTH)]
-    """``children``, ``znode`` or ``changes`` with its parameters, as docs/reference/protocol.md describes them."""
+    # Unix time in ms.
     at: Annotated[float, Field(ge=0, le=1e15)]
-    """In ms since 1970."""
 
 
 class RecordedTopic(Schema):
     value: dict[str, object]
-    """As the topic has it."""
 
 
 @router.get("", response=RecordedTopic, summary="Get a znode topic at a point in time")
-async def topic(request: HttpRequest, wanted: Query[RecordedTopicQuery]) -> HttpResponse:
+async def get_topic(request: HttpRequest, query: Query[RecordedTopicQuery]) -> HttpResponse:
     """The value is reconstructed from the history. Requires read access to the cluster."""
-    key = clusters.get_cluster(request).name, wanted.topic, int(wanted.at)
-    asked, answer = _answers.get(key, (0.0, None))
-    if answer is None or time.monotonic() - asked > FRESH:
-        answer = asyncio.create_task(_read(request, wanted))
-        _answers[key] = time.monotonic(), answer
-        _answers.move_to_end(key)
-        if len(_answers) > KEPT:
-            _answers.popitem(last=False)
-    # Its first reader may go before it is there.
-    return HttpResponse(await asyncio.shield(answer), content_type="application/json")
+    key = clusters.get_cluster(request).name, query.topic, int(query.at)
+    requested_at, task = _cache.get(key, (0.0, None))
+    if task is None or time.monotonic() - requested_at > CACHE_TTL_SECONDS:
+        task = asyncio.create_task(_read_topic(request, query))
+        _cache[key] = time.monotonic(), task
+        _cache.move_to_end(key)
+        if len(_cache) > MAX_CACHE_ENTRIES:
+            _cache.popitem(last=False)
+    # The task is shared, so it must survive if the client that started it disconnects.
+    return HttpResponse(await asyncio.shield(task), content_type="application/json")
 
 
-async def _read(request: HttpRequest, wanted: RecordedTopicQuery) -> bytes:
-    return json.dumps(await ask(request, "history.topic", {"topic": wanted.topic, "at": int(wanted.at)})).encode()
+async def _read_topic(request: HttpRequest, query: RecordedTopicQuery) -> bytes:
+    return json.dumps(
+        await query_bridge(request, "history.topic", {"topic": query.topic, "at": int(query.at)})
+    ).encode()

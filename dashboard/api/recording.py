@@ -1,4 +1,4 @@
-"""/api/recording: what pages showed at earlier moments, and a file of it."""
+"""/api/recording: recorded topic frames for playback, and their export as a standalone file."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from ninja import Field, Query, Router, Schema
 from dashboard import recording_file
 from dashboard.accounts import permissions
 from dashboard.api import actions
-from dashboard.api.actions import ask
-from dashboard.api.history import Time, told
-from dashboard.api.schemas import answers, file_of
+from dashboard.api.actions import query_bridge
+from dashboard.api.history import UnixMs, serialize_change
+from dashboard.api.schemas import file_response, protocol_response
 from dashboard.core import clusters, errors
 from dashboard.core.assets import NotBuilt
 from dashboard.core.errors import RequestError
@@ -32,96 +32,94 @@ from zkbridge.protocol.tree_playback import RecordedTree
 
 router = Router(tags=["recording"])
 
-KEPT = 32_000_000
-"""Bytes of packed stretches that are kept for each cluster."""
+# Per cluster, compressed.
+MAX_SEGMENT_CACHE_BYTES = 32_000_000
 
-STRETCH_CACHE_SECONDS = 3.0
-"""Short, because the bridge withholds frames when a znode becomes unreadable."""
+# Short, because the bridge withholds frames when a znode becomes unreadable.
+SEGMENT_CACHE_SECONDS = 3.0
 
-FRESH = 1.0
-"""Seconds for which an overview is kept."""
+OVERVIEW_CACHE_SECONDS = 1.0
 
-Found = TypeVar("Found")
+T = TypeVar("Found")
 
 
-class Lately:
-    """What was asked lately, because a class looks at the same minute. ``run``: of the bridge. The next one may hide
-    more."""
+class RecordingCache:
+    """Cache recent segments and overviews, because a whole class tends to view the same minute.
 
-    def __init__(self, run: str) -> None:
-        self.run = run
-        self._stretches: OrderedDict[float, EncodedSegment] = OrderedDict()
-        """By their begin."""
+    A cache is valid for one run of the bridge, since a restarted bridge may hide more paths.
+    """
+
+    def __init__(self, bridge_run_id: str) -> None:
+        self.bridge_run_id = bridge_run_id
+        # By start time, least recently used first.
+        self._segments: OrderedDict[float, EncodedSegment] = OrderedDict()
         self._cleared_at = time.monotonic()
+        # The last overview, with its expiry time and its query.
         self._overview: tuple[float, dict[str, Any], Overview] | None = None
-        """The last one: until when it is kept, and what was asked for."""
-        self._asked: dict[str, asyncio.Event] = {}
-        """Questions that the bridge has not answered yet."""
+        self._in_flight: dict[str, asyncio.Event] = {}
 
-    async def stretch(self, request: HttpRequest, at: float) -> EncodedSegment:
-        """Raise `RequestError`."""
+    async def get_segment(self, request: HttpRequest, at: float) -> EncodedSegment:
+        """Return the segment at the time ``at``, or raise `RequestError`."""
 
         async def read() -> EncodedSegment:
-            found = msgspec.convert(await ask(request, "recording.read", {"at": at}), EncodedSegment)
-            self._stretches[found.begin] = found
-            while sum(len(stretch.body) for stretch in self._stretches.values()) > KEPT:
-                self._stretches.popitem(last=False)
-            return found
+            segment = msgspec.convert(await query_bridge(request, "recording.read", {"at": at}), EncodedSegment)
+            self._segments[segment.begin] = segment
+            while sum(len(segment.body) for segment in self._segments.values()) > MAX_SEGMENT_CACHE_BYTES:
+                self._segments.popitem(last=False)
+            return segment
 
-        return await self._once(f"{at}", lambda: self._find(at), read)
+        return await self._fetch_once(f"{at}", lambda: self._find_segment(at), read)
 
-    def _find(self, at: float) -> EncodedSegment | None:
-        if time.monotonic() - self._cleared_at > STRETCH_CACHE_SECONDS:
-            self._stretches.clear()
+    def _find_segment(self, at: float) -> EncodedSegment | None:
+        if time.monotonic() - self._cleared_at > SEGMENT_CACHE_SECONDS:
+            self._segments.clear()
             self._cleared_at = time.monotonic()
-        for begin, stretch in self._stretches.items():
-            if begin <= at < stretch.end:
-                self._stretches.move_to_end(begin)
-                return stretch
+        for begin, segment in self._segments.items():
+            if begin <= at < segment.end:
+                self._segments.move_to_end(begin)
+                return segment
         return None
 
-    async def overview(self, request: HttpRequest, wanted: dict[str, Any]) -> Overview:
-        """Raise `RequestError`."""
+    async def get_overview(self, request: HttpRequest, query: dict[str, Any]) -> Overview:
+        """Return the overview for ``query``, or raise `RequestError`."""
 
         def find() -> Overview | None:
-            until, asked, found = self._overview or (0.0, None, None)
-            return found if asked == wanted and time.monotonic() < until else None
+            expires_at, cached_query, cached = self._overview or (0.0, None, None)
+            return cached if cached_query == query and time.monotonic() < expires_at else None
 
         async def read() -> Overview:
-            found = msgspec.convert(await ask(request, "recording.overview", wanted), Overview)
-            self._overview = time.monotonic() + FRESH, wanted, found
-            return found
+            overview = msgspec.convert(await query_bridge(request, "recording.overview", query), Overview)
+            self._overview = time.monotonic() + OVERVIEW_CACHE_SECONDS, query, overview
+            return overview
 
-        return await self._once(f"{wanted}", find, read)
+        return await self._fetch_once(f"{query}", find, read)
 
-    async def _once(
-        self, question: str, find: Callable[[], Found | None], read: Callable[[], Awaitable[Found]]
-    ) -> Found:
-        """Whoever asks the same as somebody else waits for that answer."""
-        if question in self._asked:
-            await self._asked[question].wait()
-        if (found := find()) is not None:
-            return found
-        answered = self._asked[question] = asyncio.Event()
+    async def _fetch_once(self, key: str, find: Callable[[], T | None], read: Callable[[], Awaitable[T]]) -> T:
+        """Return the cached value or fetch it, waiting for an identical request that is already in flight."""
+        if key in self._in_flight:
+            await self._in_flight[key].wait()
+        if (cached := find()) is not None:
+            return cached
+        finished = self._in_flight[key] = asyncio.Event()
         try:
             return await read()
         finally:
-            self._asked.pop(question, None)
-            answered.set()
+            self._in_flight.pop(key, None)
+            finished.set()
 
 
-_lately: WeakKeyDictionary[Any, Lately] = WeakKeyDictionary()
-"""By the hub of a cluster."""
+# By hub, that is, by cluster.
+_caches: WeakKeyDictionary[Any, RecordingCache] = WeakKeyDictionary()
 
 
-def lately(request: HttpRequest) -> Lately:
-    """Of the request's cluster."""
+def get_cache(request: HttpRequest) -> RecordingCache:
+    """Return the cache of the request's cluster."""
     hub = getattr(request, "scope", {}).get("hub")
     if hub is None:
-        return Lately("")
-    if hub not in _lately or _lately[hub].run != hub.run_id:
-        _lately[hub] = Lately(hub.run_id)
-    return _lately[hub]
+        return RecordingCache("")
+    if hub not in _caches or _caches[hub].bridge_run_id != hub.run_id:
+        _caches[hub] = RecordingCache(hub.run_id)
+    return _caches[hub]
 
 
 class Frame(Schema):
@@ -134,8 +132,10 @@ class Frame(Schema):
 
 
 class RecordingSegment(Schema):
-    """The frames from `begin` (inclusive) to `end` (exclusive). A `complete` segment no longer changes. `gap` means
-    that nothing was recorded immediately before it."""
+    """The frames from `begin` (inclusive) to `end` (exclusive).
+
+    A `complete` segment no longer changes. `gap` means that nothing was recorded immediately before it.
+    """
 
     begin: float
     end: float
@@ -145,77 +145,83 @@ class RecordingSegment(Schema):
 
 
 @router.get("", response=RecordingSegment, summary="Get a segment of the recording")
-async def stretch(request: HttpRequest, at: Time) -> HttpResponse:
+async def get_segment(request: HttpRequest, at: UnixMs) -> HttpResponse:
     """Returns the segment that contains `at` (Unix time in ms), or else the next segment, or else the last one.
-    A segment starts with a snapshot of every recorded topic."""
-    body = (await lately(request).stretch(request, at)).body
-    packed = "gzip" in request.headers.get("Accept-Encoding", "")
-    response = HttpResponse(body if packed else gzip.decompress(body), content_type="application/json")
-    if packed:
+
+    A segment starts with a snapshot of every recorded topic.
+    """
+    body = (await get_cache(request).get_segment(request, at)).body
+    accepts_gzip = "gzip" in request.headers.get("Accept-Encoding", "")
+    response = HttpResponse(body if accepts_gzip else gzip.decompress(body), content_type="application/json")
+    if accepts_gzip:
         response["Content-Encoding"] = "gzip"
     patch_vary_headers(response, ["Accept-Encoding"])
     return response
 
 
 class OverviewQuery(Schema):
-    since: Annotated[Time | None, Field(alias="from")] = None
-    """In ms since 1970; left out, it is the first moment of the recording."""
-    until: Annotated[Time | None, Field(alias="to")] = None
-    """Left out, it is now."""
+    # Unix time in ms. Defaults to the start of the recording.
+    since: Annotated[UnixMs | None, Field(alias="from")] = None
+    # Defaults to now.
+    until: Annotated[UnixMs | None, Field(alias="to")] = None
     parts: Annotated[int, Field(ge=1, le=MAX_OVERVIEW_BUCKETS)] = 200
 
 
-@router.get("/overview", summary="Get activity and events in a time range", openapi_extra=answers(Overview))
-async def overview(request: HttpRequest, wanted: Query[OverviewQuery]) -> HttpResponse:
+@router.get("/overview", summary="Get activity and events in a time range", openapi_extra=protocol_response(Overview))
+async def get_overview(request: HttpRequest, query: Query[OverviewQuery]) -> HttpResponse:
     """Returns a histogram of znode changes, the gaps in the recording, and notable events."""
-    found = await lately(request).overview(request, wanted.model_dump())
-    return HttpResponse(msgspec.json.encode(found), content_type="application/json")
+    overview = await get_cache(request).get_overview(request, query.model_dump())
+    return HttpResponse(msgspec.json.encode(overview), content_type="application/json")
 
 
-LARGEST = 40_000_000
-"""Bytes of a file, about. A phone has to hold it."""
+# An approximate limit, chosen so that the file opens on a phone.
+MAX_FILE_BYTES = 40_000_000
 
-BASE64 = 4 / 3
+BASE64_EXPANSION = 4 / 3
 
-FIRST = 1_000
-"""ms until a new recording has a value of each topic."""
+# A new recording needs this long to get a value for each topic.
+STARTUP_MS = 1_000
 
 
 class RecordingFileQuery(Schema):
-    since: Annotated[Time, Field(alias="from")]
-    until: Annotated[Time, Field(alias="to")]
-    """In ms since 1970."""
-    at: Time | None = None
-    """The moment at which the page opens. Left out, it is the first event."""
+    since: Annotated[UnixMs, Field(alias="from")]
+    # Unix time in ms.
+    until: Annotated[UnixMs, Field(alias="to")]
+    # The point in time at which playback starts. Defaults to the first event.
+    at: UnixMs | None = None
 
 
-@router.get("/file", summary="Export a time range as a standalone HTML file", openapi_extra=file_of("text/html"))
-async def file(request: HttpRequest, wanted: Query[RecordingFileQuery]) -> StreamingHttpResponse:
-    """Requires `subtree.export` on the whole tree. The file contains only znodes that have been world-readable since
-    the start of the range. The Zooscope-Omitted-Count header gives the number of excluded subtrees."""
+@router.get("/file", summary="Export a time range as a standalone HTML file", openapi_extra=file_response("text/html"))
+async def export_file(request: HttpRequest, query: Query[RecordingFileQuery]) -> StreamingHttpResponse:
+    """Requires `subtree.export` on the whole tree.
+
+    The file contains only znodes that have been world-readable since the start of the range. The Zooscope-Omitted-Count
+    header gives the number of excluded subtrees.
+    """
     await permissions.check(request.auth, "subtree.export", "/")
-    asked = {"since": wanted.since, "until": max(wanted.until, wanted.since + 1), "parts": 1}
-    overview = await lately(request).overview(request, asked)
-    since, until = max(wanted.since, overview.first + FIRST), min(wanted.until, overview.last)
+    overview_query = {"since": query.since, "until": max(query.until, query.since + 1), "parts": 1}
+    overview = await get_cache(request).get_overview(request, overview_query)
+    since = max(query.since, overview.first + STARTUP_MS)
+    until = min(query.until, overview.last)
     if since >= until:
         raise RequestError(
             errors.make_problem("bad-request", "Nothing was recorded in this time range.", "Choose a later range.")
         )
-    if (size := overview.size * BASE64) > LARGEST:
-        words = (
-            f"This time range needs {size / 1e6:,.0f} MB, but a recording file is limited to {LARGEST / 1e6:.0f} MB."
-        )
-        fits = _lasting((until - since) * LARGEST / size)
+    if (size := overview.size * BASE64_EXPANSION) > MAX_FILE_BYTES:
+        message = f"This time range needs {size / 1e6:,.0f} MB, but a recording file is limited to {MAX_FILE_BYTES / 1e6:.0f} MB."
+        max_duration = _format_duration((until - since) * MAX_FILE_BYTES / size)
         raise RequestError(
-            errors.make_problem("too-large", words, f"About {fits} would fit. Choose a shorter time range.")
+            errors.make_problem("too-large", message, f"About {max_duration} would fit. Choose a shorter time range.")
         )
     try:
-        before, after = recording_file.page(settings.STATIC_ROOT)
+        html_start, html_end = recording_file.page(settings.STATIC_ROOT)
     except NotBuilt as error:
         raise RequestError(errors.make_problem("failed", str(error))) from None
-    tree = msgspec.convert(await ask(request, "recording.tree", {"since": since, "until": until}), RecordedTree)
-    recorded = {"from": int(since), "to": int(until)}
-    row = await actions.written_down(request, "subtree.export", "/", recorded)
+    tree = msgspec.convert(
+        await query_bridge(request, "recording.tree", {"since": since, "until": until}), RecordedTree
+    )
+    audit_parameters = {"from": int(since), "to": int(until)}
+    entry = await actions.open_audit_entry(request, "subtree.export", "/", audit_parameters)
     cluster = clusters.get_cluster(request)
     head = recording_file.Head(
         recording_file.VERSION,
@@ -223,25 +229,27 @@ async def file(request: HttpRequest, wanted: Query[RecordingFileQuery]) -> Strea
         cluster.label,
         since,
         until,
-        wanted.at if wanted.at is not None and since <= wanted.at <= until else None,
+        query.at if query.at is not None and since <= query.at <= until else None,
         recording_file.export_overview(overview, tree.scope),
-        [told(change) for change in tree.log],
+        [serialize_change(change) for change in tree.log],
     )
 
-    async def parts() -> AsyncIterator[str]:
-        yield before + recording_file.head_line(head)
+    async def generate_chunks() -> AsyncIterator[str]:
+        yield html_start + recording_file.head_line(head)
         yield recording_file.line(tree.body)
-        at, goes_on = since, True
-        while goes_on:
-            # One that is kept may have grown since.
-            found = msgspec.convert(await ask(request, "recording.read", {"at": at}), EncodedSegment)
-            yield await asyncio.to_thread(recording_file.export_segment, found.body, since, until, tree.scope)
-            at, goes_on = found.end, found.complete and found.end < until
-        yield recording_file.END + after
+        at = since
+        has_more = True
+        while has_more:
+            # Bypass the cache, because a cached segment may have grown since.
+            segment = msgspec.convert(await query_bridge(request, "recording.read", {"at": at}), EncodedSegment)
+            yield await asyncio.to_thread(recording_file.export_segment, segment.body, since, until, tree.scope)
+            at = segment.end
+            has_more = segment.complete and segment.end < until
+        yield recording_file.END + html_end
 
     name = f"zooscope-{datetime.fromtimestamp(since / 1000, UTC):%Y%m%d-%H%M%S}.html"
     return StreamingHttpResponse(
-        _audited(parts(), row, tree),
+        _stream_with_audit(generate_chunks(), entry, tree),
         content_type="text/html; charset=utf-8",
         headers={
             "Content-Disposition": f'attachment; filename="{name}"',
@@ -251,21 +259,21 @@ async def file(request: HttpRequest, wanted: Query[RecordingFileQuery]) -> Strea
     )
 
 
-def _lasting(ms: float) -> str:
-    """'3 hours'."""
-    for unit, length in (("day", 86_400_000), ("hour", 3_600_000), ("minute", 60_000)):
-        if ms >= 2 * length:
-            return f"{ms / length:.0f} {unit}s"
-    return f"{ms / 1000:.0f} seconds"
+def _format_duration(duration_ms: float) -> str:
+    """Format a duration in a single unit, such as "3 hours"."""
+    for unit, unit_ms in (("day", 86_400_000), ("hour", 3_600_000), ("minute", 60_000)):
+        if duration_ms >= 2 * unit_ms:
+            return f"{duration_ms / unit_ms:.0f} {unit}s"
+    return f"{duration_ms / 1000:.0f} seconds"
 
 
-async def _audited(parts: AsyncIterator[str], row: AuditEntry, tree: RecordedTree) -> AsyncIterator[str]:
+async def _stream_with_audit(chunks: AsyncIterator[str], entry: AuditEntry, tree: RecordedTree) -> AsyncIterator[str]:
     size = 0
 
-    def words() -> str:
+    def format_summary() -> str:
         return f"Exported a recording of {size:,} bytes. Excluded subtrees: {len(tree.scope.excluded_roots):,}."
 
-    async with actions.sending(row, words):
-        async for part in parts:
-            size += len(part)
-            yield part
+    async with actions.audit_download(entry, format_summary):
+        async for chunk in chunks:
+            size += len(chunk)
+            yield chunk

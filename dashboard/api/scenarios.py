@@ -1,4 +1,4 @@
-"""/api/scenarios: demonstrations in a lab for a class."""
+"""/api/scenarios: run scripted demonstrations in the lab."""
 
 import re
 
@@ -7,7 +7,7 @@ from ninja import Body, Router, Schema
 from pydantic import ConfigDict
 
 from dashboard.accounts import permissions
-from dashboard.api.actions import Command, EmptyRequest, carry_out
+from dashboard.api.actions import Command, EmptyRequest, execute_command
 from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
 from dashboard.jobs import store
@@ -16,9 +16,9 @@ router = Router(tags=["lab"])
 
 PERMISSION = "scenario.run"
 
-MOST_LOOKED_AT = 100
+MAX_JOBS_CHECKED = 100
 
-_NAME = re.compile(r"[a-z]+(-[a-z]+)*")
+_SCENARIO_NAME_PATTERN = re.compile(r"[a-z]+(-[a-z]+)*")
 
 
 class ScenarioRunResponse(Schema):
@@ -31,43 +31,43 @@ class ScenarioRunResponse(Schema):
 class ScenarioRunRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
+    # Whether the final state stays for up to ten minutes before the lab is reset.
     hold: bool = False
-    """Whether the final state stays for up to ten minutes before the lab is reset."""
+    # Whether to pause between steps.
     slow: bool = False
-    """Whether to pause between steps."""
 
 
 @router.post("/{name}/run", response={202: ScenarioRunResponse}, summary="Run a scenario")
 async def run(request: HttpRequest, name: str, body: ScenarioRunRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
-    await _check(request, name)
-    await _no_jobs(request)
-    manner = body.model_dump(exclude_defaults=True) if body is not None else {}
-    return await carry_out(request, Command(PERMISSION, name, {"name": name, **manner}), 202)
+    await _check_request(request, name)
+    await _check_no_running_jobs(request)
+    options = body.model_dump(exclude_defaults=True) if body is not None else {}
+    return await execute_command(request, Command(PERMISSION, name, {"name": name, **options}), 202)
 
 
 @router.post("/{name}/cancel", response={202: ScenarioRunResponse}, summary="Cancel the running scenario")
 async def cancel(request: HttpRequest, name: str, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
-    await _check(request, name)
-    return await carry_out(request, Command("scenario.cancel", name, {"name": name}), 202)
+    await _check_request(request, name)
+    return await execute_command(request, Command("scenario.cancel", name, {"name": name}), 202)
 
 
 @router.post("/{name}/reset", response={202: ScenarioRunResponse}, summary="Reset the lab after a scenario")
 async def reset(request: HttpRequest, name: str, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
-    await _check(request, name)
-    return await carry_out(request, Command("scenario.reset", name, {"name": name}), 202)
+    await _check_request(request, name)
+    return await execute_command(request, Command("scenario.reset", name, {"name": name}), 202)
 
 
-async def _check(request: HttpRequest, name: str) -> None:
+async def _check_request(request: HttpRequest, name: str) -> None:
     await permissions.require(request.auth, PERMISSION)
-    if not _NAME.fullmatch(name) or len(name) > 40:
-        text = "Invalid scenario name."
-        raise RequestError(errors.make_problem("bad-request", text, "A name looks like 'kill-leader'."))
+    if not _SCENARIO_NAME_PATTERN.fullmatch(name) or len(name) > 40:
+        message = "Invalid scenario name."
+        raise RequestError(errors.make_problem("bad-request", message, "A name looks like 'kill-leader'."))
 
 
-async def _no_jobs(request: HttpRequest) -> None:
-    """A job on a subtree fails where servers are killed beneath it."""
-    await store.find_abandoned()
-    jobs = await store.newest(clusters.get_cluster(request).name, None, MOST_LOOKED_AT)
+async def _check_no_running_jobs(request: HttpRequest) -> None:
+    """Reject the request while a subtree job is running, because killing servers could make the job fail."""
+    await store.close_abandoned()
+    jobs = await store.list_recent(clusters.get_cluster(request).name, None, MAX_JOBS_CHECKED)
     if any(job.state == "running" for job in jobs):
         raise RequestError(
             errors.make_problem(

@@ -1,4 +1,4 @@
-"""The types of the API's answers about znodes."""
+"""Shared request and response schemas, the JSON body parser, and OpenAPI customizations."""
 
 from __future__ import annotations
 
@@ -20,23 +20,24 @@ from dashboard.core import acl, errors
 from dashboard.core.errors import HTTP_STATUS, RequestError
 from zkbridge.protocol.editing import AclEntry, ZnodeContents
 
+# A canonical path. The pattern is only documentation; `dashboard.api.znodes.validate_path` enforces it with better
+# messages.
 ZnodePath = Annotated[str, Field(json_schema_extra={"pattern": r"^(/|(/[^/]+)+)$"})]
-"""A path in its normal form. `dashboard.api.znodes.sound` explains what is wrong with others."""
 
+# The `id` of a recorded change, or its `zxid`.
 ChangeId = Annotated[str, Field(pattern=r"^([0-9a-f]{1,16}-[0-9a-f]{1,8}|0x[0-9a-f]{1,16})?$")]
-"""The ``id`` of a recorded change, or its ``zxid``."""
 
+# The expected version: a signed 32-bit integer that wraps around. -1 matches any version.
 Version = Annotated[int, Field(ge=-(1 << 31), le=(1 << 31) - 1)]
-"""The version that the person saw: a signed 32-bit integer that overflows. -1 means any."""
 
+# A transaction ID. An empty value matches any.
 Zxid = Annotated[str, Field(pattern=r"^(0x[0-9a-f]{1,16})?$")]
-"""The id of a transaction; left out, it means any."""
 
 Kind = Literal["persistent", "ephemeral", "container", "ttl"]
 
 
 class Stat(Schema):
-    """ZooKeeper's Stat; 64-bit values in hex, times in ms since 1970."""
+    """ZooKeeper's Stat. 64-bit IDs are in hex, and times are in ms since the Unix epoch."""
 
     czxid: str
     mzxid: str
@@ -56,8 +57,8 @@ class Entry(Schema):
 
     scheme: str
     id: str
+    # Letters from 'cdrwa': create, delete, read, write, administer.
     perms: str
-    """Letters from 'cdrwa': create, delete, read, write, administer."""
     description: str
 
 
@@ -69,8 +70,8 @@ class Znode(Schema):
     kind: Kind | None = None
     sequential: bool = False
     locked: bool = False
+    # Whether this cluster's configuration redacts the data.
     redacted: bool = False
-    """Its data are hidden on this cluster."""
     stat: Stat | None = None
     data: str | None = None
     length: int = 0
@@ -79,7 +80,7 @@ class Znode(Schema):
 
 
 class Changed(Schema):
-    """The result of a change. ``created_parents``: parents that were created too."""
+    """The result of a change. ``created_parents`` lists the ancestors that were also created."""
 
     result: Literal["ok"] = "ok"
     path: str
@@ -117,198 +118,211 @@ class Problem(Schema):
 
 
 class ErrorResponse(Schema):
-    """An error. If the outcome is unknown, ``audit_id`` identifies the action at /api/actions. After a version
-    conflict, ``now`` is the current state of the znode."""
+    """An error.
+
+    If the outcome is unknown, ``audit_id`` identifies the action at /api/actions. After a version conflict, ``now`` is
+    the current state of the znode.
+    """
 
     problem: Problem
     audit_id: int | None = None
     now: dict[str, Any] | None = None
 
 
-def entries(acl_: list[AclEntry]) -> list[dict[str, str]]:
-    shown = []
-    for ace in acl_:
+def serialize_acl(acl_entries: list[AclEntry]) -> list[dict[str, str]]:
+    entries = []
+    for ace in acl_entries:
         masked = acl.masked(ace)
-        shown.append({"scheme": ace.scheme, "id": masked.id, "perms": ace.perms, "description": acl.words(masked)})
-    return shown
+        entries.append({"scheme": ace.scheme, "id": masked.id, "perms": ace.perms, "description": acl.words(masked)})
+    return entries
 
 
-def znode(found: ZnodeContents) -> dict[str, Any]:
-    """A `Znode`; unknown values are left out."""
-    shown: dict[str, Any] = {"path": found.path, "exists": found.exists, "zxid": found.zxid}
-    if found.stat is not None:
-        shown |= {
-            "kind": found.kind,
-            "sequential": found.sequential,
-            "locked": found.locked,
-            "stat": stat(found),
-            "length": found.stat.data_length,
+def serialize_znode(contents: ZnodeContents) -> dict[str, Any]:
+    """Serialize a znode as a `Znode`, omitting unknown values."""
+    fields: dict[str, Any] = {"path": contents.path, "exists": contents.exists, "zxid": contents.zxid}
+    if contents.stat is not None:
+        fields |= {
+            "kind": contents.kind,
+            "sequential": contents.sequential,
+            "locked": contents.locked,
+            "stat": serialize_stat(contents),
+            "length": contents.stat.data_length,
         }
-        if found.redacted:
-            shown["redacted"] = True
-        elif not found.locked:
-            shown["data"] = base64.b64encode(found.data).decode()
-        if found.acl is not None:
-            shown["acl"] = entries(found.acl)
-    return shown
+        if contents.redacted:
+            fields["redacted"] = True
+        elif not contents.locked:
+            fields["data"] = base64.b64encode(contents.data).decode()
+        if contents.acl is not None:
+            fields["acl"] = serialize_acl(contents.acl)
+    return fields
 
 
-def stat(found: ZnodeContents) -> dict[str, Any]:
-    assert found.stat is not None
-    return {name: getattr(found.stat, name) for name in found.stat.__struct_fields__}
+def serialize_stat(contents: ZnodeContents) -> dict[str, Any]:
+    assert contents.stat is not None
+    return {name: getattr(contents.stat, name) for name in contents.stat.__struct_fields__}
 
 
 NDJSON = "application/x-ndjson"
 _BINARY = {"type": "string", "format": "binary"}
 
-PASSED_ON: set[type[msgspec.Struct]] = set()
-"""Messages of the bridge's that routes answer with."""
+# The protocol messages that endpoints return unchanged, registered by `protocol_response`.
+_PROTOCOL_MESSAGES: set[type[msgspec.Struct]] = set()
 
-REFUSALS = sorted({str(status) for status in HTTP_STATUS.values() if status != 500})
-"""A 500 is a bug, so no route is described as having one."""
+# A 500 is a bug, so no endpoint documents it.
+_ERROR_STATUSES = sorted({str(status) for status in HTTP_STATUS.values() if status != 500})
 
 
-class Described(NinjaAPI):
-    """What /api/openapi.json says of every route alike: how somebody is known, and how it says no."""
+class ZooscopeApi(NinjaAPI):
+    """A Ninja API whose OpenAPI document adds the authentication schemes and error responses to every operation."""
 
     @property
     def urls(self) -> tuple[list[Any], str, str]:
-        """Without ninja's view of '/api/', which is synchronous and says only that there is no page."""
+        """The URL patterns without Ninja's synchronous root view, which only returns 404."""
         patterns, application, namespace = super().urls
         return [pattern for pattern in patterns if pattern.name != "api-root"], application, namespace
 
-    @functools.cache  # noqa: B019 - there is one of it
-    def text(self, root: str) -> str:
-        """/api/openapi.json for the cluster whose addresses begin with ``root``. It takes 0.2 s to make."""
+    @functools.cache  # noqa: B019 - the API is a singleton
+    def get_openapi_json(self, root: str) -> str:
+        """Return the OpenAPI document for the cluster served under ``root``. Building it takes 0.2 s."""
         return json.dumps(self.get_openapi_schema(path_prefix=f"{root}/api/"), cls=NinjaJSONEncoder)
 
     def get_openapi_schema(self, **options: Any) -> Any:
         schema = super().get_openapi_schema(**options)
-        parts = schema["components"]
-        _, passed_on = msgspec.json.schema_components(PASSED_ON, ref_template="#/components/schemas/{name}")
-        parts["schemas"] = passed_on | parts["schemas"] | _definitions(ErrorResponse)
-        parts["securitySchemes"] = {
+        components = schema["components"]
+        _, protocol_schemas = msgspec.json.schema_components(
+            _PROTOCOL_MESSAGES, ref_template="#/components/schemas/{name}"
+        )
+        components["schemas"] = protocol_schemas | components["schemas"] | _get_definitions(ErrorResponse)
+        components["securitySchemes"] = {
             "token": {"type": "http", "scheme": "bearer", "description": "An API token, created at /tokens."},
             "session": {"type": "apiKey", "in": "cookie", "name": settings.SESSION_COOKIE_NAME},
         }
-        for verbs in schema["paths"].values():
-            for operation in verbs.values():
+        for operations in schema["paths"].values():
+            for operation in operations.values():
                 operation["security"] = [{"token": []}, {"session": []}]
-                operation["responses"] |= dict.fromkeys(REFUSALS, _REFUSED)
+                operation["responses"] |= dict.fromkeys(_ERROR_STATUSES, _ERROR_RESPONSE)
         return schema
 
     def get_openapi_operation_id(self, operation: Any) -> str:
-        """'znodes_create': where it is defined, without where that is."""
+        """Return "<module>_<view>" without the package, for example "znodes_create"."""
         view = operation.view_func
         return f"{view.__module__.rpartition('.')[2]}_{view.__name__.rstrip('_')}"
 
 
-def answers(message: type[msgspec.Struct], *, acted: bool = False) -> dict[str, Any]:
-    """For a route that passes on a message of the bridge's, which is described as the protocol has it.
+def protocol_response(message: type[msgspec.Struct], *, is_action: bool = False) -> dict[str, Any]:
+    """Build the ``openapi_extra`` for an endpoint that returns a protocol message.
 
-    ``acted``: it is what an action came to, and has ``"result": "ok"`` besides.
+    Args:
+        is_action: Whether the response also has ``"result": "ok"``.
     """
-    PASSED_ON.add(message)
+    _PROTOCOL_MESSAGES.add(message)
     schema: dict[str, Any] = {"$ref": f"#/components/schemas/{message.__name__}"}
-    if acted:
+    if is_action:
         schema = {
             "allOf": [schema, {"type": "object", "properties": {"result": {"const": "ok"}}, "required": ["result"]}]
         }
-    return file_of("application/json", schema)
+    return file_response("application/json", schema)
 
 
-def file_of(kind: str, schema: dict[str, Any] | None = None) -> dict[str, Any]:
-    """For a route whose answer is a file of this content type."""
-    return {"responses": {200: {"content": {kind: {"schema": schema or _BINARY}}}}}
+def file_response(content_type: str, schema: dict[str, Any] | None = None) -> dict[str, Any]:
+    """Build the ``openapi_extra`` for an endpoint that returns a file."""
+    return {"responses": {200: {"content": {content_type: {"schema": schema or _BINARY}}}}}
 
 
-def takes_file(kind: str) -> dict[str, Any]:
-    """For a route whose body is a file of this content type."""
-    return {"requestBody": {"content": {kind: {"schema": _BINARY}}, "required": True}}
+def file_request(content_type: str) -> dict[str, Any]:
+    """Build the ``openapi_extra`` for an endpoint whose request body is a file."""
+    return {"requestBody": {"content": {content_type: {"schema": _BINARY}}, "required": True}}
 
 
-def _definitions(model: type[Schema]) -> dict[str, Any]:
-    found = model.model_json_schema(ref_template="#/components/schemas/{model}")
-    return {**found.pop("$defs", {}), model.__name__: found}
+def _get_definitions(model: type[Schema]) -> dict[str, Any]:
+    schema = model.model_json_schema(ref_template="#/components/schemas/{model}")
+    return {**schema.pop("$defs", {}), model.__name__: schema}
 
 
-_REFUSED = {
+_ERROR_RESPONSE = {
     "description": "The request failed and nothing was changed, unless the error code is 'unknown'.",
     "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ErrorResponse"}}},
 }
 
 
-class _Body(msgspec.Struct):
-    """A request, as far as the data in it are concerned."""
+class _DataEnvelope(msgspec.Struct):
+    """The ``data`` field of a request body, with its values left unparsed."""
 
     data: dict[str, msgspec.Raw] = {}
 
 
-_fields = msgspec.json.Decoder(dict[str, msgspec.Raw])
+_raw_fields_decoder = msgspec.json.Decoder(dict[str, msgspec.Raw])
 _encoder = msgspec.json.Encoder()
 
 
-def value_in(text: str) -> bytes:
-    """The exact text of ``data.value`` in a request; b'' if there is none. Raise `RequestError`.
+def extract_raw_value(text: str) -> bytes:
+    """Return the exact text of ``data.value`` in a request body, or b"" if it is absent.
 
-    If the value were parsed and written again, numbers could change, and duplicate keys would be lost.
+    Parsing and re-serializing the value could change numbers and would drop duplicate keys.
+
+    Raises:
+        RequestError: The body is not valid JSON.
     """
     try:
-        return bytes(msgspec.json.decode(text, type=_Body).data.get("value", b""))
+        return bytes(msgspec.json.decode(text, type=_DataEnvelope).data.get("value", b""))
     except msgspec.ValidationError:
         return b""
     except (ValueError, RecursionError):
-        raise RequestError(_UNREADABLE) from None
+        raise RequestError(_INVALID_JSON) from None
 
 
-def decoded(body: bytes) -> str:
-    """Raise `RequestError`."""
+def decode_body(body: bytes) -> str:
+    """Decode a JSON body to text, or raise `RequestError`."""
     try:
         return body.decode(json.detect_encoding(body))
     except UnicodeDecodeError:
-        raise RequestError(_UNREADABLE) from None
+        raise RequestError(_INVALID_JSON) from None
 
 
-_UNREADABLE = errors.make_problem(
+_INVALID_JSON = errors.make_problem(
     "bad-request", "The body is not valid JSON, contains invalid Unicode, or is nested too deeply.", "Nothing was done."
 )
 
 
 class BoundedParser(Parser):
-    """Accepts large data, but little else, because each unknown key costs an error message. A large body comes without
-    the value of ``data``: `Data.read` takes it from the request."""
+    """Allow a large ``data.value`` but limit the rest of the body, since each unknown key costs a validation error.
+
+    A large body is parsed without that value; `Data.to_bytes` extracts it from the raw request.
+    """
 
     def parse_body(self, request: HttpRequest) -> Any:
         if len(request.body) <= settings.MAX_BODY:
             return super().parse_body(request)
-        text = decoded(request.body)
-        if len(text) - len(value_in(text).decode()) > settings.MAX_BODY:
-            words = "The body is too large, even excluding data.value."
+        text = decode_body(request.body)
+        if len(text) - len(extract_raw_value(text).decode()) > settings.MAX_BODY:
+            message = "The body is too large, even excluding data.value."
             hint = f"Send at most {settings.MAX_BODY // 1024:,} KiB in addition to data.value."
-            raise RequestError(errors.make_problem("too-large", words, hint))
-        fields = _fields.decode(text)
-        return json.loads(_encoder.encode({**fields, "data": {**_fields.decode(fields["data"]), "value": None}}))
+            raise RequestError(errors.make_problem("too-large", message, hint))
+        fields = _raw_fields_decoder.decode(text)
+        return json.loads(
+            _encoder.encode({**fields, "data": {**_raw_fields_decoder.decode(fields["data"]), "value": None}})
+        )
 
 
 class Data(Schema):
-    """The data of a znode in a request: as text, JSON, hex or base64."""
+    """Znode data in a request, as text, JSON, hex or base64."""
 
     model_config = ConfigDict(extra="forbid")
 
+    # 'text' is stored as UTF-8. 'hex' can have spaces between bytes.
     encoding: Literal["text", "json", "hex", "base64"]
-    """'text' becomes UTF-8. 'hex' can have spaces between bytes."""
+    # A string or, for 'json', any JSON value, which is stored exactly as it appears in the request.
     value: Any
-    """Text, or with 'json' any value, which is stored exactly as written in the request."""
 
-    def read(self, body: bytes) -> bytes:
-        """The bytes, from a request with this ``body``. Raise `RequestError`."""
-        sent = value_in(decoded(body))
-        if self.encoding == "json" or not sent:
-            return sent
+    def to_bytes(self, body: bytes) -> bytes:
+        """Decode the value from the raw request ``body``, or raise `RequestError`."""
+        raw_value = extract_raw_value(decode_body(body))
+        if self.encoding == "json" or not raw_value:
+            return raw_value
         try:
-            value = msgspec.json.decode(sent, type=str)
+            value = msgspec.json.decode(raw_value, type=str)
         except msgspec.ValidationError:
-            raise self._bad("the value must be a string") from None
+            raise self._invalid("the value must be a string") from None
         try:
             if self.encoding == "text":
                 return value.encode()
@@ -316,12 +330,12 @@ class Data(Schema):
                 return bytes.fromhex(value)
             return base64.b64decode(value, validate=True)
         except (ValueError, binascii.Error):
-            raise self._bad("the value cannot be decoded") from None
+            raise self._invalid("the value cannot be decoded") from None
 
-    def _bad(self, why: str) -> RequestError:
+    def _invalid(self, reason: str) -> RequestError:
         return RequestError(
-            errors.make_problem("bad-request", f"The data is not valid {self.encoding}: {why}.", "Nothing was done.")
+            errors.make_problem("bad-request", f"The data is not valid {self.encoding}: {reason}.", "Nothing was done.")
         )
 
 
-NONE = Data(encoding="text", value="")
+EMPTY_DATA = Data(encoding="text", value="")

@@ -1,18 +1,18 @@
-"""/api/search: finds znodes by name and data."""
+"""/api/search: search znode paths and data."""
 
 from typing import Annotated, Literal
 
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from ninja import Query, Router
 
-from dashboard.api.actions import ask
-from dashboard.api.schemas import answers
+from dashboard.api.actions import query_bridge
+from dashboard.api.schemas import protocol_response
 from zkbridge.protocol.search import MAX_SEARCH_LIMIT, SearchResults
 
 router = Router(tags=["znodes"])
 
 
-@router.get("", summary="Search znode paths and data", openapi_extra=answers(SearchResults))
+@router.get("", summary="Search znode paths and data", openapi_extra=protocol_response(SearchResults))
 async def search(
     request: HttpRequest,
     q: Annotated[str, Query(min_length=1, max_length=1_000)],
@@ -22,5 +22,5 @@ async def search(
 ) -> HttpResponse:
     """Searches the first `preview` bytes of each value, or complete values if `full_data` is true."""
     return JsonResponse(
-        await ask(request, "search.read", {"q": q, "mode": mode, "limit": limit, "full_data": full_data})
+        await query_bridge(request, "search.read", {"q": q, "mode": mode, "limit": limit, "full_data": full_data})
     )

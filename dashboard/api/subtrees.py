@@ -1,5 +1,4 @@
-"""A znode with everything below it: /api/subtree counts it, and /api/export sends it as a file
-(docs/reference/export-format.md)."""
+"""/api/subtree and /api/export: count and export a subtree. See docs/reference/export-format.md."""
 
 import re
 from collections.abc import AsyncIterator
@@ -14,137 +13,149 @@ from ninja import Router, Schema
 
 from dashboard.accounts import audit_log, permissions
 from dashboard.api import actions
-from dashboard.api.actions import ask
-from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, answers, file_of
-from dashboard.api.znodes import sound
+from dashboard.api.actions import query_bridge
+from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, file_response, protocol_response
+from dashboard.api.znodes import validate_path
 from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
 from dashboard.jobs import sources
-from dashboard.jobs.context import Asking, no_acls, znodes
-from dashboard.jobs.export_format import FORMAT, Header, Writer
-from dashboard.jobs.subtree import Item, secret
+from dashboard.jobs.context import BridgeClient, format_uncopyable_acls, format_znodes
+from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
+from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.editing import MAX_DATA_BYTES, ReadSubtreePage, SubtreeCount, SubtreePage
 
 router = Router(tags=["subtrees"])
 
 
-@router.get("/subtree", summary="Count the znodes in a subtree", openapi_extra=answers(SubtreeCount))
+@router.get("/subtree", summary="Count the znodes in a subtree", openapi_extra=protocol_response(SubtreeCount))
 async def count(request: HttpRequest, path: ZnodePath) -> HttpResponse:
-    sound(path)
-    value = await ask(request, "subtree.count", {"path": path})
+    validate_path(path)
+    value = await query_bridge(request, "subtree.count", {"path": path})
     return JsonResponse(msgspec.structs.asdict(msgspec.convert(value, SubtreeCount)))
 
 
 class HiddenAcls(Schema):
     """Counted among the first 2,000 znodes. ``truncated`` is true if the subtree has more."""
 
+    # ACLs whose password digests are hidden from Zooscope, so that it cannot restore them.
     hidden: int
-    """ACLs whose password digests are hidden from Zooscope, so that it cannot restore them."""
     truncated: bool
 
 
 @router.get("/subtree/acls", response=HiddenAcls, summary="Count ACLs with hidden password digests")
-async def hidden_acls(request: HttpRequest, path: ZnodePath) -> HttpResponse:
-    asked = ReadSubtreePage(sound(path), data=False, bytes=1_000_000)
-    found = msgspec.convert(await ask(request, "subtree.page", msgspec.to_builtins(asked)), SubtreePage)
-    hidden = sum(secret(entry.acl or []) for entry in found.entries)
-    return JsonResponse({"hidden": hidden, "truncated": found.next != ""})
+async def count_hidden_acls(request: HttpRequest, path: ZnodePath) -> HttpResponse:
+    page_request = ReadSubtreePage(validate_path(path), data=False, bytes=1_000_000)
+    page = msgspec.convert(await query_bridge(request, "subtree.page", msgspec.to_builtins(page_request)), SubtreePage)
+    hidden = sum(has_hidden_digests(entry.acl or []) for entry in page.entries)
+    return JsonResponse({"hidden": hidden, "truncated": page.next != ""})
 
 
-@router.get("/export", summary="Export a subtree", openapi_extra=file_of(NDJSON))
+@router.get("/export", summary="Export a subtree", openapi_extra=file_response(NDJSON))
 async def export(
     request: HttpRequest, path: ZnodePath, acl: bool = True, before: ChangeId = ""
 ) -> StreamingHttpResponse:
-    """With ``before`` (the ``id`` or ``zxid`` of a recorded change), exports the subtree as it was just before that
-    change. If the change deleted the subtree's root, the export predates the whole recursive delete."""
-    await permissions.check(request.auth, "subtree.export", sound(path))
-    asking = Asking(actions.hub(request), request.auth.get_username())
+    """Exports a subtree as NDJSON.
+
+    With ``before`` (the ``id`` or ``zxid`` of a recorded change), exports the subtree as it was just before that
+    change. If the change deleted the subtree's root, the export predates the whole recursive delete.
+    """
+    await permissions.check(request.auth, "subtree.export", validate_path(path))
+    client = BridgeClient(actions.get_hub(request), request.auth.get_username())
     parameters = {"path": path, "acl": acl}
     try:
         if before:
-            return await _past(request, asking, {**parameters, "before": before})
-        counted = await asking.count(path)
-    except CallFailed as failed:
-        raise RequestError(failed.problem) from None
-    if not counted.exists:
+            return await _export_from_history(request, client, {**parameters, "before": before})
+        subtree_count = await client.count(path)
+    except CallFailed as error:
+        raise RequestError(error.problem) from None
+    if not subtree_count.exists:
         raise RequestError(
             errors.make_problem("no-znode", "There is no znode at this path.", "It may have been deleted.")
         )
-    if counted.largest > MAX_DATA_BYTES:
-        words = (
-            f"The subtree contains a znode of {counted.largest:,} bytes. The export limit is {MAX_DATA_BYTES:,} bytes "
+    if subtree_count.largest > MAX_DATA_BYTES:
+        message = (
+            f"The subtree contains a znode of {subtree_count.largest:,} bytes. The export limit is {MAX_DATA_BYTES:,} bytes "
             "per znode."
         )
         raise RequestError(
             errors.make_problem(
-                "too-large", words, "Export the other znodes, and copy this one with a ZooKeeper client."
+                "too-large", message, "Export the other znodes, and copy this one with a ZooKeeper client."
             )
         )
-    pages = (items async for items, _ in asking.pages(path, acl=acl))
-    return await _file(request, parameters, pages, counted.zxid, partial=counted.locked + counted.unlisted > 0)
+    pages = (items async for items, _ in client.iterate_pages(path, acl=acl))
+    return await _build_export_response(
+        request, parameters, pages, subtree_count.zxid, partial=subtree_count.locked + subtree_count.unlisted > 0
+    )
 
 
-async def _past(request: HttpRequest, asking: Asking, parameters: dict[str, Any]) -> StreamingHttpResponse:
-    """The subtree as it was. Raise `CallFailed`."""
-    pages = asking.past(parameters["path"], parameters["before"])
-    first, page = await anext(pages)
-    if not first:
-        words = "The history has no znode at this path at that time."
-        raise RequestError(errors.make_problem("no-znode", words, "It may be older than the history."))
+async def _export_from_history(
+    request: HttpRequest, client: BridgeClient, parameters: dict[str, Any]
+) -> StreamingHttpResponse:
+    """Export the subtree as it was before a recorded change. Raise `CallFailed` if the bridge call fails."""
+    pages = client.iterate_past_pages(parameters["path"], parameters["before"])
+    first_items, page = await anext(pages)
+    if not first_items:
+        message = "The history has no znode at this path at that time."
+        raise RequestError(errors.make_problem("no-znode", message, "It may be older than the history."))
 
-    async def items() -> AsyncIterator[list[Item]]:
-        yield first
-        async for more, _ in pages:
-            yield more
+    async def iterate_pages() -> AsyncIterator[list[ZnodeItem]]:
+        yield first_items
+        async for page_items, _ in pages:
+            yield page_items
 
     until = f"0x{int(page.before.partition('-')[0], 16) - 1:x}"
-    return await _file(request, parameters, items(), until, partial=True)
+    return await _build_export_response(request, parameters, iterate_pages(), until, partial=True)
 
 
-async def _file(
-    request: HttpRequest, parameters: dict[str, Any], pages: AsyncIterator[list[Item]], zxid: str, *, partial: bool
+async def _build_export_response(
+    request: HttpRequest, parameters: dict[str, Any], pages: AsyncIterator[list[ZnodeItem]], zxid: str, *, partial: bool
 ) -> StreamingHttpResponse:
-    path, acl = parameters["path"], parameters["acl"]
-    row = await actions.written_down(request, "subtree.export", path, parameters)
+    path = parameters["path"]
+    acl = parameters["acl"]
+    entry = await actions.open_audit_entry(request, "subtree.export", path, parameters)
     now = datetime.now(UTC)
     cluster = clusters.get_cluster(request)
-    # Of all that is hidden, wherever it is: that something is hidden below this very path is not told.
+    # Any hidden path on the cluster sets the flag, so that it does not reveal whether one is inside this subtree.
     partial = partial or bool(cluster.hidden or cluster.redacted)
-    header = Header("export", FORMAT, path, cluster.name, f"{now:%Y-%m-%dT%H:%M:%SZ}", zxid, acl, partial)
+    header = Header("export", FORMAT_VERSION, path, cluster.name, f"{now:%Y-%m-%dT%H:%M:%SZ}", zxid, acl, partial)
     return StreamingHttpResponse(
-        _written(pages, header, row),
+        _stream_export(pages, header, entry),
         content_type=NDJSON,
         headers={
-            "Content-Disposition": content_disposition_header(True, _name(cluster.name, path, now)),
+            "Content-Disposition": content_disposition_header(True, _build_filename(cluster.name, path, now)),
             "Content-Security-Policy": "sandbox; default-src 'none'",
         },
     )
 
 
-MOST_NAMED = 100
-"""Characters of the path in the name of a file."""
+MAX_FILENAME_PATH_LENGTH = 100
 
 
-def _name(cluster: str, path: str, at: datetime) -> str:
-    """'prod-app-jobs-20261224-083000.ndjson'. For a long path it has the end. Other characters than letters, digits and
-    '._' become '-'."""
-    said = re.sub(r"[^\w.]+", "-", path).strip("-.")[-MOST_NAMED:]
-    return "-".join(filter(None, (cluster, said, f"{at:%Y%m%d-%H%M%S}"))) + ".ndjson"
+def _build_filename(cluster: str, path: str, exported_at: datetime) -> str:
+    """Build a name such as "prod-app-jobs-20261224-083000.ndjson", keeping only the end of a long path."""
+    slug = re.sub(r"[^\w.]+", "-", path).strip("-.")[-MAX_FILENAME_PATH_LENGTH:]
+    return "-".join(filter(None, (cluster, slug, f"{exported_at:%Y%m%d-%H%M%S}"))) + ".ndjson"
 
 
-async def _written(pages: AsyncIterator[list[Item]], header: Header, row: audit_log.AuditEntry) -> AsyncIterator[bytes]:
-    """The file, piece by piece. One that was broken off lacks its last line, and so is known to be cut."""
-    writer = Writer()
-    async with actions.sending(row, lambda: _told(writer)):
-        yield writer.begin(header)
+async def _stream_export(
+    pages: AsyncIterator[list[ZnodeItem]], header: Header, entry: audit_log.AuditEntry
+) -> AsyncIterator[bytes]:
+    """Stream the export file. An interrupted download lacks the trailer, so an import detects it."""
+    writer = ExportWriter()
+    async with actions.audit_download(entry, lambda: _format_summary(writer)):
+        yield writer.encode_header(header)
         async for items in pages:
             if items:
-                yield writer.lines(items if header.acl else [replace(item, acl=None) for item in items])
-        yield writer.end()
+                yield writer.encode_znodes(items if header.acl else [replace(item, acl=None) for item in items])
+        yield writer.encode_trailer()
 
 
-def _told(writer: Writer) -> str:
-    less = f"; {writer.omitted_count:,} unreadable" if writer.omitted_count else ""
-    lost = f" {no_acls(writer.hidden_acls, sources.Subtree.hides)}" if writer.hidden_acls else ""
-    return f"Exported {znodes(writer.znodes)}{less}.{lost}"
+def _format_summary(writer: ExportWriter) -> str:
+    unreadable_note = f"; {writer.omitted_count:,} unreadable" if writer.omitted_count else ""
+    acl_note = (
+        f" {format_uncopyable_acls(writer.hidden_acls, sources.LiveSource.hidden_acl_reason)}"
+        if writer.hidden_acls
+        else ""
+    )
+    return f"Exported {format_znodes(writer.znodes)}{unreadable_note}.{acl_note}"

@@ -1,4 +1,4 @@
-"""/api/tokens: my own tokens for scripts."""
+"""/api/tokens: manage the current user's API tokens."""
 
 from datetime import datetime
 from typing import Annotated, Any
@@ -21,34 +21,34 @@ router = Router(tags=["tokens"])
 class Token(Schema):
     id: int
     name: str
+    # The first characters of the token.
     prefix: str
-    """Its first characters."""
     scopes: list[str]
+    # 'active', 'revoked' or 'expired'
     state: str
-    """'active', 'revoked' or 'expired'"""
     created_at: datetime
     expires_at: datetime
+    # Updated at most once a minute.
     last_used_at: datetime | None
-    """When it was last used, to the minute."""
 
 
 class CreatedToken(Token):
+    # The secret, which no other response includes.
     token: str
-    """The token itself. No other answer has it."""
 
 
-_SCOPES: dict[str, Any] = {"items": {"type": "string", "enum": list(PERMISSIONS)}}
-"""For who reads the description. What else is sent is refused by `dashboard.accounts.api_tokens`, in words."""
+# For the OpenAPI document only. `dashboard.accounts.api_tokens` rejects unknown scopes with a clearer message.
+_SCOPES_SCHEMA: dict[str, Any] = {"items": {"type": "string", "enum": list(PERMISSIONS)}}
 
 
 class TokenRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     name: Annotated[str, Field(max_length=api_tokens.MAX_NAME_LENGTH, json_schema_extra={"minLength": 1})]
-    scopes: Annotated[list[str], Field(max_length=100, json_schema_extra=_SCOPES)] = []
-    """The permissions of the token. It never has more than its owner. Without any, it can only look."""
+    # A token never has more permissions than its user. Without scopes, it has only read access.
+    scopes: Annotated[list[str], Field(max_length=100, json_schema_extra=_SCOPES_SCHEMA)] = []
+    # 30 by default. Tokens of users who signed in with a link last one day.
     days: Annotated[int | None, Field(json_schema_extra={"minimum": 1, "maximum": api_tokens.MAX_LIFETIME_DAYS})] = None
-    """30 by default. Tokens of people who came by a link last one day."""
 
 
 class TokenRevoked(Schema):
@@ -57,24 +57,27 @@ class TokenRevoked(Schema):
 
 @router.get("", response=list[Token], summary="List your API tokens")
 async def list_tokens(request: HttpRequest) -> list[Token]:
-    return [_told(token) for token in await sync_to_async(api_tokens.list_tokens)(_at_a_page(request))]
+    return [
+        _serialize_token(token) for token in await sync_to_async(api_tokens.list_tokens)(_require_session_user(request))
+    ]
 
 
 @router.post("", response={201: CreatedToken}, summary="Create an API token")
 async def create(request: HttpRequest, body: TokenRequest) -> Status[CreatedToken]:
-    user, link = _at_a_page(request), await request.session.aget(LINK_SESSION_KEY)
+    user = _require_session_user(request)
+    link = await request.session.aget(LINK_SESSION_KEY)
     try:
-        token, text = await sync_to_async(api_tokens.create)(
+        token, secret = await sync_to_async(api_tokens.create)(
             user, body.name, body.scopes, body.days, user.get_username(), link
         )
-    except api_tokens.TokenCreationError as refused:
-        raise RequestError(errors.make_problem("bad-request", str(refused), "See /api/docs.")) from None
-    return Status(201, CreatedToken(**_told(token).model_dump(), token=text))
+    except api_tokens.TokenCreationError as error:
+        raise RequestError(errors.make_problem("bad-request", str(error), "See /api/docs.")) from None
+    return Status(201, CreatedToken(**_serialize_token(token).model_dump(), token=secret))
 
 
 @router.delete("/{int:id}", response=TokenRevoked, summary="Revoke an API token")
 async def revoke(request: HttpRequest, id: int) -> TokenRevoked:
-    user = _at_a_page(request)
+    user = _require_session_user(request)
     if not await sync_to_async(api_tokens.revoke)(user, id, user.get_username()):
         raise RequestError(
             errors.make_problem("no-such-token", "You have no active API token with this ID.", "See /tokens.")
@@ -82,8 +85,8 @@ async def revoke(request: HttpRequest, id: int) -> TokenRevoked:
     return TokenRevoked()
 
 
-def _at_a_page(request: HttpRequest):  # type: ignore[no-untyped-def]
-    """Who asks, where they do so themselves: a token must not make others that outlive it."""
+def _require_session_user(request: HttpRequest):  # type: ignore[no-untyped-def]
+    """Return the user, rejecting API tokens so that a token cannot create others that outlive it."""
     if permissions.uses_api_token(request.auth):
         raise RequestError(
             errors.make_problem(
@@ -93,7 +96,7 @@ def _at_a_page(request: HttpRequest):  # type: ignore[no-untyped-def]
     return request.auth
 
 
-def _told(token: ApiToken) -> Token:
+def _serialize_token(token: ApiToken) -> Token:
     return Token(
         id=token.pk,
         name=token.name,

@@ -1,4 +1,4 @@
-"""Files in the body of a request. They are written to the disk after the permission of the sender has been checked."""
+"""Receive uploaded files into temporary storage, after the sender's permission has been checked."""
 
 import asyncio
 import hashlib
@@ -14,108 +14,107 @@ from django.http import HttpRequest
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 
-MOST = 4
-"""Files of the largest size that fit into an `UploadSpace`. One person can use half of it."""
+# The capacity of an `UploadSpace`, in files of the maximum size. One user can occupy half of it.
+MAX_FULL_SIZE_UPLOADS = 4
 
 
 class Upload(msgspec.Struct, frozen=True):
-    """``file`` is open and has no name. The caller must close it."""
+    """A received file. ``file`` is an open, unnamed temporary file that the caller must close."""
 
     file: Any
     length: int
     sha256: str
 
     @property
-    def described(self) -> dict[str, Any]:
-        """What the audit row says about it."""
+    def audit_parameters(self) -> dict[str, Any]:
         return {"length": self.length, "sha256": self.sha256}
 
 
-class _Full(Exception):
-    """There is no room for a file, or no more."""
+class _QuotaExceededError(Exception):
+    """Raised if an upload does not fit, or was evicted."""
 
 
-class _Sent:
-    """What has come of a file from ``who``. Once all is there, ``file`` belongs to those who read it."""
+class _PendingUpload:
+    """An upload that counts against the quota. ``file`` becomes None once the upload is handed to the caller."""
 
-    def __init__(self, who: str) -> None:
-        self.who, self.length = who, 0
+    def __init__(self, username: str) -> None:
+        self.username = username
+        self.length = 0
         self.file: Any = tempfile.TemporaryFile()  # noqa: SIM115 - it outlives the request
         self.digest = hashlib.sha256()
 
-    def write(self, piece: bytes) -> None:
-        self.file.write(piece)
-        self.digest.update(piece)
+    def write(self, chunk: bytes) -> None:
+        self.file.write(chunk)
+        self.digest.update(chunk)
 
 
 class UploadSpace:
-    """Disk space for files that people send, until nobody reads them any more.
+    """A disk quota for uploaded files, which count against it until they are garbage-collected.
 
-    If it is full, a file is dropped that is still being sent by the person with the most data. So nobody can block
-    others with files that never end.
+    When the quota is full, an unfinished upload of the user with the most data is evicted, so that no user can block
+    others with uploads that never finish.
     """
 
     def __init__(self) -> None:
-        self._files: set[_Sent] = set()
+        self._uploads: set[_PendingUpload] = set()
 
     async def receive(self, request: HttpRequest) -> Upload:
-        """The body of ``request``. Raise `RequestError` if it could not be stored. The caller must have checked the
-        permission."""
+        """Store the request body, or raise `RequestError`. The caller must have checked the permission."""
         try:
-            return await self._receive(request.auth.get_username(), _pieces(request))  # type: ignore[attr-defined]
-        except _Full:
-            words = "The upload quota is in use by other large files."
-            raise RequestError(errors.make_problem("too-many", words, "Try again in a few minutes.")) from None
+            return await self._receive(request.auth.get_username(), _iterate_body(request))  # type: ignore[attr-defined]
+        except _QuotaExceededError:
+            message = "The upload quota is in use by other large files."
+            raise RequestError(errors.make_problem("too-many", message, "Try again in a few minutes.")) from None
         except OSError as error:
-            words = f"The web process cannot write the upload to disk: {error.strerror or 'it cannot be written'}."
+            message = f"The web process cannot write the upload to disk: {error.strerror or 'it cannot be written'}."
             hint = "Free space in its temporary directory, then upload the file again."
-            raise RequestError(errors.make_problem("failed", words, hint)) from None
+            raise RequestError(errors.make_problem("failed", message, hint)) from None
 
-    async def _receive(self, who: str, pieces: AsyncIterator[bytes]) -> Upload:
-        sent = _Sent(who)
-        file = sent.file
-        self._files.add(sent)
+    async def _receive(self, username: str, chunks: AsyncIterator[bytes]) -> Upload:
+        upload = _PendingUpload(username)
+        file = upload.file
+        self._uploads.add(upload)
         try:
-            async for piece in pieces:
-                self._make_room(sent, len(piece))
-                await asyncio.to_thread(sent.write, piece)
-            if sent not in self._files:
-                raise _Full
+            async for chunk in chunks:
+                self._reserve(upload, len(chunk))
+                await asyncio.to_thread(upload.write, chunk)
+            if upload not in self._uploads:
+                raise _QuotaExceededError
             file.seek(0)
         except BaseException:
-            self._files.discard(sent)
+            self._uploads.discard(upload)
             file.close()
             raise
-        sent.file = None
-        weakref.finalize(file, self._files.discard, sent)
-        return Upload(file, sent.length, sent.digest.hexdigest())
+        upload.file = None
+        weakref.finalize(file, self._uploads.discard, upload)
+        return Upload(file, upload.length, upload.digest.hexdigest())
 
-    def _make_room(self, sent: _Sent, length: int) -> None:
-        """For more of a file. Raise `_Full` where there is none."""
-        if sent not in self._files:
-            raise _Full
-        sent.length += length
-        size = MOST * settings.MAX_UPLOAD
-        if self._taken(sent.who) > size // 2:
-            raise _Full
-        while self._taken() > size:
-            coming = (one for one in list(self._files) if one.file is not None)
-            most = max(coming, key=lambda one: (self._taken(one.who), one.length))
-            self._files.discard(most)
-            if most is sent:
-                raise _Full
-            most.file.truncate(0)
+    def _reserve(self, upload: _PendingUpload, length: int) -> None:
+        """Reserve ``length`` more bytes for an upload, evicting others if necessary."""
+        if upload not in self._uploads:
+            raise _QuotaExceededError
+        upload.length += length
+        capacity = MAX_FULL_SIZE_UPLOADS * settings.MAX_UPLOAD
+        if self._used_bytes(upload.username) > capacity // 2:
+            raise _QuotaExceededError
+        while self._used_bytes() > capacity:
+            in_progress = (other for other in list(self._uploads) if other.file is not None)
+            victim = max(in_progress, key=lambda other: (self._used_bytes(other.username), other.length))
+            self._uploads.discard(victim)
+            if victim is upload:
+                raise _QuotaExceededError
+            victim.file.truncate(0)
 
-    def _taken(self, who: str = "") -> int:
-        """Bytes of the files of one person, or of all."""
-        return sum(one.length for one in list(self._files) if who in ("", one.who))
+    def _used_bytes(self, username: str = "") -> int:
+        """Return the bytes used by one user, or by all users."""
+        return sum(other.length for other in list(self._uploads) if username in ("", other.username))
 
 
-async def _pieces(request: HttpRequest) -> AsyncIterator[bytes]:
-    """Of a small one there is but one, which daphne has read."""
+async def _iterate_body(request: HttpRequest) -> AsyncIterator[bytes]:
+    """Yield the body in chunks. A small body has already been read, and is a single chunk."""
     body = request.scope.get("body")  # type: ignore[attr-defined]
     if body is None:
         yield request.read()
     else:
-        async for piece in body:
-            yield piece
+        async for chunk in body:
+            yield chunk

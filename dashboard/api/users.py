@@ -1,5 +1,4 @@
-"""/api/users: who may come in, and what they may do. The same as ``zooscope users``, for people with
-``users.manage``."""
+"""/api/users: manage users and their access, like ``zooscope users``. Requires ``users.manage``."""
 
 from datetime import datetime
 from typing import Annotated, Any, Literal
@@ -22,24 +21,24 @@ Text = Annotated[str, Field(max_length=4_096)]
 
 class PermissionGrant(Schema):
     permission: str
+    # The permission applies at and under this path.
     prefix: str
-    """The permission holds at this path and below; '/' means everywhere."""
+    # '' means all clusters.
     cluster: str
-    """'' means all clusters."""
 
 
 class User(Schema):
     name: str
+    # 'viewer', 'operator', 'admin' or ''
     role: str
-    """'viewer', 'operator', 'admin' or ''"""
+    # Whether the role comes from single sign-on, which restores it if it is changed here.
     role_from_sso: bool
-    """Whether single sign-on gives the role. Then it comes back if it is changed here."""
     active: bool
+    # 'password', 'sso' or ''
     auth_method: str
-    """How the person logs in: 'password', 'sso' or ''."""
     created_at: datetime
+    # When the user last had a page open, to the minute.
     last_seen_at: datetime | None
-    """When the user last had a page open, to the minute."""
     grants: list[PermissionGrant]
 
 
@@ -53,10 +52,9 @@ class AccessLink(Schema):
     role: str
     created_at: datetime
     last_used_at: datetime | None
-    """When somebody last came by it."""
     expires_at: datetime
+    # Whether the operator who used this link is still signed in.
     signed_in: bool
-    """Whether the operator who came by it is still logged in."""
 
 
 class ActiveToken(Schema):
@@ -88,12 +86,12 @@ class UserActionRequest(Schema):
     permission: Text = ""
     prefix: Text = "/"
     cluster: Text = ""
+    # Whether `name` is a group.
     group: bool = False
-    """Whether ``name`` is a group."""
     link: Annotated[int, Field(ge=0, lt=1 << 63)] = 0
     token: Annotated[int, Field(ge=0, lt=1 << 63)] = 0
+    # Proceed even if the change removes the last administrator.
     force: bool = False
-    """Do it even if nobody can manage people after it."""
 
 
 class UserActionResult(Schema):
@@ -102,25 +100,25 @@ class UserActionResult(Schema):
 
 @router.get("", response=UserDirectory, summary="List users, groups, links and API tokens")
 async def list_users(request: HttpRequest) -> dict[str, Any]:
-    return await sync_to_async(lambda: _manager(request).get_directory())()
+    return await sync_to_async(lambda: _get_administration(request).get_directory())()
 
 
 @router.post("/{action}", response=UserActionResult, summary="Create a user, or change or revoke access")
-async def change(request: HttpRequest, action: str, body: UserActionRequest) -> UserActionResult:
+async def run_user_action(request: HttpRequest, action: str, body: UserActionRequest) -> UserActionResult:
     if action not in administration.ACTIONS:
-        text = f"Available actions: {', '.join(administration.ACTIONS)}."
-        raise RequestError(errors.make_problem("no-such-method", "Unknown user management action.", text))
-    given = body.model_dump(exclude_unset=True, exclude={"force"})
+        hint = f"Available actions: {', '.join(administration.ACTIONS)}."
+        raise RequestError(errors.make_problem("no-such-method", "Unknown user management action.", hint))
+    parameters = body.model_dump(exclude_unset=True, exclude={"force"})
     try:
-        await sync_to_async(lambda: _manager(request).perform(action, given, body.force))()
-    except LastAdministratorError as alone:
+        await sync_to_async(lambda: _get_administration(request).perform(action, parameters, body.force))()
+    except LastAdministratorError as error:
         raise RequestError(
-            errors.make_problem("last-administrator", str(alone), "Set 'force' to true to proceed anyway.")
+            errors.make_problem("last-administrator", str(error), "Set 'force' to true to proceed anyway.")
         ) from None
-    except UserChangeError as refused:
-        raise RequestError(errors.make_problem("bad-request", str(refused), "Nothing was changed.")) from None
+    except UserChangeError as error:
+        raise RequestError(errors.make_problem("bad-request", str(error), "Nothing was changed.")) from None
     return UserActionResult()
 
 
-def _manager(request: HttpRequest) -> UserAdministration:
+def _get_administration(request: HttpRequest) -> UserAdministration:
     return UserAdministration(request.auth, request.META.get("REMOTE_ADDR") or "")

@@ -1,24 +1,24 @@
-"""/api/watches: who watches what. The servers are asked each time, so this needs a permission."""
+"""/api/watches: list watches by path or session. Each request queries the servers, so it requires a permission."""
 
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from ninja import Router
 
 from dashboard.accounts import permissions
 from dashboard.api import sessions
-from dashboard.api.actions import ask
-from dashboard.api.schemas import answers
-from dashboard.api.znodes import sound
+from dashboard.api.actions import query_bridge
+from dashboard.api.schemas import protocol_response
+from dashboard.api.znodes import validate_path
 from dashboard.core.errors import RequestError
 from zkbridge.protocol.sessions import Watches
 
 router = Router(tags=["sessions"])
 
 
-@router.get("", summary="List watches", openapi_extra=answers(Watches))
-async def read(request: HttpRequest, path: str = "", session: str = "") -> HttpResponse:
+@router.get("", summary="List watches", openapi_extra=protocol_response(Watches))
+async def list_watches(request: HttpRequest, path: str = "", session: str = "") -> HttpResponse:
     await permissions.check(request.auth, "watches.read", "/")
     if path:
-        sound(path)
-    if session and not sessions.ID.fullmatch(session):
-        raise RequestError(sessions.NO_ID)
-    return JsonResponse(await ask(request, "watches.read", {"path": path, "session": session}))
+        validate_path(path)
+    if session and not sessions.SESSION_ID_PATTERN.fullmatch(session):
+        raise RequestError(sessions.INVALID_SESSION_ID)
+    return JsonResponse(await query_bridge(request, "watches.read", {"path": path, "session": session}))

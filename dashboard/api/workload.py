@@ -5,7 +5,7 @@ from ninja import Body, Router, Schema
 from pydantic import ConfigDict
 
 from dashboard.api import schemas
-from dashboard.api.actions import EmptyRequest, act
+from dashboard.api.actions import EmptyRequest, run_action
 
 router = Router(tags=["lab"])
 
@@ -35,14 +35,14 @@ class WorkloadEnded(schemas.ActionResult):
 
 @router.post("", response={201: WorkloadStarted}, summary="Start a workload")
 async def start(request: HttpRequest, body: WorkloadRequest) -> HttpResponse:
-    return await act(request, "workload.start", status=201, permission=PERMISSION, **body.dict())
+    return await run_action(request, "workload.start", status=201, permission=PERMISSION, **body.dict())
 
 
 @router.post("/stop", response=WorkloadEnded, summary="Stop creating tasks")
 async def stop(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
-    return await act(request, "workload.stop", permission=PERMISSION)
+    return await run_action(request, "workload.stop", permission=PERMISSION)
 
 
 @router.post("/clear", response=WorkloadEnded, summary="Delete the workload and its znodes")
 async def clear(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
-    return await act(request, "workload.clear", permission=PERMISSION)
+    return await run_action(request, "workload.clear", permission=PERMISSION)

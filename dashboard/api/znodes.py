@@ -1,6 +1,6 @@
-"""One znode: /api/znodes, /api/acl, /api/children and /api/data.
+"""/api/znodes, /api/acl, /api/children and /api/data: read and modify a single znode.
 
-The path is a percent-encoded parameter, because paths have slashes.
+The znode's path is a percent-encoded query parameter, because it contains slashes.
 """
 
 import asyncio
@@ -16,8 +16,8 @@ from pydantic import ConfigDict, Field
 
 from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.api import actions, schemas
-from dashboard.api.actions import Command, ask, carry_out
-from dashboard.api.schemas import NONE, Data, ZnodePath, file_of
+from dashboard.api.actions import Command, execute_command, query_bridge
+from dashboard.api.schemas import EMPTY_DATA, Data, ZnodePath, file_response
 from dashboard.core import acl, errors
 from dashboard.core.errors import RequestError
 from dashboard.jobs.subtree import parent_of
@@ -29,15 +29,13 @@ from zkbridge.protocol.topics import InvalidTopicError, check_new_path, check_pa
 
 router = Router(tags=["znodes"])
 
-NUMBER = "0000000000"
-"""Stands for the number of a sequential znode, where only the beginning of the name matters."""
+# Stands in for the suffix of a sequential znode when its path is validated and authorized.
+SEQUENCE_PLACEHOLDER = "0000000000"
 
-MOST_PARENTS = 64
-"""Parents that can be created together with a znode."""
+MAX_CREATED_PARENTS = 64
 
 
-MOST_CHILDREN = 10_000
-"""Names in one answer."""
+MAX_CHILDREN_PER_PAGE = 10_000
 
 
 class AclEntryRequest(Schema):
@@ -62,28 +60,28 @@ class AclRequest(Schema):
 class Acl(Schema):
     acl: list[schemas.Entry]
     aversion: int
+    # Why Zooscope cannot change the ACL, if that is known.
     acl_problem: schemas.Problem | None = None
-    """Why Zooscope cannot change it, if that is known."""
+    # Why Zooscope cannot change the data, if that is known.
     data_problem: schemas.Problem | None = None
-    """Why Zooscope cannot change the data, if that is known."""
+    # Zooscope's identities as (scheme, name) pairs. Omitted if the servers do not report them.
     identities: list[tuple[str, str]] | None = None
-    """How the servers know Zooscope, each with scheme and name. Missing if they do not say."""
 
 
 class CreateRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     path: ZnodePath
-    data: Data = NONE
+    data: Data = EMPTY_DATA
+    # An 'ephemeral' znode belongs to Zooscope's session and is deleted with it.
     kind: Literal["persistent", "ephemeral", "container", "ttl"] = "persistent"
-    """An 'ephemeral' znode belongs to Zooscope's session and is deleted with it."""
     sequential: bool = False
+    # In ms, only for kind 'ttl'.
     ttl: Annotated[int, Field(ge=0, lt=1 << 40)] = 0
-    """In ms, only for kind 'ttl'."""
+    # Defaults to the open ACL, world:anyone:cdrwa.
     acl: list[AclEntryRequest] = Field(default_factory=list, min_length=1, max_length=acl.MOST)
-    """By default, everybody can do everything."""
+    # Also create missing parents, without data and with the same ACL.
     parents: bool = False
-    """Also create missing parents, without data and with the same ACL."""
 
 
 class SetDataRequest(Schema):
@@ -91,36 +89,38 @@ class SetDataRequest(Schema):
 
     data: Data
     version: schemas.Version
+    # The expected mzxid. The write fails if the data has been modified since.
     mzxid: schemas.Zxid = ""
-    """The transaction that wrote the data that the person saw."""
 
 
 @router.get("/znodes", response={200: schemas.Znode}, summary="Get a znode")
-async def read(request: HttpRequest, path: ZnodePath) -> HttpResponse:
-    return JsonResponse(schemas.znode(await whole(request, path)))
+async def get(request: HttpRequest, path: ZnodePath) -> HttpResponse:
+    return JsonResponse(schemas.serialize_znode(await read_znode(request, path)))
 
 
 @router.post("/znodes", response={201: schemas.Changed}, summary="Create a znode")
 async def create(request: HttpRequest, body: CreateRequest) -> HttpResponse:
-    name = body.path + NUMBER if body.sequential else body.path
-    await permissions.check(request.auth, "znode.create", sound(name, new=True))
+    name = body.path + SEQUENCE_PLACEHOLDER if body.sequential else body.path
+    await permissions.check(request.auth, "znode.create", validate_path(name, new=True))
     parameters: dict[str, Any] = {"path": body.path, "kind": body.kind, "sequential": body.sequential}
     if body.acl:
-        parameters["acl"] = resolved(body.acl)
-    parameters["data"] = base64.b64encode(body.data.read(request.body)).decode()
+        parameters["acl"] = build_new_acl(body.acl)
+    parameters["data"] = base64.b64encode(body.data.to_bytes(request.body)).decode()
     if body.ttl:
         parameters["ttl"] = body.ttl
     if body.parents:
-        parameters |= {"parents": True, "highest": await highest(request.auth, "znode.create", name)}
-    return await carry_out(request, Change("znode.create", body.path, parameters), 201)
+        parameters |= {"parents": True, "highest": await find_topmost_creatable(request.auth, "znode.create", name)}
+    return await execute_command(request, ZnodeChange("znode.create", body.path, parameters), 201)
 
 
 @router.put("/znodes", response={200: schemas.Changed}, summary="Set a znode's data")
-async def edit(request: HttpRequest, path: ZnodePath, body: SetDataRequest) -> HttpResponse:
-    await permissions.check(request.auth, "znode.set", sound(path))
-    data = base64.b64encode(body.data.read(request.body)).decode()
+async def set_data(request: HttpRequest, path: ZnodePath, body: SetDataRequest) -> HttpResponse:
+    await permissions.check(request.auth, "znode.set", validate_path(path))
+    data = base64.b64encode(body.data.to_bytes(request.body)).decode()
     parameters = {"path": path, "data": data, "version": body.version}
-    return await carry_out(request, Change("znode.set", path, parameters, seen={"mzxid": body.mzxid}))
+    return await execute_command(
+        request, ZnodeChange("znode.set", path, parameters, expected_zxids={"mzxid": body.mzxid})
+    )
 
 
 @router.delete("/znodes", response={200: schemas.Changed}, summary="Delete a znode that has no children")
@@ -131,91 +131,94 @@ async def delete(
     czxid: schemas.Zxid = "",
     mzxid: schemas.Zxid = "",
 ) -> HttpResponse:
-    await permissions.check(request.auth, "znode.delete", sound(path))
+    await permissions.check(request.auth, "znode.delete", validate_path(path))
     if path == "/":
         raise RequestError(
             errors.make_problem("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
         )
-    seen = {"czxid": czxid, "mzxid": mzxid}
-    return await carry_out(request, Change("znode.delete", path, {"path": path, "version": version}, seen=seen))
+    expected_zxids = {"czxid": czxid, "mzxid": mzxid}
+    return await execute_command(
+        request, ZnodeChange("znode.delete", path, {"path": path, "version": version}, expected_zxids=expected_zxids)
+    )
 
 
-async def highest(user: permissions.User, permission: str, path: str) -> str:
-    """The topmost parent of ``path`` that this person may create with ``permission``; ``path`` itself if there is
-    none."""
-    found = path
-    for _ in range(MOST_PARENTS):
-        above = parent_of(found)
-        if not above:
+async def find_topmost_creatable(user: permissions.User, permission: str, path: str) -> str:
+    """Return the topmost ancestor of ``path`` that the user is allowed to create, or ``path`` itself."""
+    topmost = path
+    for _ in range(MAX_CREATED_PARENTS):
+        parent = parent_of(topmost)
+        if not parent:
             break
         try:
-            await permissions.check(user, permission, above)
+            await permissions.check(user, permission, parent)
         except RequestError:
             break
-        found = above
-    return found
+        topmost = parent
+    return topmost
 
 
-# The ACL
+# ACLs
 
 
 @router.get("/acl", response={200: Acl}, summary="Get a znode's ACL")
-async def read_acl(request: HttpRequest, path: ZnodePath) -> HttpResponse:
-    found = await existing(request, path)
-    assert found.stat is not None
-    answer = {"acl": schemas.entries(_readable(found.acl)), "aversion": found.stat.aversion}
-    more = {"acl_problem": found.acl_problem, "data_problem": found.data_problem, "identities": found.identities}
-    return JsonResponse(answer | msgspec.to_builtins({key: value for key, value in more.items() if value is not None}))
+async def get_acl(request: HttpRequest, path: ZnodePath) -> HttpResponse:
+    znode = await read_existing_znode(request, path)
+    assert znode.stat is not None
+    payload = {"acl": schemas.serialize_acl(_require_readable_acl(znode.acl)), "aversion": znode.stat.aversion}
+    details = {"acl_problem": znode.acl_problem, "data_problem": znode.data_problem, "identities": znode.identities}
+    return JsonResponse(
+        payload | msgspec.to_builtins({key: value for key, value in details.items() if value is not None})
+    )
 
 
 @router.put("/acl", response={200: schemas.Changed}, summary="Set a znode's ACL")
-async def edit_acl(request: HttpRequest, path: ZnodePath, body: AclRequest) -> HttpResponse:
-    await permissions.check(request.auth, "znode.acl", sound(path))
-    entries = written(body.acl)
-    if kept := {ace.id for ace in entries if acl.is_masked(ace)}:
-        # ZooKeeper leaves out what is there twice.
+async def set_acl(request: HttpRequest, path: ZnodePath, body: AclRequest) -> HttpResponse:
+    await permissions.check(request.auth, "znode.acl", validate_path(path))
+    entries = parse_acl(body.acl)
+    if masked_ids := {ace.id for ace in entries if acl.is_masked(ace)}:
+        # ZooKeeper removes duplicate entries, which reveals whether a password matches a masked digest.
         await identity_rate_limit.count_acl_attempts(
-            request, path, [ace for ace in entries if acl.masked(ace).id in kept]
+            request, path, [ace for ace in entries if acl.masked(ace).id in masked_ids]
         )
-        found = await existing(request, path)
-        if found.acl_problem:
-            raise RequestError(found.acl_problem)
+        znode = await read_existing_znode(request, path)
+        if znode.acl_problem:
+            raise RequestError(znode.acl_problem)
         try:
-            entries = acl.unmasked(entries, _readable(found.acl))
-        except acl.BadAcl as bad:
-            raise RequestError(errors.make_problem("bad-acl", str(bad), "Nothing was changed.")) from None
-    parameters = {"path": path, "acl": _plain(entries), "aversion": body.aversion}
-    return await carry_out(request, Change("znode.acl", path, parameters))
+            entries = acl.unmasked(entries, _require_readable_acl(znode.acl))
+        except acl.BadAcl as error:
+            raise RequestError(errors.make_problem("bad-acl", str(error), "Nothing was changed.")) from None
+    parameters = {"path": path, "acl": _serialize_acl(entries), "aversion": body.aversion}
+    return await execute_command(request, ZnodeChange("znode.acl", path, parameters))
 
 
-def resolved(entries: list[AclEntryRequest]) -> list[dict[str, Any]]:
-    """The ACL of a new znode for the bridge. Raise `RequestError`."""
-    found = written(entries)
-    if any(map(acl.is_masked, found)):
-        text = "A masked digest refers to an existing password, but a new znode has none. Provide the password."
-        raise RequestError(errors.make_problem("bad-acl", text, "Nothing was changed."))
-    return _plain(found)
+def build_new_acl(entries: list[AclEntryRequest]) -> list[dict[str, Any]]:
+    """Build the ACL of a new znode for the bridge, or raise `RequestError`."""
+    acl_entries = parse_acl(entries)
+    if any(map(acl.is_masked, acl_entries)):
+        message = "A masked digest refers to an existing password, but a new znode has none. Provide the password."
+        raise RequestError(errors.make_problem("bad-acl", message, "Nothing was changed."))
+    return _serialize_acl(acl_entries)
 
 
-def written(entries: list[AclEntryRequest]) -> list[AclEntry]:
-    """The ACL from a person, with digests instead of passwords. It may have masks. Raise `RequestError`."""
+def parse_acl(entries: list[AclEntryRequest]) -> list[AclEntry]:
+    """Validate a requested ACL and hash its passwords, or raise `RequestError`. Masked digests are kept."""
     try:
         return [
-            acl.written(one.scheme, one.id, one.perms, one.user, one.password, place)
-            for place, one in enumerate(entries, 1)
+            acl.written(entry.scheme, entry.id, entry.perms, entry.user, entry.password, position)
+            for position, entry in enumerate(entries, 1)
         ]
-    except acl.BadAcl as bad:
-        raise RequestError(errors.make_problem("bad-acl", str(bad), "Nothing was changed.")) from None
+    except acl.BadAcl as error:
+        raise RequestError(errors.make_problem("bad-acl", str(error), "Nothing was changed.")) from None
 
 
-def _readable(found: list[AclEntry] | None) -> list[AclEntry]:
-    if found is None:
-        text = "Zooscope cannot read this ACL, which grants it neither 'read' nor 'admin'."
-        raise RequestError(errors.make_problem("acl-denied", text, "Ask the znode's owner to grant it."))
-    return found
+def _require_readable_acl(acl_entries: list[AclEntry] | None) -> list[AclEntry]:
+    if acl_entries is None:
+        message = "Zooscope cannot read this ACL, which grants it neither 'read' nor 'admin'."
+        raise RequestError(errors.make_problem("acl-denied", message, "Ask the znode's owner to grant it."))
+    return acl_entries
 
 
-def _plain(entries: list[AclEntry]) -> list[dict[str, Any]]:
+def _serialize_acl(entries: list[AclEntry]) -> list[dict[str, Any]]:
     return [{"scheme": ace.scheme, "id": ace.id, "perms": ace.perms} for ace in entries]
 
 
@@ -224,182 +227,182 @@ def _plain(entries: list[AclEntry]) -> list[dict[str, Any]]:
 
 class Children(Schema):
     path: str
+    # The names, sorted by code points.
     children: list[str]
-    """The names, sorted by code points."""
+    # Send this as `after` to get more names; '' at the end.
     next: str
-    """Send this as ``after`` to get more names; '' at the end."""
+    # The number of children that Zooscope cannot list. They can still be read by path.
     unlisted: int
-    """The number of children that Zooscope may not list. Each of them can still be read by its path."""
     zxid: str
 
 
 @router.get("/children", response=Children, summary="List a znode's children")
-async def children(
+async def list_children(
     request: HttpRequest,
     path: ZnodePath,
     after: Annotated[str, Query(max_length=4_096)] = "",
-    limit: Annotated[int, Field(ge=1, le=MOST_CHILDREN)] = 1_000,
+    limit: Annotated[int, Field(ge=1, le=MAX_CHILDREN_PER_PAGE)] = 1_000,
 ) -> HttpResponse:
-    sound(path)
+    validate_path(path)
     parameters = {"path": path, "after": after, "limit": limit}
-    named = msgspec.convert(await ask(request, "subtree.names", parameters), ChildNames)
-    if not named.exists:
+    listing = msgspec.convert(await query_bridge(request, "subtree.names", parameters), ChildNames)
+    if not listing.exists:
         raise RequestError(
             errors.make_problem("no-znode", "There is no znode at this path.", "It may have been deleted.")
         )
     return JsonResponse(
         {
             "path": path,
-            "children": named.names,
-            "next": named.next,
-            "unlisted": named.unlisted,
-            "zxid": named.zxid,
+            "children": listing.names,
+            "next": listing.next,
+            "unlisted": listing.unlisted,
+            "zxid": listing.zxid,
         }
     )
 
 
-@router.get("/data", summary="Download a znode's data", openapi_extra=file_of("application/octet-stream"))
-async def data(request: HttpRequest, path: ZnodePath) -> HttpResponse:
-    found = await readable(request, path)
-    assert found.stat is not None
-    if found.locked:
-        text = "The ACL of this znode does not grant Zooscope the 'read' permission."
-        raise RequestError(errors.make_problem("acl-denied", text, "Ask the znode's owner to grant it."))
+@router.get("/data", summary="Download a znode's data", openapi_extra=file_response("application/octet-stream"))
+async def download_data(request: HttpRequest, path: ZnodePath) -> HttpResponse:
+    znode = await read_unredacted_znode(request, path)
+    assert znode.stat is not None
+    if znode.locked:
+        message = "The ACL of this znode does not grant Zooscope the 'read' permission."
+        raise RequestError(errors.make_problem("acl-denied", message, "Ask the znode's owner to grant it."))
     return HttpResponse(
-        found.data,
+        znode.data,
         content_type="application/octet-stream",
         headers={
-            "Content-Disposition": f'attachment; filename="znode-{found.stat.mzxid}.bin"',
+            "Content-Disposition": f'attachment; filename="znode-{znode.stat.mzxid}.bin"',
             "Content-Security-Policy": "sandbox; default-src 'none'",
         },
     )
 
 
-# How a znode is read: as the ensemble has it now
+# Reading a znode from the ensemble
 
 
-def sound(path: str, *, new: bool = False) -> str:
-    """``path``, if it is valid and, for a new znode, not too long. Raise `RequestError` for others."""
+def validate_path(path: str, *, new: bool = False) -> str:
+    """Return ``path``, or raise `RequestError` if it is invalid or, for a ``new`` znode, too long."""
     try:
         (check_new_path if new else check_path)(path)
-    except InvalidTopicError as bad:
-        hint = bad.problem.hint or "A path looks like /a/b."
-        raise RequestError(errors.make_problem("bad-path", bad.problem.message, hint)) from None
+    except InvalidTopicError as error:
+        hint = error.problem.hint or "A path looks like /a/b."
+        raise RequestError(errors.make_problem("bad-path", error.problem.message, hint)) from None
     return path
 
 
-async def whole(request: HttpRequest, path: str) -> ZnodeContents:
-    """The znode, read after a sync. Raise `RequestError`."""
-    sound(path)
+async def read_znode(request: HttpRequest, path: str) -> ZnodeContents:
+    """Read a znode after a sync, or raise `RequestError`."""
+    validate_path(path)
     try:
-        return await read_as(actions.hub(request), path, request.auth.get_username())
-    except CallFailed as failed:
-        raise RequestError(failed.problem) from None
+        return await read_znode_from_hub(actions.get_hub(request), path, request.auth.get_username())
+    except CallFailed as error:
+        raise RequestError(error.problem) from None
 
 
-async def existing(request: HttpRequest, path: str) -> ZnodeContents:
-    """The znode, read after a sync. Raise `RequestError` if it does not exist."""
-    found = await whole(request, path)
-    if not found.exists:
+async def read_existing_znode(request: HttpRequest, path: str) -> ZnodeContents:
+    """Read a znode, and raise `RequestError` if it does not exist."""
+    znode = await read_znode(request, path)
+    if not znode.exists:
         raise RequestError(
             errors.make_problem("no-znode", "There is no znode at this path.", "It may have been deleted.")
         )
-    return found
+    return znode
 
 
-async def readable(request: HttpRequest, path: str) -> ZnodeContents:
-    """An existing znode with its data. Raise `RequestError` if the person may not see these."""
-    found = await existing(request, path)
-    if found.redacted:
-        words = "The data of this znode is redacted on this cluster."
+async def read_unredacted_znode(request: HttpRequest, path: str) -> ZnodeContents:
+    """Read a znode, and raise `RequestError` if it does not exist or its data is redacted."""
+    znode = await read_existing_znode(request, path)
+    if znode.redacted:
+        message = "The data of this znode is redacted on this cluster."
         hint = "Another cluster entry for the same ensemble may expose it. See docs/operations/visibility.md."
-        raise RequestError(errors.make_problem("not-permitted", words, hint))
-    return found
+        raise RequestError(errors.make_problem("not-permitted", message, hint))
+    return znode
 
 
-async def read_as(hub: Any, path: str, who: str) -> ZnodeContents:
-    """The same for ``who``, whose permission was checked. Raise `CallFailed`."""
+async def read_znode_from_hub(hub: Any, path: str, username: str) -> ZnodeContents:
+    """Read a znode for a user whose permission has been checked. Raise `CallFailed` if the call fails."""
     try:
-        return msgspec.convert(await hub.call("znode.read", {"path": path}, who), ZnodeContents)
-    except CallFailed as failed:
-        if failed.problem.code != "unknown":
+        return msgspec.convert(await hub.call("znode.read", {"path": path}, username), ZnodeContents)
+    except CallFailed as error:
+        if error.problem.code != "unknown":
             raise
-        words = "Cannot read the znode because the cluster is unreachable."
-        raise CallFailed(errors.make_problem("bridge-unavailable", words, "Try again in a few seconds.")) from None
+        message = "Cannot read the znode because the cluster is unreachable."
+        raise CallFailed(errors.make_problem("bridge-unavailable", message, "Try again in a few seconds.")) from None
 
 
-# How it is changed: marked before, called once, and looked for where the result was lost
+# Modifying a znode
 
-MARKING = 3.0
-"""Seconds to read the state before a change."""
+MARK_TIMEOUT_SECONDS = 3.0
 
 
 @dataclass
-class Change(Command):
-    """``parameters`` are those of the call, with data in base64. ``seen``: transactions from the Stat that the person
-    saw; an empty one means any.
+class ZnodeChange(Command):
+    """A write to one znode.
 
-    ZooKeeper compares only versions. Another znode can have the same version, and -1 always means any version. So the
-    transactions are checked just before the call.
+    The znode's state is first saved in ``mark``, so that the outcome can be determined if the result is lost.
+
+    ZooKeeper compares only versions, but a re-created znode can have the same version, and -1 matches any. Therefore
+    ``expected_zxids`` (the czxid and mzxid that the user saw; empty matches any) are also checked just before the call.
     """
 
     mark: dict[str, Any] = field(default_factory=dict)
-    seen: dict[str, str] = field(default_factory=dict)
+    expected_zxids: dict[str, str] = field(default_factory=dict)
 
     @property
-    def recorded(self) -> dict[str, Any]:
-        shown = self.parameters | {name: zxid for name, zxid in self.seen.items() if zxid}
-        if "data" in shown:
-            data = base64.b64decode(shown["data"])
-            shown["data"] = {"length": len(data), "sha256": hashlib.sha256(data).hexdigest()}
-        if "acl" in shown:
-            shown["acl"] = [_masked(entry) for entry in shown["acl"]]
-        return shown
+    def audit_parameters(self) -> dict[str, Any]:
+        parameters = self.parameters | {name: zxid for name, zxid in self.expected_zxids.items() if zxid}
+        if "data" in parameters:
+            data = base64.b64decode(parameters["data"])
+            parameters["data"] = {"length": len(data), "sha256": hashlib.sha256(data).hexdigest()}
+        if "acl" in parameters:
+            parameters["acl"] = [_mask_entry(entry) for entry in parameters["acl"]]
+        return parameters
 
-    async def do(self, hub: Any, who: str) -> dict[str, Any]:
-        look = {"path": self.parameters["path"], "sequential": self.parameters.get("sequential", False)}
+    async def execute(self, hub: Any, username: str) -> dict[str, Any]:
+        mark_request = {"path": self.parameters["path"], "sequential": self.parameters.get("sequential", False)}
         try:
-            async with asyncio.timeout(MARKING):
-                self.mark = await hub.call("znode.mark", look, who)
+            async with asyncio.timeout(MARK_TIMEOUT_SECONDS):
+                self.mark = await hub.call("znode.mark", mark_request, username)
         except TimeoutError:
-            raise CallFailed(NO_ANSWER) from None
-        except CallFailed as failed:
-            raise CallFailed(NO_ANSWER if failed.problem.code == "unknown" else failed.problem) from None
-        there = self.mark.get("stat") or {}
-        for name, zxid in self.seen.items():
-            if zxid and name in there and int(there[name], 16) != int(zxid, 16):
-                raise CallFailed(CHANGED[name])
-        return await super().do(hub, who)
+            raise CallFailed(CLUSTER_UNREACHABLE) from None
+        except CallFailed as error:
+            raise CallFailed(CLUSTER_UNREACHABLE if error.problem.code == "unknown" else error.problem) from None
+        current_stat = self.mark.get("stat") or {}
+        for name, zxid in self.expected_zxids.items():
+            if zxid and name in current_stat and int(current_stat[name], 16) != int(zxid, 16):
+                raise CallFailed(CONFLICT_PROBLEMS[name])
+        return await super().execute(hub, username)
 
-    async def beside(self, hub: Any, problem: Problem, row: int) -> dict[str, Any]:
+    async def get_error_details(self, hub: Any, problem: Problem, audit_id: int) -> dict[str, Any]:
         if problem.code == "unknown":
-            return {"audit_id": row}
+            return {"audit_id": audit_id}
         if problem.code == "wrong-version" and self.method == "znode.set":
-            return {"now": await self._now(hub)}
+            return {"now": await self._read_current_state(hub)}
         return {}
 
-    def lost(self, hub: Any, row: AuditEntry) -> None:
-        actions.find_verdict(hub, row, {"method": self.method, "params": self.parameters, "mark": self.mark})
+    def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
+        actions.resolve_in_background(hub, entry, {"method": self.method, "params": self.parameters, "mark": self.mark})
 
-    async def _now(self, hub: Any) -> dict[str, Any]:
-        """What the person did not see when they changed it."""
-        found = await read_as(hub, self.target, "")
-        if found.stat is None:
+    async def _read_current_state(self, hub: Any) -> dict[str, Any]:
+        """Return the current version and data, so that the client can resolve a conflict."""
+        znode = await read_znode_from_hub(hub, self.target, "")
+        if znode.stat is None:
             return {}
-        data = {} if found.locked or found.redacted else {"data": base64.b64encode(found.data).decode()}
+        data = {} if znode.locked or znode.redacted else {"data": base64.b64encode(znode.data).decode()}
         return {
-            "version": found.stat.version,
-            "mzxid": found.stat.mzxid,
-            "length": found.stat.data_length,
+            "version": znode.stat.version,
+            "mzxid": znode.stat.mzxid,
+            "length": znode.stat.data_length,
             **data,
         }
 
 
-def _masked(entry: dict[str, Any]) -> dict[str, Any]:
+def _mask_entry(entry: dict[str, Any]) -> dict[str, Any]:
     return {**entry, "id": acl.masked(AclEntry(**entry)).id}
 
 
-CHANGED = {
+CONFLICT_PROBLEMS = {
     "czxid": errors.make_problem(
         "wrong-version",
         "The znode was deleted and re-created after you loaded it. Nothing was changed.",
@@ -411,6 +414,6 @@ CHANGED = {
         "Check the current data, then try again.",
     ),
 }
-NO_ANSWER = errors.make_problem(
+CLUSTER_UNREACHABLE = errors.make_problem(
     "bridge-unavailable", "The cluster is unreachable. Nothing was changed.", "Try again in a few seconds."
 )

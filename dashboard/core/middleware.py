@@ -22,7 +22,7 @@ from django.utils.deprecation import MiddlewareMixin
 from dashboard.accounts import open_sockets, sso
 from dashboard.core import errors
 from dashboard.core.csrf import SIGN_IN_PATHS, CsrfMiddleware
-from dashboard.pages.health import ADDRESSES
+from dashboard.pages.health import HEALTH_VIEWS
 
 logger = logging.getLogger(__name__)
 
@@ -94,7 +94,7 @@ def health(get_response: Next) -> Next:
     listed."""
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:
-        return await ADDRESSES.get(request.path_info, get_response)(request)
+        return await HEALTH_VIEWS.get(request.path_info, get_response)(request)
 
     return middleware
 

@@ -1,6 +1,9 @@
-"""Jobs: long work on subtrees. Each has a row in the database and a task in this process, and the bridge carries out
-its steps.
+"""Background jobs on subtrees: recursive delete, copy, move, import, restore, ACL change and diff.
 
-A job reads pages and sends steps, each once. It can be cancelled between steps. If the result of a step is lost, the
-job ends as 'unknown', after a look at the current state.
+A job is a database row (`store`) and a task in the web process (`runner`). It reads pages of znodes and sends batches
+of operations through the bridge (`context`). Each batch is sent once, and a job can be canceled between batches. If the
+result of a batch is lost, the job ends as "unknown" and reports the current state.
+
+The jobs are in `delete`, `transfer`, `move`, `acls` and `compare`. Their inputs are in `sources`, with file formats in
+`export_format` and `other_formats`.
 """

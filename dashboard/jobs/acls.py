@@ -1,4 +1,4 @@
-"""Changes the ACLs of a whole subtree, leaves first, so that a parent does not lock anybody out too early."""
+"""Change ACLs recursively, leaves first, so that a parent's new ACL cannot block access to its descendants."""
 
 from __future__ import annotations
 
@@ -6,127 +6,162 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Literal
 
-from dashboard.jobs.context import JobContext, Lost, Outcome, Report, Stopped, number, took_effect, znodes
-from dashboard.jobs.subtree import at, same_acl
+from dashboard.jobs.context import (
+    JobContext,
+    JobFailedError,
+    Outcome,
+    Report,
+    ResultLostError,
+    format_count,
+    format_znodes,
+    get_applied_indexes,
+)
+from dashboard.jobs.subtree import is_same_acl, join_path
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import AclEntry, Operation
 
-STEP = 500
-LETTERS = "cdrwa"
+BATCH_SIZE = 500
+PERMISSION_LETTERS = "cdrwa"
 
 Mode = Literal["replace", "add", "remove"]
-Held = Literal["surely", "perhaps", "nobody"]
+AdminAccess = Literal["granted", "uncertain", "denied"]
 
 
 class AclChange:
-    """Each ACL is changed only if it still has the version that was read. If one cannot be changed, this is reported,
-    and the others continue.
+    """Replace, add or remove ACL entries throughout a subtree.
 
-    If nobody could change an ACL again after entries were removed, ``force`` is needed. If a whole new ACL has this
-    effect, it is only reported.
+    Each ACL is written only if it still has the version that was read. A failure is reported and does not stop the job.
+
+    Removing the last ADMIN entry of an ACL requires ``force``. Replacing an ACL with one that has no ADMIN entry only
+    produces a warning.
     """
 
     def __init__(
-        self, context: JobContext, top: str, acl: Sequence[AclEntry], mode: Mode, *, force: bool = False
+        self, context: JobContext, root: str, acl: Sequence[AclEntry], mode: Mode, *, force: bool = False
     ) -> None:
-        self._context, self._top, self._acl, self._mode, self._force = context, top, acl, mode, force
-        self._shut: Counter[Held] = Counter()
-        self._changed = self._seen = self._unlisted = 0
+        self._context = context
+        self._root = root
+        self._acl = acl
+        self._mode = mode
+        self._force = force
+        self._admin_access_counts: Counter[AdminAccess] = Counter()
+        self._changed_count = 0
+        self._visited_count = 0
+        self._unlisted_count = 0
         self._report = Report()
-        self._first: Problem | None = None
+        self._first_problem: Problem | None = None
 
     async def run(self) -> Outcome:
-        counted = await self._context.asking.count(self._top)
-        if not counted.exists:
-            raise Stopped(Problem("no-znode", f"{self._top} does not exist.", "It may have been deleted."))
-        self._context.total, self._unlisted = counted.znodes, counted.unlisted
-        async for items, _ in self._context.asking.pages(self._top, data=False, up=True, in_place=True):
-            due: list[Operation] = []
+        subtree_count = await self._context.client.count(self._root)
+        if not subtree_count.exists:
+            raise JobFailedError(Problem("no-znode", f"{self._root} does not exist.", "It may have been deleted."))
+        self._context.total = subtree_count.znodes
+        self._unlisted_count = subtree_count.unlisted
+        async for items, _ in self._context.client.iterate_pages(
+            self._root, data=False, leaves_first=True, in_place=True
+        ):
+            operations: list[Operation] = []
             for item in items:
-                self._seen += 1
+                self._visited_count += 1
                 if item.acl is None:
-                    words = f"Zooscope cannot read the ACL of {at(self._top, item.path)}."
-                    self._refuse(item.path, Problem("acl-denied", words))
+                    message = f"Zooscope cannot read the ACL of {join_path(self._root, item.path)}."
+                    self._record_failure(item.path, Problem("acl-denied", message))
                     continue
-                wanted = changed(item.acl, self._acl, self._mode)
-                if not wanted:
-                    words = f"The ACL of {at(self._top, item.path)} would be empty, which locks out all clients."
-                    self._refuse(item.path, Problem("bad-acl", words, "Keep at least one entry."))
-                elif same_acl(item.acl, wanted):
-                    self._report.add("same", item.path, shown=False)
-                elif self._mode == "remove" and not self._force and held(wanted) == "nobody" != held(item.acl):
-                    words = (
-                        f"The ACL of {at(self._top, item.path)} would have no ADMIN entry, so it could not be "
+                new_acl = compute_acl(item.acl, self._acl, self._mode)
+                if not new_acl:
+                    message = (
+                        f"The ACL of {join_path(self._root, item.path)} would be empty, which locks out all clients."
+                    )
+                    self._record_failure(item.path, Problem("bad-acl", message, "Keep at least one entry."))
+                elif is_same_acl(item.acl, new_acl):
+                    self._report.add("same", item.path, listed=False)
+                elif (
+                    self._mode == "remove"
+                    and not self._force
+                    and get_admin_access(new_acl) == "denied"
+                    and get_admin_access(item.acl) != "denied"
+                ):
+                    message = (
+                        f"The ACL of {join_path(self._root, item.path)} would have no ADMIN entry, so it could not be "
                         "changed again."
                     )
-                    self._refuse(
+                    self._record_failure(
                         item.path,
-                        Problem("bad-acl", words, "Grant 'a' to at least one identity, or send \"force\": true."),
+                        Problem("bad-acl", message, "Grant 'a' to at least one identity, or send \"force\": true."),
                     )
                 else:
-                    due.append(Operation("acl", at(self._top, item.path), acl=list(wanted), version=item.aversion))
-            for begin in range(0, len(due), STEP):
-                self._context.go_on()
-                await self._step(due[begin : begin + STEP])
-            self._context.done, self._context.words = self._seen, self.told()
-        report = self._report.plain("changed", "same", "refused")
-        if self._first is not None:
-            words = f"{self.told()}; {number(self._report.counts['refused'])} could not be changed.{self._warned()}"
-            return Outcome("failed", words, self._first, report)
-        words = f"{self.told()}; {number(self._report.counts['same'])} already matched.{self._warned()}"
-        return Outcome("done", words, report=report)
+                    operations.append(
+                        Operation("acl", join_path(self._root, item.path), acl=list(new_acl), version=item.aversion)
+                    )
+            for start in range(0, len(operations), BATCH_SIZE):
+                self._context.raise_if_cancelled()
+                await self._apply_batch(operations[start : start + BATCH_SIZE])
+            self._context.done = self._visited_count
+            self._context.message = self.format_progress()
+        report = self._report.serialize("changed", "same", "refused")
+        if self._first_problem is not None:
+            message = f"{self.format_progress()}; {format_count(self._report.counts['refused'])} could not be changed.{self._format_warnings()}"
+            return Outcome("failed", message, self._first_problem, report)
+        message = f"{self.format_progress()}; {format_count(self._report.counts['same'])} already matched.{self._format_warnings()}"
+        return Outcome("done", message, report=report)
 
-    def told(self) -> str:
-        return f"Changed the ACL of {number(self._changed)} of {znodes(self._context.total or 0)}"
+    def format_progress(self) -> str:
+        return f"Changed the ACL of {format_count(self._changed_count)} of {format_znodes(self._context.total or 0)}"
 
-    async def look(self) -> str:
+    async def describe_current_state(self) -> str:
         return "Run the job again to resume."
 
     def close(self) -> None:
         pass
 
-    async def _step(self, ops: Sequence[Operation]) -> None:
-        applied = await self._context.step(ops)
-        self._changed += applied.done
-        self._report.counts["changed"] += applied.done
-        self._shut.update(held(ops[place].acl) for place in took_effect(applied, len(ops)))
-        for failed in applied.failed:
-            if failed.problem.code != "no-znode":
-                self._refuse(ops[failed.at].path, failed.problem)
-        if applied.lost:
-            raise Lost(applied.lost)
+    async def _apply_batch(self, operations: Sequence[Operation]) -> None:
+        result = await self._context.apply_batch(operations)
+        self._changed_count += result.done
+        self._report.counts["changed"] += result.done
+        self._admin_access_counts.update(
+            get_admin_access(operations[index].acl) for index in get_applied_indexes(result, len(operations))
+        )
+        for failure in result.failed:
+            if failure.problem.code != "no-znode":
+                self._record_failure(operations[failure.at].path, failure.problem)
+        if result.lost:
+            raise ResultLostError(result.lost)
 
-    def _warned(self) -> str:
-        """Whom the changed ACLs lock out, and what was not reached."""
-        nobody, perhaps = self._shut["nobody"], self._shut["perhaps"]
-        words = f" Skipped {znodes(self._unlisted)} that Zooscope cannot list." if self._unlisted else ""
-        words += f" Only the ZooKeeper superuser can now change the ACL of {number(nobody)} of them." if nobody else ""
-        if perhaps:
-            words += (
-                f" Zooscope can change the ACL of {number(perhaps)} of them again only if a new entry matches "
+    def _format_warnings(self) -> str:
+        """Describe the znodes that were skipped, and those whose ACL Zooscope may be unable to change again."""
+        locked_out = self._admin_access_counts["denied"]
+        uncertain = self._admin_access_counts["uncertain"]
+        message = (
+            f" Skipped {format_znodes(self._unlisted_count)} that Zooscope cannot list." if self._unlisted_count else ""
+        )
+        if locked_out:
+            message += f" Only the ZooKeeper superuser can now change the ACL of {format_count(locked_out)} of them."
+        if uncertain:
+            message += (
+                f" Zooscope can change the ACL of {format_count(uncertain)} of them again only if a new entry matches "
                 "its identity."
             )
-        return words
+        return message
 
-    def _refuse(self, path: str, problem: Problem) -> None:
-        self._first = self._first or problem
+    def _record_failure(self, path: str, problem: Problem) -> None:
+        self._first_problem = self._first_problem or problem
         self._report.add("refused", path, [problem.code])
 
 
-def held(acl: Sequence[AclEntry]) -> Held:
-    """Whether the bridge can change such an ACL again."""
-    holders = [ace.scheme for ace in acl if "a" in ace.perms]
-    if "world" in holders or "auth" in holders:
-        return "surely"
-    return "perhaps" if holders else "nobody"
+def get_admin_access(acl: Sequence[AclEntry]) -> AdminAccess:
+    """Return whether the bridge could change this ACL again."""
+    admin_schemes = [ace.scheme for ace in acl if "a" in ace.perms]
+    if "world" in admin_schemes or "auth" in admin_schemes:
+        return "granted"
+    return "uncertain" if admin_schemes else "denied"
 
 
-def changed(present: Sequence[AclEntry], acl: Sequence[AclEntry], mode: Mode) -> list[AclEntry]:
-    """The new ACL. Entries with the same scheme and id are combined, and letters are added or removed one by one."""
+def compute_acl(current: Sequence[AclEntry], acl: Sequence[AclEntry], mode: Mode) -> list[AclEntry]:
+    """Compute the new ACL, merging entries with the same scheme and ID and adding or removing single permissions."""
     if mode == "replace":
         return list(acl)
-    perms = {(ace.scheme, ace.id): set[str]() for ace in [*present, *(acl if mode == "add" else [])]}
-    for ace in present:
+    perms = {(ace.scheme, ace.id): set[str]() for ace in [*current, *(acl if mode == "add" else [])]}
+    for ace in current:
         perms[ace.scheme, ace.id] |= set(ace.perms)
     for ace in acl:
         if mode == "add":
@@ -134,7 +169,7 @@ def changed(present: Sequence[AclEntry], acl: Sequence[AclEntry], mode: Mode) ->
         elif (ace.scheme, ace.id) in perms:
             perms[ace.scheme, ace.id] -= set(ace.perms)
     return [
-        AclEntry(scheme, name, "".join(letter for letter in LETTERS if letter in letters))
+        AclEntry(scheme, name, "".join(letter for letter in PERMISSION_LETTERS if letter in letters))
         for (scheme, name), letters in perms.items()
         if letters
     ]

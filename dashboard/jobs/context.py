@@ -1,4 +1,4 @@
-"""What a job needs while it runs: the bridge, a place for its progress, and a way to cancel it."""
+"""Building blocks for jobs: the bridge client, progress and cancellation, batched writes, and reports."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any, Literal, Protocol, TypeVar
 import msgspec
 
 from dashboard.jobs import subtree
-from dashboard.jobs.subtree import Item, has_parent
+from dashboard.jobs.subtree import ZnodeItem, has_parent
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.base import Message, Problem, Request
 from zkbridge.protocol.editing import (
@@ -24,328 +24,362 @@ from zkbridge.protocol.editing import (
 )
 from zkbridge.protocol.history import DiffPage, PastSubtreePage, ReadDiff, ReadPastSubtree
 
-PATIENCE = 20.0
-"""Seconds for which a read is repeated while there is no connection. The election of a new leader takes some."""
+# Long enough for a leader election.
+READ_RETRY_TIMEOUT_SECONDS = 20.0
 
-PAUSE = 0.5
-_PASSING = frozenset({"not-live", "no-quorum", "bridge-unavailable", "unknown"})
-"""Problems of a read that may be over soon. (A read whose answer was lost did no harm.)"""
+READ_RETRY_DELAY_SECONDS = 0.5
+# Reads are retried after these errors. A lost response ("unknown") is harmless for a read.
+_TRANSIENT_CODES = frozenset({"not-live", "no-quorum", "bridge-unavailable", "unknown"})
 
 Value = TypeVar("Value", bound=Message)
 
 
 class Hub(Protocol):
-    """The hub for one person (`dashboard.api.actions.PersonsHub`)."""
+    """The part of `dashboard.api.actions.AuthorizedHub` that jobs use."""
 
-    async def call(self, method: str, params: dict[str, Any], by: str) -> dict[str, Any]: ...
-    async def exports(self, path: str) -> bool: ...
+    async def call(self, method: str, params: dict[str, Any], username: str) -> dict[str, Any]: ...
+    async def can_export(self, path: str) -> bool: ...
     @property
-    def unasked(self) -> Hub: ...
+    def unchecked(self) -> Hub: ...
 
 
-class Asking:
-    """What jobs ask of the bridge: reading waits for a better moment, changes are asked for once.
+class BridgeClient:
+    """Read and modify subtrees through the bridge on behalf of one user.
 
-    For one person, through this process' hub. Everything raises `CallFailed`.
+    Reads are retried after transient errors, and writes are never retried. All methods can raise `CallFailed`.
     """
 
-    def __init__(self, hub: Hub, who: str) -> None:
-        self._hub, self._who = hub, who
+    def __init__(self, hub: Hub, username: str) -> None:
+        self._hub = hub
+        self._username = username
 
     async def count(self, path: str) -> SubtreeCount:
         return await self._read("subtree.count", CountSubtree(path), SubtreeCount)
 
-    async def one(self, path: str, *, acl: bool = False) -> Item | None:
-        """A znode without its data; None if it does not exist. Its ACL is for a znode beside it or below it, so its
-        digests are not masked."""
-        asked = ReadSubtreePage(path, data=False, acl=acl, znodes=1)
-        entries = (await self._read("subtree.page", asked, SubtreePage)).entries
-        return subtree.of(entries[0], path) if entries and entries[0].path == path else None
+    async def get_znode(self, path: str, *, acl: bool = False) -> ZnodeItem | None:
+        """Return a znode without its data, or None if it does not exist.
 
-    async def pages(
-        self, path: str, *, data: bool = True, acl: bool = True, up: bool = False, in_place: bool = False
-    ) -> AsyncIterator[tuple[list[Item], SubtreePage]]:
-        """The pages of a subtree in order; nothing if it does not exist. For the root, ZooKeeper's own znodes are left
-        out.
-
-        Digests in ACLs are masked if the person may not export them, unless they stay ``in_place``.
+        Digests are not masked, because the ACL is used only to create a sibling or a child.
         """
-        page = await self._page(ReadSubtreePage(path, "", up, data, acl))
+        request = ReadSubtreePage(path, data=False, acl=acl, znodes=1)
+        entries = (await self._read("subtree.page", request, SubtreePage)).entries
+        return subtree.from_entry(entries[0], path) if entries and entries[0].path == path else None
+
+    async def iterate_pages(
+        self, path: str, *, data: bool = True, acl: bool = True, leaves_first: bool = False, in_place: bool = False
+    ) -> AsyncIterator[tuple[list[ZnodeItem], SubtreePage]]:
+        """Yield the pages of a subtree in order, excluding /zookeeper when ``path`` is the root.
+
+        Args:
+            in_place: The ACLs will be written back to the same znodes, so their digests are not masked even if the user
+                cannot export them.
+        """
+        page = await self._read_page(ReadSubtreePage(path, "", leaves_first, data, acl))
         while True:
-            # The next one is read while this one is worked on.
-            following = (
-                asyncio.create_task(self._page(ReadSubtreePage(path, page.next, up, data, acl))) if page.next else None
+            # Prefetch the next page while the caller processes this one.
+            next_page = (
+                asyncio.create_task(self._read_page(ReadSubtreePage(path, page.next, leaves_first, data, acl)))
+                if page.next
+                else None
             )
             try:
-                entries = [each for each in page.entries if path != "/" or not is_system(each.path)]
-                masks = acl and not in_place and not await self._hub.exports(path)
-                yield [subtree.of(entry, path, masks=masks) for entry in entries], page
-                if following is None:
+                entries = [entry for entry in page.entries if path != "/" or not is_system_path(entry.path)]
+                mask_digests = acl and not in_place and not await self._hub.can_export(path)
+                yield [subtree.from_entry(entry, path, mask_digests=mask_digests) for entry in entries], page
+                if next_page is None:
                     return
-                page = await following
+                page = await next_page
             finally:
-                if following is not None:
-                    following.cancel()
+                if next_page is not None:
+                    next_page.cancel()
 
-    async def items(self, path: str, *, acl: bool = True) -> AsyncIterator[Item]:
-        async for items, _ in self.pages(path, acl=acl):
-            for each in items:
-                yield each
+    async def iterate_items(self, path: str, *, acl: bool = True) -> AsyncIterator[ZnodeItem]:
+        async for items, _ in self.iterate_pages(path, acl=acl):
+            for item in items:
+                yield item
 
-    async def past(self, path: str, before: str) -> AsyncIterator[tuple[list[Item], PastSubtreePage]]:
-        """The pages of a subtree as it was just before a change; see `zkbridge.protocol.history.ReadPastSubtree`."""
-        last, after = None, ""
+    async def iterate_past_pages(
+        self, path: str, before: str
+    ) -> AsyncIterator[tuple[list[ZnodeItem], PastSubtreePage]]:
+        """Yield the pages of a subtree as it was just before a change. See `ReadPastSubtree`."""
+        last_path = None
+        after = ""
         while True:
             page = await self._read("history.subtree", ReadPastSubtree(path, before, after), PastSubtreePage)
-            found = list[Item]()
-            for item in (subtree.of(entry, path) for entry in page.entries if path != "/" or not is_system(entry.path)):
-                # Where the order of changes is not sure, a znode can seem to outlive its parent.
-                if last is None and not item.path or last is not None and has_parent(item.path, last):
-                    found.append(item)
-                    last = item.path
-            yield found, page
-            before, after = page.before, page.next
+            items = list[ZnodeItem]()
+            for item in (
+                subtree.from_entry(entry, path)
+                for entry in page.entries
+                if path != "/" or not is_system_path(entry.path)
+            ):
+                # When the order of changes is uncertain, a znode can appear to outlive its parent. Skip such orphans.
+                is_attached = not item.path if last_path is None else has_parent(item.path, last_path)
+                if is_attached:
+                    items.append(item)
+                    last_path = item.path
+            yield items, page
+            before = page.before
+            after = page.next
             if not after:
                 return
 
-    async def differences(
+    async def iterate_diff_pages(
         self, path: str, since: float, until: float
-    ) -> AsyncIterator[tuple[list[tuple[Item | None, Item | None]], DiffPage]]:
-        """The znodes of a subtree that were others at a second moment, page by page."""
+    ) -> AsyncIterator[tuple[list[tuple[ZnodeItem | None, ZnodeItem | None]], DiffPage]]:
+        """Yield pages of (before, after) pairs for the znodes that changed between two points in time."""
         after = ""
         while True:
-            asked = ReadDiff(path, since, until, after)
-            page = await self._read("history.differences", asked, DiffPage)
-            pairs = [pair for pair in page.pairs if path != "/" or not is_system(pair.path)]
+            request = ReadDiff(path, since, until, after)
+            page = await self._read("history.differences", request, DiffPage)
+            pairs = [pair for pair in page.pairs if path != "/" or not is_system_path(pair.path)]
             sides = [
-                (pair.then and subtree.of(pair.then, path), pair.now and subtree.of(pair.now, path)) for pair in pairs
+                (pair.then and subtree.from_entry(pair.then, path), pair.now and subtree.from_entry(pair.now, path))
+                for pair in pairs
             ]
             yield sides, page
             after = page.next
             if not after:
                 return
 
-    async def _page(self, asked: ReadSubtreePage) -> SubtreePage:
-        return await self._read("subtree.page", asked, SubtreePage)
+    async def _read_page(self, request: ReadSubtreePage) -> SubtreePage:
+        return await self._read("subtree.page", request, SubtreePage)
 
-    async def check(self, op: Operation) -> None:
-        """Raise `CallFailed` with the problem ``too-large`` if a server would refuse this operation. Nothing is
-        changed."""
+    async def check_size(self, op: Operation) -> None:
+        """Raise `CallFailed` with the code "too-large" if a server would reject this operation. Nothing is changed."""
         await self._read("subtree.check", ApplyBatch([op]), BatchResult)
 
-    async def apply(self, ops: Sequence[Operation], *, atomic: bool, closing: bool = False) -> BatchResult:
-        """Carry out one step, once. If the result is lost, the return value says this for the whole step. ``closing``:
-        the step sets ACLs of znodes that were open for a moment, so the permission is not checked again."""
-        asked, hub = ApplyBatch(list(ops), atomic), self._hub.unasked if closing else self._hub
+    async def apply(self, ops: Sequence[Operation], *, atomic: bool, is_cleanup: bool = False) -> BatchResult:
+        """Apply a batch once. If the response is lost, the result reports every operation as lost.
+
+        Args:
+            is_cleanup: The batch removes temporary ACL entries, so it runs even if the user has lost the permission.
+        """
+        request = ApplyBatch(list(ops), atomic)
+        hub = self._hub.unchecked if is_cleanup else self._hub
         try:
-            value = await hub.call("subtree.apply", _plain(asked), self._who)
-        except CallFailed as failed:
-            if failed.problem.code != "unknown":
+            value = await hub.call("subtree.apply", _serialize(request), self._username)
+        except CallFailed as error:
+            if error.problem.code != "unknown":
                 raise
             return BatchResult(0, lost=len(ops))
         return msgspec.convert(value, BatchResult)
 
-    async def _read(self, method: str, asked: Request, kind: type[Value]) -> Value:
-        give_up = asyncio.get_running_loop().time() + PATIENCE
+    async def _read(self, method: str, request: Request, result_type: type[Value]) -> Value:
+        deadline = asyncio.get_running_loop().time() + READ_RETRY_TIMEOUT_SECONDS
         while True:
             try:
-                return msgspec.convert(await self._hub.call(method, _plain(asked), self._who), kind)
-            except CallFailed as failed:
-                if failed.problem.code not in _PASSING or asyncio.get_running_loop().time() > give_up:
+                return msgspec.convert(await self._hub.call(method, _serialize(request), self._username), result_type)
+            except CallFailed as error:
+                if error.problem.code not in _TRANSIENT_CODES or asyncio.get_running_loop().time() > deadline:
                     raise
-            await asyncio.sleep(PAUSE)
+            await asyncio.sleep(READ_RETRY_DELAY_SECONDS)
 
 
-def is_system(path: str) -> bool:
+def is_system_path(path: str) -> bool:
     return path == "/zookeeper" or path.startswith("/zookeeper/")
 
 
-def _plain(asked: Request) -> dict[str, Any]:
-    plain: dict[str, Any] = msgspec.to_builtins(asked)
-    return plain
+def _serialize(request: Request) -> dict[str, Any]:
+    params: dict[str, Any] = msgspec.to_builtins(request)
+    return params
 
 
 class Outcome(msgspec.Struct, frozen=True):
-    """How a job ends.
-
-    ``words``: what was done, as far as it is known; ``problem``: why that is not all.
-    """
+    """The result of a job. ``message`` says what was done, and ``problem`` why the job did not complete."""
 
     state: Literal["done", "failed", "cancelled", "unknown"]
-    words: str
+    message: str
     problem: Problem | None = None
     report: dict[str, Any] = {}
 
 
-class Cancelled(Exception):
-    """Raised when somebody has cancelled the job."""
+class JobCancelledError(Exception):
+    """Raised inside a job after a user has canceled it."""
 
 
-class Stopped(Exception):
-    """Raised if the job cannot continue because of ``problem``. What it has done so far stays."""
+class JobFailedError(Exception):
+    """Raised if a job cannot continue because of ``problem``. Completed batches are not rolled back."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(problem.message)
         self.problem = problem
 
 
-class Lost(Exception):
-    """Raised if the result of a step with ``size`` operations is not known."""
+class ResultLostError(Exception):
+    """Raised if the result of a batch of ``size`` operations is unknown."""
 
     def __init__(self, size: int) -> None:
-        super().__init__(f"a step of {size}")
+        super().__init__(f"the result of {size} operations was lost")
         self.size = size
 
 
 class JobContext:
-    """``done``, ``total`` and ``words`` are shown as they are; ``cancelling`` is set from outside."""
+    """The state shared by a job and its runner.
 
-    def __init__(self, asking: Asking) -> None:
-        self.asking = asking
+    The job updates ``done``, ``total`` and ``message``, which are shown to the user. The runner sets ``cancelling``.
+    """
+
+    def __init__(self, client: BridgeClient) -> None:
+        self.client = client
         self.done = 0
         self.total: int | None = None
-        self.words = ""
+        self.message = ""
         self.cancelling = False
 
-    def go_on(self) -> None:
-        """Call before each step; raises `Cancelled` once that was asked for."""
+    def raise_if_cancelled(self) -> None:
+        """Raise `JobCancelledError` if cancellation was requested. Call this before each batch."""
         if self.cancelling:
-            raise Cancelled
+            raise JobCancelledError
 
-    async def step(self, ops: Sequence[Operation]) -> BatchResult:
-        """Have a step applied: in one transaction, or where that is refused and nothing was done, each by itself.
+    async def apply_batch(self, ops: Sequence[Operation]) -> BatchResult:
+        """Apply a batch in one transaction or, if that is rejected, one operation at a time.
 
-        ACLs are not changed in transactions.
+        ZooKeeper transactions cannot include ACL changes.
         """
         if not any(op.do == "acl" for op in ops):
-            applied = await self.asking.apply(ops, atomic=True)
-            if not applied.failed or len(ops) == 1:
-                return applied
-        return await self.asking.apply(ops, atomic=False)
+            result = await self.client.apply(ops, atomic=True)
+            if not result.failed or len(ops) == 1:
+                return result
+        return await self.client.apply(ops, atomic=False)
 
 
-MOST_OPS, MOST_BYTES = 500, 800_000
-"""Limits for one step, which the bridge sends as one transaction. They are below jute.maxbuffer."""
+# A batch is sent as one transaction, which must stay below jute.maxbuffer.
+MAX_BATCH_OPERATIONS = 500
+MAX_BATCH_BYTES = 800_000
 
 
-class Steps:
-    """Gathers operations into steps, has each applied once, and keeps count of what took effect.
+class BatchWriter:
+    """Collect operations into batches, apply each batch once, and count the completed znodes.
 
-    `add` as often as needed, then `finish`. Both raise `Lost`, and `Stopped` for the first refusal.
+    Call `add` for each znode and then `flush`. Both can raise `ResultLostError`, and `JobFailedError` for the first
+    rejected operation.
     """
 
     def __init__(self, context: JobContext) -> None:
+        # The number of znodes that have reached their final state.
         self.done = 0
-        """Znodes that are as they were to be."""
         self._context = context
         self._ops: list[Operation] = []
-        self._ends: list[bool] = []
-        self._acls: list[Operation] = []
-        self._acl_ends: list[bool] = []
-        self._weight = 0
+        self._completes_znode: list[bool] = []
+        self._acl_ops: list[Operation] = []
+        self._acl_completes_znode: list[bool] = []
+        self._batch_bytes = 0
 
-    async def add(self, *ops: Operation, ends: bool = True) -> None:
-        """The operations for one znode. After the last one the znode is finished, unless ``ends`` is false."""
-        weight = sum(map(weight_of, ops))
-        if len(self._ops) + len(self._acls) >= MOST_OPS or self._weight + weight > MOST_BYTES:
-            await self.finish()
-        self._weight += weight
+    async def add(self, *ops: Operation, completes_znode: bool = True) -> None:
+        """Queue the operations for one znode. Unless ``completes_znode`` is false, the last one counts it as done."""
+        size_bytes = sum(map(estimate_size, ops))
+        if (
+            len(self._ops) + len(self._acl_ops) >= MAX_BATCH_OPERATIONS
+            or self._batch_bytes + size_bytes > MAX_BATCH_BYTES
+        ):
+            await self.flush()
+        self._batch_bytes += size_bytes
         for op in ops:
-            kept, whether = (self._acls, self._acl_ends) if op.do == "acl" else (self._ops, self._ends)
-            kept.append(op)
-            whether.append(ends and op is ops[-1])
+            is_acl = op.do == "acl"
+            queue = self._acl_ops if is_acl else self._ops
+            flags = self._acl_completes_znode if is_acl else self._completes_znode
+            queue.append(op)
+            flags.append(completes_znode and op is ops[-1])
 
-    async def finish(self) -> None:
-        """Carry out the rest. ACLs come last, because they can lock out whoever sets them."""
+    async def flush(self) -> None:
+        """Apply the queued operations. ACL changes come last, because they can lock out Zooscope itself."""
         if self._ops:
-            self._context.go_on()
-            ops, ends, self._ops, self._ends = self._ops, self._ends, [], []
-            await self._step(ops, ends)
-        if self._acls:
-            self._context.go_on()
-            await self._step(self._acls, self._acl_ends)
-            self._acls, self._acl_ends = [], []  # not before: what was refused is still to be closed
-        self._weight = 0
+            self._context.raise_if_cancelled()
+            ops = self._ops
+            completes_znode = self._completes_znode
+            self._ops = []
+            self._completes_znode = []
+            await self._apply(ops, completes_znode)
+        if self._acl_ops:
+            self._context.raise_if_cancelled()
+            await self._apply(self._acl_ops, self._acl_completes_znode)
+            # Clear these only after success, so that `get_pending_cleanup` still returns them after a failure.
+            self._acl_ops = []
+            self._acl_completes_znode = []
+        self._batch_bytes = 0
 
-    def closing(self) -> list[Operation]:
-        """The ACLs of opened znodes that have not been set."""
-        return [op for op, ends in zip(self._acls, self._acl_ends, strict=True) if not ends]
+    def get_pending_cleanup(self) -> list[Operation]:
+        """Return the queued ACL changes that remove a temporary entry."""
+        return [
+            op
+            for op, completes_znode in zip(self._acl_ops, self._acl_completes_znode, strict=True)
+            if not completes_znode
+        ]
 
-    async def _step(self, ops: Sequence[Operation], ends: Sequence[bool]) -> None:
-        applied = await self._context.step(ops)
-        self.done += sum(ends[at] for at in took_effect(applied, len(ops)))
-        if applied.lost:
-            raise Lost(applied.lost)
-        if applied.failed:
-            raise Stopped(min(applied.failed, key=lambda failed: failed.at).problem)
+    async def _apply(self, ops: Sequence[Operation], completes_znode: Sequence[bool]) -> None:
+        result = await self._context.apply_batch(ops)
+        self.done += sum(completes_znode[index] for index in get_applied_indexes(result, len(ops)))
+        if result.lost:
+            raise ResultLostError(result.lost)
+        if result.failed:
+            raise JobFailedError(min(result.failed, key=lambda failure: failure.at).problem)
 
 
-def weight_of(op: Operation) -> int:
-    """The bytes of an operation in a request, or a few more."""
+def estimate_size(op: Operation) -> int:
+    """Return an upper estimate of an operation's size in a request, in bytes."""
     return 150 + len(op.path.encode()) + len(op.data or b"") + sum(30 + len(ace.id.encode()) for ace in op.acl)
 
 
-def took_effect(applied: BatchResult, size: int) -> list[int]:
-    """The numbers of the operations that were carried out. Those with a lost result are the last ones."""
-    failed = {each.at for each in applied.failed}
-    return [at for at in range(size) if at not in failed][: applied.done]
+def get_applied_indexes(result: BatchResult, size: int) -> list[int]:
+    """Return the indexes of the operations that were applied. Operations with a lost result are always last."""
+    failed_indexes = {failure.at for failure in result.failed}
+    return [index for index in range(size) if index not in failed_indexes][: result.done]
 
 
-MOST = 1_000
-"""Differences that are listed."""
+MAX_LISTED_DIFFERENCES = 1_000
 
-MOST_CHARACTERS = 1_000_000
-"""Characters in the paths of all listed differences."""
+MAX_LISTED_PATH_CHARACTERS = 1_000_000
 
 
 class Report:
-    """What a job found different: counts of all, and the first differences by path."""
+    """Count znodes by status, and list the first differences."""
 
     def __init__(self) -> None:
         self.counts: Counter[str] = Counter()
         self._differences: list[dict[str, Any]] = []
-        self._characters = 0
-        self._more = False
+        self._path_characters = 0
+        self._is_truncated = False
 
     @property
     def total(self) -> int:
-        """The number of znodes that were looked at."""
+        """The number of znodes examined."""
         return self.counts.total()
 
-    def add(self, what: str, path: str, differs: Sequence[str] = (), *, shown: bool = True) -> None:
-        """``path`` is relative. If it is not ``shown``, it is only counted."""
-        self.counts[what] += 1
-        if not shown:
+    def add(self, status: str, path: str, differs: Sequence[str] = (), *, listed: bool = True) -> None:
+        """Count a znode and, if ``listed``, add its relative ``path`` to the differences."""
+        self.counts[status] += 1
+        if not listed:
             return
-        self._characters += len(path)
-        self._more = len(self._differences) == MOST or self._characters > MOST_CHARACTERS
-        if not self._more:
-            entry: dict[str, Any] = {"path": path, "status": what}
+        self._path_characters += len(path)
+        self._is_truncated = (
+            len(self._differences) == MAX_LISTED_DIFFERENCES or self._path_characters > MAX_LISTED_PATH_CHARACTERS
+        )
+        if not self._is_truncated:
+            entry: dict[str, Any] = {"path": path, "status": status}
             if differs:
                 entry["differs"] = list(differs)
             self._differences.append(entry)
 
-    def plain(self, *kinds: str) -> dict[str, Any]:
-        """For JSON. Each of ``kinds`` has a count, even if it is 0."""
-        counts = {kind: self.counts[kind] for kind in kinds} | dict(self.counts)
-        return {"counts": counts, "differences": self._differences, "truncated": self._more}
+    def serialize(self, *statuses: str) -> dict[str, Any]:
+        """Serialize the report. Each of ``statuses`` gets a count, even if it is 0."""
+        counts = {status: self.counts[status] for status in statuses} | dict(self.counts)
+        return {"counts": counts, "differences": self._differences, "truncated": self._is_truncated}
 
 
-def number(count: int) -> str:
+def format_count(count: int) -> str:
     return f"{count:,}"
 
 
-def znodes(count: int, one: str = "", more: str = "") -> str:
-    """'1 znode', '1,204 znodes'. With a verb in both forms: '1 znode is', '2 znodes are'."""
-    verb = one if count == 1 else more
+def format_znodes(count: int, singular: str = "", plural: str = "") -> str:
+    """Format "1 znode" or "1,204 znodes", optionally with a verb: "1 znode is", "2 znodes are"."""
+    verb = singular if count == 1 else plural
     return f"{count:,} znode{'' if count == 1 else 's'}{f' {verb}' if verb else ''}"
 
 
-def counted(count: int, one: str, more: str) -> str:
-    """'1 is', '2 are'."""
-    return f"{count:,} {one if count == 1 else more}"
+def format_with_verb(count: int, singular: str, plural: str) -> str:
+    """Format a count with a verb that agrees with it: "1 is", "2 are"."""
+    return f"{count:,} {singular if count == 1 else plural}"
 
 
-def no_acls(count: int, why: str) -> str:
-    """'The ACL of 1 znode cannot be copied, because password digests are hidden from Zooscope.'"""
-    return f"The ACL of {znodes(count)} cannot be copied, because {why}."
+def format_uncopyable_acls(count: int, reason: str) -> str:
+    return f"The ACL of {format_znodes(count)} cannot be copied, because {reason}."

@@ -1,136 +1,152 @@
-"""Deletes a subtree: leaves first, in transactions of some hundred znodes, and never more than a limit."""
+"""Delete a subtree recursively: leaves first, in batched transactions, and never more znodes than a limit."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
 
-from dashboard.jobs.context import JobContext, Lost, Outcome, Stopped, number, znodes
-from dashboard.jobs.subtree import Item, at
+from dashboard.jobs.context import JobContext, JobFailedError, Outcome, ResultLostError, format_count, format_znodes
+from dashboard.jobs.subtree import ZnodeItem, join_path
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import Operation, OperationFailure
 
-STEP = 500
-"""Znodes deleted in one transaction."""
+BATCH_SIZE = 500
 
-ROUNDS = 20
-"""How often znodes are deleted that were created meanwhile."""
+# Further passes delete the znodes that were created during the job.
+MAX_PASSES = 20
 
-IDLE = 3
-"""The job gives up after this many rounds that deleted nothing."""
+# The job fails after this many consecutive passes that delete nothing.
+MAX_IDLE_PASSES = 3
 
-PAUSE = 0.25
-"""Seconds between two rounds, so that the mirror sees new znodes."""
+# Gives the mirror time to see new znodes.
+PASS_DELAY_SECONDS = 0.25
 
 
 class Deletion:
-    """``removed`` is always exact."""
+    """A recursive delete. ``deleted_count`` includes only deletions that the ensemble has confirmed."""
 
-    def __init__(self, context: JobContext, top: str, cap: int) -> None:
-        self._context, self._top, self._cap = context, top, cap
-        self.removed = 0
-        self._counted = 0
-        self._denied: Problem | None = None
-        self._unlisted: Item | None = None
+    def __init__(self, context: JobContext, root: str, max_znodes: int) -> None:
+        self._context = context
+        self._root = root
+        self._max_znodes = max_znodes
+        self.deleted_count = 0
+        self._initial_count = 0
+        self._first_problem: Problem | None = None
+        self._unlistable_parent: ZnodeItem | None = None
 
     async def run(self) -> Outcome:
-        counted = await self._context.asking.count(self._top)
-        if not counted.exists:
-            raise Stopped(Problem("no-znode", f"{self._top} does not exist.", "Another client may have deleted it."))
-        if counted.znodes > self._cap:
-            raise Stopped(over(self._cap, f"The subtree now has {znodes(counted.znodes)}."))
-        if counted.unlisted:
-            raise Stopped(unlisted(self._top, counted.unlisted))
-        self._counted = self._context.total = counted.znodes
-        idle = 0
-        for _ in range(ROUNDS):
-            before = self.removed
-            if await self._round(closely=before > 0 or idle > 0):
-                return Outcome("done", self._all())
-            if self._denied is not None:
-                raise Stopped(self._denied)
-            idle = idle + 1 if self.removed == before else 0
-            if self._unlisted is not None:
-                raise Stopped(unlisted(at(self._top, self._unlisted.path), self._unlisted.unlisted))
-            if idle == IDLE:
+        subtree_count = await self._context.client.count(self._root)
+        if not subtree_count.exists:
+            raise JobFailedError(
+                Problem("no-znode", f"{self._root} does not exist.", "Another client may have deleted it.")
+            )
+        if subtree_count.znodes > self._max_znodes:
+            raise JobFailedError(
+                _limit_exceeded_problem(self._max_znodes, f"The subtree now has {format_znodes(subtree_count.znodes)}.")
+            )
+        if subtree_count.unlisted:
+            raise JobFailedError(_unlistable_problem(self._root, subtree_count.unlisted))
+        self._initial_count = self._context.total = subtree_count.znodes
+        idle_passes = 0
+        for _ in range(MAX_PASSES):
+            previous_count = self.deleted_count
+            if await self._run_pass(verify=previous_count > 0 or idle_passes > 0):
+                return Outcome("done", self._format_summary())
+            if self._first_problem is not None:
+                raise JobFailedError(self._first_problem)
+            idle_passes = idle_passes + 1 if self.deleted_count == previous_count else 0
+            if self._unlistable_parent is not None:
+                raise JobFailedError(
+                    _unlistable_problem(
+                        join_path(self._root, self._unlistable_parent.path), self._unlistable_parent.unlisted
+                    )
+                )
+            if idle_passes == MAX_IDLE_PASSES:
                 break
-            await asyncio.sleep(PAUSE)
-        raise Stopped(
+            await asyncio.sleep(PASS_DELAY_SECONDS)
+        raise JobFailedError(
             Problem(
                 "not-empty",
-                f"Znodes are being created under {self._top} as fast as they are deleted.",
+                f"Znodes are being created under {self._root} as fast as they are deleted.",
                 "Stop the client that creates them, then delete the rest.",
             )
         )
 
-    def told(self) -> str:
-        """'Removed 412 of 500 znodes'."""
-        return f"Deleted {number(self.removed)} of {znodes(max(self._counted, self.removed))}"
+    def format_progress(self) -> str:
+        return f"Deleted {format_count(self.deleted_count)} of {format_znodes(max(self._initial_count, self.deleted_count))}"
 
-    async def look(self) -> str:
-        counted = await self._context.asking.count(self._top)
-        return f"{self._top} now has {znodes(counted.znodes)}, including itself."
+    async def describe_current_state(self) -> str:
+        subtree_count = await self._context.client.count(self._root)
+        return f"{self._root} now has {format_znodes(subtree_count.znodes)}, including itself."
 
     def close(self) -> None:
         pass
 
-    def _all(self) -> str:
-        if self.removed == self._counted:
-            return f"Deleted all {znodes(self.removed)}."
-        if self.removed < self._counted:
-            return f"{self.told()}. The rest were already deleted."
-        more = number(self.removed - self._counted)
-        return f"Deleted {znodes(self.removed)}, including {more} created during the job."
+    def _format_summary(self) -> str:
+        if self.deleted_count == self._initial_count:
+            return f"Deleted all {format_znodes(self.deleted_count)}."
+        if self.deleted_count < self._initial_count:
+            return f"{self.format_progress()}. The rest were already deleted."
+        extra_count = format_count(self.deleted_count - self._initial_count)
+        return f"Deleted {format_znodes(self.deleted_count)}, including {extra_count} created during the job."
 
-    async def _round(self, *, closely: bool) -> bool:
-        """Remove what the mirror has; True once the top itself is gone.
+    async def _run_pass(self, *, verify: bool) -> bool:
+        """Delete the znodes that the mirror knows, and return whether the root is gone.
 
-        ``closely``: look at each znode first, for children that no event told of.
+        Args:
+            verify: Read each znode from the ensemble first, to find children that no watch event reported.
         """
-        seen = False
-        async for items, _ in self._context.asking.pages(self._top, data=False, acl=closely, up=True):
-            seen = seen or bool(items)
-            self._unlisted = next((item for item in items if item.unlisted), self._unlisted)
-            rest = items
-            while rest:
-                self._context.go_on()
-                room = self._cap - self.removed
-                if room <= 0:
-                    raise Stopped(over(self._cap, "More znodes were created during the job."))
-                part, rest = rest[: min(STEP, room)], rest[min(STEP, room) :]
-                if await self._remove(part):
+        found_any = False
+        async for items, _ in self._context.client.iterate_pages(self._root, data=False, acl=verify, leaves_first=True):
+            found_any = found_any or bool(items)
+            self._unlistable_parent = next((item for item in items if item.unlisted), self._unlistable_parent)
+            remaining = items
+            while remaining:
+                self._context.raise_if_cancelled()
+                allowance = self._max_znodes - self.deleted_count
+                if allowance <= 0:
+                    raise JobFailedError(
+                        _limit_exceeded_problem(self._max_znodes, "More znodes were created during the job.")
+                    )
+                batch_size = min(BATCH_SIZE, allowance)
+                batch = remaining[:batch_size]
+                remaining = remaining[batch_size:]
+                if await self._delete_batch(batch):
                     return True
-        return not seen
+        return not found_any
 
-    async def _remove(self, part: Sequence[Item]) -> bool:
-        applied = await self._context.step([Operation("delete", at(self._top, item.path)) for item in part])
-        self.removed += applied.done
-        self._context.done, self._context.words = self.removed, self.told()
-        if applied.lost:
-            raise Lost(applied.lost)
-        kept = {failed.at for failed in applied.failed}
-        for failed in applied.failed:
-            self._note(failed)
-        last = len(part) - 1
-        return not part[last].path and (last not in kept or self._gone(applied.failed, last))
+    async def _delete_batch(self, batch: Sequence[ZnodeItem]) -> bool:
+        result = await self._context.apply_batch(
+            [Operation("delete", join_path(self._root, item.path)) for item in batch]
+        )
+        self.deleted_count += result.done
+        self._context.done = self.deleted_count
+        self._context.message = self.format_progress()
+        if result.lost:
+            raise ResultLostError(result.lost)
+        failed_indexes = {failure.at for failure in result.failed}
+        for failure in result.failed:
+            self._record_failure(failure)
+        last = len(batch) - 1
+        return not batch[last].path and (last not in failed_indexes or self._was_already_deleted(result.failed, last))
 
-    def _note(self, failed: OperationFailure) -> None:
-        """Znodes that went meanwhile are as they should be, and of those with children the next round tells."""
-        if failed.problem.code not in ("no-znode", "not-empty") and self._denied is None:
-            self._denied = failed.problem
+    def _record_failure(self, failure: OperationFailure) -> None:
+        """Remember the first real error. Missing znodes are already gone, and the next pass handles new children."""
+        if failure.problem.code not in ("no-znode", "not-empty") and self._first_problem is None:
+            self._first_problem = failure.problem
 
-    def _gone(self, failed: Sequence[OperationFailure], last: int) -> bool:
-        return any(each.at == last and each.problem.code == "no-znode" for each in failed)
+    def _was_already_deleted(self, failures: Sequence[OperationFailure], index: int) -> bool:
+        return any(failure.at == index and failure.problem.code == "no-znode" for failure in failures)
 
 
-def over(cap: int, why: str) -> Problem:
+def _limit_exceeded_problem(max_znodes: int, reason: str) -> Problem:
     return Problem(
         "too-many",
-        f"{why} The limit for this request is {number(cap)}.",
+        f"{reason} The limit for this request is {format_count(max_znodes)}.",
         "Check the subtree again, and raise the limit.",
     )
 
 
-def unlisted(path: str, count: int) -> Problem:
-    text = f"Cannot delete {path}: Zooscope is not allowed to list {znodes(count)} under it."
-    return Problem("acl-denied", text, "Grant Zooscope read access, or use a client that has it.")
+def _unlistable_problem(path: str, count: int) -> Problem:
+    message = f"Cannot delete {path}: Zooscope is not allowed to list {format_znodes(count)} under it."
+    return Problem("acl-denied", message, "Grant Zooscope read access, or use a client that has it.")

@@ -9,34 +9,34 @@ from typing import Literal, TypeVar
 
 import msgspec
 
-from dashboard.jobs.subtree import Item, has_parent, place, secret
+from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests, has_parent, sort_key
 from zkbridge.protocol.editing import MAX_DATA_BYTES, AclEntry
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path
 from zkbridge.protocol.znodes import ZnodeKind
 
-FORMAT = 2
-KNOWN = (1, 2)
-"""Formats that can be read. The first had no null data, and no znodes of more than 1 MB."""
+FORMAT_VERSION = 2
+# Version 1 had no null data and no znodes larger than 1 MB.
+SUPPORTED_VERSIONS = (1, 2)
 
-MAX_LINE = 3 * MAX_DATA_BYTES
-"""Bytes of the longest line. Data need at most two bytes for one, besides path and ACL."""
+# Encoded data takes at most twice its size. The rest is for the path and the ACL.
+MAX_LINE_BYTES = 3 * MAX_DATA_BYTES
 
-MAX_ACL = 1_000_000
-"""Bytes of the longest ACL, which is the limit of a request to a server. In memory it needs many times as much."""
+# The size limit of a ZooKeeper request. A parsed ACL takes many times as much memory.
+MAX_ACL_BYTES = 1_000_000
 
 NO_ACL = msgspec.Raw(b"null")
 
-Kept = TypeVar("Kept")
+T = TypeVar("Kept")
 
-_CONTROL = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
-_END = re.compile(rb'\s*\{\s*"end"')
+_CONTROL_CHARACTERS = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
+_TRAILER_START = re.compile(rb'\s*\{\s*"end"')
 
 
-class BadExport(ValueError):
-    """Raised for an export that is not valid or not complete. The text says where and why. ``line`` counts from 1."""
+class InvalidExportError(ValueError):
+    """Raised for an invalid or truncated export file. ``line`` starts at 1."""
 
-    def __init__(self, line: int, text: str) -> None:
-        super().__init__(f"Line {line}: {text}")
+    def __init__(self, line: int, message: str) -> None:
+        super().__init__(f"Line {line}: {message}")
         self.line = line
 
 
@@ -45,29 +45,33 @@ class Header(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     zooscope: Literal["export"]
     format: int
+    # The root of the exported subtree.
     path: str
-    """Where the export comes from."""
     cluster: str = ""
+    # The time in UTC.
     at: str = ""
-    """The time in UTC."""
+    # The last known transaction before the first znode was read. The export can have later changes.
     zxid: str = ""
-    """The last known transaction before the first znode was read. The export can have later changes."""
+    # Whether the file includes ACLs. Znodes that are imported without one get the open ACL.
     acl: bool = False
-    """Whether znodes have their ACLs. Otherwise, those without one become open to everybody."""
+    # Whether znodes or data may be missing because they are hidden, redacted or unreadable.
     partial: bool = False
-    """Whether something may be missing: the configuration hides or redacts znodes, or Zooscope may not read some."""
 
 
-class Line(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
-    """A znode. If it has neither ``text`` nor ``base64``, its data are null. ``locked``: it could not be read.
-    ``unlisted``: how many of its children are missing, because they could not be listed."""
+class ZnodeLine(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
+    """One znode. Its data is null if it has neither ``text`` nor ``base64``.
+
+    Attributes:
+        locked: The znode could not be read.
+        unlisted: The number of children that are missing because they could not be listed.
+    """
 
     path: str
     kind: ZnodeKind = "persistent"
     ttl: int = 0
     owner: str = ""
+    # A list of `AclEntry`, or null.
     acl: msgspec.Raw = NO_ACL
-    """A list of `AclEntry`, or null."""
     text: str | None = None
     base64: bytes | None = None
     locked: bool = False
@@ -75,11 +79,14 @@ class Line(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_field
     sequence_counter: int = 0
 
 
-class End(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
-    """The last line, with the number of znodes and the digest of everything before it. ``omitted_count``: how many
-    could not be read and have no data, or could not be listed and are missing.
-    ``hidden_acls``: how many have an ACL with hidden
-    password digests, which cannot be restored."""
+class Trailer(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
+    """The last line.
+
+    Attributes:
+        sha256: The digest of all preceding lines.
+        omitted_count: The number of znodes that could not be read or listed.
+        hidden_acls: The number of ACLs with hidden password digests, which cannot be restored.
+    """
 
     end: Literal[True]
     znodes: int
@@ -88,166 +95,187 @@ class End(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields
     hidden_acls: int = 0
 
 
-_header, _line, _end = (msgspec.json.Decoder(kind) for kind in (Header, Line, End))
-_acl = msgspec.json.Decoder(list[AclEntry] | None)
+_header_decoder = msgspec.json.Decoder(Header)
+_line_decoder = msgspec.json.Decoder(ZnodeLine)
+_trailer_decoder = msgspec.json.Decoder(Trailer)
+_acl_decoder = msgspec.json.Decoder(list[AclEntry] | None)
 _encoder = msgspec.json.Encoder()
 
 
-class Writer:
-    """Call `begin`, `lines` as often as needed, and `end`. They return the bytes of an export. Raises `BadExport` if a
-    `Reader` would refuse the result, because a znode may have grown meanwhile."""
+class ExportWriter:
+    """Encode an export file: the header, any number of pages of znodes, and the trailer.
+
+    Raises:
+        InvalidExportError: A znode is too large to be imported. It may have grown since the subtree was counted.
+    """
 
     def __init__(self) -> None:
-        self.znodes = self.omitted_count = self.hidden_acls = 0
+        self.znodes = 0
+        self.omitted_count = 0
+        self.hidden_acls = 0
         self._digest = sha256()
 
-    def begin(self, header: Header) -> bytes:
-        return self._add(_encoder.encode_lines([header]))
+    def encode_header(self, header: Header) -> bytes:
+        return self._hash(_encoder.encode_lines([header]))
 
-    def lines(self, items: Sequence[Item]) -> bytes:
+    def encode_znodes(self, items: Sequence[ZnodeItem]) -> bytes:
         for item in items:
             self.znodes += 1
-            check_length(item.data, self.znodes + 1)
+            check_data_length(item.data, self.znodes + 1)
         self.omitted_count += sum(item.locked + item.unlisted for item in items)
-        self.hidden_acls += sum(secret(item.acl or []) for item in items)
-        return self._add(_encoder.encode_lines([line(item) for item in items]))
+        self.hidden_acls += sum(has_hidden_digests(item.acl or []) for item in items)
+        return self._hash(_encoder.encode_lines([to_line(item) for item in items]))
 
-    def end(self) -> bytes:
+    def encode_trailer(self) -> bytes:
         return _encoder.encode_lines(
-            [End(True, self.znodes, self._digest.hexdigest(), self.omitted_count, self.hidden_acls)]
+            [Trailer(True, self.znodes, self._digest.hexdigest(), self.omitted_count, self.hidden_acls)]
         )
 
-    def _add(self, text: bytes) -> bytes:
+    def _hash(self, text: bytes) -> bytes:
         self._digest.update(text)
         return text
 
 
-class Reader:
-    """Reads an export line by line. When the iteration has ended by itself, everything has been checked. ``lines``
-    gives lines with their ends, none longer than `MAX_LINE` + 1. Raises `BadExport`."""
+class ExportReader:
+    """Parse an export file line by line. The file is fully validated only when the iteration completes.
+
+    Args:
+        lines: Lines with their line endings, each at most `MAX_LINE_BYTES` + 1 bytes long.
+
+    Raises:
+        InvalidExportError: The file is invalid.
+    """
 
     def __init__(self, lines: Iterable[bytes]) -> None:
         self._lines = iter(lines)
         self._digest = sha256()
-        self._number = 1
-        self.header = self._begin()
+        self._line_number = 1
+        self.header = self._read_header()
 
-    def __iter__(self) -> Iterator[Item]:
-        before: str | None = None
-        count = 0
-        for text in self._lines:
-            self._number += 1
-            self._whole(text)
-            if _END.match(text):
-                self._finish(_read(text, _end, self._number), count)
+    def __iter__(self) -> Iterator[ZnodeItem]:
+        previous_path: str | None = None
+        for count, text in enumerate(self._lines):
+            self._line_number += 1
+            self._check_line_length(text)
+            if _TRAILER_START.match(text):
+                self._check_trailer(_decode_line(text, _trailer_decoder, self._line_number), count)
                 return
-            found = _read(text, _line, self._number)
-            self._check_place(found.path, before)
-            before, count = found.path, count + 1
+            znode_line = _decode_line(text, _line_decoder, self._line_number)
+            self._check_order(znode_line.path, previous_path)
+            previous_path = znode_line.path
             self._digest.update(text)
-            yield self._item(found)
-        raise BadExport(self._number + 1, 'the file is truncated: the trailer, {"end": …}, is missing.')
+            yield self._parse_znode(znode_line)
+        raise InvalidExportError(self._line_number + 1, 'the file is truncated: the trailer, {"end": …}, is missing.')
 
-    def _begin(self) -> Header:
+    def _read_header(self) -> Header:
         text = next(self._lines, b"")
-        self._whole(text)
-        header = _read(text, _header, 1)
-        if header.format not in KNOWN:
-            raise BadExport(
-                1, f"format {header.format} is not supported. Zooscope reads formats {' and '.join(map(str, KNOWN))}."
+        self._check_line_length(text)
+        header = _decode_line(text, _header_decoder, 1)
+        if header.format not in SUPPORTED_VERSIONS:
+            raise InvalidExportError(
+                1,
+                f"format {header.format} is not supported. Zooscope reads formats {' and '.join(map(str, SUPPORTED_VERSIONS))}.",
             )
         self._digest.update(text)
         return header
 
-    def _whole(self, text: bytes) -> None:
-        if len(text) > MAX_LINE:
-            raise BadExport(self._number, f"the line exceeds {MAX_LINE:,} bytes.")
+    def _check_line_length(self, text: bytes) -> None:
+        if len(text) > MAX_LINE_BYTES:
+            raise InvalidExportError(self._line_number, f"the line exceeds {MAX_LINE_BYTES:,} bytes.")
 
-    def _check_place(self, path: str, before: str | None) -> None:
-        """It must be after the last one, and below a znode that was there."""
-        check_relative(path, self._number)
-        if before is None:
+    def _check_order(self, path: str, previous_path: str | None) -> None:
+        """Check that ``path`` sorts after the previous znode, and that its parent has appeared."""
+        check_relative_path(path, self._line_number)
+        if previous_path is None:
             if path:
-                raise BadExport(self._number, 'the first znode must be the root of the subtree, with path "".')
-        elif place(path) <= place(before):
-            raise BadExport(
-                self._number,
+                raise InvalidExportError(
+                    self._line_number, 'the first znode must be the root of the subtree, with path "".'
+                )
+        elif sort_key(path) <= sort_key(previous_path):
+            raise InvalidExportError(
+                self._line_number,
                 f"{path!r} is out of order: znodes must be sorted by path segment, parents first.",
             )
-        elif not has_parent(path, before):
-            raise BadExport(self._number, f"the parent of {path!r} is missing.")
+        elif not has_parent(path, previous_path):
+            raise InvalidExportError(self._line_number, f"the parent of {path!r} is missing.")
 
-    def _item(self, found: Line) -> Item:
-        if found.text is not None and found.base64 is not None:
-            raise BadExport(self._number, "text and base64 are mutually exclusive.")
-        if (found.kind == "ttl") != (0 < found.ttl < 1 << 40):
-            raise BadExport(
-                self._number, "a znode of kind ttl needs a ttl of 1 to 2**40 - 1 ms, and no other kind can have one."
+    def _parse_znode(self, znode_line: ZnodeLine) -> ZnodeItem:
+        if znode_line.text is not None and znode_line.base64 is not None:
+            raise InvalidExportError(self._line_number, "text and base64 are mutually exclusive.")
+        if (znode_line.kind == "ttl") != (0 < znode_line.ttl < 1 << 40):
+            raise InvalidExportError(
+                self._line_number,
+                "a znode of kind ttl needs a ttl of 1 to 2**40 - 1 ms, and no other kind can have one.",
             )
-        data = found.text.encode() if found.text is not None else found.base64
-        vague = data is None and not found.locked and self.header.format == 1
-        check_length(data, self._number)
-        if len(found.acl) > MAX_ACL:
-            raise BadExport(self._number, f"the ACL exceeds {MAX_ACL:,} bytes.")
-        acl = _read(found.acl, _acl, self._number)
+        data = znode_line.text.encode() if znode_line.text is not None else znode_line.base64
+        is_null_ambiguous = data is None and not znode_line.locked and self.header.format == 1
+        check_data_length(data, self._line_number)
+        if len(znode_line.acl) > MAX_ACL_BYTES:
+            raise InvalidExportError(self._line_number, f"the ACL exceeds {MAX_ACL_BYTES:,} bytes.")
+        acl = _decode_line(znode_line.acl, _acl_decoder, self._line_number)
         if acl is not None and not (acl and all(ace.perms.strip("cdrwa") == "" for ace in acl)):
-            raise BadExport(self._number, "the ACL is empty, or has permissions other than the letters 'cdrwa'.")
-        if self.header.acl and acl is None and not found.locked:
-            words = (
+            raise InvalidExportError(
+                self._line_number, "the ACL is empty, or has permissions other than the letters 'cdrwa'."
+            )
+        if self.header.acl and acl is None and not znode_line.locked:
+            message = (
                 'the ACL is missing, but the header declares ACLs. To import with open ACLs, set "acl": '
                 "false in the header."
             )
-            raise BadExport(self._number, words)
-        return Item(
-            found.path,
-            found.kind,
-            found.ttl,
-            b"" if vague else None if found.locked else data,
+            raise InvalidExportError(self._line_number, message)
+        return ZnodeItem(
+            znode_line.path,
+            znode_line.kind,
+            znode_line.ttl,
+            b"" if is_null_ambiguous else None if znode_line.locked else data,
             acl,
-            found.locked,
-            found.owner,
-            unlisted=found.unlisted,
-            sequence_counter=found.sequence_counter,
-            untold="null" if vague else "",
+            znode_line.locked,
+            znode_line.owner,
+            unlisted=znode_line.unlisted,
+            sequence_counter=znode_line.sequence_counter,
+            unspecified="null" if is_null_ambiguous else "",
         )
 
-    def _finish(self, end: End, count: int) -> None:
-        if end.znodes != count:
-            raise BadExport(self._number, f"the trailer declares {end.znodes:,} znodes, but the file has {count:,}.")
-        if end.sha256 and end.sha256 != self._digest.hexdigest():
-            words = "checksum mismatch. If you edited the file, remove sha256 from this line."
-            raise BadExport(self._number, words)
-        for rest in self._lines:
-            if rest.strip():
-                raise BadExport(self._number + 1, "unexpected lines after the trailer.")
+    def _check_trailer(self, trailer: Trailer, count: int) -> None:
+        if trailer.znodes != count:
+            raise InvalidExportError(
+                self._line_number, f"the trailer declares {trailer.znodes:,} znodes, but the file has {count:,}."
+            )
+        if trailer.sha256 and trailer.sha256 != self._digest.hexdigest():
+            message = "checksum mismatch. If you edited the file, remove sha256 from this line."
+            raise InvalidExportError(self._line_number, message)
+        for extra_line in self._lines:
+            if extra_line.strip():
+                raise InvalidExportError(self._line_number + 1, "unexpected lines after the trailer.")
 
 
-def check_relative(path: str, number: int) -> None:
-    """Raise `BadExport` unless a znode can be created at this relative path; '' is the top itself."""
+def check_relative_path(path: str, line_number: int) -> None:
+    """Raise `InvalidExportError` unless a znode can be created at this relative path ("" is the root)."""
     try:
         check_new_path(f"/{path}")
-    except InvalidTopicError as bad:
-        raise BadExport(number, f"invalid znode path. {bad.problem.message}") from None
+    except InvalidTopicError as error:
+        raise InvalidExportError(line_number, f"invalid znode path. {error.problem.message}") from None
 
 
-def check_length(data: bytes | None, number: int) -> None:
+def check_data_length(data: bytes | None, line_number: int) -> None:
     if data and len(data) > MAX_DATA_BYTES:
-        raise BadExport(number, f"the data is {len(data):,} bytes, and the limit is {MAX_DATA_BYTES:,}.")
+        raise InvalidExportError(line_number, f"the data is {len(data):,} bytes, and the limit is {MAX_DATA_BYTES:,}.")
 
 
-def line(item: Item) -> Line:
-    text, blob = None, None
+def to_line(item: ZnodeItem) -> ZnodeLine:
+    text = None
+    binary = None
     if item.data is not None:
-        text = readable(item.data)
-        blob = item.data if text is None else None
+        text = decode_text(item.data)
+        binary = item.data if text is None else None
     acl = NO_ACL if item.acl is None else msgspec.Raw(_encoder.encode(item.acl))
     counter = item.sequence_counter if item.is_drained else 0  # Otherwise the names of the children are checked.
-    return Line(item.path, item.kind, item.ttl, item.owner, acl, text, blob, item.locked, item.unlisted, counter)
+    return ZnodeLine(item.path, item.kind, item.ttl, item.owner, acl, text, binary, item.locked, item.unlisted, counter)
 
 
-def readable(data: bytes) -> str | None:
-    """The text of these bytes; None if they are not text, or have control characters."""
-    if _CONTROL.search(data):
+def decode_text(data: bytes) -> str | None:
+    """Decode ``data`` as UTF-8, or return None if it is invalid or has control characters."""
+    if _CONTROL_CHARACTERS.search(data):
         return None
     try:
         return data.decode()
@@ -255,10 +283,10 @@ def readable(data: bytes) -> str | None:
         return None
 
 
-def _read(text: bytes | msgspec.Raw, decoder: msgspec.json.Decoder[Kept], number: int) -> Kept:
+def _decode_line(text: bytes | msgspec.Raw, decoder: msgspec.json.Decoder[T], line_number: int) -> T:
     try:
         return decoder.decode(text)
     except msgspec.ValidationError as error:
-        raise BadExport(number, f"{error}.") from None
+        raise InvalidExportError(line_number, f"{error}.") from None
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-        raise BadExport(number, "invalid JSON.") from None
+        raise InvalidExportError(line_number, "invalid JSON.") from None

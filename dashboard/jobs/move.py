@@ -1,8 +1,7 @@
-"""Moves a subtree. A small one moves in one transaction. A larger one is copied, compared, and then deleted at the old
-place.
+"""Move a subtree: a small one in a single transaction, a larger one by copying, verifying and deleting.
 
-A znode is deleted only if it is the same at both places, and if nobody has changed it since it was compared. All others
-stay, with their parents.
+A source znode is deleted only if its copy is identical and it has not changed since the comparison. All other znodes
+remain at the source, with their ancestors.
 """
 
 from __future__ import annotations
@@ -12,26 +11,26 @@ from collections.abc import AsyncIterator, Sequence
 from typing import Any, Literal
 
 from dashboard.jobs.context import (
-    MOST_BYTES,
+    MAX_BATCH_BYTES,
     JobContext,
-    Lost,
+    JobFailedError,
     Outcome,
     Report,
-    Stopped,
-    counted,
-    number,
-    weight_of,
-    znodes,
+    ResultLostError,
+    estimate_size,
+    format_count,
+    format_with_verb,
+    format_znodes,
 )
-from dashboard.jobs.sources import Subtree
-from dashboard.jobs.subtree import Item, at, parent_of, side_by_side
-from dashboard.jobs.transfer import WHY, Plan, Planner, Rules, Transfer, ops
+from dashboard.jobs.sources import LiveSource
+from dashboard.jobs.subtree import ZnodeItem, join_path, merge_by_path, parent_of
+from dashboard.jobs.transfer import CONFLICT_LABELS, Plan, Planner, Transfer, TransferRules, build_operations
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import Operation
 
-Why = Literal["differs", "ephemeral", "locked", "below", "changed", "above"]
+SkipReason = Literal["differs", "ephemeral", "locked", "below", "changed", "above"]
 
-WORDS: dict[Why, tuple[str, str]] = {
+SKIP_REASON_LABELS: dict[SkipReason, tuple[str, str]] = {
     "differs": ("exists at the destination with different data", "exist at the destination with different data"),
     "ephemeral": ("is ephemeral", "are ephemeral"),
     "locked": ("is unreadable", "are unreadable"),
@@ -41,215 +40,231 @@ WORDS: dict[Why, tuple[str, str]] = {
 }
 
 
-class Staying:
-    """What a move leaves where it is, and why.
-
-    Paths are relative. What is above one that stays, stays too.
-    """
+class RemainingZnodes:
+    """The znodes that a move leaves at the source, by relative path, each with a reason."""
 
     def __init__(self) -> None:
-        self.counts: Counter[Why] = Counter()
-        self._kept: dict[str, tuple[Why, Sequence[str]]] = {}
+        self.counts: Counter[SkipReason] = Counter()
+        self._reasons: dict[str, tuple[SkipReason, Sequence[str]]] = {}
 
     def __contains__(self, path: str) -> bool:
-        return path in self._kept
+        return path in self._reasons
 
     def __len__(self) -> int:
-        return len(self._kept)
+        return len(self._reasons)
 
-    def keep(self, path: str, why: Why, differs: Sequence[str] = ()) -> None:
-        """The first reason counts. To be the parent of another one is the weakest reason."""
-        known, _ = self._kept.get(path, ("above", ()))
-        if known != "above":
+    def add(self, path: str, reason: SkipReason, differs: Sequence[str] = ()) -> None:
+        """Keep a znode and its ancestors. The first reason wins, except that any reason replaces "above"."""
+        existing_reason, _ = self._reasons.get(path, ("above", ()))
+        if existing_reason != "above":
             return
-        if path in self._kept:
+        if path in self._reasons:
             self.counts["above"] -= 1
-        self._note(path, why, differs)
+        self._record(path, reason, differs)
         while path:
             path = parent_of(path)
-            if path in self._kept:
+            if path in self._reasons:
                 return
-            self._note(path, "above", ())
+            self._record(path, "above", ())
 
-    def words(self) -> str:
-        """Such as '1 is ephemeral, 2 are above a znode that stays'."""
-        return ", ".join(counted(self.counts[why], *words) for why, words in WORDS.items() if self.counts[why])
+    def format_reasons(self) -> str:
+        """Summarize the reasons, for example "1 is ephemeral, 2 are unreadable"."""
+        return ", ".join(
+            format_with_verb(self.counts[reason], *labels)
+            for reason, labels in SKIP_REASON_LABELS.items()
+            if self.counts[reason]
+        )
 
-    def report(self, moved: int) -> dict[str, Any]:
-        """For JSON: these znodes count as skipped, and the first ones are listed."""
+    def serialize(self, moved_count: int) -> dict[str, Any]:
+        """Build the job's report, in which the remaining znodes count as skipped."""
         report = Report()
-        report.counts["moved"] = moved
-        for path, (why, differs) in self._kept.items():
-            report.add("skip", path, differs or [why], shown=why != "above")
-        return report.plain("moved", "skip")
+        report.counts["moved"] = moved_count
+        for path, (reason, differs) in self._reasons.items():
+            report.add("skip", path, differs or [reason], listed=reason != "above")
+        return report.serialize("moved", "skip")
 
-    def _note(self, path: str, why: Why, differs: Sequence[str]) -> None:
-        self._kept[path] = (why, differs)
-        self.counts[why] += 1
-
-
-AT_ONCE = 400
-"""Znodes that can be moved in one transaction. Each needs two operations."""
-
-STEP = 500
+    def _record(self, path: str, reason: SkipReason, differs: Sequence[str]) -> None:
+        self._reasons[path] = (reason, differs)
+        self.counts[reason] += 1
 
 
-class Moving:
-    """``highest``: as for `Transfer`."""
+# Each znode takes two operations in the transaction.
+MAX_ATOMIC_ZNODES = 400
 
-    def __init__(self, context: JobContext, path: str, to: str, rules: Rules, highest: str | None = None) -> None:
-        self._context, self._path, self._to, self._rules = context, path, to, rules
-        self._source = Subtree(context.asking, path, acl=rules.acl)
-        self._copy = Transfer(context, self._source, to, rules, "Copied", highest=highest)
-        self._staying = Staying()
-        self._removed = self._full = 0
-        self._aversions: dict[str, int] = {}
-        """Versions of the ACLs that were copied, but for those never changed."""
+BATCH_SIZE = 500
+
+
+class Move:
+    """A move job. See `Transfer` for the arguments."""
+
+    def __init__(
+        self, context: JobContext, path: str, destination: str, rules: TransferRules, topmost_parent: str | None = None
+    ) -> None:
+        self._context = context
+        self._path = path
+        self._destination = destination
+        self._rules = rules
+        self._source = LiveSource(context.client, path, acl=rules.acl)
+        self._copy = Transfer(context, self._source, destination, rules, "Copied", topmost_parent=topmost_parent)
+        self._remaining = RemainingZnodes()
+        self._deleted_count = 0
+        self._not_empty_count = 0
+        # By relative path. Version 0 is omitted.
+        self._copied_acl_versions: dict[str, int] = {}
 
     async def run(self) -> Outcome:
-        await self._copy.look_ahead()
+        await self._copy.prepare()
         outcome = await self._move()
         counters = self._copy.counters
-        if not counters.message():
+        if not counters.format_warning():
             return outcome
-        report = (outcome.report or self._staying.report(self._removed)) | counters.report()
-        return Outcome(outcome.state, outcome.words + counters.message(), outcome.problem, report)
+        report = (outcome.report or self._remaining.serialize(self._deleted_count)) | counters.report()
+        return Outcome(outcome.state, outcome.message + counters.format_warning(), outcome.problem, report)
 
     async def _move(self) -> Outcome:
-        if self._copy.all_new <= AT_ONCE and await self._at_once():
-            return Outcome("done", f"Moved {znodes(self._removed)} to {self._to} in one transaction.")
-        await self._copy.do()
-        await self._remove(await self._verify())
-        staying = self._staying
-        if staying.counts["changed"] or self._full:
-            raise Stopped(
+        if self._copy.count_if_all_new <= MAX_ATOMIC_ZNODES and await self._try_atomic_move():
+            return Outcome(
+                "done", f"Moved {format_znodes(self._deleted_count)} to {self._destination} in one transaction."
+            )
+        await self._copy.write()
+        await self._delete_source(await self._verify_copy())
+        remaining = self._remaining
+        if remaining.counts["changed"] or self._not_empty_count:
+            raise JobFailedError(
                 Problem(
                     "wrong-version",
                     f"Some znodes under {self._path} were changed or created during the job and were not moved.",
                     "Diff the two subtrees, then move or delete the rest.",
                 )
             )
-        words = f"Moved {znodes(self._removed)} to {self._to}."
-        if not staying:
-            return Outcome("done", words)
-        words += f" {znodes(len(staying), 'remains', 'remain')} at {self._path}: {staying.words()}."
-        report = staying.report(self._removed)
-        if self._removed:
-            return Outcome("done", words, report=report)
-        problem = Problem("exists", "Nothing was moved.", f"Diff {self._path} against {self._to}.")
-        return Outcome("failed", words, problem, report)
+        message = f"Moved {format_znodes(self._deleted_count)} to {self._destination}."
+        if not remaining:
+            return Outcome("done", message)
+        message += (
+            f" {format_znodes(len(remaining), 'remains', 'remain')} at {self._path}: {remaining.format_reasons()}."
+        )
+        report = remaining.serialize(self._deleted_count)
+        if self._deleted_count:
+            return Outcome("done", message, report=report)
+        problem = Problem("exists", "Nothing was moved.", f"Diff {self._path} against {self._destination}.")
+        return Outcome("failed", message, problem, report)
 
-    def told(self) -> str:
-        return f"{self._copy.told()}; deleted {number(self._removed)} at {self._path}"
+    def format_progress(self) -> str:
+        return f"{self._copy.format_progress()}; deleted {format_count(self._deleted_count)} at {self._path}"
 
-    async def look(self) -> str:
-        here, there = await self._context.asking.count(self._path), await self._context.asking.count(self._to)
+    async def describe_current_state(self) -> str:
+        source = await self._context.client.count(self._path)
+        target = await self._context.client.count(self._destination)
         return (
-            f"{self._path} now has {znodes(here.znodes)}, and {self._to} has {number(there.znodes)}. Diff the "
-            "two subtrees."
+            f"{self._path} now has {format_znodes(source.znodes)}, and {self._destination} has "
+            f"{format_count(target.znodes)}. Diff the two subtrees."
         )
 
     def close(self) -> None:
         pass
 
-    # ── in one transaction ──────────────────────────────────────────────────
-
-    async def _at_once(self) -> bool:
-        """False where that cannot be; nothing was done then."""
-        made: list[Operation] = []
-        removed: list[Operation] = []
+    async def _try_atomic_move(self) -> bool:
+        """Move the subtree in one transaction. If that is not possible, change nothing and return False."""
+        creates: list[Operation] = []
+        deletes: list[Operation] = []
         planner = Planner(self._rules)
         async for item in self._source.items():
             plan = planner.plan(item, None)
-            if plan.what != "create":
+            if plan.action != "create":
                 return False
-            made += ops(plan, None, self._to)
-            removed.append(Operation("delete", at(self._path, item.path), version=item.version))
-        step = [*self._copy.parents, *made, *reversed(removed)]
-        if len(made) > AT_ONCE or sum(map(weight_of, step)) > MOST_BYTES:
+            creates += build_operations(plan, None, self._destination)
+            deletes.append(Operation("delete", join_path(self._path, item.path), version=item.version))
+        operations = [*self._copy.parent_operations, *creates, *reversed(deletes)]
+        if len(creates) > MAX_ATOMIC_ZNODES or sum(map(estimate_size, operations)) > MAX_BATCH_BYTES:
             return False
-        self._context.go_on()
-        applied = await self._context.asking.apply(step, atomic=True)
-        if applied.lost:
-            raise Lost(applied.lost)
-        if applied.failed:
-            problem = applied.failed[0].problem
-            # An ACL that is made may shut out the bridge from what is made below it, or jute.maxbuffer may be low.
+        self._context.raise_if_cancelled()
+        result = await self._context.client.apply(operations, atomic=True)
+        if result.lost:
+            raise ResultLostError(result.lost)
+        if result.failed:
+            problem = result.failed[0].problem
+            # A copied ACL may forbid creating the children, or jute.maxbuffer may be low. Batches can handle both.
             if problem.code in ("acl-denied", "too-large"):
                 return False
-            raise Stopped(problem)
-        self._removed = self._context.done = len(removed)
+            raise JobFailedError(problem)
+        self._deleted_count = self._context.done = len(deletes)
         return True
 
-    # ── step by step ────────────────────────────────────────────────────────
+    async def _verify_copy(self) -> int:
+        """Compare the copy with the source, and return the last zxid known before the comparison."""
+        self._context.message = f"{self._copy.format_progress()}; verifying the copy"
+        planner = Planner(self._rules)
+        zxid = 0
 
-    async def _verify(self) -> int:
-        """Compare what was copied with its source; the last transaction that was known before that."""
-        self._context.words = f"{self._copy.told()}; verifying the copy"
-        planner, zxid = Planner(self._rules), 0
-
-        async def items() -> AsyncIterator[Item]:
+        async def iterate_source() -> AsyncIterator[ZnodeItem]:
             nonlocal zxid
-            async for page, told in self._context.asking.pages(self._path, acl=self._rules.acl):
-                zxid = zxid or int(told.zxid, 16)
-                for item in page:
+            async for page_items, page in self._context.client.iterate_pages(self._path, acl=self._rules.acl):
+                zxid = zxid or int(page.zxid, 16)
+                for item in page_items:
                     yield item
 
-        async for source, there in side_by_side(items(), self._context.asking.items(self._to, acl=self._rules.acl)):
+        async for source, target in merge_by_path(
+            iterate_source(), self._context.client.iterate_items(self._destination, acl=self._rules.acl)
+        ):
             if source is None:
                 continue
-            self._context.go_on()
+            self._context.raise_if_cancelled()
             if source.aversion:
-                self._aversions[source.path] = source.aversion
-            plan = planner.plan(source, there)
-            if plan.what == "skip":
-                why = self._left_out(source) or ("differs" if there else "below")
-                self._staying.keep(source.path, why, plan.differs)
-            elif plan.what != "same":
-                raise Stopped(self._differs(plan))
+                self._copied_acl_versions[source.path] = source.aversion
+            plan = planner.plan(source, target)
+            if plan.action == "skip":
+                reason = self._get_exclusion_reason(source) or ("differs" if target else "below")
+                self._remaining.add(source.path, reason, plan.differs)
+            elif plan.action != "same":
+                raise JobFailedError(self._mismatch_problem(plan))
         return zxid
 
-    def _left_out(self, item: Item) -> Why | None:
-        """Why a znode is not moved, wherever to."""
+    def _get_exclusion_reason(self, item: ZnodeItem) -> SkipReason | None:
+        """Return why a znode cannot be moved to any destination, or None."""
         if item.locked:
             return "locked"
         return "ephemeral" if item.kind == "ephemeral" and self._rules.ephemerals == "skip" else None
 
-    def _differs(self, plan: Plan) -> Problem:
-        path = at(self._to, plan.wanted.path)
-        why = f"{path} {WHY[plan.differs[-1]]}" if plan.differs else f"{path} does not exist at the destination"
-        words = f"The source and destination differ: {why}. Nothing was deleted at {self._path}."
+    def _mismatch_problem(self, plan: Plan) -> Problem:
+        path = join_path(self._destination, plan.znode.path)
+        difference = (
+            f"{path} {CONFLICT_LABELS[plan.differs[-1]]}"
+            if plan.differs
+            else f"{path} does not exist at the destination"
+        )
+        message = f"The source and destination differ: {difference}. Nothing was deleted at {self._path}."
         return Problem(
-            "wrong-version", words, "Another client is modifying them. Diff the two subtrees, then retry the move."
+            "wrong-version", message, "Another client is modifying them. Diff the two subtrees, then retry the move."
         )
 
-    async def _remove(self, zxid: int) -> None:
-        """Remove what does not stay, may still be read, and has not changed since ``zxid``, nor its ACL."""
+    async def _delete_source(self, zxid: int) -> None:
+        """Delete the source znodes that were copied, are still readable, and are unchanged since ``zxid``."""
         self._context.done = 0
-        async for page, _ in self._context.asking.pages(self._path, data=False, up=True):
-            due: list[Item] = []
-            for item in page:
-                changed = item.mzxid > zxid or item.aversion != self._aversions.get(item.path, 0)
-                if why := self._left_out(item) or ("changed" if changed else None):
-                    self._staying.keep(item.path, why)
-                elif item.path not in self._staying:
-                    due.append(item)
-            for begin in range(0, len(due), STEP):
-                self._context.go_on()
-                await self._step(due[begin : begin + STEP])
+        async for page_items, _ in self._context.client.iterate_pages(self._path, data=False, leaves_first=True):
+            deletable: list[ZnodeItem] = []
+            for item in page_items:
+                is_changed = item.mzxid > zxid or item.aversion != self._copied_acl_versions.get(item.path, 0)
+                if reason := self._get_exclusion_reason(item) or ("changed" if is_changed else None):
+                    self._remaining.add(item.path, reason)
+                elif item.path not in self._remaining:
+                    deletable.append(item)
+            for start in range(0, len(deletable), BATCH_SIZE):
+                self._context.raise_if_cancelled()
+                await self._delete_batch(deletable[start : start + BATCH_SIZE])
 
-    async def _step(self, due: Sequence[Item]) -> None:
-        step = [Operation("delete", at(self._path, item.path), version=item.version) for item in due]
-        applied = await self._context.step(step)
-        self._removed += applied.done
-        self._context.done, self._context.words = self._removed, self.told()
-        if applied.lost:
-            raise Lost(applied.lost)
-        for failed in applied.failed:
-            code = failed.problem.code
+    async def _delete_batch(self, deletable: Sequence[ZnodeItem]) -> None:
+        operations = [Operation("delete", join_path(self._path, item.path), version=item.version) for item in deletable]
+        result = await self._context.apply_batch(operations)
+        self._deleted_count += result.done
+        self._context.done = self._deleted_count
+        self._context.message = self.format_progress()
+        if result.lost:
+            raise ResultLostError(result.lost)
+        for failure in result.failed:
+            code = failure.problem.code
             if code == "not-empty":
-                self._full += 1
+                self._not_empty_count += 1
             elif code == "wrong-version":
-                self._staying.keep(due[failed.at].path, "changed")
+                self._remaining.add(deletable[failure.at].path, "changed")
             elif code != "no-znode":
-                raise Stopped(failed.problem)
+                raise JobFailedError(failure.problem)

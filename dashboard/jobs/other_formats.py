@@ -1,7 +1,7 @@
-"""Exports of other tools: zkui's text and ZooNavigator's JSON, docs/reference/export-format.md. Pure.
+"""Parse the export files of zkui (text) and ZooNavigator (JSON). See docs/reference/export-format.md.
 
-Both have znodes from several places, and come below the znode into which they are imported. Neither tells ephemeral
-znodes from others, or null data from empty data.
+Both formats can contain several subtrees, which are imported under the destination znode. Neither distinguishes
+ephemeral from persistent znodes, or null data from empty data.
 """
 
 from __future__ import annotations
@@ -11,89 +11,90 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
-from dashboard.jobs.export_format import BadExport, check_length, check_relative
-from dashboard.jobs.subtree import Item, at, parent_of, place
+from dashboard.jobs.export_format import InvalidExportError, check_data_length, check_relative_path
+from dashboard.jobs.subtree import ZnodeItem, join_path, parent_of, sort_key
 from zkbridge.protocol.editing import AclEntry
 
-MOST_BYTES, MOST_ZNODES = 32_000_000, 200_000
-"""Limits for a file, unpacked. All of it is kept in memory to be sorted."""
+# The whole decompressed file is kept in memory to be sorted.
+MAX_FILE_BYTES = 32_000_000
+MAX_ZNODES = 200_000
 
-MOST_CHARACTERS = MOST_BYTES
-"""Characters in the paths of all znodes."""
+# The total length of all paths, including implied ancestors.
+MAX_PATH_CHARACTERS = MAX_FILE_BYTES
 
-BLANKED = "SOPA/PIPA BLACKLISTED VALUE"
-"""What zkui writes instead of passwords, for people who are not administrators there."""
+# zkui exports this in place of passwords for users who are not administrators.
+ZKUI_MASKED_VALUE = "SOPA/PIPA BLACKLISTED VALUE"
 
-LOST = "\ufffd"
-"""What zkui writes instead of bytes that are not text."""
+# zkui exports this in place of bytes that are not valid text.
+ZKUI_REPLACEMENT_CHARACTER = "\ufffd"
 
 
-class Foreign(NamedTuple):
-    """``items`` are in the order of an export. ``acl``: whether they have ACLs."""
+class ForeignExport(NamedTuple):
+    """The znodes of a file, parents first, and whether they have ACLs."""
 
-    items: list[Item]
+    items: list[ZnodeItem]
     acl: bool
 
 
-class Found(dict[str, Item]):
-    """Znodes by relative path. A short line can have a long path, and so many long parents."""
+class ZnodeCollector(dict[str, ZnodeItem]):
+    """Znodes by relative path, with limits, because one short line can imply many ancestors with long paths."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._characters = 0
+        self._path_characters = 0
 
-    def put(self, item: Item, line: int) -> None:
-        check_relative(item.path, line)
-        check_length(item.data, line)
+    def put(self, item: ZnodeItem, line: int) -> None:
+        check_relative_path(item.path, line)
+        check_data_length(item.data, line)
         if item.path in self:
-            raise BadExport(line, f"/{item.path} appears twice.")
+            raise InvalidExportError(line, f"/{item.path} appears twice.")
         self._add(item, line)
 
-    def whole(self) -> list[Item]:
-        """All znodes and their parents, in order."""
+    def sorted_with_ancestors(self) -> list[ZnodeItem]:
+        """Add the missing ancestors and return all znodes, parents first."""
         for path in list(self):
             while path and (path := parent_of(path)) not in self:
-                self._add(Item(path, untold="all"), 1)
-        return sorted(self.values(), key=lambda item: place(item.path))
+                self._add(ZnodeItem(path, unspecified="all"), 1)
+        return sorted(self.values(), key=lambda item: sort_key(item.path))
 
-    def _add(self, item: Item, line: int) -> None:
-        if len(self) == MOST_ZNODES:
-            raise BadExport(line, f"exports from other tools can have at most {MOST_ZNODES:,} znodes.")
-        self._characters += len(item.path)
-        if self._characters > MOST_CHARACTERS:
-            words = f"the paths of all znodes and their parents have more than {MOST_CHARACTERS:,} characters."
-            raise BadExport(line, f"{words} Import or compare it in parts.")
+    def _add(self, item: ZnodeItem, line: int) -> None:
+        if len(self) == MAX_ZNODES:
+            raise InvalidExportError(line, f"exports from other tools can have at most {MAX_ZNODES:,} znodes.")
+        self._path_characters += len(item.path)
+        if self._path_characters > MAX_PATH_CHARACTERS:
+            message = f"the paths of all znodes and their parents have more than {MAX_PATH_CHARACTERS:,} characters."
+            raise InvalidExportError(line, f"{message} Import or compare it in parts.")
         self[item.path] = item
 
 
-def read(first: bytes, lines: Iterable[bytes]) -> Foreign | None:
-    """The content of a file from another tool; None if its ``first`` line is from neither. Raise `BadExport`."""
-    start = first.lstrip()[:1]
+def parse(first_line: bytes, lines: Iterable[bytes]) -> ForeignExport | None:
+    """Parse a zkui or ZooNavigator file, or return None if it is neither. Raise `InvalidExportError` if it is invalid."""
+    start = first_line.lstrip()[:1]
     if start == b"[":
-        return Foreign(_zoonavigator(lines), True)
+        return ForeignExport(_parse_zoonavigator(lines), True)
     if start in (b"#", b"/", b"-"):
-        return Foreign(_zkui(lines), False)
+        return ForeignExport(_parse_zkui(lines), False)
     return None
 
 
-def _zkui(lines: Iterable[bytes]) -> list[Item]:
-    """A line for each znode without children: /path=name=value. Of those above them it tells no data."""
-    found = Found()
-    for number, line in enumerate(_bounded(lines), 1):
+def _parse_zkui(lines: Iterable[bytes]) -> list[ZnodeItem]:
+    """Parse one /path=name=value line for each leaf znode. The format has no data for inner znodes."""
+    znodes = ZnodeCollector()
+    for line_number, line in enumerate(_limit_size(lines), 1):
         if not line.strip() or line.lstrip().startswith(b"#"):
             continue
         if line.startswith(b"-"):
-            raise BadExport(number, "this line deletes a znode, which imports do not support. Remove it.")
+            raise InvalidExportError(line_number, "this line deletes a znode, which imports do not support. Remove it.")
         try:
             parent, name, value = line.decode().rstrip("\r\n").split("=", 2)
-        except ValueError:  # of which UnicodeDecodeError is one
+        except ValueError:  # This includes UnicodeDecodeError.
             parent = name = value = ""
         if not (parent.startswith("/") and name):
-            raise BadExport(number, "expected zkui's format, /path=name=value in UTF-8.")
-        locked = value == BLANKED or LOST in value
+            raise InvalidExportError(line_number, "expected zkui's format, /path=name=value in UTF-8.")
+        locked = value == ZKUI_MASKED_VALUE or ZKUI_REPLACEMENT_CHARACTER in value
         data = None if locked else value.replace("\\n", "\n").encode()
-        found.put(Item(at(parent, name)[1:], data=data, locked=locked, untold="null"), number)
-    return found.whole()
+        znodes.put(ZnodeItem(join_path(parent, name)[1:], data=data, locked=locked, unspecified="null"), line_number)
+    return znodes.sorted_with_ancestors()
 
 
 class _Ace(msgspec.Struct):
@@ -109,35 +110,39 @@ class _Znode(msgspec.Struct):
 
 
 class _Tree(msgspec.Struct):
-    """ZooNavigator's names: 'h' is a znode, 't' what is below it."""
+    """A subtree in ZooNavigator's format: ``h`` (head) is the znode, and ``t`` (tail) lists its children."""
 
     h: _Znode
     t: list[_Tree]
 
 
-def _zoonavigator(lines: Iterable[bytes]) -> list[Item]:
-    """A list of subtrees, in one JSON text."""
-    content = b"".join(_bounded(lines))
+def _parse_zoonavigator(lines: Iterable[bytes]) -> list[ZnodeItem]:
+    """Parse a JSON list of subtrees."""
+    content = b"".join(_limit_size(lines))
     try:
         trees = msgspec.json.decode(content, type=list[_Tree])
     except (ValueError, RecursionError) as error:
-        raise BadExport(1, f"invalid ZooNavigator export: {error}.") from None
-    found = Found()
+        raise InvalidExportError(1, f"invalid ZooNavigator export: {error}.") from None
+    znodes = ZnodeCollector()
     pending = [("", tree) for tree in trees]
     while pending:
-        above, tree = pending.pop()
+        parent_path, tree = pending.pop()
         name = tree.h.path.rpartition("/")[2]
-        path = f"{above}/{name}".strip("/")
-        acl = [AclEntry(ace.scheme, ace.id, "".join(word[0] for word in ace.permissions)) for ace in tree.h.acl]
-        found.put(Item(path, data=tree.h.data, acl=acl, untold="null"), 1)
-        pending += [(path, below) for below in tree.t]
-    return found.whole()
+        path = f"{parent_path}/{name}".strip("/")
+        acl = [
+            AclEntry(ace.scheme, ace.id, "".join(permission[0] for permission in ace.permissions)) for ace in tree.h.acl
+        ]
+        znodes.put(ZnodeItem(path, data=tree.h.data, acl=acl, unspecified="null"), 1)
+        pending += [(path, child) for child in tree.t]
+    return znodes.sorted_with_ancestors()
 
 
-def _bounded(lines: Iterable[bytes]) -> Iterator[bytes]:
-    weight = 0
-    for number, line in enumerate(lines, 1):
-        weight += len(line)
-        if weight > MOST_BYTES:
-            raise BadExport(number, f"exports from other tools can have at most {MOST_BYTES:,} bytes.")
+def _limit_size(lines: Iterable[bytes]) -> Iterator[bytes]:
+    size_bytes = 0
+    for line_number, line in enumerate(lines, 1):
+        size_bytes += len(line)
+        if size_bytes > MAX_FILE_BYTES:
+            raise InvalidExportError(
+                line_number, f"exports from other tools can have at most {MAX_FILE_BYTES:,} bytes."
+            )
         yield line

@@ -1,4 +1,4 @@
-"""Runs jobs in this process, each in its own task, and keeps its row in the database up to date."""
+"""Run each job in its own task, and keep its database row up to date."""
 
 from __future__ import annotations
 
@@ -11,114 +11,121 @@ from uuid import uuid4
 from dashboard.accounts import audit_log
 from dashboard.accounts.audit_log import Result
 from dashboard.core.sharing import CapacityError, FairQueue, Ticket
-from dashboard.jobs.context import Asking, Cancelled, JobContext, Lost, Outcome, Stopped
-from dashboard.jobs.store import ended, to_stop, touched
+from dashboard.jobs.context import BridgeClient, JobCancelledError, JobContext, JobFailedError, Outcome, ResultLostError
+from dashboard.jobs.store import save_outcome, save_progress, should_stop
 from dashboard.live.bridge_connection import CallFailed
 from dashboard.models import AuditEntry, Job
 from zkbridge.protocol.base import Problem
 
-PACE = 0.25
-"""Seconds between two updates of a job's row."""
+PROGRESS_INTERVAL_SECONDS = 0.25
 
-ALIVE = 3.0
-"""Seconds after which the row is updated even if nothing has changed."""
+HEARTBEAT_INTERVAL_SECONDS = 3.0
 
-WORKER = uuid4().hex
-"""The id of this process."""
+# Identifies this process.
+WORKER_ID = uuid4().hex
 
-turns = FairQueue(10, 80)
-"""Jobs of this process that can run at a time, and that can wait."""
+# Limits the running and queued jobs of this process.
+job_slots = FairQueue(10, 80)
 
-CROWDED = Problem("too-many", "The job queue is full. Nothing was changed.", "Try again when a job has finished.")
+QUEUE_FULL = Problem("too-many", "The job queue is full. Nothing was changed.", "Try again when a job has finished.")
 
 logger = logging.getLogger(__name__)
 
-_under_way: set[asyncio.Task[None]] = set()
+_job_tasks: set[asyncio.Task[None]] = set()
 
 
 class JobWork(Protocol):
-    """The work of a job. `told` says what has been done so far, also after `run` was interrupted."""
+    """The interface of a job."""
 
     async def run(self) -> Outcome: ...
-    def told(self) -> str: ...
-    async def look(self) -> str: ...
+
+    def format_progress(self) -> str:
+        """Describe what has been done so far, without a final period. This is also called after `run` has failed."""
+
+    async def describe_current_state(self) -> str:
+        """Read and describe the affected subtrees, after the result of a batch was lost."""
+
     def close(self) -> None: ...
 
 
-def begin(job: Job, asking: Asking, make: Callable[[JobContext], JobWork], turn: Ticket) -> None:
-    """Run a job whose row exists, when it is its turn. It continues if the person disconnects."""
-    task = asyncio.create_task(_carry_out(job, JobContext(asking), make, turn))
-    _under_way.add(task)
-    task.add_done_callback(_under_way.discard)
+def start(job: Job, client: BridgeClient, create_work: Callable[[JobContext], JobWork], slot: Ticket) -> None:
+    """Run a saved job in the background once it gets a slot. The job continues if the client disconnects."""
+    task = asyncio.create_task(_run_job(job, JobContext(client), create_work, slot))
+    _job_tasks.add(task)
+    task.add_done_callback(_job_tasks.discard)
 
 
-async def _carry_out(job: Job, context: JobContext, make: Callable[[JobContext], JobWork], turn: Ticket) -> None:
-    task = make(context)
-    pacing = asyncio.create_task(_pace(job, context, turn))
+async def _run_job(job: Job, context: JobContext, create_work: Callable[[JobContext], JobWork], slot: Ticket) -> None:
+    work = create_work(context)
+    progress_task = asyncio.create_task(_report_progress(job, context, slot))
     try:
-        outcome = await _outcome(job, task, context, turn)
+        outcome = await _run_work(job, work, context, slot)
     finally:
-        pacing.cancel()
-        task.close()
+        progress_task.cancel()
+        work.close()
     try:
-        for row in job.audit_entries:  # first, so that whoever sees the end of the job finds its rows closed
-            await _close(row, job, outcome)
-        await ended(job.pk, outcome, context.done, context.total)
+        # Close the entries first, so that they are closed by the time a client sees the job finish.
+        for entry in job.audit_entries:
+            await _close_audit_entry(entry, job, outcome)
+        await save_outcome(job.pk, outcome, context.done, context.total)
     except Exception:
-        logger.exception("Could not save the result of job %s (%s): %s", job.pk, outcome.state, outcome.words)
+        logger.exception("Could not save the result of job %s (%s): %s", job.pk, outcome.state, outcome.message)
 
 
-async def _outcome(job: Job, task: JobWork, context: JobContext, turn: Ticket) -> Outcome:
+async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) -> Outcome:
     try:
-        context.words = "" if turn.admitted.done() else "Queued"
-        async with turn:
-            context.words = ""
-            return await task.run()
+        context.message = "" if slot.admitted.done() else "Queued"
+        async with slot:
+            context.message = ""
+            return await work.run()
     except CapacityError:
         if context.cancelling:
             return Outcome("cancelled", "Canceled before it started. Nothing was changed.")
-        return Outcome("failed", "Nothing was changed.", CROWDED)
-    except Cancelled:
-        return Outcome("cancelled", f"{task.told()} before the job was canceled.")
-    except (Stopped, CallFailed) as stopped:
-        return Outcome("failed", f"{task.told()}.", stopped.problem)
-    except Lost as lost:
-        words = f"{task.told()}. The outcome for {lost.size:,} more is unknown. {await _looked(task)}"
+        return Outcome("failed", "Nothing was changed.", QUEUE_FULL)
+    except JobCancelledError:
+        return Outcome("cancelled", f"{work.format_progress()} before the job was canceled.")
+    except (JobFailedError, CallFailed) as error:
+        return Outcome("failed", f"{work.format_progress()}.", error.problem)
+    except ResultLostError as error:
+        message = f"{work.format_progress()}. The outcome for {error.size:,} more is unknown. {await _describe_current_state(work)}"
         hint = "Check the current state before you retry."
-        return Outcome("unknown", words, Problem("unknown", "The response to a batch was lost.", hint))
+        return Outcome("unknown", message, Problem("unknown", "The response to a batch was lost.", hint))
     except Exception:
         logger.exception("Job %s (%s) failed unexpectedly", job.pk, job.kind)
         hint = "See the web process log for details."
-        return Outcome("unknown", f"{task.told()}.", Problem("unknown", "The job failed with an internal error.", hint))
+        return Outcome(
+            "unknown", f"{work.format_progress()}.", Problem("unknown", "The job failed with an internal error.", hint)
+        )
 
 
-async def _looked(task: JobWork) -> str:
+async def _describe_current_state(work: JobWork) -> str:
     try:
-        return await task.look()
+        return await work.describe_current_state()
     except CallFailed:
         return "The current state is unknown because the cluster is unreachable."
 
 
-async def _pace(job: Job, context: JobContext, turn: Ticket) -> None:
-    """Write how far the job is, hear whether it is to stop."""
-    shown: tuple[int, int | None, str] | None = None
-    at = 0.0
+async def _report_progress(job: Job, context: JobContext, slot: Ticket) -> None:
+    """Periodically save the job's progress and poll for cancellation."""
+    saved_progress: tuple[int, int | None, str] | None = None
+    saved_at = 0.0
     loop = asyncio.get_running_loop()
     while True:
-        now = (context.done, context.total, context.words)
+        progress = (context.done, context.total, context.message)
         try:
-            if now != shown or loop.time() - at >= ALIVE:
-                shown, at = now, loop.time()
-                await touched(job.pk, *now)
-            if await to_stop(job.pk):
+            if progress != saved_progress or loop.time() - saved_at >= HEARTBEAT_INTERVAL_SECONDS:
+                saved_progress = progress
+                saved_at = loop.time()
+                await save_progress(job.pk, *progress)
+            if await should_stop(job.pk):
                 context.cancelling = True
-                turn.evict()
+                slot.evict()
         except Exception:
             logger.exception("Could not save the progress of job %s", job.pk)
-        await asyncio.sleep(PACE)
+        await asyncio.sleep(PROGRESS_INTERVAL_SECONDS)
 
 
-async def _close(row: AuditEntry, job: Job, outcome: Outcome) -> None:
+async def _close_audit_entry(entry: AuditEntry, job: Job, outcome: Outcome) -> None:
     result = {"done": Result.OK, "unknown": Result.UNKNOWN}.get(outcome.state, Result.FAILED)
     code = outcome.problem.code if outcome.problem is not None else outcome.state if outcome.state != "done" else ""
-    await audit_log.close_entry(row, result, {"job": str(job.pk), "message": outcome.words}, code)
+    await audit_log.close_entry(entry, result, {"job": str(job.pk), "message": outcome.message}, code)

@@ -1,4 +1,4 @@
-"""Detects parents whose sequence counter a copy, move, import or restore sets back.
+"""Detect parents whose sequence counter a copy, move, import or restore resets.
 
 ZooKeeper numbers a sequential znode with the count of children ever created under its parent. Clients cannot set that
 counter, so a new parent counts only the children that the job creates.
@@ -13,7 +13,7 @@ from typing import Any
 
 import msgspec
 
-from dashboard.jobs.subtree import Item
+from dashboard.jobs.subtree import ZnodeItem
 from zkbridge.protocol.znodes import get_sequence_number
 
 MAX_LISTED = 20
@@ -55,7 +55,7 @@ class SequenceCounterCheck:
         self._resets: list[CounterReset] = []
         self._reset_count = 0
 
-    def add(self, path: str, source: Item, target: Item | None, *, is_created: bool) -> None:
+    def add(self, path: str, source: ZnodeItem, target: ZnodeItem | None, *, is_created: bool) -> None:
         """Record one source znode. ``path`` is its full target path, and ``target`` what is there now."""
         while len(self._ancestors) > 1 and not path.startswith(self._ancestors[-1].path.rstrip("/") + "/"):
             self._close(self._ancestors.pop())
@@ -86,7 +86,7 @@ class SequenceCounterCheck:
         self._resets = heapq.nsmallest(MAX_LISTED, resets, key=lambda reset: not reset.breaks_order)
         self._reset_count += 1
 
-    def message(self) -> str:
+    def format_warning(self) -> str:
         """Return the sentences to append to the job's summary, with a leading space; '' if nothing is affected."""
         if not self._resets:
             return ""

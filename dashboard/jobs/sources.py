@@ -1,4 +1,4 @@
-"""Sources of znodes for jobs: a subtree as it is or as it was, or an export in a file."""
+"""Sources of znodes for jobs: a live subtree, a subtree from the history, or an export file."""
 
 from __future__ import annotations
 
@@ -13,139 +13,146 @@ from typing import BinaryIO, Protocol
 from django.conf import settings
 
 from dashboard.jobs import other_formats
-from dashboard.jobs.context import Asking, Stopped
-from dashboard.jobs.export_format import MAX_LINE, BadExport, Reader
-from dashboard.jobs.subtree import Item
+from dashboard.jobs.context import BridgeClient, JobFailedError
+from dashboard.jobs.export_format import MAX_LINE_BYTES, ExportReader, InvalidExportError
+from dashboard.jobs.subtree import ZnodeItem
 from zkbridge.protocol.base import Problem
 
-BATCH, BATCH_BYTES = 200, 4_000_000
-"""How many znodes, and about how many bytes, are read from the file at a time, outside the event loop."""
+# A file is parsed in a thread, in batches of this many znodes or about this many bytes.
+BATCH_SIZE = 200
+BATCH_BYTES = 4_000_000
 
 
-GZIP = b"\x1f\x8b"
-"""The first bytes of a gzip file."""
+GZIP_MAGIC = b"\x1f\x8b"
 
 
 class Source(Protocol):
-    """Can be read from the beginning several times, but only one at a time."""
+    """Znodes in order, parents first. A source can be iterated repeatedly, but not concurrently."""
 
     @property
     def acl(self) -> bool:
-        """Whether it has ACLs."""
+        """Whether the znodes include their ACLs."""
 
     @property
-    def hides(self) -> str:
-        """Why an ACL cannot be copied: 'because …'."""
+    def hidden_acl_reason(self) -> str:
+        """Completes the sentence "The ACL cannot be copied, because …"."""
 
-    def items(self) -> AsyncIterator[Item]: ...
+    def items(self) -> AsyncIterator[ZnodeItem]: ...
 
     def close(self) -> None: ...
 
 
-class Subtree:
-    hides = "password digests are hidden from Zooscope"
+class LiveSource:
+    """The current state of a subtree."""
 
-    def __init__(self, asking: Asking, path: str, *, acl: bool) -> None:
-        self._asking, self._path, self.acl = asking, path, acl
+    hidden_acl_reason = "password digests are hidden from Zooscope"
 
-    def items(self) -> AsyncIterator[Item]:
-        return self._asking.items(self._path, acl=self.acl)
+    def __init__(self, client: BridgeClient, path: str, *, acl: bool) -> None:
+        self._client = client
+        self._path = path
+        self.acl = acl
+
+    def items(self) -> AsyncIterator[ZnodeItem]:
+        return self._client.iterate_items(self._path, acl=self.acl)
 
     def close(self) -> None:
         pass
 
 
-class Past:
-    """A subtree as it was just before a change. Raises `Stopped` if the history does not have it."""
+class HistorySource:
+    """A subtree as it was just before a change. Iterating raises `JobFailedError` if it is not in the history."""
 
-    hides = "the history lacks it or its password digests"
+    hidden_acl_reason = "the history lacks it or its password digests"
 
-    def __init__(self, asking: Asking, path: str, before: str, *, acl: bool) -> None:
-        self._asking, self._path, self._before, self.acl = asking, path, before, acl
+    def __init__(self, client: BridgeClient, path: str, before: str, *, acl: bool) -> None:
+        self._client = client
+        self._path = path
+        self._before = before
+        self.acl = acl
 
-    async def items(self) -> AsyncIterator[Item]:
-        found = False
-        async for items, _ in self._asking.past(self._path, self._before):
+    async def items(self) -> AsyncIterator[ZnodeItem]:
+        found_any = False
+        async for items, _ in self._client.iterate_past_pages(self._path, self._before):
             for item in items:
-                found = True
+                found_any = True
                 yield item
-        if not found:
-            words = "The history has no znode at this path at that time."
-            raise Stopped(Problem("no-znode", words, "It may be older than the history."))
+        if not found_any:
+            message = "The history has no znode at this path at that time."
+            raise JobFailedError(Problem("no-znode", message, "It may be older than the history."))
 
     def close(self) -> None:
         pass
 
 
-class Export:
-    """An export in ``file``, which is closed at the end. It can be packed, or from another tool. Raises `Stopped` if it
-    is not complete."""
+class FileSource:
+    """An export file, optionally gzipped or from another tool. Iterating raises `JobFailedError` if it is invalid."""
 
-    hides = "the file lacks it or its password digests"
+    hidden_acl_reason = "the file lacks it or its password digests"
 
     def __init__(self, file: BinaryIO, *, acl: bool) -> None:
-        self._file, self.acl = file, acl
-        self._read = 0
-        """Bytes, unpacked."""
-        self._origin = ""
+        self._file = file
+        self.acl = acl
+        # After decompression.
+        self._bytes_read = 0
+        self._original_path = ""
 
-    async def origin(self) -> str:
-        """The path that the znodes had; '' if the file does not say it."""
+    async def get_original_path(self) -> str:
+        """Return the path that the subtree was exported from, or "" if the file does not record it."""
         async with aclosing(self.items()) as items:
             await anext(items, None)
-        return self._origin
+        return self._original_path
 
-    async def items(self) -> AsyncGenerator[Item]:
+    async def items(self) -> AsyncGenerator[ZnodeItem]:
         try:
-            rest = await asyncio.to_thread(self._begin)
-            while batch := await asyncio.to_thread(self._batch, rest):
+            items = await asyncio.to_thread(self._open_items)
+            while batch := await asyncio.to_thread(self._read_batch, items):
                 for item in batch:
                     yield item
-        except BadExport as bad:
-            words = f"Invalid export file. {bad}"
-            raise Stopped(Problem("bad-request", words, "See docs/reference/export-format.md.")) from None
+        except InvalidExportError as error:
+            message = f"Invalid export file. {error}"
+            raise JobFailedError(Problem("bad-request", message, "See docs/reference/export-format.md.")) from None
         except OSError as error:
-            raise Stopped(Problem("failed", f"Cannot reread the uploaded file: {error.strerror}.")) from None
+            raise JobFailedError(Problem("failed", f"Cannot reread the uploaded file: {error.strerror}.")) from None
 
     def close(self) -> None:
         self._file.close()
 
-    def _begin(self) -> Iterator[Item]:
-        self._read = 0
+    def _open_items(self) -> Iterator[ZnodeItem]:
+        self._bytes_read = 0
         self._file.seek(0)
-        packed = self._file.read(len(GZIP)) == GZIP
+        is_compressed = self._file.read(len(GZIP_MAGIC)) == GZIP_MAGIC
         self._file.seek(0)
-        rest = self._lines(gzip.GzipFile(fileobj=self._file) if packed else self._file)
-        first = next(rest, b"")
-        whole = chain([first], rest)
-        if (found := other_formats.read(first, whole)) is not None:
-            self.acl = self.acl and found.acl
-            return iter(found.items)
-        reader = Reader(whole)
+        lines = self._read_lines(gzip.GzipFile(fileobj=self._file) if is_compressed else self._file)
+        first_line = next(lines, b"")
+        all_lines = chain([first_line], lines)
+        if (foreign_export := other_formats.parse(first_line, all_lines)) is not None:
+            self.acl = self.acl and foreign_export.acl
+            return iter(foreign_export.items)
+        reader = ExportReader(all_lines)
         self.acl = self.acl and reader.header.acl
-        self._origin = reader.header.path
+        self._original_path = reader.header.path
         return iter(reader)
 
-    def _batch(self, items: Iterator[Item]) -> list[Item]:
-        found: list[Item] = []
-        most = self._read + BATCH_BYTES
+    def _read_batch(self, items: Iterator[ZnodeItem]) -> list[ZnodeItem]:
+        batch: list[ZnodeItem] = []
+        byte_limit = self._bytes_read + BATCH_BYTES
         for item in items:
-            found.append(item)
-            if len(found) == BATCH or self._read > most:
+            batch.append(item)
+            if len(batch) == BATCH_SIZE or self._bytes_read > byte_limit:
                 break
-        return found
+        return batch
 
-    def _lines(self, file: BinaryIO | gzip.GzipFile) -> Iterator[bytes]:
-        """Raise `BadExport` where a packed file is damaged, or has more in it than may be sent as it is."""
-        number = 1
+    def _read_lines(self, file: BinaryIO | gzip.GzipFile) -> Iterator[bytes]:
+        """Yield lines. Raise `InvalidExportError` if a gzip file is corrupt or expands beyond the upload limit."""
+        line_number = 1
         try:
-            while line := file.readline(MAX_LINE + 1):
-                self._read += len(line)
-                if self._read > settings.MAX_UPLOAD:
-                    raise BadExport(
-                        number, f"the decompressed file exceeds {settings.MAX_UPLOAD:,} bytes at this line."
+            while line := file.readline(MAX_LINE_BYTES + 1):
+                self._bytes_read += len(line)
+                if self._bytes_read > settings.MAX_UPLOAD:
+                    raise InvalidExportError(
+                        line_number, f"the decompressed file exceeds {settings.MAX_UPLOAD:,} bytes at this line."
                     )
                 yield line
-                number += 1
+                line_number += 1
         except (EOFError, gzip.BadGzipFile, zlib.error):
-            raise BadExport(number, "the gzip file is truncated or corrupt at this line.") from None
+            raise InvalidExportError(line_number, "the gzip file is truncated or corrupt at this line.") from None

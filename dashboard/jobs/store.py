@@ -1,6 +1,7 @@
-"""The rows of jobs in the database. The process that runs a job updates its row, and writes the result once.
+"""Store jobs in the database. The process that runs a job saves its progress, and saves its outcome once.
 
-If a row says 'running' and was not updated for a while, its process has ended. Whoever looks next writes this down.
+A running job without a recent heartbeat belongs to a process that has exited. The next request that reads jobs marks it
+as abandoned.
 """
 
 from __future__ import annotations
@@ -22,11 +23,11 @@ from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
 
-LOST_AFTER = timedelta(seconds=20)
-"""If a row was not updated for this long, its worker is gone. A worker updates it every three seconds."""
+# Workers send a heartbeat every three seconds.
+HEARTBEAT_TIMEOUT = timedelta(seconds=20)
 
+# When this process read the clusters' configuration.
 CONFIGURED_AT = timezone.now()
-"""When this process read the clusters' configuration."""
 
 ABANDONED = Problem(
     "unknown",
@@ -36,37 +37,37 @@ ABANDONED = Problem(
 
 
 @sync_to_async
-def opened(job: Job) -> None:
-    """Write a new job together with its new rows in the audit log. Raise `audit_log.Repeated`."""
+def create(job: Job) -> None:
+    """Save a new job and its audit log entries atomically. Raise `DuplicateRequestError` for a repeated request."""
     with transaction.atomic():
-        for row in job.audit_entries:
-            audit_log.open_entry(row)
+        for entry in job.audit_entries:
+            audit_log.open_entry(entry)
         job.save()
 
 
 @sync_to_async
-def touched(pk: UUID, done: int, total: int | None, words: str) -> None:
-    """Write the progress of a job, which also shows that its worker is alive."""
+def save_progress(pk: UUID, done: int, total: int | None, message: str) -> None:
+    """Save a job's progress, which also serves as the worker's heartbeat."""
     Job.objects.filter(pk=pk, state=Job.State.RUNNING).update(
-        done=done, total=total, message=words, last_seen_at=timezone.now()
+        done=done, total=total, message=message, last_seen_at=timezone.now()
     )
 
 
-async def to_stop(pk: UUID) -> bool:
-    """Whether somebody has cancelled the job, or believes that its worker is gone."""
+async def should_stop(pk: UUID) -> bool:
+    """Return whether the job was canceled or marked as abandoned."""
     return not await Job.objects.filter(pk=pk, state=Job.State.RUNNING, cancelling=False).aexists()
 
 
 @sync_to_async
-def ended(pk: UUID, outcome: Outcome, done: int, total: int | None) -> bool:
-    """Write the result, once. False if somebody else has already written that it is not known."""
+def save_outcome(pk: UUID, outcome: Outcome, done: int, total: int | None) -> bool:
+    """Save a job's outcome. Return False if the job was already marked as abandoned."""
     now = timezone.now()
     running = Job.objects.filter(pk=pk, state=Job.State.RUNNING)
     return (
         running.update(
             state=outcome.state,
-            message=outcome.words,
-            problem=problem_text(outcome.problem),
+            message=outcome.message,
+            problem=encode_problem(outcome.problem),
             done=done,
             total=total,
             report=json.dumps(outcome.report) if outcome.report else "",
@@ -77,53 +78,51 @@ def ended(pk: UUID, outcome: Outcome, done: int, total: int | None) -> bool:
     )
 
 
-async def find_abandoned() -> None:
-    """Mark jobs whose process has ended: their result is not known."""
-    for job in await _abandon():
-        answer = {"job": str(job.pk), "message": job.message, "problem": msgspec.to_builtins(ABANDONED)}
-        for row in job.audit_entries:
-            with contextlib.suppress(audit_log.ImmutableEntryError):  # its worker had come as far as that
-                await audit_log.close_entry(row, audit_log.Result.UNKNOWN, answer, ABANDONED.code)
+async def close_abandoned() -> None:
+    """Mark the jobs whose process has exited as unknown, and close their audit log entries."""
+    for job in await _mark_abandoned_jobs():
+        response = {"job": str(job.pk), "message": job.message, "problem": msgspec.to_builtins(ABANDONED)}
+        for entry in job.audit_entries:
+            with contextlib.suppress(audit_log.ImmutableEntryError):  # The worker closed the entry before it exited.
+                await audit_log.close_entry(entry, audit_log.Result.UNKNOWN, response, ABANDONED.code)
 
 
 @sync_to_async
-def _abandon() -> list[Job]:
-    late = Job.objects.filter(state=Job.State.RUNNING, last_seen_at__lt=timezone.now() - LOST_AFTER).select_related(
-        "audit_entry", "target_audit_entry"
-    )
-    return [job for job in late if _abandoned(job)]
+def _mark_abandoned_jobs() -> list[Job]:
+    stale = Job.objects.filter(
+        state=Job.State.RUNNING, last_seen_at__lt=timezone.now() - HEARTBEAT_TIMEOUT
+    ).select_related("audit_entry", "target_audit_entry")
+    return [job for job in stale if _try_mark_abandoned(job)]
 
 
-def _abandoned(job: Job) -> bool:
+def _try_mark_abandoned(job: Job) -> bool:
     now = timezone.now()
     return (
         Job.objects.filter(pk=job.pk, state=Job.State.RUNNING, last_seen_at=job.last_seen_at).update(
-            state=Job.State.UNKNOWN, problem=problem_text(ABANDONED), ended_at=now
+            state=Job.State.UNKNOWN, problem=encode_problem(ABANDONED), ended_at=now
         )
         == 1
     )
 
 
 @sync_to_async
-def cancelled(pk: UUID) -> None:
+def request_cancel(pk: UUID) -> None:
     Job.objects.filter(pk=pk, state=Job.State.RUNNING).update(cancelling=True)
 
 
-async def read(pk: UUID, cluster: str) -> Job | None:
-    """The job with this id, if it belongs to this cluster."""
+async def get(pk: UUID, cluster: str) -> Job | None:
     return await Job.objects.filter(pk=pk, cluster=cluster).afirst()
 
 
-async def of_row(row: AuditEntry) -> Job | None:
-    """The job of an audit row."""
-    return await Job.objects.filter(audit_entry=row).afirst()
+async def get_by_audit_entry(entry: AuditEntry) -> Job | None:
+    return await Job.objects.filter(audit_entry=entry).afirst()
 
 
 @sync_to_async
-def newest(cluster: str, who: str | None, limit: int) -> list[Job]:
-    """The latest jobs on a cluster, of one person or of all."""
+def list_recent(cluster: str, username: str | None, limit: int) -> list[Job]:
+    """Return the latest jobs on a cluster, of one user or of all users."""
     jobs = Job.objects.filter(cluster=cluster)
-    return list((jobs if who is None else jobs.filter(user=who))[:limit])
+    return list((jobs if username is None else jobs.filter(user=username))[:limit])
 
 
 def is_withheld(job: Job, cluster: Cluster) -> bool:
@@ -136,5 +135,5 @@ def is_withheld(job: Job, cluster: Cluster) -> bool:
     return any(prefixes.is_covered(restricted, path) or prefixes.get_prefixes_under(restricted, path) for path in paths)
 
 
-def problem_text(problem: Problem | None) -> str:
+def encode_problem(problem: Problem | None) -> str:
     return "" if problem is None else msgspec.json.encode(problem).decode()

@@ -1,4 +1,4 @@
-"""A znode of a subtree in a job: its relative path, and everything that belongs to it. Pure."""
+"""The znode type that jobs work with, and helpers for relative paths, ACLs and ordered iteration."""
 
 from __future__ import annotations
 
@@ -12,11 +12,18 @@ from zkbridge.protocol.editing import HIDDEN_DIGEST_SUFFIX, AclEntry, SubtreeEnt
 from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 
 
-class Item(msgspec.Struct, frozen=True, gc=False):
-    """``path`` is relative: '' is the top of the subtree, and 'a/b' is below it. ``data`` and ``acl`` are None if they
-    were not requested or cannot be read, and ``data`` also if they are null. ``version`` and ``aversion`` are -1 if the
-    znode is not from the ensemble. ``unlisted``: children that exist but cannot be listed. ``untold``: what a file does
-    not say about it: whether its empty data are 'null', or 'all' except that it exists."""
+class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
+    """A znode in a subtree.
+
+    Attributes:
+        path: Relative to the root of the subtree, which is "".
+        data: None if the data is null, unreadable or was not requested.
+        acl: None if the ACL is unreadable or was not requested.
+        locked: Whether the znode is unreadable.
+        version: -1, like ``aversion``, if the znode was not read from the ensemble.
+        unlisted: The number of children that exist but cannot be listed.
+        unspecified: What the source file leaves open: whether empty data is "null", or "all" but the znode's existence.
+    """
 
     path: str
     kind: ZnodeKind = "persistent"
@@ -29,23 +36,23 @@ class Item(msgspec.Struct, frozen=True, gc=False):
     aversion: int = -1
     mzxid: int = 0
     unlisted: int = 0
-    untold: Literal["", "null", "all"] = ""
+    unspecified: Literal["", "null", "all"] = ""
+    # The number of its next sequential child. For exports and the history, this is a lower bound.
     sequence_counter: int = 0
-    """The number of its next sequential child. For exports and the history, this is a lower bound."""
+    # Whether it has had children, but has none now.
     is_drained: bool = False
-    """Whether it has had children, but has none now."""
+    # Why the data of a znode from the history is unavailable.
     unseen: MissingDataReason = ""
-    """Why a znode from the history is ``locked``."""
 
 
-def of(entry: SubtreeEntry, top: str, *, masks: bool = False) -> Item:
-    """A znode that was read at or below ``top``. ``masks``: whether to mask the digests in its ACL."""
-    return Item(
-        below(entry.path, top),
+def from_entry(entry: SubtreeEntry, root: str, *, mask_digests: bool = False) -> ZnodeItem:
+    """Convert an entry that was read at or under ``root``."""
+    return ZnodeItem(
+        relative_path(entry.path, root),
         entry.kind,
         entry.ttl,
         entry.data,
-        [masked(ace) for ace in entry.acl] if masks and entry.acl else entry.acl,
+        [masked(ace) for ace in entry.acl] if mask_digests and entry.acl else entry.acl,
         entry.locked,
         entry.owner,
         entry.version,
@@ -58,81 +65,82 @@ def of(entry: SubtreeEntry, top: str, *, masks: bool = False) -> Item:
     )
 
 
-def below(path: str, top: str) -> str:
-    """``path``, relative to ``top``."""
-    return path[1:] if top == "/" else path[len(top) + 1 :]
+def relative_path(path: str, root: str) -> str:
+    return path[1:] if root == "/" else path[len(root) + 1 :]
 
 
-def at(top: str, path: str) -> str:
-    """The full path of a relative path below ``top``."""
+def join_path(root: str, path: str) -> str:
+    """Return the absolute path of ``path``, which is relative to ``root``."""
     if not path:
-        return top
-    return f"/{path}" if top == "/" else f"{top}/{path}"
+        return root
+    return f"/{path}" if root == "/" else f"{root}/{path}"
 
 
 def parent_of(path: str) -> str:
-    """Of a full or a relative path; '' for the top and what is right below it."""
+    """Return the parent of an absolute or relative path; "" for the root and its children."""
     return path.rpartition("/")[0]
 
 
-def is_below(path: str, top: str) -> bool:
-    return path != top and (not top or path.startswith(f"{top}/"))
+def is_below(path: str, root: str) -> bool:
+    return path != root and (not root or path.startswith(f"{root}/"))
 
 
-def has_parent(path: str, before: str) -> bool:
-    """Whether the parent came, if the znodes are sorted and ``before`` was the last one."""
-    return before == parent_of(path) or is_below(before, parent_of(path))
+def has_parent(path: str, previous_path: str) -> bool:
+    """Return whether the parent of ``path`` has appeared in a sorted traversal whose last path was ``previous_path``."""
+    return previous_path == parent_of(path) or is_below(previous_path, parent_of(path))
 
 
-def place(path: str) -> str:
-    """The key for sorting relative paths: by segments, parents first. No path has the character U+0000."""
+def sort_key(path: str) -> str:
+    """Return a key that sorts paths by segment, parents first. Paths never contain U+0000."""
     return path.replace("/", "\0")
 
 
-def same_acl(left: Sequence[AclEntry], right: Sequence[AclEntry]) -> bool:
-    """The order of entries and letters does not matter. A hidden or masked digest can be any."""
-    hidden = any(map(secret, (left, right))) or any(map(withheld, (left, right)))
-    return _meant(left, hidden) == _meant(right, hidden)
+def is_same_acl(left: Sequence[AclEntry], right: Sequence[AclEntry]) -> bool:
+    """Compare ACLs, ignoring the order of entries and permissions. A hidden or masked digest matches any digest."""
+    ignore_digests = any(map(has_hidden_digests, (left, right))) or any(map(has_masked_digests, (left, right)))
+    return _normalize_acl(left, ignore_digests) == _normalize_acl(right, ignore_digests)
 
 
-def secret(acl: Sequence[AclEntry]) -> bool:
-    """Whether the servers hide digests in it. They write 'x' if the session may not change the ACL."""
+def has_hidden_digests(acl: Sequence[AclEntry]) -> bool:
+    """Return whether the servers replaced digests with "x", as they do for sessions without the ADMIN permission."""
     return any(ace.scheme == "digest" and ace.id.endswith(HIDDEN_DIGEST_SUFFIX) for ace in acl)
 
 
-def withheld(acl: Sequence[AclEntry]) -> bool:
-    """Whether digests in it are masked, because the person may not export it."""
+def has_masked_digests(acl: Sequence[AclEntry]) -> bool:
+    """Return whether Zooscope masked digests because the user is not allowed to export them."""
     return any(map(is_masked, acl))
 
 
-def _meant(acl: Sequence[AclEntry], hidden: bool) -> set[tuple[str, str, frozenset[str]]]:
-    return {(ace.scheme, masked(ace).id if hidden else ace.id, frozenset(ace.perms)) for ace in acl}
+def _normalize_acl(acl: Sequence[AclEntry], ignore_digests: bool) -> set[tuple[str, str, frozenset[str]]]:
+    return {(ace.scheme, masked(ace).id if ignore_digests else ace.id, frozenset(ace.perms)) for ace in acl}
 
 
-Each = TypeVar("Each")
+T = TypeVar("Each")
 
 
-async def side_by_side(
-    left: AsyncIterator[Item], right: AsyncIterator[Item]
-) -> AsyncIterator[tuple[Item | None, Item | None]]:
-    """Both lists are in order. Yields the two znodes of each place, with None for a missing one."""
-    one, other = await anext(left, None), await anext(right, None)
-    while one is not None or other is not None:
-        if one is not None and other is not None and one.path == other.path:
-            yield one, other
-            one, other = await anext(left, None), await anext(right, None)
-        elif other is None or one is not None and place(one.path) < place(other.path):
-            yield one, None
-            one = await anext(left, None)
+async def merge_by_path(
+    left: AsyncIterator[ZnodeItem], right: AsyncIterator[ZnodeItem]
+) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
+    """Merge two sorted streams into pairs with the same path, with None for a missing side."""
+    left_item = await anext(left, None)
+    right_item = await anext(right, None)
+    while left_item is not None or right_item is not None:
+        if left_item is not None and right_item is not None and left_item.path == right_item.path:
+            yield left_item, right_item
+            left_item = await anext(left, None)
+            right_item = await anext(right, None)
+        elif right_item is None or (left_item is not None and sort_key(left_item.path) < sort_key(right_item.path)):
+            yield left_item, None
+            left_item = await anext(left, None)
         else:
-            yield None, other
-            other = await anext(right, None)
+            yield None, right_item
+            right_item = await anext(right, None)
 
 
-async def with_next(each: AsyncIterator[Each]) -> AsyncIterator[tuple[Each, Each | None]]:
-    """Each item with the next one."""
-    now = await anext(each, None)
-    while now is not None:
-        after = await anext(each, None)
-        yield now, after
-        now = after
+async def with_next(items: AsyncIterator[T]) -> AsyncIterator[tuple[T, T | None]]:
+    """Yield each item together with the one that follows it, or None for the last."""
+    current = await anext(items, None)
+    while current is not None:
+        following = await anext(items, None)
+        yield current, following
+        current = following

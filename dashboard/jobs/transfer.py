@@ -1,6 +1,6 @@
-"""Copies a subtree, or imports an export. First it looks at everything, and then it writes.
+"""Copy, import or restore a subtree: plan and validate everything first, and then write.
 
-Znodes that already exist and are the same are left alone. So if it is started again, it continues where it ended.
+Identical znodes are not written, so running an interrupted job again resumes it.
 """
 
 from __future__ import annotations
@@ -14,23 +14,33 @@ from typing import Literal
 import msgspec
 
 from dashboard.jobs.context import (
-    Cancelled,
+    BatchWriter,
+    JobCancelledError,
     JobContext,
-    Lost,
+    JobFailedError,
     Outcome,
     Report,
-    Steps,
-    Stopped,
-    counted,
-    is_system,
-    no_acls,
-    number,
-    weight_of,
-    znodes,
+    ResultLostError,
+    estimate_size,
+    format_count,
+    format_uncopyable_acls,
+    format_with_verb,
+    format_znodes,
+    is_system_path,
 )
 from dashboard.jobs.sequence_counters import SequenceCounterCheck
 from dashboard.jobs.sources import Source
-from dashboard.jobs.subtree import Item, at, is_below, parent_of, same_acl, secret, side_by_side, with_next, withheld
+from dashboard.jobs.subtree import (
+    ZnodeItem,
+    has_hidden_digests,
+    has_masked_digests,
+    is_below,
+    is_same_acl,
+    join_path,
+    merge_by_path,
+    parent_of,
+    with_next,
+)
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
@@ -38,59 +48,58 @@ from zkbridge.protocol.editing import AclEntry, Operation
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path
 from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 
-# ACLs that are set once all that is below a znode is there, so that they do not shut out whoever makes it. Pure.
 
-
-class Due(msgspec.Struct, frozen=True):
-    """``op`` sets an ACL. ``opened``: until then, the znode was open for the bridge."""
+class DeferredAcl(msgspec.Struct, frozen=True):
+    """An ACL change. ``is_cleanup`` means that it removes the temporary entry that lets the bridge create children."""
 
     path: str
     op: Operation
-    opened: bool
+    is_cleanup: bool
 
 
-class Closing:
-    """ACLs that must be set later. Call its methods with relative paths in their order."""
+class DeferredAcls:
+    """ACL changes that wait until a znode's descendants are written, so that they cannot lock out the bridge.
+
+    The methods must be called with relative paths in traversal order.
+    """
 
     def __init__(self) -> None:
-        self._due: list[Due] = []
+        self._stack: list[DeferredAcl] = []
 
-    def defer(self, path: str, op: Operation, *, opened: bool) -> None:
-        """Set this ACL when everything below ``path`` is finished."""
-        self._due.append(Due(path, op, opened))
+    def defer(self, path: str, op: Operation, *, is_cleanup: bool) -> None:
+        """Apply this ACL change after all descendants of ``path`` are written."""
+        self._stack.append(DeferredAcl(path, op, is_cleanup))
 
-    def left(self, path: str | None) -> Iterator[Due]:
-        """The ACLs to set before ``path``, the innermost first. At the end, all of them. Each counts as done when the
-        next one is requested, so after an interruption it comes again."""
-        while self._due and (path is None or not is_below(path, self._due[-1].path)):
-            yield self._due[-1]
-            self._due.pop()
+    def pop_finished(self, path: str | None) -> Iterator[DeferredAcl]:
+        """Yield the changes for the subtrees that end before ``path`` (all if None), innermost first.
+
+        A change is removed only when the next one is requested, so it is yielded again after an interruption.
+        """
+        while self._stack and (path is None or not is_below(path, self._stack[-1].path)):
+            yield self._stack[-1]
+            self._stack.pop()
 
 
-def split(op: Operation, below: bool) -> tuple[Operation, Operation | None]:
-    """The operation that creates a znode, and a later one for its ACL if that would not allow children to be created
-    ``below`` it."""
-    if op.do != "create" or not below or not op.acl or lets_create(op.acl):
+def split_create(op: Operation, has_children: bool) -> tuple[Operation, Operation | None]:
+    """Split a create into a create with a temporary ACL entry and a later ACL change, if the ACL would block children."""
+    if op.do != "create" or not has_children or not op.acl or allows_anyone_to_create(op.acl):
         return op, None
     return msgspec.structs.replace(op, keep=True), Operation("acl", op.path, acl=op.acl, version=0)
 
 
-def lets_create(acl: Sequence[AclEntry]) -> bool:
-    """Whether this ACL lets everybody create children."""
+def allows_anyone_to_create(acl: Sequence[AclEntry]) -> bool:
     return any(ace.scheme == "world" and "c" in ace.perms for ace in acl)
 
 
-# What has to be done to a znode so that it is as another one is. Pure.
-
+# "secret": the servers hide the ACL's digests, so Zooscope cannot copy it. "withheld": the user is not allowed to
+# export its digests. "digests": the ACLs match except perhaps in their digests, which the user is not allowed to
+# compare.
 Difference = Literal["data", "acl", "kind", "locked", "ephemeral", "secret", "withheld", "digests", MissingDataReason]
-"""``secret``: the servers hide digests in the ACL, so Zooscope cannot copy it. ``withheld``: the person may not copy
-its digests. ``digests``: the ACL is the same except for its digests, and the person may not know whether these are the
-same."""
 
-_PLAIN: tuple[ZnodeKind, ...] = ("persistent", "container", "ttl")
+_NON_EPHEMERAL_KINDS: tuple[ZnodeKind, ...] = ("persistent", "container", "ttl")
 
 
-WHY = {
+CONFLICT_LABELS = {
     "kind": "exists at the destination with a different type, which cannot be changed",
     "locked": "exists at the destination, but Zooscope cannot read it",
     "secret": "has a different ACL with unknown password digests",
@@ -101,10 +110,14 @@ WHY = {
 }
 
 
-class Rules(msgspec.Struct, frozen=True):
-    """The person's choices. ``ephemerals`` can only be made persistent, because they belong to other sessions.
-    ``existing``: what to do with existing znodes that differ. ``acl``: whether to copy ACLs; otherwise all new znodes
-    are open."""
+class TransferRules(msgspec.Struct, frozen=True):
+    """The user's options for a transfer.
+
+    Attributes:
+        existing: How to handle existing znodes that differ.
+        ephemerals: Ephemeral znodes belong to other sessions, so they can only be skipped or made persistent.
+        acl: Whether to copy ACLs. If false, new znodes get the open ACL.
+    """
 
     existing: Literal["fail", "skip", "overwrite"] = "fail"
     ephemerals: Literal["skip", "persistent"] = "skip"
@@ -112,57 +125,63 @@ class Rules(msgspec.Struct, frozen=True):
 
 
 class Plan(msgspec.Struct, frozen=True):
-    """What to do with one znode. ``differs`` says how it differs from the existing one. ``no-acl``: nothing, because
-    its ACL has digests that are ``secret`` or ``withheld``."""
+    """What to do with one znode, and how it differs from the existing one.
 
-    what: Literal["create", "overwrite", "same", "skip", "conflict", "no-acl"]
-    wanted: Item
+    The action "no-acl" means that the znode cannot be written because its digests are "secret" or "withheld".
+    """
+
+    action: Literal["create", "overwrite", "same", "skip", "conflict", "no-acl"]
+    znode: ZnodeItem
     differs: list[Difference] = []
 
 
 class Planner:
-    """Call it with the znodes in order. If a znode is skipped and does not exist, everything below it is skipped too.
+    """Plan znodes in traversal order. If a skipped znode is missing at the destination, its descendants are skipped
+    too.
 
-    No plan depends on withheld digests: an ACL with such digests always counts as different.
+    An ACL with withheld digests always counts as different, so that a plan reveals nothing about them.
     """
 
-    def __init__(self, rules: Rules) -> None:
+    def __init__(self, rules: TransferRules) -> None:
         self._rules = rules
-        self._missing: str | None = None
+        self._skipped_root: str | None = None
 
-    def plan(self, source: Item, there: Item | None) -> Plan:
-        wanted = self._wanted(source)
-        below = self._missing is not None and (not self._missing or source.path.startswith(self._missing + "/"))
-        if wanted is None or below:
-            if there is None and not below:
-                self._missing = source.path
-            return Plan("skip", source, self._left_out(source))
-        self._missing = None
-        acl = wanted.acl or []
-        hidden: list[Difference] = ["withheld"] if withheld(acl) else ["secret"] if secret(acl) else []
-        if there is None:
-            return Plan("no-acl", wanted, hidden) if hidden else Plan("create", wanted)
-        differs = differences(wanted, there, acl=self._rules.acl)
-        if acl and "acl" not in differs and (withheld(acl) or withheld(there.acl or [])):
+    def plan(self, source: ZnodeItem, target: ZnodeItem | None) -> Plan:
+        znode = self._build_desired(source)
+        skipped_root = self._skipped_root
+        is_under_skipped = skipped_root is not None and (not skipped_root or source.path.startswith(skipped_root + "/"))
+        if znode is None or is_under_skipped:
+            if target is None and not is_under_skipped:
+                self._skipped_root = source.path
+            return Plan("skip", source, self._get_skip_reasons(source))
+        self._skipped_root = None
+        acl = znode.acl or []
+        digest_problems: list[Difference] = (
+            ["withheld"] if has_masked_digests(acl) else ["secret"] if has_hidden_digests(acl) else []
+        )
+        if target is None:
+            return Plan("no-acl", znode, digest_problems) if digest_problems else Plan("create", znode)
+        differs = find_differences(znode, target, acl=self._rules.acl)
+        if acl and "acl" not in differs and (has_masked_digests(acl) or has_masked_digests(target.acl or [])):
             differs += ["acl", "digests"]
         if not differs:
-            return Plan("same", wanted)
+            return Plan("same", znode)
         if self._rules.existing == "skip":
-            return Plan("skip", wanted, differs)
+            return Plan("skip", znode, differs)
         if "acl" in differs:
-            differs += hidden
+            differs += digest_problems
         if self._rules.existing == "fail" or {"kind", "locked"}.intersection(differs):
-            return Plan("conflict", wanted, differs)
-        return Plan("no-acl" if {"secret", "withheld"}.intersection(differs) else "overwrite", wanted, differs)
+            return Plan("conflict", znode, differs)
+        return Plan("no-acl" if {"secret", "withheld"}.intersection(differs) else "overwrite", znode, differs)
 
-    def _left_out(self, source: Item) -> list[Difference]:
-        """Why; nothing for what is below one that is left out."""
+    def _get_skip_reasons(self, source: ZnodeItem) -> list[Difference]:
+        """Return why a znode is skipped; empty if it is only under a skipped znode."""
         if source.locked:
             return [source.unseen or "locked"]
-        return ["ephemeral"] if self._wanted(source) is None else []
+        return ["ephemeral"] if self._build_desired(source) is None else []
 
-    def _wanted(self, source: Item) -> Item | None:
-        """The znode to be made; None where it is left out."""
+    def _build_desired(self, source: ZnodeItem) -> ZnodeItem | None:
+        """Return the znode as it should exist at the destination, or None if it is skipped."""
         if source.locked or (source.kind == "ephemeral" and self._rules.ephemerals == "skip"):
             return None
         kind: ZnodeKind = "persistent" if source.kind == "ephemeral" else source.kind
@@ -170,51 +189,53 @@ class Planner:
         return msgspec.structs.replace(source, kind=kind, owner="", acl=acl)
 
 
-def differences(left: Item, right: Item, *, acl: bool) -> list[Difference]:
-    """How two znodes at the same place differ, as far as the person may know."""
+def find_differences(left: ZnodeItem, right: ZnodeItem, *, acl: bool) -> list[Difference]:
+    """Return how two znodes differ, ignoring what the user is not allowed to see."""
     if left.locked or right.locked:
         return ["locked"]
-    untold = {left.untold, right.untold}
-    if "all" in untold:
+    unspecified = {left.unspecified, right.unspecified}
+    if "all" in unspecified:
         return []
-    found: list[Difference] = []
-    if not _same_kind(left, right):
-        found.append("kind")
-    if left.data != right.data and not ("null" in untold and not left.data and not right.data):
-        found.append("data")
-    if acl and left.acl is not None and (right.acl is None or not same_acl(left.acl, right.acl)):
-        found.append("acl")
-    return found
+    differences: list[Difference] = []
+    if not _is_same_kind(left, right):
+        differences.append("kind")
+    if left.data != right.data and not ("null" in unspecified and not left.data and not right.data):
+        differences.append("data")
+    if acl and left.acl is not None and (right.acl is None or not is_same_acl(left.acl, right.acl)):
+        differences.append("acl")
+    return differences
 
 
-def _same_kind(left: Item, right: Item) -> bool:
-    """What is shown as persistent may be a container or a TTL znode."""
+def _is_same_kind(left: ZnodeItem, right: ZnodeItem) -> bool:
+    """Compare kinds, allowing for the fact that container and TTL znodes can appear as persistent."""
     if "persistent" in (left.kind, right.kind):
-        return left.kind in _PLAIN and right.kind in _PLAIN
+        return left.kind in _NON_EPHEMERAL_KINDS and right.kind in _NON_EPHEMERAL_KINDS
     return (left.kind, left.ttl) == (right.kind, right.ttl)
 
 
-def ops(plan: Plan, there: Item | None, to: str) -> list[Operation]:
-    """The operations for a plan. They have the versions that were read, so that nothing newer is overwritten."""
-    path, wanted = at(to, plan.wanted.path), plan.wanted
-    if plan.what == "create":
-        return [Operation("create", path, wanted.data, wanted.kind, wanted.ttl, wanted.acl or [])]
-    if plan.what != "overwrite":
+def build_operations(plan: Plan, target: ZnodeItem | None, destination: str) -> list[Operation]:
+    """Build a plan's operations, with the versions that were read, so that newer changes are not overwritten."""
+    znode = plan.znode
+    path = join_path(destination, znode.path)
+    if plan.action == "create":
+        return [Operation("create", path, znode.data, znode.kind, znode.ttl, znode.acl or [])]
+    if plan.action != "overwrite":
         return []
-    assert there is not None
-    found: list[Operation] = []
+    assert target is not None
+    operations: list[Operation] = []
     if "data" in plan.differs:
-        found.append(Operation("set", path, wanted.data, version=there.version))
+        operations.append(Operation("set", path, znode.data, version=target.version))
     if "acl" in plan.differs:
-        found.append(Operation("acl", path, acl=wanted.acl or [], version=there.aversion))
-    return found
+        operations.append(Operation("acl", path, acl=znode.acl or [], version=target.aversion))
+    return operations
 
 
-KINDS = ("create", "overwrite", "same", "skip", "conflict")
+PLAN_STATUSES = ("create", "overwrite", "same", "skip", "conflict")
 
-WITHOUT_ACLS = "To continue, exclude ACLs. Any client can then modify the new znodes until you set their ACLs."
+WITHOUT_ACLS_HINT = "To continue, exclude ACLs. Any client can then modify the new znodes until you set their ACLs."
 
-AWAY = {
+# The reasons for skipping a znode, other than the user's choice to keep existing ones.
+SKIP_REASON_LABELS = {
     "ephemeral": "ephemeral",
     "locked": "unreadable",
     "acl-denied": "unreadable",
@@ -227,268 +248,310 @@ AWAY = {
     "was-redacted": "redacted at the time",
     "was-unreadable": "not readable at the time",
 }
-"""Why znodes were skipped although nobody asked for it."""
 
 
-GROWS, ROOM = 2, 1_000
-"""A copy ends after this many times the znodes that were counted, and so many more. Two clusters can be the same
-ensemble, and the target can be inside the source there."""
+# A copy fails if the source grows far beyond its planned size. This happens if two clusters are the same ensemble and
+# the destination is inside the source.
+MAX_GROWTH_FACTOR = 2
+GROWTH_MARGIN_ZNODES = 1_000
 
-GROWING = Problem(
+SOURCE_KEEPS_GROWING = Problem(
     "invalid-state",
     "The source subtree keeps growing during the copy.",
     "Check whether both clusters are the same ensemble and the destination is inside the source.",
 )
 
-NAMED = 3
-"""How many of the new znodes the words after a dry run name."""
+# The number of new paths listed in the summary of a dry run.
+MAX_NAMED_ZNODES = 3
 
 
 class Transfer:
-    """``deed`` is 'Copied', 'Imported' or 'Brought back'. With ``dry`` nothing is written. ``highest``: the topmost
-    parent of ``to`` that may be created if it is missing; None if all must exist. ``cluster``: where ``to`` is, if the
-    source is on another one."""
+    """Write the znodes of a source under ``destination``.
+
+    Args:
+        verb: The first word of progress messages: "Copied", "Imported", "Restored" or "Moved".
+        dry_run: Only report what would change.
+        topmost_parent: The topmost missing ancestor that the job can create, or None if all ancestors must exist.
+        cluster: The destination cluster's name for messages, if it differs from the source cluster.
+    """
 
     def __init__(
         self,
         context: JobContext,
         source: Source,
-        to: str,
-        rules: Rules,
-        deed: str,
+        destination: str,
+        rules: TransferRules,
+        verb: str,
         *,
-        dry: bool = False,
-        highest: str | None = None,
+        dry_run: bool = False,
+        topmost_parent: str | None = None,
         cluster: str = "",
     ) -> None:
-        self._context, self._source, self._to, self._rules = context, source, to, rules
-        self._deed, self._dry, self._highest = deed, dry, highest
-        self._on = f" on {cluster}" if cluster else ""
-        self.parents: list[Operation] = []
-        """What creates the missing parents, once `look_ahead` has found them."""
+        self._context = context
+        self._source = source
+        self._destination = destination
+        self._rules = rules
+        self._verb = verb
+        self._dry_run = dry_run
+        self._topmost_parent = topmost_parent
+        self._cluster_suffix = f" on {cluster}" if cluster else ""
+        # The operations that create missing ancestors. Set by `prepare`.
+        self.parent_operations: list[Operation] = []
+        # Replaced by `prepare`.
         self.counters = SequenceCounterCheck("/", 0)
-        """Replaced and filled by `look_ahead`."""
-        self._named: list[str] = []
-        """The first new znodes."""
-        self._steps = Steps(context)
+        self._first_new_paths: list[str] = []
+        self._writer = BatchWriter(context)
         self._report = Report()
-        self._first: dict[str, Plan] = {}
-        """Of each kind."""
-        self._left_out: Counter[str] = Counter()
-        self._unlisted = 0
-        self._opened = self._open = 0
-        """Znodes whose ACL was open for Zooscope when the copy broke off; and those of them where it may still be."""
+        # The first plan for each action.
+        self._first_plans: dict[str, Plan] = {}
+        self._skip_counts: Counter[str] = Counter()
+        self._unlisted_count = 0
+        # The znodes that had a temporary ACL entry when the job was interrupted, and how many may still have it.
+        self._temporary_acl_count = 0
+        self._uncleaned_acl_count = 0
 
     @property
-    def all_new(self) -> int | float:
-        """The number of znodes to create, if none of them exists and all are copied; otherwise infinite."""
-        made = self._report.counts["create"]
-        return made if made == self._report.total else math.inf
+    def count_if_all_new(self) -> int | float:
+        """The number of znodes if all of them will be created, and otherwise infinity."""
+        create_count = self._report.counts["create"]
+        return create_count if create_count == self._report.total else math.inf
 
     @property
-    def _planned(self) -> int:
+    def _planned_count(self) -> int:
         return self._report.counts["create"] + self._report.counts["overwrite"]
 
     async def run(self) -> Outcome:
-        await self.look_ahead()
-        if self._dry:
-            summary = f"{self._ahead()} Nothing was changed."
+        await self.prepare()
+        if self._dry_run:
+            summary = f"{self._format_dry_run()} Nothing was changed."
         else:
-            await self.do()
-            summary = f"{self.told()}.{self._besides()}"
+            await self.write()
+            summary = f"{self.format_progress()}.{self._format_skipped()}"
         return Outcome(
-            "done", summary + self.counters.message(), report=self._report.plain(*KINDS) | self.counters.report()
+            "done",
+            summary + self.counters.format_warning(),
+            report=self._report.serialize(*PLAN_STATUSES) | self.counters.report(),
         )
 
-    async def look_ahead(self) -> None:
-        """Find out everything that must be done. Raise `Stopped` if it is not possible. Nothing has been written
-        then."""
-        self.parents = await self._missing_parents()
-        parent_path = parent_of(self._to) or "/"
-        parent = await self._context.asking.one(parent_path)
+    async def prepare(self) -> None:
+        """Plan the whole transfer without writing anything. Raise `JobFailedError` if it cannot succeed."""
+        self.parent_operations = await self._plan_missing_parents()
+        parent_path = parent_of(self._destination) or "/"
+        parent = await self._context.client.get_znode(parent_path)
         self.counters = SequenceCounterCheck(parent_path, parent.sequence_counter if parent else 0)
-        heaviest: Operation | None = None
-        async for plan, there in self._plans():
-            is_created = plan.what in ("create", "no-acl") and there is None
-            self.counters.add(at(self._to, plan.wanted.path), plan.wanted, there, is_created=is_created)
-            if plan.what == "create":
-                self._check_length(plan.wanted.path)
-                if len(self._named) < NAMED:
-                    self._named.append(at(self._to, plan.wanted.path))
-            heaviest = max((heaviest, *ops(plan, there, self._to)), key=lambda op: weight_of(op) if op else 0)
-            if plan.what == "skip" and len(plan.differs) == 1:
-                self._left_out[plan.differs[0]] += 1
-            self._unlisted += plan.wanted.unlisted
-            self._report.add(plan.what, plan.wanted.path, plan.differs, shown=plan.what != "same")
-            self._first.setdefault(plan.what, plan)
+        largest_op: Operation | None = None
+        async for plan, target in self._iterate_plans():
+            is_created = plan.action in ("create", "no-acl") and target is None
+            self.counters.add(join_path(self._destination, plan.znode.path), plan.znode, target, is_created=is_created)
+            if plan.action == "create":
+                self._check_path_length(plan.znode.path)
+                if len(self._first_new_paths) < MAX_NAMED_ZNODES:
+                    self._first_new_paths.append(join_path(self._destination, plan.znode.path))
+            largest_op = max(
+                (largest_op, *build_operations(plan, target, self._destination)),
+                key=lambda op: estimate_size(op) if op else 0,
+            )
+            if plan.action == "skip" and len(plan.differs) == 1:
+                self._skip_counts[plan.differs[0]] += 1
+            self._unlisted_count += plan.znode.unlisted
+            self._report.add(plan.action, plan.znode.path, plan.differs, listed=plan.action != "same")
+            self._first_plans.setdefault(plan.action, plan)
             if self._report.total % 100 == 0:
-                self._context.go_on()
-                self._context.words = f"Checked {znodes(self._report.total)}"
+                self._context.raise_if_cancelled()
+                self._context.message = f"Checked {format_znodes(self._report.total)}"
         self.counters.finish()
         if not self._report.total:
-            raise Stopped(Problem("no-znode", "The znode does not exist."))
+            raise JobFailedError(Problem("no-znode", "The znode does not exist."))
         self._context.total = self._report.total
-        problem = self._conflict() or self._no_acls()
-        if problem is not None and not self._dry:
-            raise Stopped(problem)
-        if heaviest is not None:
-            await self._check_weight(heaviest)
+        problem = self._get_conflict_problem() or self._get_acl_problem()
+        if problem is not None and not self._dry_run:
+            raise JobFailedError(problem)
+        if largest_op is not None:
+            await self._check_operation_size(largest_op)
 
-    async def do(self) -> None:
-        """Write everything, in steps."""
-        closing = Closing()
+    async def write(self) -> None:
+        """Write the znodes in batches."""
+        deferred_acls = DeferredAcls()
         try:
-            for op in self.parents:
-                await self._steps.add(op, ends=False)
-            async for (plan, there), after in with_next(self._plans()):
-                path = plan.wanted.path
-                if self._context.done > GROWS * self._report.total + ROOM:
-                    raise Stopped(GROWING)
-                await self._set_acls(closing.left(path))
-                await self._do(plan, there, after is not None and is_below(after[0].wanted.path, path), closing)
+            for op in self.parent_operations:
+                await self._writer.add(op, completes_znode=False)
+            async for (plan, target), next_plan in with_next(self._iterate_plans()):
+                path = plan.znode.path
+                if self._context.done > MAX_GROWTH_FACTOR * self._report.total + GROWTH_MARGIN_ZNODES:
+                    raise JobFailedError(SOURCE_KEEPS_GROWING)
+                await self._queue_acls(deferred_acls.pop_finished(path))
+                await self._queue_plan(
+                    plan, target, next_plan is not None and is_below(next_plan[0].znode.path, path), deferred_acls
+                )
                 self._context.done += 1
-                self._context.words = self.told()
-            await self._set_acls(closing.left(None))
-            await self._steps.finish()
-        except (Cancelled, Stopped, CallFailed):
-            await self._close(closing)
+                self._context.message = self.format_progress()
+            await self._queue_acls(deferred_acls.pop_finished(None))
+            await self._writer.flush()
+        except (JobCancelledError, JobFailedError, CallFailed):
+            await self._remove_temporary_acls(deferred_acls)
             raise
-        except Lost:
-            # The connection may be back already. If it is not, `look` says what stays open.
-            with contextlib.suppress(Lost, CallFailed):
-                await self._close(closing)
+        except ResultLostError:
+            # The connection may be back already. If not, `describe_current_state` reports the leftover entries.
+            with contextlib.suppress(ResultLostError, CallFailed):
+                await self._remove_temporary_acls(deferred_acls)
             raise
-        self._context.words = self.told()
+        self._context.message = self.format_progress()
 
-    async def _do(self, plan: Plan, there: Item | None, below: bool, closing: Closing) -> None:
-        for op in ops(plan, there, self._to):
+    async def _queue_plan(
+        self, plan: Plan, target: ZnodeItem | None, has_children: bool, deferred_acls: DeferredAcls
+    ) -> None:
+        for op in build_operations(plan, target, self._destination):
             if op.do == "acl":
-                closing.defer(plan.wanted.path, op, opened=False)
+                deferred_acls.defer(plan.znode.path, op, is_cleanup=False)
                 continue
-            now, later = split(op, below)
-            await self._steps.add(now, ends=not (plan.what == "overwrite" and "acl" in plan.differs))
-            if later is not None:
-                closing.defer(plan.wanted.path, later, opened=True)
+            create_op, acl_op = split_create(op, has_children)
+            await self._writer.add(
+                create_op, completes_znode=not (plan.action == "overwrite" and "acl" in plan.differs)
+            )
+            if acl_op is not None:
+                deferred_acls.defer(plan.znode.path, acl_op, is_cleanup=True)
 
-    async def _set_acls(self, due: Iterable[Due]) -> None:
-        for each in due:
-            await self._steps.add(each.op, ends=not each.opened)
+    async def _queue_acls(self, deferred: Iterable[DeferredAcl]) -> None:
+        for acl_change in deferred:
+            await self._writer.add(acl_change.op, completes_znode=not acl_change.is_cleanup)
 
-    async def _close(self, closing: Closing) -> None:
-        """Set the ACLs of the znodes that were open, so that children could be created in them."""
-        opened = [*self._steps.closing(), *(each.op for each in closing.left(None) if each.opened)]
-        self._opened = self._open = len(opened)
-        if opened and (await self._context.asking.apply(opened, atomic=False, closing=True)).lost:
-            raise Lost(len(opened))
-        self._open = 0
+    async def _remove_temporary_acls(self, deferred_acls: DeferredAcls) -> None:
+        """Set the final ACLs of the znodes that got a temporary entry for creating their children."""
+        cleanup_ops = [
+            *self._writer.get_pending_cleanup(),
+            *(acl_change.op for acl_change in deferred_acls.pop_finished(None) if acl_change.is_cleanup),
+        ]
+        self._temporary_acl_count = self._uncleaned_acl_count = len(cleanup_ops)
+        if cleanup_ops and (await self._context.client.apply(cleanup_ops, atomic=False, is_cleanup=True)).lost:
+            raise ResultLostError(len(cleanup_ops))
+        self._uncleaned_acl_count = 0
 
-    def told(self) -> str:
-        """'Copied 412 of 500 znodes to /b'."""
-        done = self._steps.done
-        return f"{self._deed} {number(done)} of {znodes(max(done, self._planned))} to {self._to}{self._on}"
+    def format_progress(self) -> str:
+        """Describe the progress, for example "Copied 412 of 500 znodes to /b"."""
+        done = self._writer.done
+        return f"{self._verb} {format_count(done)} of {format_znodes(max(done, self._planned_count))} to {self._destination}{self._cluster_suffix}"
 
-    async def look(self) -> str:
-        now = znodes((await self._context.asking.count(self._to)).znodes)
-        words = f"{self._to}{self._on} now has {now}."
-        if self._open:
-            words += f" {znodes(self._open, 'may', 'may')} still have Zooscope's temporary ACL entry."
-        if self._opened:
-            # What is closed again may let nobody create below it, Zooscope included.
-            return f"{words} Delete them before you retry."
-        return f"{words} Run the job again to resume."
+    async def describe_current_state(self) -> str:
+        current_count = format_znodes((await self._context.client.count(self._destination)).znodes)
+        message = f"{self._destination}{self._cluster_suffix} now has {current_count}."
+        if self._uncleaned_acl_count:
+            message += (
+                f" {format_znodes(self._uncleaned_acl_count, 'may', 'may')} still have Zooscope's temporary ACL entry."
+            )
+        if self._temporary_acl_count:
+            # Their final ACLs may prevent Zooscope from creating the remaining children.
+            return f"{message} Delete them before you retry."
+        return f"{message} Run the job again to resume."
 
     def close(self) -> None:
         self._source.close()
 
-    async def _plans(self) -> AsyncIterator[tuple[Plan, Item | None]]:
+    async def _iterate_plans(self) -> AsyncIterator[tuple[Plan, ZnodeItem | None]]:
         planner = Planner(self._rules)
-        there = self._context.asking.items(self._to, acl=self._rules.acl)
-        async for source, target in side_by_side(self._source.items(), there):
-            if source is not None and not (self._to == "/" and is_system(at("/", source.path))):
+        target_items = self._context.client.iterate_items(self._destination, acl=self._rules.acl)
+        async for source, target in merge_by_path(self._source.items(), target_items):
+            if source is not None and not (self._destination == "/" and is_system_path(join_path("/", source.path))):
                 yield planner.plan(source, target), target
 
-    async def _missing_parents(self) -> list[Operation]:
-        """What creates the parents that do not exist, the topmost first. They get the ACL of the znode above them."""
+    async def _plan_missing_parents(self) -> list[Operation]:
+        """Return the operations that create the missing ancestors, with the ACL of the nearest existing one."""
         missing: list[str] = []
-        above = parent_of(self._to) or "/"
-        while (found := await self._context.asking.one(above, acl=True)) is None:
-            self._check_parent(above)
-            missing.insert(0, above)
-            above = parent_of(above) or "/"
-        if found.kind == "ephemeral":
-            raise Stopped(
-                Problem("ephemeral-parent", f"{above} is ephemeral, and ephemeral znodes cannot have children.")
+        ancestor_path = parent_of(self._destination) or "/"
+        while (ancestor := await self._context.client.get_znode(ancestor_path, acl=True)) is None:
+            self._check_can_create_parent(ancestor_path)
+            missing.insert(0, ancestor_path)
+            ancestor_path = parent_of(ancestor_path) or "/"
+        if ancestor.kind == "ephemeral":
+            raise JobFailedError(
+                Problem("ephemeral-parent", f"{ancestor_path} is ephemeral, and ephemeral znodes cannot have children.")
             )
-        if missing and (not found.acl or secret(found.acl)):
-            words = (
-                f"The parent {missing[0]} does not exist and would inherit the ACL of {above}, which Zooscope "
+        if missing and (not ancestor.acl or has_hidden_digests(ancestor.acl)):
+            message = (
+                f"The parent {missing[0]} does not exist and would inherit the ACL of {ancestor_path}, which Zooscope "
                 "cannot fully read."
             )
-            raise Stopped(Problem("bad-acl", words, "Create it first."))
-        return [Operation("create", path, acl=found.acl or []) for path in missing]
+            raise JobFailedError(Problem("bad-acl", message, "Create it first."))
+        return [Operation("create", path, acl=ancestor.acl or []) for path in missing]
 
-    def _check_parent(self, path: str) -> None:
-        """Raise `Stopped` if a parent that does not exist may not be created."""
-        words = f"The parent {path} does not exist"
-        if self._highest is None or path == "/":
-            raise Stopped(Problem("no-znode", f"{words}.", 'Create it first, or send "parents": true.'))
-        if not prefixes.covers(self._highest, path):
-            raise Stopped(
+    def _check_can_create_parent(self, path: str) -> None:
+        """Raise `JobFailedError` unless the job is allowed to create this missing ancestor."""
+        message = f"The parent {path} does not exist"
+        if self._topmost_parent is None or path == "/":
+            raise JobFailedError(Problem("no-znode", f"{message}.", 'Create it first, or send "parents": true.'))
+        if not prefixes.covers(self._topmost_parent, path):
+            raise JobFailedError(
                 Problem(
                     "not-permitted",
-                    f"{words}, and you do not have permission to create it.",
+                    f"{message}, and you do not have permission to create it.",
                     "Ask an administrator to create it.",
                 )
             )
 
-    def _check_length(self, path: str) -> None:
+    def _check_path_length(self, path: str) -> None:
         try:
-            check_new_path(at(self._to, path))
-        except InvalidTopicError as bad:
-            text = f"{bad.problem.message} Nothing was changed."
-            raise Stopped(Problem(bad.problem.code, text, "Choose a shorter path.")) from None
+            check_new_path(join_path(self._destination, path))
+        except InvalidTopicError as error:
+            message = f"{error.problem.message} Nothing was changed."
+            raise JobFailedError(Problem(error.problem.code, message, "Choose a shorter path.")) from None
 
-    async def _check_weight(self, op: Operation) -> None:
+    async def _check_operation_size(self, op: Operation) -> None:
         try:
-            await self._context.asking.check(op)
-        except CallFailed as failed:
-            if failed.problem.code != "too-large":
+            await self._context.client.check_size(op)
+        except CallFailed as error:
+            if error.problem.code != "too-large":
                 raise
-            text = f"{op.path} is too large for this cluster. {failed.problem.message} Nothing was changed."
-            raise Stopped(Problem("too-large", text, failed.problem.hint)) from None
+            message = f"{op.path} is too large for this cluster. {error.problem.message} Nothing was changed."
+            raise JobFailedError(Problem("too-large", message, error.problem.hint)) from None
 
-    def _conflict(self) -> Problem | None:
-        if (first := self._first.get("conflict")) is None:
+    def _get_conflict_problem(self) -> Problem | None:
+        if (first := self._first_plans.get("conflict")) is None:
             return None
         others = self._report.counts["conflict"] - 1
-        path = at(self._to, first.wanted.path)
-        more = f", and {counted(others, 'more is', 'more are')} in conflict" if others else ""
-        words = f"{path} {WHY[first.differs[-1]]}{more}. Nothing was changed."
-        return Problem("exists", words, "Review the differences, then choose skip or overwrite.")
+        path = join_path(self._destination, first.znode.path)
+        others_note = f", and {format_with_verb(others, 'more is', 'more are')} in conflict" if others else ""
+        message = f"{path} {CONFLICT_LABELS[first.differs[-1]]}{others_note}. Nothing was changed."
+        return Problem("exists", message, "Review the differences, then choose skip or overwrite.")
 
-    def _no_acls(self) -> Problem | None:
-        if (first := self._first.get("no-acl")) is None:
+    def _get_acl_problem(self) -> Problem | None:
+        if (first := self._first_plans.get("no-acl")) is None:
             return None
-        secret = first.differs[-1] == "secret"
-        withheld = "copying password digests requires the subtree.export permission at the source"
-        words = no_acls(self._report.counts["no-acl"], self._source.hides if secret else withheld)
-        return Problem("bad-acl" if secret else "not-permitted", words, WITHOUT_ACLS)
-
-    def _ahead(self) -> str:
-        counts, problem = self._report.counts, self._no_acls()
-        parents, named = ", ".join(op.path for op in self.parents), ", ".join(self._named)
-        return (
-            f"{znodes(counts['create'])} would be created{self._on}, {number(counts['overwrite'])} "
-            f"overwritten; {counted(counts['same'], 'is', 'are')} identical, {number(counts['skip'])} would "
-            f"be skipped, {counted(counts['conflict'], 'is', 'are')} in "
-            f"conflict.{f' Missing parents would also be created: {parents}.' if parents else ''}"
-            f"{f' First new znodes: {named}.' if named else ''}"
-            f"{f' {problem.message} {problem.hint}' if problem else ''}"
+        is_hidden = first.differs[-1] == "secret"
+        permission_reason = "copying password digests requires the subtree.export permission at the source"
+        message = format_uncopyable_acls(
+            self._report.counts["no-acl"], self._source.hidden_acl_reason if is_hidden else permission_reason
         )
+        return Problem("bad-acl" if is_hidden else "not-permitted", message, WITHOUT_ACLS_HINT)
 
-    def _besides(self) -> str:
-        same, skipped = self._report.counts["same"], self._report.counts["skip"]
-        words = f" {znodes(same, 'was', 'were')} already identical." if same else ""
-        why = ", ".join(f"{number(self._left_out[one])} {AWAY[one]}" for one in AWAY if self._left_out[one])
-        words += f" {znodes(skipped, 'was', 'were')} skipped{why and f' ({why})'}." if skipped else ""
-        return words + (f" Skipped {znodes(self._unlisted)} that Zooscope cannot list." if self._unlisted else "")
+    def _format_dry_run(self) -> str:
+        counts = self._report.counts
+        message = (
+            f"{format_znodes(counts['create'])} would be created{self._cluster_suffix}, "
+            f"{format_count(counts['overwrite'])} overwritten; "
+            f"{format_with_verb(counts['same'], 'is', 'are')} identical, "
+            f"{format_count(counts['skip'])} would be skipped, "
+            f"{format_with_verb(counts['conflict'], 'is', 'are')} in conflict."
+        )
+        if self.parent_operations:
+            parents = ", ".join(op.path for op in self.parent_operations)
+            message += f" Missing parents would also be created: {parents}."
+        if self._first_new_paths:
+            message += f" First new znodes: {', '.join(self._first_new_paths)}."
+        if problem := self._get_acl_problem():
+            message += f" {problem.message} {problem.hint}"
+        return message
+
+    def _format_skipped(self) -> str:
+        message = ""
+        if identical := self._report.counts["same"]:
+            message += f" {format_znodes(identical, 'was', 'were')} already identical."
+        if skipped := self._report.counts["skip"]:
+            reasons = ", ".join(
+                f"{format_count(self._skip_counts[reason])} {label}"
+                for reason, label in SKIP_REASON_LABELS.items()
+                if self._skip_counts[reason]
+            )
+            suffix = f" ({reasons})" if reasons else ""
+            message += f" {format_znodes(skipped, 'was', 'were')} skipped{suffix}."
+        if self._unlisted_count:
+            message += f" Skipped {format_znodes(self._unlisted_count)} that Zooscope cannot list."
+        return message

@@ -1,1 +1,5 @@
-"""Pages without live values: the audit log, tokens and the password. They are plain HTML forms."""
+"""HTTP views outside the REST API.
+
+`views` serves the HTML shell of the live pages. `audit`, `users`, `tokens` and `password` are server-rendered pages
+with plain forms. `health` and `metrics` are for monitoring, and `api_docs` serves Swagger UI.
+"""

@@ -12,12 +12,12 @@ from django.views.decorators.http import require_safe
 from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.core import errors
 from dashboard.core.assets import NotBuilt, load_assets
-from dashboard.pages.views import for_people
+from dashboard.pages.views import sign_in_required
 
 
 @require_safe
-@for_people()
-async def page(request: HttpRequest, user: User, rights: ClusterPermissions) -> HttpResponse:
+@sign_in_required()
+async def api_docs_view(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
     try:
         assets = load_assets(settings.STATIC_ROOT, "api_docs")
     except NotBuilt as error:

@@ -11,12 +11,11 @@ from dashboard.accounts import audit_search
 from dashboard.accounts.audit_search import ACTIONS, RESULTS, Filters, InvalidFilterError
 from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.models import AuditEntry
-from dashboard.pages.views import for_people, show
+from dashboard.pages.views import render_page, sign_in_required
 
-ROWS = 50
-"""Rows on one page."""
+PAGE_SIZE = 50
 
-_VERDICTS = {
+_VERDICT_LABELS = {
     "applied": "applied",
     "not-applied": "not applied",
     "undetermined": "outcome undetermined",
@@ -24,48 +23,55 @@ _VERDICTS = {
 
 
 @require_safe
-@for_people("audit.read")
-async def page(request: HttpRequest, user: User, rights: ClusterPermissions) -> HttpResponse:
-    asked = {name: request.GET.get(name, "") for name in Filters.__dataclass_fields__}
-    filters, why, rows, following = Filters(**asked), "", [], None
+@sign_in_required("audit.read")
+async def audit_view(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
+    filter_values = {name: request.GET.get(name, "") for name in Filters.__dataclass_fields__}
+    filters = Filters(**filter_values)
+    error_message = ""
+    entries: list[AuditEntry] = []
+    next_cursor = None
     before = request.GET.get("before", "")
     try:
-        start = int(before) if before.isascii() and before.isdigit() and len(before) < 19 else None
-        rows, following = await audit_search.get_page(filters, await audit_search.get_visibility(user), start, ROWS)
-    except InvalidFilterError as bad:
-        why = str(bad)
-    kept = {name: value for name, value in asked.items() if value}
-    shown = {
-        "rows": [_told(row) for row in rows],
-        "filters": asked,
-        "filtered": bool(kept),
+        cursor = int(before) if before.isascii() and before.isdigit() and len(before) < 19 else None
+        entries, next_cursor = await audit_search.get_page(
+            filters, await audit_search.get_visibility(user), cursor, PAGE_SIZE
+        )
+    except InvalidFilterError as error:
+        error_message = str(error)
+    active_filters = {name: value for name, value in filter_values.items() if value}
+    context = {
+        "rows": [_build_row(entry) for entry in entries],
+        "filters": filter_values,
+        "filtered": bool(active_filters),
         "methods": ACTIONS,
         "results": RESULTS,
-        "why": why,
-        "query": urlencode(kept),
-        "older": urlencode({**kept, "before": following}) if following else "",
-        "begins": start is None,
+        "why": error_message,
+        "query": urlencode(active_filters),
+        "older": urlencode({**active_filters, "before": next_cursor}) if next_cursor else "",
+        "begins": cursor is None,
     }
-    return await show(request, "audit.html", user, rights, shown, 400 if why else 200)
+    return await render_page(request, "audit.html", user, cluster_permissions, context, 400 if error_message else 200)
 
 
-def _told(row: AuditEntry) -> dict[str, Any]:
-    answer: dict[str, Any] = json.loads(row.response) if row.response else {}
-    asked: dict[str, Any] = json.loads(row.parameters) if row.parameters else {}
-    problem = answer.get("problem") or {}
+def _build_row(entry: AuditEntry) -> dict[str, Any]:
+    response: dict[str, Any] = json.loads(entry.response) if entry.response else {}
+    parameters: dict[str, Any] = json.loads(entry.parameters) if entry.parameters else {}
+    problem = response.get("problem") or {}
     return {
-        "row": row,
-        "result": row.result,
-        "name": answer.get("name", "") if row.action.startswith("session.") else "",
-        # Of a link the target names both ends.
-        "to": "" if row.action.startswith("link.") else asked.get("to", ""),
-        "parameters": json.dumps(asked, indent=1, ensure_ascii=False) if row.parameters else "",
+        "row": entry,
+        "result": entry.result,
+        "name": response.get("name", "") if entry.action.startswith("session.") else "",
+        # The target of a link action already names both endpoints.
+        "to": "" if entry.action.startswith("link.") else parameters.get("to", ""),
+        "parameters": json.dumps(parameters, indent=1, ensure_ascii=False) if entry.parameters else "",
         "problem": problem.get("message", ""),
         "answer": json.dumps(
-            {k: v for k, v in answer.items() if k not in ("problem", "status", "result")}, indent=1, ensure_ascii=False
+            {k: v for k, v in response.items() if k not in ("problem", "status", "result")},
+            indent=1,
+            ensure_ascii=False,
         )
-        if answer
+        if response
         else "",
-        "verdict": _VERDICTS.get(row.verdict, ""),
-        "took": round((row.ended_at - row.at).total_seconds() * 1000) if row.ended_at else None,
+        "verdict": _VERDICT_LABELS.get(entry.verdict, ""),
+        "took": round((entry.ended_at - entry.at).total_seconds() * 1000) if entry.ended_at else None,
     }

@@ -1,4 +1,4 @@
-"""Metrics of the clusters, made from topics."""
+"""Build each cluster's Prometheus metrics from its topic snapshots."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
@@ -12,175 +12,189 @@ from zkbridge.protocol.ensemble import SERVING_ROLES, Role
 from zkbridge.protocol.groups import GroupHealth, Groups
 from zkbridge.protocol.status import CURRENT_STATES, MirrorStatus
 
-SESSIONS = "sessions?limit=1"
-"""All that is told of them here is how many there are."""
+# Only the totals are needed.
+SESSIONS_TOPIC = "sessions?limit=1"
 
-TOPICS = ("status", "ensemble", "alerts", "groups", SESSIONS)
-MOST_SERVERS = MOST_SYSTEMS = 64
-"""Servers of one cluster that have labels of their own; and systems. Elections come first, locks last. In each kind,
-those come first whose leaders have been known for longest, so that new ones push none out."""
+TOPICS = ("status", "ensemble", "alerts", "groups", SESSIONS_TOPIC)
 
-_KINDS = ("election", "membership", "registry", "lock")
+# Cardinality limits per cluster. Applications are ranked by kind, and then by how long their leader has been known, so
+# that new applications do not displace existing series.
+MAX_LABELED_SERVERS = 64
+MAX_LABELED_APPLICATIONS = 64
 
-Seen = tuple[str, dict[str, dict[str, Any]]]
-"""A cluster's name, and the values of `TOPICS` that are known."""
+_KIND_PRIORITY = ("election", "membership", "registry", "lock")
+
+# A cluster's name, and the snapshots of those `TOPICS` that are available.
+ClusterSnapshot = tuple[str, dict[str, dict[str, Any]]]
 
 
-def families(clusters: Iterable[Seen]) -> Iterator[Metric]:
-    """What is not known of a cluster is left out."""
-    found = _Families()
+def collect_families(clusters: Iterable[ClusterSnapshot]) -> Iterator[Metric]:
+    """Yield the metric families of all clusters, omitting unknown values."""
+    metrics = _MetricBuilder()
     for name, values in clusters:
         if "status" in values:
-            _status(found, name, values["status"])
+            _add_status(metrics, name, values["status"])
         if values.get("ensemble", {}).get("answered", True) and "ensemble" in values:
-            _ensemble(found, name, values["ensemble"])
-        if SESSIONS in values and values.get("status", {}).get("state") in CURRENT_STATES:
-            _sessions(found, name, values[SESSIONS])
+            _add_ensemble(metrics, name, values["ensemble"])
+        if SESSIONS_TOPIC in values and values.get("status", {}).get("state") in CURRENT_STATES:
+            _add_sessions(metrics, name, values[SESSIONS_TOPIC])
         if "groups" in values and values.get("status", {}).get("state") in CURRENT_STATES:
-            _systems(found, name, msgspec.convert(values["groups"], Groups))
+            _add_applications(metrics, name, msgspec.convert(values["groups"], Groups))
         if "alerts" in values:
-            _alerts(found, name, values["alerts"])
-    yield from found.made.values()
+            _add_alerts(metrics, name, values["alerts"])
+    yield from metrics.families.values()
 
 
-class _Families:
+class _MetricBuilder:
     def __init__(self) -> None:
-        self.made: dict[str, Metric] = {}
+        self.families: dict[str, Metric] = {}
 
-    def gauge(self, name: str, words: str, value: float | None, /, **labels: str) -> None:
-        self._add(GaugeMetricFamily, name, words, value, labels)
+    def gauge(self, name: str, help_text: str, value: float | None, /, **labels: str) -> None:
+        self._add(GaugeMetricFamily, name, help_text, value, labels)
 
-    def counter(self, name: str, words: str, value: float | None, /, **labels: str) -> None:
-        self._add(CounterMetricFamily, name, words, value, labels)
+    def counter(self, name: str, help_text: str, value: float | None, /, **labels: str) -> None:
+        self._add(CounterMetricFamily, name, help_text, value, labels)
 
-    def _add(self, kind: Any, name: str, words: str, value: float | None, labels: dict[str, str]) -> None:
+    def _add(self, family_type: Any, name: str, help_text: str, value: float | None, labels: dict[str, str]) -> None:
         if value is None:
             return
-        if name not in self.made:
-            self.made[name] = kind(f"zooscope_{name}", words, labels=list(labels))
-        self.made[name].add_metric(list(labels.values()), value)
+        if name not in self.families:
+            self.families[name] = family_type(f"zooscope_{name}", help_text, labels=list(labels))
+        self.families[name].add_metric(list(labels.values()), value)
 
 
-def _status(found: _Families, cluster: str, status: dict[str, Any]) -> None:
+def _add_status(metrics: _MetricBuilder, cluster: str, status: dict[str, Any]) -> None:
     for state in get_args(MirrorStatus):
-        words = "1 for the current state of the connection to the cluster."
-        found.gauge("cluster_state", words, float(status["state"] == state), cluster=cluster, state=state)
-    found.gauge(
+        help_text = "1 for the current state of the connection to the cluster."
+        metrics.gauge("cluster_state", help_text, float(status["state"] == state), cluster=cluster, state=state)
+    metrics.gauge(
         "session_epoch", "Connections made to the ensemble since the bridge started.", status["epoch"], cluster=cluster
     )
     if status["state"] not in CURRENT_STATES:
         return
-    found.gauge("znodes", "Znodes in the tree, excluding hidden ones.", status.get("znodes", 0), cluster=cluster)
-    words = "Znode changes in the last second."
-    found.gauge("changes_per_second", words, status.get("rate", 0), cluster=cluster)
-    epoch, counter = _zxid(status.get("zxid", ""))
-    found.gauge("zxid_epoch", "Epoch of the highest known zxid.", epoch, cluster=cluster)
-    found.gauge("zxid_counter", "Counter of the highest known zxid.", counter, cluster=cluster)
-    cost = status.get("overhead", {})
-    words = "Watches that Zooscope has set."
-    found.gauge("bridge_watches", words, cost.get("watches", 0) if cost else None, cluster=cluster)
-    words = "Requests from Zooscope to the ensemble in the last second, including pings."
-    found.gauge("bridge_requests_per_second", words, cost.get("requests", 0) if cost else None, cluster=cluster)
-    words = "Bytes that Zooscope received from the ensemble in the last second."
-    found.gauge(
-        "bridge_received_bytes_per_second", words, cost.get("received_bytes", 0) if cost else None, cluster=cluster
+    metrics.gauge("znodes", "Znodes in the tree, excluding hidden ones.", status.get("znodes", 0), cluster=cluster)
+    help_text = "Znode changes in the last second."
+    metrics.gauge("changes_per_second", help_text, status.get("rate", 0), cluster=cluster)
+    epoch, counter = _split_zxid(status.get("zxid", ""))
+    metrics.gauge("zxid_epoch", "Epoch of the highest known zxid.", epoch, cluster=cluster)
+    metrics.gauge("zxid_counter", "Counter of the highest known zxid.", counter, cluster=cluster)
+    overhead = status.get("overhead", {})
+    help_text = "Watches that Zooscope has set."
+    metrics.gauge("bridge_watches", help_text, overhead.get("watches", 0) if overhead else None, cluster=cluster)
+    help_text = "Requests from Zooscope to the ensemble in the last second, including pings."
+    metrics.gauge(
+        "bridge_requests_per_second", help_text, overhead.get("requests", 0) if overhead else None, cluster=cluster
     )
-    words = "Znodes that the self-check has compared with ZooKeeper."
-    found.counter("selfcheck_samples", words, cost.get("checked", 0) if cost else None, cluster=cluster)
-    words = "Mismatches found by the self-check. Any mismatch is a bug."
-    found.counter("selfcheck_mismatches", words, cost.get("mismatches", 0) if cost else None, cluster=cluster)
+    help_text = "Bytes that Zooscope received from the ensemble in the last second."
+    metrics.gauge(
+        "bridge_received_bytes_per_second",
+        help_text,
+        overhead.get("received_bytes", 0) if overhead else None,
+        cluster=cluster,
+    )
+    help_text = "Znodes that the self-check has compared with ZooKeeper."
+    metrics.counter("selfcheck_samples", help_text, overhead.get("checked", 0) if overhead else None, cluster=cluster)
+    help_text = "Mismatches found by the self-check. Any mismatch is a bug."
+    metrics.counter(
+        "selfcheck_mismatches", help_text, overhead.get("mismatches", 0) if overhead else None, cluster=cluster
+    )
 
 
-def _ensemble(found: _Families, cluster: str, ensemble: dict[str, Any]) -> None:
+def _add_ensemble(metrics: _MetricBuilder, cluster: str, ensemble: dict[str, Any]) -> None:
     quorum = ensemble["quorum"]
-    held = None if quorum.get("uncertain") else float(quorum["has_quorum"])
-    found.gauge("has_quorum", "Whether the ensemble has a quorum and a leader.", held, cluster=cluster)
-    found.gauge("quorum_voters", "Voting servers, groups or weighted votes.", quorum["size"], cluster=cluster)
-    found.gauge("quorum_required", "Voters required for a quorum.", quorum["required"], cluster=cluster)
-    can_lose = None if quorum.get("lower_bound") or quorum.get("uncertain") else quorum["fault_tolerance"]
-    found.gauge(
-        "quorum_fault_tolerance", "Further server failures that the quorum tolerates.", can_lose, cluster=cluster
+    has_quorum = None if quorum.get("uncertain") else float(quorum["has_quorum"])
+    metrics.gauge("has_quorum", "Whether the ensemble has a quorum and a leader.", has_quorum, cluster=cluster)
+    metrics.gauge("quorum_voters", "Voting servers, groups or weighted votes.", quorum["size"], cluster=cluster)
+    metrics.gauge("quorum_required", "Voters required for a quorum.", quorum["required"], cluster=cluster)
+    fault_tolerance = None if quorum.get("lower_bound") or quorum.get("uncertain") else quorum["fault_tolerance"]
+    metrics.gauge(
+        "quorum_fault_tolerance", "Further server failures that the quorum tolerates.", fault_tolerance, cluster=cluster
     )
     servers = ensemble["servers"]
     roles = Counter(server["role"] for server in servers.values())
     for role in get_args(Role):
-        found.gauge("servers", "Servers by role.", roles[role], cluster=cluster, role=role)
-    for ident in sorted(servers)[:MOST_SERVERS]:
-        _server(found, {"cluster": cluster, "server": ident}, servers[ident])
+        metrics.gauge("servers", "Servers by role.", roles[role], cluster=cluster, role=role)
+    for server_id in sorted(servers)[:MAX_LABELED_SERVERS]:
+        _add_server(metrics, {"cluster": cluster, "server": server_id}, servers[server_id])
 
 
-def _server(found: _Families, labels: dict[str, str], server: dict[str, Any]) -> None:
+def _add_server(metrics: _MetricBuilder, labels: dict[str, str], server: dict[str, Any]) -> None:
     role = server["role"]
-    known = role not in ("down", "unknown", "looking")
+    has_statistics = role not in ("down", "unknown", "looking")
     up = None if role == "unknown" else float(role != "down")
-    found.gauge("server_up", "Whether the server is running.", up, **labels)
+    metrics.gauge("server_up", "Whether the server is running.", up, **labels)
     in_quorum = None if role == "unknown" else float(role in SERVING_ROLES)
-    found.gauge("server_serving", "Whether the server is the leader or in sync with it.", in_quorum, **labels)
-    if not known:
+    metrics.gauge("server_serving", "Whether the server is the leader or in sync with it.", in_quorum, **labels)
+    if not has_statistics:
         return
     latency = server.get("latency")
-    words = "Average request latency since the server's last role change."
-    found.gauge("server_latency_seconds", words, None if latency is None else latency / 1000, **labels)
+    help_text = "Average request latency since the server's last role change."
+    metrics.gauge("server_latency_seconds", help_text, None if latency is None else latency / 1000, **labels)
     recent = server.get("recent")
-    words = "Average request latency over the last 5 seconds."
-    found.gauge("server_recent_latency_seconds", words, None if recent is None else recent / 1000, **labels)
-    behind = 0 if role in ("leading", "standalone") else server.get("behind")
-    found.gauge("server_lag_transactions", "Transactions behind the leader.", behind, **labels)
-    found.gauge("server_connections", "Client connections.", server.get("connections"), **labels)
-    found.gauge("server_outstanding_requests", "Outstanding requests.", server.get("outstanding"), **labels)
-    epoch, counter = _zxid(server.get("zxid", ""))
-    found.gauge("server_zxid_epoch", "Epoch of the server's zxid.", epoch, **labels)
-    found.gauge("server_zxid_counter", "Counter of the server's zxid.", counter, **labels)
+    help_text = "Average request latency over the last 5 seconds."
+    metrics.gauge("server_recent_latency_seconds", help_text, None if recent is None else recent / 1000, **labels)
+    lag = 0 if role in ("leading", "standalone") else server.get("behind")
+    metrics.gauge("server_lag_transactions", "Transactions behind the leader.", lag, **labels)
+    metrics.gauge("server_connections", "Client connections.", server.get("connections"), **labels)
+    metrics.gauge("server_outstanding_requests", "Outstanding requests.", server.get("outstanding"), **labels)
+    epoch, counter = _split_zxid(server.get("zxid", ""))
+    metrics.gauge("server_zxid_epoch", "Epoch of the server's zxid.", epoch, **labels)
+    metrics.gauge("server_zxid_counter", "Counter of the server's zxid.", counter, **labels)
 
 
-def _sessions(found: _Families, cluster: str, sessions: dict[str, Any]) -> None:
-    words = "Known sessions. A lower bound if zooscope_sessions_complete is 0."
-    found.gauge("sessions", words, sessions["total"], cluster=cluster)
-    words = "Whether all servers list their connections."
-    found.gauge("sessions_complete", words, float(sessions.get("connections", True)), cluster=cluster)
-    found.gauge(
+def _add_sessions(metrics: _MetricBuilder, cluster: str, sessions: dict[str, Any]) -> None:
+    help_text = "Known sessions. A lower bound if zooscope_sessions_complete is 0."
+    metrics.gauge("sessions", help_text, sessions["total"], cluster=cluster)
+    help_text = "Whether all servers list their connections."
+    metrics.gauge("sessions_complete", help_text, float(sessions.get("connections", True)), cluster=cluster)
+    metrics.gauge(
         "ephemerals", "Ephemeral znodes, excluding hidden ones.", sessions.get("ephemerals", 0), cluster=cluster
     )
 
 
-def _systems(found: _Families, cluster: str, groups: Groups) -> None:
-    known = [group for group in groups.groups.values() if group.kind]
+def _add_applications(metrics: _MetricBuilder, cluster: str, groups: Groups) -> None:
+    applications = [group for group in groups.groups.values() if group.kind]
     since = {path: leaderships[0].since for path, leaderships in groups.leader_history.items()}
-    known.sort(key=lambda group: (_KINDS.index(group.kind), since.get(group.path, inf), group.path))
-    words = "Applications without metrics because of the cardinality limit."
-    found.gauge(
-        "applications_omitted", words, max(0, len(known) - MOST_SYSTEMS) + groups.omitted_count, cluster=cluster
+    applications.sort(key=lambda group: (_KIND_PRIORITY.index(group.kind), since.get(group.path, inf), group.path))
+    help_text = "Applications without metrics because of the cardinality limit."
+    metrics.gauge(
+        "applications_omitted",
+        help_text,
+        max(0, len(applications) - MAX_LABELED_APPLICATIONS) + groups.omitted_count,
+        cluster=cluster,
     )
-    for group in known[:MOST_SYSTEMS]:
+    for group in applications[:MAX_LABELED_APPLICATIONS]:
         labels = {"cluster": cluster, "application": group.layout, "name": group.name, "path": group.path}
         for state in get_args(GroupHealth):
-            words = "1 for the application's current state."
-            found.gauge("application_state", words, float(group.state == state), **labels, state=state)
+            help_text = "1 for the application's current state."
+            metrics.gauge("application_state", help_text, float(group.state == state), **labels, state=state)
         if group.kind in ("election", "lock") or group.leader_name:
-            words = "1 if the application has a leader, which the label identifies."
-            found.gauge("application_leader", words, float(bool(group.leader_name)), **labels, leader=group.leader_name)
+            help_text = "1 if the application has a leader, which the label identifies."
+            metrics.gauge(
+                "application_leader", help_text, float(bool(group.leader_name)), **labels, leader=group.leader_name
+            )
 
 
-def _alerts(found: _Families, cluster: str, alerts: dict[str, Any]) -> None:
+def _add_alerts(metrics: _MetricBuilder, cluster: str, alerts: dict[str, Any]) -> None:
     firing = Counter(alert["rule"] for alert in alerts.get("firing", {}).values())
     for name, rule in alerts.get("rules", {}).items():
-        words = "Firing alerts, by rule."
-        found.gauge("alerts_firing", words, firing[name], cluster=cluster, alert=name, severity=rule["severity"])
+        help_text = "Firing alerts, by rule."
+        metrics.gauge("alerts_firing", help_text, firing[name], cluster=cluster, alert=name, severity=rule["severity"])
     sender = alerts.get("sender")
-    words = "Whether this instance is the elected alert sender."
-    sends = float(sender == "this") if sender in ("this", "another", "nobody") else None
-    found.gauge("alerts_sender", words, sends, cluster=cluster)
+    help_text = "Whether this instance is the elected alert sender."
+    is_sender = float(sender == "this") if sender in ("this", "another", "nobody") else None
+    metrics.gauge("alerts_sender", help_text, is_sender, cluster=cluster)
     for name, receiver in (("webhook", "the webhook"), ("notifications", "Apprise receivers")):
         delivery = alerts.get(name, {})
-        accepts = {"ok": 1.0, "failing": 0.0}.get(delivery.get("state", ""))
-        words = f"Whether the last delivery to {receiver} succeeded."
-        found.gauge(f"{name}_up", words, accepts, cluster=cluster)
-        words = f"Notifications queued for {receiver}."
-        found.gauge(f"{name}_queued", words, delivery.get("queued", 0) if delivery else None, cluster=cluster)
+        is_up = {"ok": 1.0, "failing": 0.0}.get(delivery.get("state", ""))
+        help_text = f"Whether the last delivery to {receiver} succeeded."
+        metrics.gauge(f"{name}_up", help_text, is_up, cluster=cluster)
+        help_text = f"Notifications queued for {receiver}."
+        metrics.gauge(f"{name}_queued", help_text, delivery.get("queued", 0) if delivery else None, cluster=cluster)
 
 
-def _zxid(text: str) -> tuple[int | None, int | None]:
-    """Epoch and counter: together they are more than a float can hold."""
+def _split_zxid(text: str) -> tuple[int | None, int | None]:
+    """Split a zxid into its epoch and counter, because a float cannot represent all 64 bits."""
     if not text:
         return None, None
     number = int(text, 16)

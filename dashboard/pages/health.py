@@ -1,4 +1,4 @@
-"""Answers for load balancers and service managers. They need no login, and accept any host name."""
+"""Health checks for load balancers and service managers. They require no authentication and accept any host name."""
 
 import asyncio
 
@@ -9,68 +9,75 @@ from django.views.decorators.http import require_safe
 
 from dashboard.core import clusters, database
 
-FIRST_WORD = 2.0
-"""Seconds that a new web process waits for the first frame of a bridge."""
+# How long a new web process waits for a bridge's first frame.
+BRIDGE_TIMEOUT_SECONDS = 2.0
 
-PATIENCE = 2.0
-"""Seconds in which the database must answer."""
+DATABASE_TIMEOUT_SECONDS = 2.0
 
 
 @require_safe
-async def alive(request: HttpRequest) -> JsonResponse:
-    """200 if the web process answers at all."""
+async def liveness_view(request: HttpRequest) -> JsonResponse:
+    """Return 200 as long as the web process is responding."""
     return JsonResponse({"web": "up"})
 
 
 @require_safe
-async def ready(request: HttpRequest) -> JsonResponse:
-    """503 only if the database cannot be used. Without a bridge, pages still say what is wrong, so they must be
-    reached."""
-    known = [(cluster, hub) for cluster, hub in clusters.get_hubs(request) if not cluster.private]
-    stored, *states = await asyncio.gather(_check.state(), *(hub.wait_for_bridge_state(FIRST_WORD) for _, hub in known))
-    bridges = {cluster.name: state for (cluster, _), state in zip(known, states, strict=True)}
-    # Without the addresses themselves, because anybody may ask.
-    each = {
-        cluster.name: list(hub.get_bridge_addresses().values()) for cluster, hub in known if hub.get_bridge_addresses()
+async def readiness_view(request: HttpRequest) -> JsonResponse:
+    """Return 503 only if the database is unusable.
+
+    A missing bridge does not fail the check, because the pages must stay reachable to report it.
+    """
+    public_hubs = [(cluster, hub) for cluster, hub in clusters.get_hubs(request) if not cluster.private]
+    database_state, *states = await asyncio.gather(
+        _database_check.get_state(), *(hub.wait_for_bridge_state(BRIDGE_TIMEOUT_SECONDS) for _, hub in public_hubs)
+    )
+    bridges = {cluster.name: state for (cluster, _), state in zip(public_hubs, states, strict=True)}
+    # This endpoint is public, so it reports the state of each bridge address but not the address itself.
+    address_states = {
+        cluster.name: list(hub.get_bridge_addresses().values())
+        for cluster, hub in public_hubs
+        if hub.get_bridge_addresses()
     }
-    told = {
+    payload = {
         "web": "up",
-        "database": stored,
+        "database": database_state,
         "bridges": bridges,
-        **({"addresses": each} if each else {}),
+        **({"addresses": address_states} if address_states else {}),
     }
-    return JsonResponse(told, status=200 if stored == "up" else 503)
+    return JsonResponse(payload, status=200 if database_state == "up" else 503)
 
 
 @require_safe
-async def heard(request: HttpRequest) -> JsonResponse:
-    """200 if the bridge of at least one cluster is heard, and otherwise 503."""
-    states = await asyncio.gather(*(hub.wait_for_bridge_state(FIRST_WORD) for _, hub in clusters.get_hubs(request)))
+async def bridge_health_view(request: HttpRequest) -> JsonResponse:
+    """Return 200 if at least one cluster's bridge is up, and otherwise 503."""
+    states = await asyncio.gather(
+        *(hub.wait_for_bridge_state(BRIDGE_TIMEOUT_SECONDS) for _, hub in clusters.get_hubs(request))
+    )
     best = next(state for state in ("up", "unresponsive", "down") if state in states)
     return JsonResponse({"web": "up", "bridge": best}, status=200 if best == "up" else 503)
 
 
-ADDRESSES = {"/livez": alive, "/readyz": ready, "/healthz": heard}
+HEALTH_VIEWS = {"/livez": liveness_view, "/readyz": readiness_view, "/healthz": bridge_health_view}
 
 
 class DatabaseCheck:
-    """Runs once at a time, however many ask for it, because anybody may."""
+    """Share one database check among concurrent requests, since the endpoint is unauthenticated."""
 
     def __init__(self) -> None:
-        self._asked: asyncio.Future[str] | None = None
+        self._pending: asyncio.Future[str] | None = None
 
-    async def state(self) -> str:
-        """'up', 'not migrated', or 'down' if it does not answer."""
-        if self._asked is None or self._asked.done():
-            # In a thread of its own: that of the request is used again, and this may wait for long.
-            self._asked = asyncio.ensure_future(sync_to_async(_read, thread_sensitive=False)())
+    async def get_state(self) -> str:
+        """Return "up", "not migrated" or "down"."""
+        if self._pending is None or self._pending.done():
+            # The check can block for a long time, so it must not occupy the thread that requests share.
+            self._pending = asyncio.ensure_future(sync_to_async(_check_database, thread_sensitive=False)())
         try:
-            return await asyncio.wait_for(asyncio.shield(self._asked), PATIENCE)
+            return await asyncio.wait_for(asyncio.shield(self._pending), DATABASE_TIMEOUT_SECONDS)
         except TimeoutError:
             return "down"
 
 
-def _read() -> str:
+def _check_database() -> str:
     try:
         database.check()
     except database.NotMigrated:
@@ -78,8 +85,8 @@ def _read() -> str:
     except database.Unusable:
         return "down"
     finally:
-        connection.close()  # the next one who asks shall see whether a new one can be made
+        connection.close()  # The next check must verify that a new connection can be opened.
     return "up"
 
 
-_check = DatabaseCheck()
+_database_check = DatabaseCheck()

@@ -1,7 +1,6 @@
-"""GET /metrics in Prometheus' text format, for people with the permission ``metrics.read``.
+"""/metrics, in the Prometheus text format. Requires the ``metrics.read`` permission.
 
-The topics are requested for each scrape, as for a page, and end some seconds later. So the values are current, and
-nothing is computed between scrapes.
+Each scrape subscribes to the topics for a few seconds, so values are current and nothing is computed between scrapes.
 """
 
 from __future__ import annotations
@@ -29,88 +28,93 @@ METHODS = frozenset({*PERMISSIONS, *READS})
 OUTCOMES = frozenset({"ok", *PROBLEM_STATUS})
 
 
-def families(hubs: Hubs) -> Iterator[Metric]:
-    """What this web process tells of itself, and of its connection to the bridge of each cluster."""
-    pages = GaugeMetricFamily("zooscope_websocket_connections", "Open WebSocket connections.", labels=["cluster"])
+def collect_process_families(hubs: Hubs) -> Iterator[Metric]:
+    """Yield the metrics of this web process and of its connection to each cluster's bridge."""
+    connections = GaugeMetricFamily("zooscope_websocket_connections", "Open WebSocket connections.", labels=["cluster"])
     up = GaugeMetricFamily("zooscope_bridge_up", "Whether the bridge is reachable.", labels=["cluster"])
-    words = "Whether the bridge at this address is reachable."
-    addresses = GaugeMetricFamily("zooscope_bridge_address_up", words, labels=["cluster", "address"])
+    help_text = "Whether the bridge at this address is reachable."
+    addresses = GaugeMetricFamily("zooscope_bridge_address_up", help_text, labels=["cluster", "address"])
     frames = CounterMetricFamily("zooscope_websocket_sent_frames", "WebSocket frames sent.", labels=["cluster"])
-    sent = CounterMetricFamily("zooscope_websocket_sent_bytes", "WebSocket payload bytes sent.", labels=["cluster"])
-    words = "Times that deltas were skipped because a client was too slow."
-    behind = CounterMetricFamily("zooscope_websocket_backpressure_events", words, labels=["cluster"])
-    words = "Connections closed because the client stopped acknowledging frames."
-    closed = CounterMetricFamily("zooscope_websocket_slow_disconnects", words, labels=["cluster"])
-    words = "Calls to the bridge, by method and outcome."
-    calls = CounterMetricFamily("zooscope_bridge_calls", words, labels=["cluster", "method", "outcome"])
+    sent_bytes = CounterMetricFamily(
+        "zooscope_websocket_sent_bytes", "WebSocket payload bytes sent.", labels=["cluster"]
+    )
+    help_text = "Times that deltas were skipped because a client was too slow."
+    backpressure = CounterMetricFamily("zooscope_websocket_backpressure_events", help_text, labels=["cluster"])
+    help_text = "Connections closed because the client stopped acknowledging frames."
+    slow_disconnects = CounterMetricFamily("zooscope_websocket_slow_disconnects", help_text, labels=["cluster"])
+    help_text = "Calls to the bridge, by method and outcome."
+    calls = CounterMetricFamily("zooscope_bridge_calls", help_text, labels=["cluster", "method", "outcome"])
     for cluster, hub in hubs:
         counters: HubCounters = getattr(hub, "counters", None) or HubCounters()
         label = [cluster.name]
-        pages.add_metric(label, getattr(hub, "pages", 0))
+        connections.add_metric(label, getattr(hub, "pages", 0))
         up.add_metric(label, float(hub is not None and hub.get_bridge_state() == "up"))
         for address, state in (hub.get_bridge_addresses() if hub is not None else {}).items():
             if state != "unknown":
                 addresses.add_metric([*label, address], float(state == "up"))
         frames.add_metric(label, counters.frames)
-        sent.add_metric(label, counters.bytes)
-        behind.add_metric(label, counters.fell_behind)
-        closed.add_metric(label, counters.closed_as_slow)
-        for (method, outcome), count in _known(counters).items():
+        sent_bytes.add_metric(label, counters.bytes)
+        backpressure.add_metric(label, counters.fell_behind)
+        slow_disconnects.add_metric(label, counters.closed_as_slow)
+        for (method, outcome), count in _count_calls(counters).items():
             calls.add_metric([*label, method, outcome], count)
-    yield from (pages, up, addresses, frames, sent, behind, closed, calls)
-    words = "Audit log entries written by this process."
-    rows = CounterMetricFamily("zooscope_audit_entries", words, labels=["action"])
+    yield from (connections, up, addresses, frames, sent_bytes, backpressure, slow_disconnects, calls)
+    help_text = "Audit log entries written by this process."
+    audit_entries = CounterMetricFamily("zooscope_audit_entries", help_text, labels=["action"])
     for method, count in sorted(audit_log.entries_written.items()):
-        rows.add_metric([method], count)
-    yield rows
+        audit_entries.add_metric([method], count)
+    yield audit_entries
 
 
-def _known(counters: HubCounters) -> dict[tuple[str, str], int]:
-    """Calls with methods and outcomes that there are: no other label is ever made."""
-    found: dict[tuple[str, str], int] = {}
+def _count_calls(counters: HubCounters) -> dict[tuple[str, str], int]:
+    """Count calls by method and outcome, grouping unknown values under `OTHER` to bound label cardinality."""
+    counts: dict[tuple[str, str], int] = {}
     for (method, outcome), count in sorted(counters.calls.items()):
         key = (method if method in METHODS else OTHER, outcome if outcome in OUTCOMES else OTHER)
-        found[key] = found.get(key, 0) + count
-    return found
+        counts[key] = counts.get(key, 0) + count
+    return counts
 
 
-PATIENCE = 1.0
-"""Seconds that a bridge can take for a scrape."""
+SNAPSHOT_TIMEOUT_SECONDS = 1.0
 
-NEEDS = "metrics.read"
+PERMISSION = "metrics.read"
 
 Hubs = Sequence[tuple[Cluster, Any]]
 
 
 @require_safe
-async def metrics(request: HttpRequest) -> HttpResponse:
-    """All clusters that the person or token may read; below /c/NAME only this one."""
+async def metrics_view(request: HttpRequest) -> HttpResponse:
+    """Serve the metrics of all clusters that the user can read or, under /c/NAME, of that cluster only."""
     try:
-        hubs = await _permitted(await _who(request), clusters.get_hubs(request))
-    except RequestError as refused:
-        return _refusal(refused)
-    values = await asyncio.gather(*(_glance(hub) for _, hub in hubs))
-    told = [(cluster.name, found) for (cluster, _), found in zip(hubs, values, strict=True)]
+        hubs = await _filter_permitted(await _authenticate(request), clusters.get_hubs(request))
+    except RequestError as error:
+        return _error_response(error)
+    snapshots = await asyncio.gather(*(_get_snapshots(hub) for _, hub in hubs))
+    cluster_snapshots = [(cluster.name, snapshot) for (cluster, _), snapshot in zip(hubs, snapshots, strict=True)]
     registry = CollectorRegistry()
     ProcessCollector(registry=registry)
-    registry.register(_Families([*families(hubs), *cluster_metrics.families(told)]))
+    registry.register(
+        _StaticCollector([*collect_process_families(hubs), *cluster_metrics.collect_families(cluster_snapshots)])
+    )
     return HttpResponse(generate_latest(registry), content_type=CONTENT_TYPE_PLAIN_0_0_4)
 
 
-class _Families(Collector):
-    def __init__(self, made: list[Metric]) -> None:
-        self._made = made
+class _StaticCollector(Collector):
+    def __init__(self, families: list[Metric]) -> None:
+        self._families = families
 
     def collect(self) -> Iterator[Metric]:
-        return iter(self._made)
+        return iter(self._families)
 
 
-async def _glance(hub: Any) -> dict[str, Any]:
-    found: dict[str, Any] = await hub.fetch_topics(cluster_metrics.TOPICS, PATIENCE) if hub is not None else {}
-    return found
+async def _get_snapshots(hub: Any) -> dict[str, Any]:
+    snapshots: dict[str, Any] = (
+        await hub.fetch_topics(cluster_metrics.TOPICS, SNAPSHOT_TIMEOUT_SECONDS) if hub is not None else {}
+    )
+    return snapshots
 
 
-async def _who(request: HttpRequest) -> AbstractBaseUser:
+async def _authenticate(request: HttpRequest) -> AbstractBaseUser:
     token = token_auth.get_bearer_token(request)
     if token is not None:
         return await token_auth.authenticate(request, token)
@@ -120,24 +124,24 @@ async def _who(request: HttpRequest) -> AbstractBaseUser:
     return user
 
 
-async def _permitted(user: AbstractBaseUser, hubs: Hubs) -> Hubs:
-    """Those of ``hubs`` whose clusters ``user`` may read; raise `RequestError` where there is none."""
-    found = []
+async def _filter_permitted(user: AbstractBaseUser, hubs: Hubs) -> Hubs:
+    """Keep the clusters where ``user`` has ``metrics.read``. Raise `RequestError` if there are none."""
+    permitted = []
     for cluster, hub in hubs:
-        if NEEDS in (await permissions.get_permissions(permissions.copy_for_cluster(user, cluster))).cluster_wide:
-            found.append((cluster, hub))
-    if not found:
-        raise RequestError(permissions.missing_permission_problem(user, NEEDS))
-    return found
+        if PERMISSION in (await permissions.get_permissions(permissions.copy_for_cluster(user, cluster))).cluster_wide:
+            permitted.append((cluster, hub))
+    if not permitted:
+        raise RequestError(permissions.missing_permission_problem(user, PERMISSION))
+    return permitted
 
 
-def _refusal(refused: RequestError) -> HttpResponse:
-    """In plain words: whoever scrapes shows them in a list of targets."""
-    problem = refused.problem
+def _error_response(error: RequestError) -> HttpResponse:
+    """Respond in plain text, which scrapers display in their list of targets."""
+    problem = error.problem
     text = f"{problem.message} {problem.hint}\n"
     response = HttpResponse(text, content_type="text/plain; charset=utf-8", status=errors.HTTP_STATUS[problem.code])
     if problem.code == "not-authenticated":
         response["WWW-Authenticate"] = "Bearer"
-    if refused.retry_after_seconds:
-        response["Retry-After"] = str(refused.retry_after_seconds)
+    if error.retry_after_seconds:
+        response["Retry-After"] = str(error.retry_after_seconds)
     return response

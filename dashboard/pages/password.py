@@ -1,4 +1,4 @@
-"""/password: people change their own password."""
+"""/password: change the current user's password."""
 
 import asyncio
 import logging
@@ -17,90 +17,93 @@ from dashboard.accounts import api_tokens, login, open_sockets, rate_limit, user
 from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.core import devices
 from dashboard.core.sharing import CapacityError
-from dashboard.pages.views import for_people, show
+from dashboard.pages.views import render_page, sign_in_required
 
 logger = logging.getLogger(__name__)
 
 
 @dataclass
-class BadPassword(Exception):
-    """Raised if the password was not changed. ``text`` says why. ``where``: the field that is wrong. ``wait``: seconds
-    until the next attempt, if there were too many."""
+class PasswordChangeError(Exception):
+    """Raised if the password was not changed. ``field`` names the form field to highlight."""
 
-    text: str
+    message: str
     status: int = 400
-    where: str = ""
-    wait: int = 0
+    field: str = ""
+    retry_after_seconds: int = 0
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@for_people()
-async def page(request: HttpRequest, user: User, rights: ClusterPermissions) -> HttpResponse:
+@sign_in_required()
+async def password_view(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
     tokens = await sync_to_async(lambda: list(api_tokens.active_tokens(user).order_by("-id")))()
-    keep = request.POST.get("tokens") == "keep"
-    shown = {"changed": "changed" in request.GET, "tokens": tokens, "keep": keep}
+    keep_tokens = request.POST.get("tokens") == "keep"
+    context = {"changed": "changed" in request.GET, "tokens": tokens, "keep": keep_tokens}
     if request.method != "POST":
-        return await show(request, "password.html", user, rights, shown)
+        return await render_page(request, "password.html", user, cluster_permissions, context)
     try:
-        await _change(request, user, keep_tokens=keep)
-    except BadPassword as refused:
-        shown |= {"changed": False, "why": refused.text, "where": refused.where}
-        response = await show(request, "password.html", user, rights, shown, refused.status)
-        if refused.wait:
-            response["Retry-After"] = str(refused.wait)
+        await _change_password(request, user, keep_tokens=keep_tokens)
+    except PasswordChangeError as error:
+        context |= {"changed": False, "why": error.message, "where": error.field}
+        response = await render_page(request, "password.html", user, cluster_permissions, context, error.status)
+        if error.retry_after_seconds:
+            response["Retry-After"] = str(error.retry_after_seconds)
         return response
     return HttpResponseRedirect(f"{reverse('password')}?changed", status=303)
 
 
-async def _change(request: HttpRequest, user: AbstractUser, *, keep_tokens: bool) -> None:
-    """Raise `BadPassword`. Who came by a link has no password, and none that could be guessed either."""
+async def _change_password(request: HttpRequest, user: AbstractUser, *, keep_tokens: bool) -> None:
+    """Validate the form and change the password, or raise `PasswordChangeError`."""
     if not user.has_usable_password():
-        raise BadPassword("Your account has no password, because you signed in with a link or SSO.", 403)
-    new = request.POST.get("new", "")
-    if new != request.POST.get("confirmation", ""):
-        raise BadPassword("The new passwords do not match.", where="confirmation")
-    await _know(request, user)
-    if new == request.POST["current"]:
-        raise BadPassword("The new password must differ from the current one.", where="new")
-    if len(new) > login.MAX_PASSWORD_LENGTH:
-        raise BadPassword("The new password is too long.", where="new")
+        raise PasswordChangeError("Your account has no password, because you signed in with a link or SSO.", 403)
+    new_password = request.POST.get("new", "")
+    if new_password != request.POST.get("confirmation", ""):
+        raise PasswordChangeError("The new passwords do not match.", field="confirmation")
+    await _verify_current_password(request, user)
+    if new_password == request.POST["current"]:
+        raise PasswordChangeError("The new password must differ from the current one.", field="new")
+    if len(new_password) > login.MAX_PASSWORD_LENGTH:
+        raise PasswordChangeError("The new password is too long.", field="new")
     try:
-        await asyncio.to_thread(users.check_password, user, new)
-    except users.UserChangeError as refused:
-        raise BadPassword(str(refused), where="new") from None
-    encoded = await asyncio.to_thread(make_password, new)
-    for session in await _kept(request, user, encoded, keep_tokens=keep_tokens):
-        open_sockets.close_session_sockets(request, session)
+        await asyncio.to_thread(users.check_password, user, new_password)
+    except users.UserChangeError as error:
+        raise PasswordChangeError(str(error), field="new") from None
+    password_hash = await asyncio.to_thread(make_password, new_password)
+    for session_key in await _save_password(request, user, password_hash, keep_tokens=keep_tokens):
+        open_sockets.close_session_sockets(request, session_key)
 
 
-async def _know(request: HttpRequest, user: AbstractUser) -> None:
-    """Raise `BadPassword` unless the present password came along. To guess it here is slowed as at the log-in."""
-    name, address = user.get_username(), request.META.get("REMOTE_ADDR") or ""
-    guess = rate_limit.password_buckets(name, address, devices.of(request, name))
-    wait = math.ceil(await rate_limit.count_attempt(guess))
-    if wait:
+async def _verify_current_password(request: HttpRequest, user: AbstractUser) -> None:
+    """Check the current password, with the same rate limits as the login form."""
+    name = user.get_username()
+    address = request.META.get("REMOTE_ADDR") or ""
+    buckets = rate_limit.password_buckets(name, address, devices.of(request, name))
+    retry_after_seconds = math.ceil(await rate_limit.count_attempt(buckets))
+    if retry_after_seconds:
         logger.warning("Rate limiting password attempts from %s", address)
-        raise BadPassword(
-            f"Too many failed attempts. Try again in {wait} second{'' if wait == 1 else 's'}.", 429, "current", wait
+        raise PasswordChangeError(
+            f"Too many failed attempts. Try again in {retry_after_seconds} second{'' if retry_after_seconds == 1 else 's'}.",
+            429,
+            "current",
+            retry_after_seconds,
         )
     try:
-        known = await login.verify_credentials(name, request.POST.get("current", ""), address)
+        verified_user = await login.verify_credentials(name, request.POST.get("current", ""), address)
     except CapacityError:
-        raise BadPassword("Too many sign-ins are in progress. Try again in a few seconds.", 503) from None
-    if known != user:
+        raise PasswordChangeError("Too many sign-ins are in progress. Try again in a few seconds.", 503) from None
+    if verified_user != user:
         logger.warning("Incorrect current password for %s from %s", name, address)
-        raise BadPassword("The current password is incorrect.", where="current")
-    await rate_limit.refund_attempt(guess)
+        raise PasswordChangeError("The current password is incorrect.", field="current")
+    await rate_limit.refund_attempt(buckets)
 
 
 @sync_to_async
-def _kept(request: HttpRequest, user: AbstractUser, encoded: str, *, keep_tokens: bool) -> list[str]:
-    """The new one is theirs; this session goes on, by another key. The keys of all that ended."""
-    before = request.session.session_key or ""
+def _save_password(request: HttpRequest, user: AbstractUser, password_hash: str, *, keep_tokens: bool) -> list[str]:
+    """Save the new password, keep this session under a new key, and return the session keys that are now invalid."""
+    old_session_key = request.session.session_key or ""
     address = request.META.get("REMOTE_ADDR") or ""
-    ended = users.change_password(user, encoded, before, address, keep_tokens=keep_tokens)
+    ended_keys = users.change_password(user, password_hash, old_session_key, address, keep_tokens=keep_tokens)
     request.session.cycle_key()
     request.session[HASH_SESSION_KEY] = user.get_session_auth_hash()
     request.session.save()
     logger.info("%s changed their password", user.get_username())
-    return [before, *ended]
+    return [old_session_key, *ended_keys]

@@ -1,4 +1,4 @@
-"""/tokens: people create and revoke their tokens for scripts."""
+"""/tokens: create and revoke the current user's API tokens."""
 
 from typing import Any
 
@@ -10,9 +10,10 @@ from django.views.decorators.http import require_http_methods, require_POST
 from dashboard.accounts import api_tokens
 from dashboard.accounts.access_links import LINK_SESSION_KEY
 from dashboard.accounts.permissions import ClusterPermissions, User
-from dashboard.pages.views import for_people, show
+from dashboard.pages.views import render_page, sign_in_required
 
-GROUPS = (
+# The heading of each group, and the prefixes of the permission names in it.
+PERMISSION_GROUPS = (
     ("Znodes", ("znode.",)),
     ("Subtrees", ("subtree.",)),
     ("Sessions and watches", ("session.", "watches.", "identity.")),
@@ -20,47 +21,53 @@ GROUPS = (
     ("Lab", ("node.", "server.", "link.", "lab.", "scenario.", "workload.")),
     ("Other", ("metrics.", "audit.", "alerts.", "users.", "cluster.")),
 )
-"""Titles for groups of permissions, and how the names in each group begin."""
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@for_people()
-async def page(request: HttpRequest, user: User, rights: ClusterPermissions) -> HttpResponse:
+@sign_in_required()
+async def tokens_view(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
     if request.method == "POST":
-        return await _make(request, user, rights)
-    return await _page(request, user, rights, {})
+        return await _create_token(request, user, cluster_permissions)
+    return await _render_page(request, user, cluster_permissions, {})
 
 
 @require_POST
-@for_people()
-async def revoke(request: HttpRequest, user: User, rights: ClusterPermissions, id: int) -> HttpResponse:
-    await sync_to_async(api_tokens.revoke)(user, id, user.get_username())  # one that has ended needs no words
+@sign_in_required()
+async def revoke_view(
+    request: HttpRequest, user: User, cluster_permissions: ClusterPermissions, id: int
+) -> HttpResponse:
+    await sync_to_async(api_tokens.revoke)(user, id, user.get_username())  # An inactive token is not an error.
     return HttpResponseRedirect(reverse("tokens"), status=303)
 
 
-async def _make(request: HttpRequest, user: User, rights: ClusterPermissions) -> HttpResponse:
-    name, scopes = request.POST.get("name", ""), request.POST.getlist("scope")
+async def _create_token(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
+    name = request.POST.get("name", "")
+    scopes = request.POST.getlist("scope")
     days = request.POST.get("days", "")
     try:
         if not (days.isascii() and days.isdigit() and len(days) < 5):
             raise api_tokens.TokenCreationError("The token lifetime must be a whole number of days.")
         link = await request.session.aget(LINK_SESSION_KEY)
-        token, text = await sync_to_async(api_tokens.create)(user, name, scopes, int(days), user.get_username(), link)
-    except api_tokens.TokenCreationError as refused:
-        return await _page(request, user, rights, {"why": str(refused)}, 400)
-    return await _page(request, user, rights, {"made": token, "text": text})
+        token, secret = await sync_to_async(api_tokens.create)(user, name, scopes, int(days), user.get_username(), link)
+    except api_tokens.TokenCreationError as error:
+        return await _render_page(request, user, cluster_permissions, {"why": str(error)}, 400)
+    return await _render_page(request, user, cluster_permissions, {"made": token, "text": secret})
 
 
-async def _page(
-    request: HttpRequest, user: User, rights: ClusterPermissions, context: dict[str, Any], status: int = 200
+async def _render_page(
+    request: HttpRequest,
+    user: User,
+    cluster_permissions: ClusterPermissions,
+    context: dict[str, Any],
+    status: int = 200,
 ) -> HttpResponse:
-    listed = [
+    rows = [
         {"token": token, "scopes": api_tokens.get_scopes(token), "state": api_tokens.get_state(token)}
         for token in await sync_to_async(api_tokens.list_tokens)(user)
     ]
-    shown = {
-        "listed": listed,
-        "groups": _groups(rights),
+    page_context = {
+        "listed": rows,
+        "groups": _group_permissions(cluster_permissions),
         "may_have": api_tokens.can_have_tokens(user),
         "days": min(api_tokens.DEFAULT_LIFETIME_DAYS, api_tokens.get_max_lifetime_days(user)),
         "most_days": api_tokens.get_max_lifetime_days(user),
@@ -68,18 +75,22 @@ async def _page(
         "origin": f"{request.scheme}://{request.get_host()}",
         **context,
     }
-    return await show(request, "tokens.html", user, rights, shown, status)
+    return await render_page(request, "tokens.html", user, cluster_permissions, page_context, status)
 
 
-def _groups(rights: ClusterPermissions) -> list[tuple[str, list[tuple[str, str]]]]:
-    """(heading, (permission, where it holds)) of what the person may do."""
-    found = []
-    for heading, beginnings in GROUPS:
-        names = [name for name in rights.names if name.startswith(beginnings)]
+def _group_permissions(cluster_permissions: ClusterPermissions) -> list[tuple[str, list[tuple[str, str]]]]:
+    """Group the user's permissions as (heading, [(permission, paths where it applies)])."""
+    groups = []
+    for heading, name_prefixes in PERMISSION_GROUPS:
+        names = [name for name in cluster_permissions.names if name.startswith(name_prefixes)]
         if names:
-            found.append((heading, [(name, _where(rights, name)) for name in names]))
-    return found
+            groups.append((heading, [(name, _format_scope(cluster_permissions, name)) for name in names]))
+    return groups
 
 
-def _where(rights: ClusterPermissions, name: str) -> str:
-    return "" if name in rights.cluster_wide else f"under {', '.join(rights.path_prefixes[name])}"
+def _format_scope(cluster_permissions: ClusterPermissions, name: str) -> str:
+    return (
+        ""
+        if name in cluster_permissions.cluster_wide
+        else f"under {', '.join(cluster_permissions.path_prefixes[name])}"
+    )

@@ -1,4 +1,4 @@
-"""The live pages, which share one HTML shell."""
+"""The HTML shell of the live pages, and helpers for the server-rendered pages."""
 
 from __future__ import annotations
 
@@ -17,113 +17,124 @@ from dashboard.core import clusters, csrf, errors
 from dashboard.core.assets import Assets, NotBuilt, load_assets
 from dashboard.models import AccessLink
 
-PATIENCE = 0.5
-"""Seconds to wait for the bridge, which knows whether there is a lab."""
+# How long a page waits for the status topic, which says whether the cluster has a lab.
+STATUS_TIMEOUT_SECONDS = 0.5
 
 
 @require_safe
-async def page(request: HttpRequest) -> HttpResponse:
-    """The shell for people who have joined. Others learn how to join."""
-    cluster, known = clusters.get_cluster(request), [one for one, _ in clusters.get_hubs(request)]
-    user, rights, visible = await permissions.load_session_access(request.session, cluster, known)
+async def shell_view(request: HttpRequest) -> HttpResponse:
+    """Serve the application shell, or the landing page if the user is not signed in."""
+    cluster = clusters.get_cluster(request)
+    all_clusters = [candidate for candidate, _ in clusters.get_hubs(request)]
+    user, cluster_permissions, visible = await permissions.load_session_access(request.session, cluster, all_clusters)
     if not user.is_authenticated:
         return errors.render_public_page(request, "join.html", status=401)
-    if told := csrf.deliver_missing_token(request):
-        return told
+    if token_response := csrf.deliver_missing_token(request):
+        return token_response
     if cluster.name not in visible:
-        other = next((one.name for one in known if one.name in visible), "")
-        if other:  # the root is the first cluster's, and they may look at another one
-            return HttpResponseRedirect(clusters.get_url_prefix(other) + request.path_info)
+        other_name = next((candidate.name for candidate in all_clusters if candidate.name in visible), "")
+        if other_name:  # The root URL shows the first cluster, but the user has access only to another one.
+            return HttpResponseRedirect(clusters.get_url_prefix(other_name) + request.path_info)
         return errors.error_response(request, permissions.no_access_problem(cluster))
     try:
         assets = load_assets(settings.STATIC_ROOT, "main")
     except NotBuilt as error:
         return errors.render_public_page(request, "unbuilt.html", {"why": str(error)}, status=503)
-    role = permissions.get_role(user, rights)
-    shown = {"has_password": user.has_usable_password(), "cluster": cluster, "role": role}
-    return render(request, "page.html", {"assets": assets, **shown})
+    role = permissions.get_role(user, cluster_permissions)
+    page_context = {"has_password": user.has_usable_password(), "cluster": cluster, "role": role}
+    return render(request, "page.html", {"assets": assets, **page_context})
 
 
 @require_safe
-async def phone(request: HttpRequest) -> HttpResponse:
-    """The page with which a phone takes part in a class."""
+async def phone_view(request: HttpRequest) -> HttpResponse:
+    """Serve the classroom participant's page."""
     if not (await request.auser()).is_authenticated:
         return errors.render_public_page(request, "join.html", status=401)
-    return _phone(request, "" if csrf.SEED_SESSION_KEY in request.session else csrf.issue_token(request))
+    return _render_phone(request, "" if csrf.SEED_SESSION_KEY in request.session else csrf.issue_token(request))
 
 
 @require_safe
-async def take_part(request: HttpRequest, token: str) -> HttpResponse:
-    """The viewers' link, for phones. The answer is already the page, because hundreds open it at once."""
+async def phone_invite_view(request: HttpRequest, token: str) -> HttpResponse:
+    """Redeem an invite link on a phone. Respond with the page itself, not a redirect, since hundreds open it at once."""
     return await access_links.handle_link(
-        request, token, AccessLink.Role.VIEWER, lambda joined: _phone(joined, csrf.issue_token(joined)), "phone"
+        request,
+        token,
+        AccessLink.Role.VIEWER,
+        lambda signed_in_request: _render_phone(signed_in_request, csrf.issue_token(signed_in_request)),
+        "phone",
     )
 
 
-def _phone(request: HttpRequest, token: str = "") -> HttpResponse:
-    """``token``: the CSRF token of a new session."""
+def _render_phone(request: HttpRequest, csrf_token: str = "") -> HttpResponse:
+    """Render the participant's page. ``csrf_token`` is set only for a new session."""
     try:
         assets = load_assets(settings.STATIC_ROOT, "phone")
     except NotBuilt as error:
         return errors.render_public_page(request, "unbuilt.html", {"why": str(error)}, status=503)
-    return render(request, "phone.html", {"assets": assets, "token": token})
-
-
-# What these pages have in common: who may see them, and the bar on top.
+    return render(request, "phone.html", {"assets": assets, "token": csrf_token})
 
 
 View = Callable[..., Awaitable[HttpResponse]]
 
 
-def for_people(needs: str = "") -> Callable[[View], View]:
-    """Decorates a view that gets the person and all rights of this person. People who have not joined get the login
-    form, and those without the permission ``needs`` learn so."""
+def sign_in_required(permission: str = "") -> Callable[[View], View]:
+    """Decorate a view so that it requires a signed-in user and, optionally, a cluster-wide ``permission``.
 
-    def decorated(view: View) -> View:
+    The view receives the user and their permissions after the request. Anonymous users get the login form.
+    """
+
+    def decorator(view: View) -> View:
         @functools.wraps(view)
-        async def entered(request: HttpRequest, **captured: Any) -> HttpResponse:
-            user, rights, _ = await permissions.load_session_access(request.session, clusters.get_cluster(request))
+        async def wrapper(request: HttpRequest, **kwargs: Any) -> HttpResponse:
+            user, cluster_permissions, _ = await permissions.load_session_access(
+                request.session, clusters.get_cluster(request)
+            )
             if not user.is_authenticated:
                 return await login.render_form(request, login.safe_next_url(request.get_full_path()), status=401)
-            if told := csrf.deliver_missing_token(request):
-                return told
-            if needs and needs not in rights.cluster_wide:
-                words = f"This page requires the {needs} permission."
+            if token_response := csrf.deliver_missing_token(request):
+                return token_response
+            if permission and permission not in cluster_permissions.cluster_wide:
+                message = f"This page requires the {permission} permission."
                 return errors.error_response(
-                    request, errors.make_problem("not-permitted", words, "Ask an administrator.")
+                    request, errors.make_problem("not-permitted", message, "Ask an administrator.")
                 )
-            return await view(request, user, rights, **captured)
+            return await view(request, user, cluster_permissions, **kwargs)
 
-        return entered
+        return wrapper
 
-    return decorated
+    return decorator
 
 
-async def show(
+async def render_page(
     request: HttpRequest,
     template: str,
     user: User,
-    rights: ClusterPermissions,
+    cluster_permissions: ClusterPermissions,
     context: dict[str, Any],
     status: int = 200,
 ) -> HttpResponse:
-    """The page in its frame, or a simple page if the front end has not been built."""
+    """Render a page with the navigation bar. It is unstyled if the front end has not been built."""
     try:
         assets = load_assets(settings.STATIC_ROOT, "pages")
     except NotBuilt:
         assets = Assets()
-    cluster, hub = clusters.get_cluster(request), getattr(request, "scope", {}).get("hub")
-    known = await hub.fetch_topics(("status",), PATIENCE) if hub is not None and rights.can_view else {}
-    shown = {
+    cluster = clusters.get_cluster(request)
+    hub = getattr(request, "scope", {}).get("hub")
+    snapshots = (
+        await hub.fetch_topics(("status",), STATUS_TIMEOUT_SECONDS)
+        if hub is not None and cluster_permissions.can_view
+        else {}
+    )
+    page_context = {
         "assets": assets,
-        "title": cluster.title if rights.can_view else "",
-        "lab": known.get("status", {}).get("lab", False),
+        "title": cluster.title if cluster_permissions.can_view else "",
+        "lab": snapshots.get("status", {}).get("lab", False),
         "user": user.get_username(),
-        "role": permissions.get_role(user, rights),
+        "role": permissions.get_role(user, cluster_permissions),
         "has_password": user.has_usable_password(),
-        "may_audit": "audit.read" in rights.cluster_wide,
-        "may_manage": "users.manage" in rights.cluster_wide,
-        "read_only": rights.can_view and not cluster.allow_changes,
+        "may_audit": "audit.read" in cluster_permissions.cluster_wide,
+        "may_manage": "users.manage" in cluster_permissions.cluster_wide,
+        "read_only": cluster_permissions.can_view and not cluster.allow_changes,
         **context,
     }
-    return render(request, f"pages/{template}", shown, status=status)
+    return render(request, f"pages/{template}", page_context, status=status)

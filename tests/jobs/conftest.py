@@ -9,7 +9,7 @@ from dashboard.jobs import context, delete, move
 
 @pytest.fixture(autouse=True)
 def _soon(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(delete, "PAUSE", 0.0)
-    for room in (delete, move):
-        monkeypatch.setattr(room, "STEP", 2)
-    monkeypatch.setattr(context, "MOST_OPS", 2)
+    monkeypatch.setattr(delete, "PASS_DELAY_SECONDS", 0.0)
+    for module in (delete, move):
+        monkeypatch.setattr(module, "BATCH_SIZE", 2)
+    monkeypatch.setattr(context, "MAX_BATCH_OPERATIONS", 2)

@@ -85,10 +85,10 @@ class Forest:
         return "up"
 
     @property
-    def unasked(self) -> Forest:
+    def unchecked(self) -> Forest:
         return self
 
-    async def exports(self, path: str) -> bool:
+    async def can_export(self, path: str) -> bool:
         return self.exporting
 
     async def call(

@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from dashboard.jobs.context import Asking, JobContext, Stopped
-from dashboard.jobs.export_format import FORMAT, Header, Writer
-from dashboard.jobs.sources import Export, Subtree
-from dashboard.jobs.transfer import Rules, Transfer
+from dashboard.jobs.context import BridgeClient, JobContext, JobFailedError
+from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
+from dashboard.jobs.sources import FileSource, LiveSource
+from dashboard.jobs.transfer import Transfer, TransferRules
 from tests.jobs.forest import Forest
 from zkbridge.protocol.editing import AclEntry
 
@@ -20,7 +20,7 @@ READ_ONLY = [AclEntry("world", "anyone", "r")]
 
 
 def working(forest: Forest) -> JobContext:
-    return JobContext(Asking(forest, "ann"))
+    return JobContext(BridgeClient(forest, "ann"))
 
 
 def copying(
@@ -33,25 +33,25 @@ def copying(
     **rules: Any,
 ) -> Transfer:
     context = working(forest)
-    kept = Rules(**rules)
-    origin = Subtree(context.asking, source, acl=kept.acl)
-    return Transfer(context, origin, to, kept, "Copied", dry=dry, highest=highest)
+    kept = TransferRules(**rules)
+    origin = LiveSource(context.client, source, acl=kept.acl)
+    return Transfer(context, origin, to, kept, "Copied", dry_run=dry, topmost_parent=highest)
 
 
 async def stopped(run: Any) -> str:
-    with pytest.raises(Stopped) as stop:
+    with pytest.raises(JobFailedError) as stop:
         await run
     return stop.value.problem.code
 
 
 async def exported(forest: Forest, top: str) -> bytes:
-    writer = Writer()
-    text = writer.begin(Header("export", FORMAT, top))
-    async for items, _ in Asking(forest, "ann").pages(top):
-        text += writer.lines(items)
-    return text + writer.end()
+    writer = ExportWriter()
+    text = writer.encode_header(Header("export", FORMAT_VERSION, top))
+    async for items, _ in BridgeClient(forest, "ann").iterate_pages(top):
+        text += writer.encode_znodes(items)
+    return text + writer.encode_trailer()
 
 
 def importing(forest: Forest, text: bytes, to: str, *, dry: bool = False, **rules: Any) -> Transfer:
-    source = Export(io.BytesIO(text), acl=True)
-    return Transfer(working(forest), source, to, Rules(**rules), "Imported", dry=dry)
+    source = FileSource(io.BytesIO(text), acl=True)
+    return Transfer(working(forest), source, to, TransferRules(**rules), "Imported", dry_run=dry)

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from dashboard.jobs.acls import AclChange, changed
+from dashboard.jobs.acls import AclChange, compute_acl
 from tests.jobs.forest import Forest
 from tests.jobs.support import READ_ONLY, SMALL, working
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
@@ -16,15 +16,15 @@ async def test_acls_of_a_subtree_are_changed() -> None:
     forest = Forest(*SMALL)
     added = [AclEntry("digest", "bob:hash", "r")]
     outcome = await AclChange(working(forest), "/a", added, "add").run()
-    assert outcome.words == "Changed the ACL of 8 of 8 znodes; 0 already matched."
+    assert outcome.message == "Changed the ACL of 8 of 8 znodes; 0 already matched."
     assert all(forest.nodes[path].acl == [*OPEN_ACL, *added] for path in forest.below("/a"))
     assert forest.nodes["/other"].acl == list(OPEN_ACL)
     outcome = await AclChange(working(forest), "/a", added, "add").run()
-    assert outcome.words == "Changed the ACL of 0 of 8 znodes; 8 already matched."
+    assert outcome.message == "Changed the ACL of 0 of 8 znodes; 8 already matched."
     forest.denied = lambda op: op.path == "/a/e"
     outcome = await AclChange(working(forest), "/a", READ_ONLY, "replace").run()
     assert outcome.state == "failed" and outcome.problem and outcome.problem.code == "acl-denied"
-    assert outcome.words == (
+    assert outcome.message == (
         "Changed the ACL of 7 of 8 znodes; 1 could not be changed. "
         "Only the ZooKeeper superuser can now change the ACL of 7 of them."
     )
@@ -42,7 +42,7 @@ async def test_whoever_takes_away_the_last_permission_to_change_acls_has_to_insi
         OPEN_ACL
     )
     outcome = await AclChange(working(forest), "/a", admin, "remove", force=True).run()
-    assert outcome.words == (
+    assert outcome.message == (
         "Changed the ACL of 8 of 8 znodes; 0 already matched. "
         "Only the ZooKeeper superuser can now change the ACL of 8 of them."
     )
@@ -52,14 +52,14 @@ async def test_what_may_not_be_listed_keeps_its_acl_and_that_is_told() -> None:
     forest = Forest(*SMALL)
     forest.nodes["/a/b"].unlisted = 2
     outcome = await AclChange(working(forest), "/a", [AclEntry("digest", "bob:hash", "r")], "add").run()
-    assert "Skipped 2 znodes that Zooscope cannot list." in outcome.words
+    assert "Skipped 2 znodes that Zooscope cannot list." in outcome.message
 
 
 async def test_acls_that_name_others_alone_are_warned_of() -> None:
     forest = Forest(*SMALL)
     forest.denied = lambda op: op.path == "/a/e"
     outcome = await AclChange(working(forest), "/a", [AclEntry("digest", "bob:hash", "ra")], "replace").run()
-    assert outcome.words == (
+    assert outcome.message == (
         "Changed the ACL of 7 of 8 znodes; 1 could not be changed. "
         "Zooscope can change the ACL of 7 of them again only if a new entry matches its identity."
     )
@@ -81,4 +81,4 @@ def test_what_an_acl_becomes(mode: Any, acl: str, becomes: str) -> None:
     def aces(text: str) -> list[AclEntry]:
         return [AclEntry("ip", *part.split(":")) for part in text.split()]
 
-    assert changed(aces("a:rw"), aces(acl), mode) == aces(becomes)
+    assert compute_acl(aces("a:rw"), aces(acl), mode) == aces(becomes)

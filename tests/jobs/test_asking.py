@@ -15,7 +15,7 @@ from zkbridge.protocol.base import Problem
 
 
 async def test_reading_waits_for_a_connection_and_changing_does_not(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dashboard.jobs.context.PAUSE", 0.0)
+    monkeypatch.setattr("dashboard.jobs.context.READ_RETRY_DELAY_SECONDS", 0.0)
     forest = Forest(*SMALL)
     broken = iter(["not-live", "unknown", "bridge-unavailable"])
     call: Callable[..., Any] = forest.call

@@ -7,10 +7,10 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
-from dashboard.jobs.compare import Comparison, Moments, changed
+from dashboard.jobs.compare import HistoryDiff, SubtreeDiff, classify_change
 from dashboard.jobs.context import Outcome, Report
-from dashboard.jobs.sources import Subtree
-from dashboard.jobs.subtree import Item
+from dashboard.jobs.sources import LiveSource
+from dashboard.jobs.subtree import ZnodeItem
 from tests.jobs.forest import Forest, Node
 from tests.jobs.support import READ_ONLY, SESSION, SMALL, copying, stopped, working
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, SubtreeEntry
@@ -23,10 +23,10 @@ async def test_two_subtrees_are_compared() -> None:
     context = working(forest)
 
     async def compare(left: str, right: str) -> Outcome:
-        sides = (Subtree(context.asking, path, acl=True) for path in (left, right))
-        return await Comparison(context, *sides).run()
+        sides = (LiveSource(context.client, path, acl=True) for path in (left, right))
+        return await SubtreeDiff(context, *sides).run()
 
-    assert (await compare("/a", "/copy")).words == "No differences in 8 znodes."
+    assert (await compare("/a", "/copy")).message == "No differences in 8 znodes."
     forest.set("/copy/e", b"1")
     forest.nodes["/copy/f"].acl = READ_ONLY
     forest.nodes["/copy/b"] = Node(kind="ephemeral", owner=SESSION, acl=list(OPEN_ACL))
@@ -51,8 +51,8 @@ async def test_what_may_be_there_unlisted_does_not_count_as_missing() -> None:
     forest = Forest("/a/b/c", "/a/b/d/e", "/a/f", "/copy/b/c/x")
     forest.nodes["/copy/b"].locked, forest.nodes["/copy/b"].unlisted = True, 1
     context = working(forest)
-    sides = (Subtree(context.asking, path, acl=True) for path in ("/a", "/copy"))
-    outcome = await Comparison(context, *sides).run()
+    sides = (LiveSource(context.client, path, acl=True) for path in ("/a", "/copy"))
+    outcome = await SubtreeDiff(context, *sides).run()
     assert outcome.report["differences"] == [
         {"path": "b", "status": "locked", "differs": ["locked"]},
         {"path": "b/c/x", "status": "only-right"},
@@ -66,17 +66,17 @@ def test_a_report_has_so_many_characters_of_paths_at_the_most() -> None:
     report = Report()
     for number in range(100):
         report.add("only-left", f"{number:02}".ljust(15_000, "a"))
-    plain = report.plain()
+    plain = report.serialize()
     assert (plain["counts"], len(plain["differences"]), plain["truncated"]) == ({"only-left": 100}, 66, True)
 
 
 def test_what_is_not_known_of_two_moments_is_no_difference() -> None:
-    znode = Item("a", data=b"1", acl=list(OPEN_ACL), mzxid=5)
+    znode = ZnodeItem("a", data=b"1", acl=list(OPEN_ACL), mzxid=5)
 
     def became(**more: object) -> tuple[str, list[str]]:
-        return changed(znode, replace(znode, **more))
+        return classify_change(znode, replace(znode, **more))
 
-    assert changed(None, znode) == ("created", []) and changed(znode, None) == ("deleted", [])
+    assert classify_change(None, znode) == ("created", []) and classify_change(znode, None) == ("deleted", [])
     assert became(mzxid=6) == ("", []), "it was written, with the same data"
     assert became(mzxid=6, data=b"2") == ("changed", ["data"])
     assert became(mzxid=6, data=None, acl=None, locked=True) == ("changed", ["written"])
@@ -99,8 +99,8 @@ async def test_two_moments_are_compared_page_by_page() -> None:
             plain: dict[str, Any] = msgspec.to_builtins(pages[params.get("after", "")])
             return plain
 
-    outcome = await Moments(working(Hub()), "/a", 1, 2).run()
-    assert outcome.words.startswith(
+    outcome = await HistoryDiff(working(Hub()), "/a", 1, 2).run()
+    assert outcome.message.startswith(
         "1 znode created, 0 changed, 1 deleted. The start or end time falls in a history gap"
     )
     assert outcome.report["differences"] == [{"path": "b", "status": "deleted"}, {"path": "c", "status": "created"}]

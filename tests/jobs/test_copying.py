@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from dashboard.jobs.context import Cancelled, Lost, Stopped
+from dashboard.jobs.context import JobCancelledError, JobFailedError, ResultLostError
 from tests.jobs.forest import Forest
 from tests.jobs.support import READ_ONLY, SESSION, SMALL, copying, stopped
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry, Operation
@@ -17,11 +17,11 @@ async def test_a_copy_is_the_same_and_a_second_one_changes_nothing() -> None:
     forest.nodes["/a/f"].acl = READ_ONLY
     forest.nodes["/a/f"].kind = "container"
     outcome = await copying(forest).run()
-    assert outcome.words == "Copied 8 of 8 znodes to /copy."
+    assert outcome.message == "Copied 8 of 8 znodes to /copy."
     assert forest.contents("/copy") == forest.contents("/a")
     forest.steps.clear()
     outcome = await copying(forest).run()
-    assert outcome.words == "Copied 0 of 0 znodes to /copy. 8 znodes were already identical." and forest.steps == []
+    assert outcome.message == "Copied 0 of 0 znodes to /copy. 8 znodes were already identical." and forest.steps == []
 
 
 async def test_null_data_and_empty_data_differ() -> None:
@@ -38,7 +38,7 @@ async def test_null_data_and_empty_data_differ() -> None:
 async def test_what_a_server_would_not_take_is_told_before_anything_is_done() -> None:
     forest = Forest(*SMALL)
     forest.set("/a/f/g/h", bytes(forest.room + 1))
-    with pytest.raises(Stopped) as stop:
+    with pytest.raises(JobFailedError) as stop:
         await copying(forest).run()
     assert stop.value.problem.code == "too-large" and "/copy/f/g/h" in stop.value.problem.message
     assert forest.steps == []
@@ -58,17 +58,17 @@ async def test_nothing_stays_open_where_it_is_broken_off() -> None:
         forest.nodes[path].acl = READ_ONLY
     task = copying(forest)
     forest.before = lambda ops: setattr(task._context, "cancelling", len(forest.steps) == 1)
-    with pytest.raises(Cancelled):
+    with pytest.raises(JobCancelledError):
         await task.run()
     assert forest.contents("/copy") == {"": (b"", "persistent", READ_ONLY), "/b": (b"", "persistent", READ_ONLY)}
-    assert task.told() == "Copied 2 of 8 znodes to /copy"
+    assert task.format_progress() == "Copied 2 of 8 znodes to /copy"
 
 
 async def test_ephemerals_are_left_out_or_made_to_last() -> None:
     forest = Forest(*SMALL)
     forest.plant("/a/live", b"1", kind="ephemeral", owner=SESSION)
     outcome = await copying(forest).run()
-    assert outcome.words == "Copied 8 of 8 znodes to /copy. 1 znode was skipped (1 ephemeral)."
+    assert outcome.message == "Copied 8 of 8 znodes to /copy. 1 znode was skipped (1 ephemeral)."
     assert "/copy/live" not in forest.nodes
     await copying(forest, "/kept", ephemerals="persistent").run()
     assert forest.nodes["/kept/live"].kind == "persistent" and forest.nodes["/kept/live"].data == b"1"
@@ -87,7 +87,7 @@ async def test_what_is_there_and_differs_is_left_skipped_or_overwritten() -> Non
     assert outcome.report["counts"] == {"create": 1, "overwrite": 0, "same": 5, "skip": 2, "conflict": 0}
     assert forest.nodes["/copy/e"].data == b"mine" and "/copy/b/c" in forest.nodes
     outcome = await copying(forest, existing="overwrite").run()
-    assert outcome.words.startswith("Copied 2 of 2 znodes")
+    assert outcome.message.startswith("Copied 2 of 2 znodes")
     assert {k: v for k, v in forest.contents("/copy").items() if k != "/extra"} == forest.contents("/a")
     assert "/copy/extra" in forest.nodes, "what only the target has is not touched"
 
@@ -109,7 +109,7 @@ async def test_nothing_newer_is_overwritten() -> None:
 async def test_digests_that_are_hidden_cannot_be_copied() -> None:
     forest = Forest(*SMALL)
     forest.nodes["/a/e"].acl = [AclEntry("digest", "bob:x", "cdrwa")]
-    with pytest.raises(Stopped) as stop:
+    with pytest.raises(JobFailedError) as stop:
         await copying(forest).run()
     words = "The ACL of 1 znode cannot be copied, because password digests are hidden from Zooscope."
     assert (
@@ -147,13 +147,13 @@ async def test_a_lost_step_of_a_copy_is_told_and_it_goes_on_from_there() -> None
     forest = Forest(*SMALL)
     forest.losing = lambda ops: len(forest.steps) == 2
     task = copying(forest)
-    with pytest.raises(Lost):
+    with pytest.raises(ResultLostError):
         await task.run()
-    assert task.told() == "Copied 2 of 8 znodes to /copy"
-    assert await task.look() == "/copy now has 4 znodes. Run the job again to resume."
+    assert task.format_progress() == "Copied 2 of 8 znodes to /copy"
+    assert await task.describe_current_state() == "/copy now has 4 znodes. Run the job again to resume."
     forest.losing = lambda ops: False
     outcome = await copying(forest).run()
-    assert outcome.words == "Copied 4 of 4 znodes to /copy. 4 znodes were already identical."
+    assert outcome.message == "Copied 4 of 4 znodes to /copy. 4 znodes were already identical."
 
 
 @pytest.mark.parametrize("back", [True, False])
@@ -163,9 +163,9 @@ async def test_after_a_lost_step_nothing_stays_open_or_that_is_told(back: bool) 
         forest.nodes[path].acl = READ_ONLY
     forest.losing = lambda ops: len(forest.steps) == 2 or (len(forest.steps) > 2 and not back)
     task = copying(forest)
-    with pytest.raises(Lost):
+    with pytest.raises(ResultLostError):
         await task.run()
-    told = await task.look()
+    told = await task.describe_current_state()
     assert ("Zooscope's temporary ACL entry" in told) is not back and "Delete them before you retry" in told
     assert forest.nodes["/copy"].acl == READ_ONLY
 
@@ -176,11 +176,11 @@ async def test_missing_parents_are_made_with_the_acl_above_them() -> None:
     assert await stopped(copying(forest, "/other/x/y/z").run()) == "no-znode"
     assert await stopped(copying(forest, "/other/x/y/z", highest="/other/x/y").run()) == "not-permitted"
     assert forest.steps == []
-    words = (await copying(forest, "/other/x/y/z", highest="/other", dry=True).run()).words
+    words = (await copying(forest, "/other/x/y/z", highest="/other", dry=True).run()).message
     assert "Missing parents would also be created: /other/x, /other/x/y." in words and forest.steps == []
     assert "First new znodes: /other/x/y/z, /other/x/y/z/b, /other/x/y/z/b/c." in words
     outcome = await copying(forest, "/other/x/y/z", highest="/other").run()
-    assert outcome.words == "Copied 8 of 8 znodes to /other/x/y/z."
+    assert outcome.message == "Copied 8 of 8 znodes to /other/x/y/z."
     assert forest.nodes["/other/x"].acl == forest.nodes["/other/x/y"].acl == mine
     assert forest.contents("/other/x/y/z") == forest.contents("/a")
 

@@ -10,11 +10,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dashboard.jobs import export_format
-from dashboard.jobs.export_format import FORMAT, BadExport, Header, Reader, Writer
-from dashboard.jobs.subtree import Item, at, below, place
+from dashboard.jobs.export_format import FORMAT_VERSION, ExportReader, ExportWriter, Header, InvalidExportError
+from dashboard.jobs.subtree import ZnodeItem, join_path, relative_path, sort_key
 from zkbridge.protocol.editing import MAX_DATA_BYTES, AclEntry
 
-HEADER = Header("export", FORMAT, "/app", "tested", "2026-01-02T03:04:05Z", "0x1")
+HEADER = Header("export", FORMAT_VERSION, "/app", "tested", "2026-01-02T03:04:05Z", "0x1")
 aces = st.builds(
     AclEntry,
     st.sampled_from(["world", "digest", "ip"]),
@@ -27,7 +27,7 @@ segments = st.text(
 
 
 @st.composite
-def items(draw: st.DrawFn, path: str) -> Item:
+def items(draw: st.DrawFn, path: str) -> ZnodeItem:
     kind = draw(st.sampled_from(["persistent", "ephemeral", "container", "ttl"]))
     locked = draw(st.booleans())
     data = (
@@ -37,24 +37,24 @@ def items(draw: st.DrawFn, path: str) -> Item:
     )
     ttl = draw(st.integers(1, (1 << 40) - 1)) if kind == "ttl" else 0
     acl = draw(st.none() | st.lists(aces, min_size=1, max_size=3))
-    return Item(path, kind, ttl, data, acl, locked, "0x1f" if kind == "ephemeral" else "")  # type: ignore[arg-type]
+    return ZnodeItem(path, kind, ttl, data, acl, locked, "0x1f" if kind == "ephemeral" else "")  # type: ignore[arg-type]
 
 
 @st.composite
-def subtrees(draw: st.DrawFn) -> list[Item]:
+def subtrees(draw: st.DrawFn) -> list[ZnodeItem]:
     whole = {""}
     for path in draw(st.lists(st.lists(segments, min_size=1, max_size=3), max_size=8)):
         whole.update("/".join(path[: depth + 1]) for depth in range(len(path)))
-    return [draw(items(path)) for path in sorted(whole, key=place)]
+    return [draw(items(path)) for path in sorted(whole, key=sort_key)]
 
 
-def written(items: Iterable[Item], header: Header = HEADER) -> bytes:
-    writer = Writer()
-    return writer.begin(header) + writer.lines(list(items)) + writer.end()
+def written(items: Iterable[ZnodeItem], header: Header = HEADER) -> bytes:
+    writer = ExportWriter()
+    return writer.encode_header(header) + writer.encode_znodes(list(items)) + writer.encode_trailer()
 
 
-def read(text: bytes) -> list[Item]:
-    return list(Reader(text.splitlines(keepends=True) if b"\r" not in text else split(text)))
+def read(text: bytes) -> list[ZnodeItem]:
+    return list(ExportReader(text.splitlines(keepends=True) if b"\r" not in text else split(text)))
 
 
 def split(text: bytes) -> list[bytes]:
@@ -62,35 +62,35 @@ def split(text: bytes) -> list[bytes]:
 
 
 def why(text: bytes) -> str:
-    with pytest.raises(BadExport) as bad:
+    with pytest.raises(InvalidExportError) as bad:
         read(text)
     return str(bad.value)
 
 
 @given(subtrees())
-def test_what_is_written_is_read_the_same(subtree: list[Item]) -> None:
+def test_what_is_written_is_read_the_same(subtree: list[ZnodeItem]) -> None:
     text = written(subtree)
     assert text.count(b"\n") == len(subtree) + 2, "a znode is a line"
-    reader = Reader(split(text))
+    reader = ExportReader(split(text))
     assert reader.header == HEADER
     assert list(reader) == subtree
 
 
 @given(subtrees(), st.data())
-def test_a_file_that_was_cut_or_changed_is_never_taken_for_whole(subtree: list[Item], data: st.DataObject) -> None:
+def test_a_file_that_was_cut_or_changed_is_never_taken_for_whole(subtree: list[ZnodeItem], data: st.DataObject) -> None:
     text = written(subtree)
     cut = data.draw(st.integers(0, len(text) - 2))
-    with pytest.raises(BadExport):
+    with pytest.raises(InvalidExportError):
         read(text[:cut])
     lines = split(text)
     del lines[data.draw(st.integers(0, len(lines) - 1))]
-    with pytest.raises(BadExport):
+    with pytest.raises(InvalidExportError):
         read(b"".join(lines))
 
 
 def test_text_is_text_and_bytes_are_base64() -> None:
     data = {"": b'{"a": "\xc3\xa9"}\n', "b": b"\xff", "c": b"\x00", "d": b"", "e": None}
-    found = written(Item(path, data=bytes_) for path, bytes_ in data.items())
+    found = written(ZnodeItem(path, data=bytes_) for path, bytes_ in data.items())
     lines = [json.loads(line) for line in found.splitlines()]
     assert lines[1] == {"path": "", "text": '{"a": "é"}\n'}
     assert [line.get("base64") for line in lines[2:4]] == ["/w==", "AA=="]
@@ -147,7 +147,7 @@ def test_what_is_wrong_is_told_by_its_line(number: int, line: bytes, words: str)
 
 
 def test_a_line_without_end_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(export_format, "MAX_LINE", 50)
+    monkeypatch.setattr(export_format, "MAX_LINE_BYTES", 50)
     lines = [*GOOD]
     lines[1] = b'{"path":"","text":"' + b"x" * 40 + b'"}\n'
     assert why(b"".join(lines)) == "Line 2: the line exceeds 50 bytes."
@@ -155,13 +155,13 @@ def test_a_line_without_end_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_the_largest_data_that_is_written_can_be_read_again() -> None:
     for data in (b'"' * MAX_DATA_BYTES, b"\xff" * MAX_DATA_BYTES):
-        assert [item.data for item in read(written([Item("", data=data)]))] == [data]
+        assert [item.data for item in read(written([ZnodeItem("", data=data)]))] == [data]
     too_long = b"x" * (MAX_DATA_BYTES + 1)
-    with pytest.raises(BadExport, match=f"{MAX_DATA_BYTES + 1:,} bytes"):
-        written([Item("", data=too_long)])
+    with pytest.raises(InvalidExportError, match=f"{MAX_DATA_BYTES + 1:,} bytes"):
+        written([ZnodeItem("", data=too_long)])
     assert f"{MAX_DATA_BYTES + 1:,} bytes" in why(GOOD[0] + b'{"path":"","text":"' + too_long + b'"}\n')
 
 
 @given(st.sampled_from(["/", "/a", "/a/b"]), st.sampled_from(["", "c", "c/d"]))
 def test_relative_paths(top: str, path: str) -> None:
-    assert below(at(top, path), top) == path
+    assert relative_path(join_path(top, path), top) == path

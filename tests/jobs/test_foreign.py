@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from dashboard.jobs import other_formats, sources
-from dashboard.jobs.context import Stopped
+from dashboard.jobs.context import JobFailedError
 from tests.jobs.forest import Forest
 from tests.jobs.support import READ_ONLY, SMALL, exported, importing
 from zkbridge.protocol.editing import OPEN_ACL
@@ -40,7 +40,7 @@ LONG = b'{"zooscope":"export","format":2,"path":"/a","acl":false}\n{"path":""}\n
 
 async def why(text: bytes) -> str:
     forest = Forest()
-    with pytest.raises(Stopped) as stop:
+    with pytest.raises(JobFailedError) as stop:
         await importing(forest, text, "/new").run()
     assert forest.steps == [] and stop.value.problem.code == "bad-request"
     return stop.value.problem.message
@@ -49,7 +49,7 @@ async def why(text: bytes) -> str:
 async def test_a_packed_export_is_the_same() -> None:
     forest = Forest(*SMALL)
     packed = gzip.compress(await exported(forest, "/a"))
-    assert (await importing(forest, packed, "/new").run()).words == "Imported 8 of 8 znodes to /new."
+    assert (await importing(forest, packed, "/new").run()).message == "Imported 8 of 8 znodes to /new."
     assert forest.contents("/new") == forest.contents("/a")
 
 
@@ -63,7 +63,7 @@ async def test_znodes_of_zkui_come_below_the_place_of_the_import() -> None:
     forest = Forest("/new/app")
     forest.set("/new/app", b"which zkui does not tell")
     outcome = await importing(forest, ZKUI, "/new", existing="overwrite").run()
-    assert outcome.words.endswith("1 znode was skipped (1 unreadable).")
+    assert outcome.message.endswith("1 znode was skipped (1 unreadable).")
     assert {path: data for path, (data, _, _) in forest.contents("/new").items()} == {
         "": b"",
         "/app": b"which zkui does not tell",
@@ -116,12 +116,12 @@ async def test_what_is_wrong_with_a_file_of_another_tool_is_told(text: bytes, wo
 
 
 async def test_files_of_other_tools_have_a_limit(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(other_formats, "MOST_BYTES", 100)
+    monkeypatch.setattr(other_formats, "MAX_FILE_BYTES", 100)
     for text, line in ((ZKUI, 2), (ZOONAVIGATOR, 1)):
         assert (await why(text)).endswith(
             f"Invalid export file. Line {line}: exports from other tools can have at most 100 bytes."
         )
-    monkeypatch.setattr(other_formats, "MOST_ZNODES", 4)
+    monkeypatch.setattr(other_formats, "MAX_ZNODES", 4)
     for text in (b"/a=b=\n/a=c=\n/a=d=\n/a=e=\n/a=f=\n", b"/a/b/c/d=e=\n"):
         assert "at most 4 znodes" in await why(text)
 
@@ -149,7 +149,7 @@ def nested(levels: int) -> Any:
 )
 async def test_a_small_file_takes_little_memory(text: bytes, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each znode above a deep one has a path of its own: 8 kB of path come to 16 MB."""
-    monkeypatch.setattr(other_formats, "MOST_CHARACTERS", 1_000_000)
+    monkeypatch.setattr(other_formats, "MAX_PATH_CHARACTERS", 1_000_000)
     unpacked = len(gzip.decompress(text) if text.startswith(b"\x1f") else text)
     tracemalloc.start()
     try:
@@ -168,7 +168,7 @@ async def test_a_file_is_read_a_little_at_a_time(monkeypatch: pytest.MonkeyPatch
     assert len(file.getvalue()) < 10_000
     tracemalloc.start()
     try:
-        assert [item.path async for item in sources.Export(file, acl=True).items()][-1] == "059"
+        assert [item.path async for item in sources.FileSource(file, acl=True).items()][-1] == "059"
         assert tracemalloc.get_traced_memory()[1] < len(text)
     finally:
         tracemalloc.stop()

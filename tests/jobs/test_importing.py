@@ -15,7 +15,7 @@ async def test_an_export_makes_the_same_again() -> None:
     text, before = await exported(forest, "/a"), forest.contents("/a")
     await Deletion(working(forest), "/a", 8).run()
     outcome = await importing(forest, text, "/a").run()
-    assert outcome.words == "Imported 8 of 8 znodes to /a." and forest.contents("/a") == before
+    assert outcome.message == "Imported 8 of 8 znodes to /a." and forest.contents("/a") == before
 
 
 async def test_what_may_have_been_null_or_empty_is_the_same_as_both() -> None:
@@ -42,7 +42,7 @@ async def test_a_dry_run_changes_nothing_and_says_all() -> None:
     forest.steps.clear()
     outcome = await importing(forest, text, "/a", dry=True).run()
     assert forest.steps == [] and outcome.state == "done"
-    assert outcome.words == (
+    assert outcome.message == (
         "1 znode would be created, 0 overwritten; 6 are identical, 0 would be skipped, 1 is in conflict. "
         "First new znodes: /a/b/c. Nothing was changed."
     )
@@ -51,7 +51,7 @@ async def test_a_dry_run_changes_nothing_and_says_all() -> None:
         {"path": "e", "status": "conflict", "differs": ["data"]},
     ]
     outcome = await importing(forest, text, "/a", dry=True, existing="overwrite").run()
-    assert "1 overwritten" in outcome.words
+    assert "1 overwritten" in outcome.message
 
 
 async def test_a_file_that_was_cut_is_refused_before_anything_is_done() -> None:

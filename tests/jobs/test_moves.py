@@ -6,21 +6,21 @@ from typing import Any
 
 import pytest
 
-from dashboard.jobs.move import Moving
-from dashboard.jobs.transfer import Rules
+from dashboard.jobs.move import Move
+from dashboard.jobs.transfer import TransferRules
 from tests.jobs.forest import Forest
 from tests.jobs.support import READ_ONLY, SESSION, SMALL, stopped, working
 from zkbridge.protocol.editing import Operation
 
 
-async def move(forest: Forest, **rules: Any) -> Moving:
-    return Moving(working(forest), "/a", "/moved", Rules(**rules))
+async def move(forest: Forest, **rules: Any) -> Move:
+    return Move(working(forest), "/a", "/moved", TransferRules(**rules))
 
 
 @pytest.fixture(params=["at once", "in steps"])
 def steps_or_not(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
     if request.param == "in steps":
-        monkeypatch.setattr("dashboard.jobs.move.AT_ONCE", 0)
+        monkeypatch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", 0)
     return str(request.param)
 
 
@@ -31,14 +31,14 @@ async def test_a_subtree_is_moved(steps_or_not: str) -> None:
     before = forest.contents("/a")
     outcome = await (await move(forest)).run()
     once = steps_or_not == "at once"
-    assert outcome.words == f"Moved 8 znodes to /moved{' in one transaction' if once else ''}."
+    assert outcome.message == f"Moved 8 znodes to /moved{' in one transaction' if once else ''}."
     assert forest.contents("/moved") == before and forest.below("/a") == []
     assert (len(forest.steps) == 1) == once
 
 
 async def test_missing_parents_are_made_too(steps_or_not: str) -> None:
     forest = Forest(*SMALL)
-    outcome = await Moving(working(forest), "/a", "/new/place/a", Rules(), "/new").run()
+    outcome = await Move(working(forest), "/a", "/new/place/a", TransferRules(), "/new").run()
     assert outcome.state == "done" and len(forest.below("/new/place/a")) == 8 and forest.below("/a") == []
 
 
@@ -48,7 +48,7 @@ async def test_what_fits_into_no_transaction_is_moved_in_steps() -> None:
         forest.set(path, b"x" * 60)
     forest.room = 100
     before = forest.contents("/a")
-    assert (await (await move(forest)).run()).words == "Moved 8 znodes to /moved."
+    assert (await (await move(forest)).run()).message == "Moved 8 znodes to /moved."
     assert forest.contents("/moved") == before and forest.below("/a") == []
 
 
@@ -69,7 +69,7 @@ async def test_what_changes_meanwhile_is_not_lost(steps_or_not: str) -> None:
 
 
 async def test_what_is_locked_after_it_was_compared_stays(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dashboard.jobs.move.AT_ONCE", 0)
+    monkeypatch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", 0)
     forest = Forest(*SMALL)
 
     def lock(ops: list[Operation]) -> None:
@@ -90,27 +90,27 @@ async def test_what_comes_meanwhile_stays(steps_or_not: str) -> None:
 
 
 async def test_a_change_between_copy_and_comparison_stops_the_move(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dashboard.jobs.move.AT_ONCE", 0)
+    monkeypatch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", 0)
     forest = Forest(*SMALL)
     forest.before = lambda ops: forest.set("/a/b", b"late") if len(forest.steps) == 4 else None
     task = await move(forest)
     assert await stopped(task.run()) == "wrong-version"
     assert len(forest.below("/a")) == 8 and len(forest.below("/moved")) == 8
-    assert task.told() == "Copied 8 of 8 znodes to /moved; deleted 0 at /a"
+    assert task.format_progress() == "Copied 8 of 8 znodes to /moved; deleted 0 at /a"
 
 
 async def test_ephemerals_stay_where_they_are_or_are_moved_to_last() -> None:
     forest = Forest(*SMALL)
     forest.plant("/a/b/live", kind="ephemeral", owner=SESSION)
     outcome = await (await move(forest)).run()
-    assert outcome.words == (
+    assert outcome.message == (
         "Moved 6 znodes to /moved. 3 znodes remain at /a: 1 is ephemeral, 2 are ancestors of a remaining znode."
     )
     assert forest.below("/a") == ["/a", "/a/b", "/a/b/live"]
     forest = Forest(*SMALL)
     forest.plant("/a/b/live", kind="ephemeral", owner=SESSION)
     outcome = await (await move(forest, ephemerals="persistent")).run()
-    assert outcome.words == "Moved 9 znodes to /moved in one transaction." and forest.below("/a") == []
+    assert outcome.message == "Moved 9 znodes to /moved in one transaction." and forest.below("/a") == []
 
 
 async def test_a_move_that_acls_do_not_let_happen_at_once_happens_in_steps() -> None:
@@ -118,4 +118,4 @@ async def test_a_move_that_acls_do_not_let_happen_at_once_happens_in_steps() -> 
     forest.nodes["/a/f"].acl = READ_ONLY
     before = forest.contents("/a")
     outcome = await (await move(forest)).run()
-    assert outcome.words == "Moved 8 znodes to /moved." and forest.contents("/moved") == before
+    assert outcome.message == "Moved 8 znodes to /moved." and forest.contents("/moved") == before

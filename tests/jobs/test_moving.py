@@ -10,10 +10,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dashboard.jobs import context
-from dashboard.jobs.context import Asking, JobContext, Stopped
-from dashboard.jobs.move import Moving, Staying
-from dashboard.jobs.subtree import same_acl
-from dashboard.jobs.transfer import Rules
+from dashboard.jobs.context import BridgeClient, JobContext, JobFailedError
+from dashboard.jobs.move import Move, RemainingZnodes
+from dashboard.jobs.subtree import is_same_acl
+from dashboard.jobs.transfer import TransferRules
 from tests.jobs.forest import Forest, Node
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 
@@ -31,12 +31,15 @@ nodes = st.fixed_dictionaries(
 )
 trees = st.dictionaries(st.sampled_from(PATHS), nodes)
 rules = st.builds(
-    Rules, st.sampled_from(["fail", "skip", "overwrite"]), st.sampled_from(["skip", "persistent"]), st.booleans()
+    TransferRules,
+    st.sampled_from(["fail", "skip", "overwrite"]),
+    st.sampled_from(["skip", "persistent"]),
+    st.booleans(),
 )
 
 
-def move(forest: Forest, **asked: Any) -> Moving:
-    return Moving(JobContext(Asking(forest, "ann")), "/from", "/to", Rules(**asked))
+def move(forest: Forest, **asked: Any) -> Move:
+    return Move(JobContext(BridgeClient(forest, "ann")), "/from", "/to", TransferRules(**asked))
 
 
 def planted(source: dict[str, dict[str, Any]], there: dict[str, dict[str, Any]]) -> Forest:
@@ -51,27 +54,27 @@ def planted(source: dict[str, dict[str, Any]], there: dict[str, dict[str, Any]])
     return forest
 
 
-def is_there(forest: Forest, path: str, was: Node, asked: Rules) -> bool:
+def is_there(forest: Forest, path: str, was: Node, asked: TransferRules) -> bool:
     found = forest.nodes.get(path)
     if found is None or found.locked or found.data != was.data:
         return False
-    return not asked.acl or same_acl(found.acl, was.acl)
+    return not asked.acl or is_same_acl(found.acl, was.acl)
 
 
 @given(trees, trees, rules, st.sampled_from([0, 400]))
 def test_nothing_is_lost_by_a_move(
-    source: dict[str, dict[str, Any]], there: dict[str, dict[str, Any]], asked: Rules, at_once: int
+    source: dict[str, dict[str, Any]], there: dict[str, dict[str, Any]], asked: TransferRules, at_once: int
 ) -> None:
     forest = planted(source, there)
     before = dict(forest.nodes)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("dashboard.jobs.move.AT_ONCE", at_once)
-        patch.setattr("dashboard.jobs.move.STEP", 2)
-        patch.setattr(context, "MOST_OPS", 2)
-        task = Moving(JobContext(Asking(forest, "ann")), "/from", "/to", asked)
+        patch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", at_once)
+        patch.setattr("dashboard.jobs.move.BATCH_SIZE", 2)
+        patch.setattr(context, "MAX_BATCH_OPERATIONS", 2)
+        task = Move(JobContext(BridgeClient(forest, "ann")), "/from", "/to", asked)
         try:
             outcome = asyncio.run(task.run())
-        except Stopped:
+        except JobFailedError:
             outcome = None
     for path, was in before.items():
         if path == "/from" or path.startswith("/from/"):
@@ -83,7 +86,7 @@ def test_nothing_is_lost_by_a_move(
             assert forest.nodes[path].data == was.data, path
     left = forest.below("/from")
     if outcome is not None and outcome.state == "done":
-        assert ("remain" in outcome.words) == bool(left)
+        assert ("remain" in outcome.message) == bool(left)
         counts = outcome.report.get("counts", {"skip": 0})
         assert counts["skip"] == len(left), outcome
     elif outcome is not None:
@@ -98,7 +101,7 @@ async def test_what_is_kept_at_the_new_place_stays_at_the_old_one() -> None:
     assert forest.below("/from") == ["/from", "/from/db", "/from/db/host"]
     assert (forest.nodes["/from/db/host"].data, forest.nodes["/to/db/host"].data) == (b"db1", b"other")
     assert outcome.state == "done"
-    assert outcome.words == (
+    assert outcome.message == (
         "Moved 1 znode to /to. 3 znodes remain at /from: 1 exists at the "
         "destination with different data, 2 are ancestors of a remaining znode."
     )
@@ -116,30 +119,30 @@ async def test_a_move_of_nothing_at_all_has_failed() -> None:
     outcome = await move(forest, existing="skip").run()
     assert (outcome.state, outcome.problem and outcome.problem.code) == ("failed", "exists")
     assert (
-        outcome.words
+        outcome.message
         == "Moved 0 znodes to /to. 1 znode remains at /from: 1 exists at the destination with different data."
     )
     assert forest.nodes["/from"].data == b"1"
 
 
 async def test_as_many_are_copied_as_there_are(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dashboard.jobs.move.AT_ONCE", 0)
+    monkeypatch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", 0)
     forest = Forest("/from")
     task = move(forest)
-    await task._copy.look_ahead()
+    await task._copy.prepare()
     forest.plant("/from/late")
-    await task._copy.do()
-    assert task.told() == "Copied 2 of 2 znodes to /to; deleted 0 at /from"
+    await task._copy.write()
+    assert task.format_progress() == "Copied 2 of 2 znodes to /to; deleted 0 at /from"
 
 
 def test_each_that_stays_is_counted_once() -> None:
-    staying = Staying()
-    staying.keep("a/b/c", "ephemeral")
-    staying.keep("a/b", "differs", ["data"])
-    staying.keep("a/b", "changed")
-    staying.keep("a/d", "locked")
+    staying = RemainingZnodes()
+    staying.add("a/b/c", "ephemeral")
+    staying.add("a/b", "differs", ["data"])
+    staying.add("a/b", "changed")
+    staying.add("a/d", "locked")
     assert len(staying) == 5 and "" in staying and "e" not in staying
     assert (
-        staying.words() == "1 exists at the destination with different data, 1 is ephemeral, "
+        staying.format_reasons() == "1 exists at the destination with different data, 1 is ephemeral, "
         "1 is unreadable, 2 are ancestors of a remaining znode"
     )

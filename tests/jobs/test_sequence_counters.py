@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from dashboard.jobs.context import Outcome
-from dashboard.jobs.move import Moving
+from dashboard.jobs.move import Move
 from dashboard.jobs.sequence_counters import MAX_LISTED
-from dashboard.jobs.transfer import Rules
+from dashboard.jobs.transfer import TransferRules
 from tests.jobs.forest import Forest
 from tests.jobs.support import copying, exported, importing, working
 
@@ -30,13 +30,13 @@ def resets(outcome: Outcome) -> list[tuple[Any, ...]]:
 async def test_job_names_the_affected_parent(job: str) -> None:
     forest = add_queue(Forest("/a/q-plain/x"), "/a/q", range(47, 50), 50)
     if job == "move":
-        outcome = await Moving(working(forest), "/a", "/copy", Rules()).run()
+        outcome = await Move(working(forest), "/a", "/copy", TransferRules()).run()
     elif job == "import":
         outcome = await importing(forest, await exported(forest, "/a"), "/copy").run()
     else:
         outcome = await copying(forest, dry=job == "dry run").run()
     assert resets(outcome) == [("/copy/q", 3, 49, True)]
-    assert "not preserved for /copy/q. New sequential children can sort before" in outcome.words
+    assert "not preserved for /copy/q. New sequential children can sort before" in outcome.message
 
 
 @pytest.mark.parametrize(
@@ -70,7 +70,7 @@ async def test_list_is_bounded_and_starts_with_broken_order() -> None:
         add_queue(forest, f"/a/drained-{number}", (), 5)
     outcome = await copying(add_queue(forest, "/a/z", [7], 8), dry=True).run()
     assert len(resets(outcome)) == MAX_LISTED and resets(outcome)[0][0] == "/copy/z"
-    assert outcome.report["counter_reset_count"] == 31 and "and 28 more" in outcome.words
+    assert outcome.report["counter_reset_count"] == 31 and "and 28 more" in outcome.message
 
 
 async def test_import_warns_about_a_drained_queue() -> None:

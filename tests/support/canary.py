@@ -88,7 +88,7 @@ def list_topics(arguments: Arguments) -> list[str]:
 def list_urls(arguments: Arguments) -> dict[str, list[str]]:
     """Return URLs for every GET endpoint, with every combination of the arguments that it takes."""
     urls = {page: [page] for page in PAGES_OUTSIDE_THE_SCHEMA}
-    for endpoint, operations in json.loads(api.text(""))["paths"].items():
+    for endpoint, operations in json.loads(api.get_openapi_json(""))["paths"].items():
         if "get" not in operations:
             continue
         parameters = operations["get"].get("parameters", ())

@@ -75,7 +75,7 @@ def test_a_mask_that_can_mean_two_digests_or_none_is_refused(ace: AclEntry, secr
 
 def read(encoding: str, value: Any) -> bytes:
     data = {"encoding": encoding, "value": value}
-    return Data(**data).read(json.dumps({"data": data}).encode())
+    return Data(**data).to_bytes(json.dumps({"data": data}).encode())
 
 
 @given(st.binary(max_size=60))

@@ -214,7 +214,7 @@ async def test_the_page(some: None, operator: Person) -> None:
 
 
 async def test_the_pages_of_the_page(database: None, operator: Person, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dashboard.pages.audit.ROWS", 2)
+    monkeypatch.setattr("dashboard.pages.audit.PAGE_SIZE", 2)
     await sync_to_async(lambda: [row(number) for number in range(3)])()
     first = (await operator.browser.get("/audit", {"path": "/a"})).content.decode()
     assert "/a/2" in first and "/a/0" not in first and "path=%2Fa&amp;before=" in first

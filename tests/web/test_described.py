@@ -15,7 +15,7 @@ from ninja import Schema
 from ninja.errors import ValidationError, ValidationErrorContext
 
 from dashboard.api import api
-from dashboard.api.schemas import PASSED_ON
+from dashboard.api.schemas import _PROTOCOL_MESSAGES
 from dashboard.core.errors import HTTP_STATUS
 from dashboard.core.middleware import get_max_body_bytes
 from tests.web.support import Browser, FakeHub, Person, problem
@@ -37,7 +37,7 @@ def test_a_name_stands_for_one_shape() -> None:
     }
     names = Counter(shape.__name__ for shape in shapes)
     assert len(names) > 30 and not [name for name, count in names.items() if count > 1]
-    _, passed_on = msgspec.json.schema_components(PASSED_ON, ref_template="{name}")
+    _, passed_on = msgspec.json.schema_components(_PROTOCOL_MESSAGES, ref_template="{name}")
     assert passed_on.keys() & names.keys() <= {"Problem"}, "which is the same in both"
 
 

@@ -102,7 +102,7 @@ async def test_what_is_unknown_is_found_out(admin: Person, hub: FakeHub, monkeyp
     hub.outcomes["ensemble.verdict"] = {"verdict": "applied", "words": "The configuration is as wanted."}
     response = await admin.post(RECONFIG, WANTED)
     assert response.status_code == 504 and response.json()["problem"]["code"] == "unknown"
-    for task in list(actions._verdicts_under_way):
+    for task in list(actions._verdict_tasks):
         await task
     [asked] = hub.asked_for("ensemble.verdict")
     assert asked["wanted"] == WHOLE and asked["at"] > 1e12

@@ -10,9 +10,9 @@ import pytest
 from msgspec.structs import replace
 
 from dashboard.api import history as module
-from dashboard.api.history import streams
+from dashboard.api.history import open_streams
 from dashboard.core.sharing import FairPool
-from dashboard.jobs.export_format import Reader
+from dashboard.jobs.export_format import ExportReader
 from tests.web.support import Browser, FakeHub, Person, on_cluster, problem
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, SubtreeEntry
 from zkbridge.protocol.history import DiffPage, History, PastChange, PastSubtreePage, ZnodeDiff
@@ -102,11 +102,11 @@ async def test_a_stream_goes_on_after_an_id_and_ends_with_the_bridge(
     await anext(events)
     assert [asked["after"] for asked in hub.asked_for("history.read")] == ["2-0", "12-0"]
     hub.fails("bridge-unavailable")
-    assert [event async for event in events] == [] and not list(streams)
+    assert [event async for event in events] == [] and not list(open_streams)
 
 
 async def test_a_person_has_a_few_streams(viewer: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "streams", FairPool(4, 1))
+    monkeypatch.setattr(module, "open_streams", FairPool(4, 1))
     hub.outcome = msgspec.to_builtins(History([]))
     first = await viewer.browser.get("/api/history/stream?path=/a")
     assert first.status_code == 200
@@ -138,7 +138,7 @@ async def test_a_subtree_as_it_was_is_an_export_like_any_other(operator: Person,
     assert response.status_code == 200, response.content
     hub.outcomes["history.subtree"] = msgspec.to_builtins(pages[1])
     text = b"".join([piece async for piece in response.streaming_content])
-    reader = Reader(text.splitlines(keepends=True))
+    reader = ExportReader(text.splitlines(keepends=True))
     assert [(item.path, item.locked) for item in reader] == [("", False), ("b", False), ("b/c", True)]
     assert reader.header.zxid == "0x11" and reader.header.partial
     assert msgspec.json.decode(text.splitlines()[-1])["hidden_acls"] == 1, "it is not known, and so cannot be restored"

@@ -45,8 +45,8 @@ def hub() -> Forest:  # in the place of a hub that only does as it is told
 
 @pytest.fixture(autouse=True)
 def _often(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    monkeypatch.setattr(runner, "PACE", 0.01)
-    monkeypatch.setattr(delete, "STEP", 2)
+    monkeypatch.setattr(runner, "PROGRESS_INTERVAL_SECONDS", 0.01)
+    monkeypatch.setattr(delete, "BATCH_SIZE", 2)
     yield
 
 
@@ -222,7 +222,7 @@ async def test_the_job_of_a_process_that_ended_is_found_out(operator: Person, hu
         worker="gone",
         cluster=HERE,
         message="Deleted 3 of 8 znodes",
-        last_seen_at=timezone.now() - store.LOST_AFTER - timedelta(seconds=1),
+        last_seen_at=timezone.now() - store.HEARTBEAT_TIMEOUT - timedelta(seconds=1),
     )
     alive = await Job.objects.acreate(
         kind="subtree.copy", user="ann", path="/a", parameters="{}", worker="other", cluster=HERE
@@ -232,7 +232,7 @@ async def test_the_job_of_a_process_that_ended_is_found_out(operator: Person, hu
     assert found[str(job.pk)]["problem"]["code"] == "unknown" and found[str(alive.pk)]["state"] == "running"
     [row] = await audit_rows()
     assert (row.result, row.code) == ("unknown", "unknown")
-    await store.find_abandoned()
+    await store.close_abandoned()
 
 
 async def test_a_job_is_written_with_its_audit_rows_or_not_at_all(database: None) -> None:
@@ -248,14 +248,14 @@ async def test_a_job_is_written_with_its_audit_rows_or_not_at_all(database: None
             **about,
         )
 
-    await store.opened(fresh())
+    await store.create(fresh())
     with pytest.raises(IntegrityError):
-        await store.opened(fresh(done=None))
+        await store.create(fresh(done=None))
     assert (await Job.objects.acount(), await AuditEntry.objects.acount()) == (1, 2)
 
 
 async def test_as_many_as_may_wait(operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(runner, "turns", FairQueue(1, 0))
+    monkeypatch.setattr(runner, "job_slots", FairQueue(1, 0))
     response = await operator.post("/api/jobs/delete", DELETE)
     assert (response.status_code, problem(response)) == (409, "too-many") and hub.steps == []
     [row] = await audit_rows()
@@ -266,7 +266,7 @@ async def test_as_many_as_may_wait(operator: Person, hub: Forest, monkeypatch: p
 async def test_a_job_waits_for_its_turn_and_can_be_cancelled_meanwhile(
     operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runner, "turns", turns := FairQueue(1, 20))
+    monkeypatch.setattr(runner, "job_slots", turns := FairQueue(1, 20))
     async with turns.enqueue(sharing.Claimant("somebody else", can_write=True)):
         first, second = [(await operator.post("/api/jobs/delete", DELETE)).json()["job"]["id"] for _ in range(2)]
         await operator.post(f"/api/jobs/{second}/cancel")
@@ -280,7 +280,7 @@ async def test_a_job_waits_for_its_turn_and_can_be_cancelled_meanwhile(
 async def test_jobs_of_many_who_look_leave_room_for_who_may_act(
     operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runner, "turns", turns := FairQueue(4, 40))
+    monkeypatch.setattr(runner, "job_slots", turns := FairQueue(4, 40))
     looking = [turns.enqueue(sharing.Claimant(f"viewer-{n}")) for n in range(20)]
     assert (await finished(operator, "/api/jobs/delete", DELETE))["state"] == "done"
     assert sum(turn.admitted.done() for turn in looking) == 3

@@ -102,7 +102,7 @@ async def test_a_job_goes_no_further_than_its_persons_rights(
 async def test_a_job_that_waited_for_its_turn_does_not_begin(
     operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runner, "turns", turns := FairQueue(1, 20))
+    monkeypatch.setattr(runner, "job_slots", turns := FairQueue(1, 20))
     async with turns.enqueue(Somebody("somebody else", can_write=True)):
         assert (await operator.post("/api/jobs/copy", COPY)).status_code == 202
         await sync_to_async(take_away)()

@@ -88,7 +88,7 @@ ALERTS = {
 @pytest.fixture
 def hub() -> FakeHub:
     hub = FakeHub()
-    hub.topics = {"status": STATUS, "ensemble": ENSEMBLE, "alerts": ALERTS, cluster_metrics.SESSIONS: SESSIONS}
+    hub.topics = {"status": STATUS, "ensemble": ENSEMBLE, "alerts": ALERTS, cluster_metrics.SESSIONS_TOPIC: SESSIONS}
     return hub
 
 
@@ -252,8 +252,8 @@ async def test_what_is_stale_is_not_told_as_live(operator: Person, hub: FakeHub)
 
 def test_labels_are_bounded() -> None:
     servers = {str(number): {**ENSEMBLE["servers"]["2"]} for number in range(1_000)}  # type: ignore[index]
-    families = list(cluster_metrics.families([("here", {"ensemble": {**ENSEMBLE, "servers": servers}})]))
-    assert max(len(family.samples) for family in families) == cluster_metrics.MOST_SERVERS
+    families = list(cluster_metrics.collect_families([("here", {"ensemble": {**ENSEMBLE, "servers": servers}})]))
+    assert max(len(family.samples) for family in families) == cluster_metrics.MAX_LABELED_SERVERS
 
 
 async def refused(browser: Browser, **options: Any) -> tuple[int, str]:

@@ -26,7 +26,7 @@ COPY = {"path": "/a", "to": "/a", "cluster": "there"}
 
 @pytest.fixture
 def hub(monkeypatch: pytest.MonkeyPatch) -> Forest:
-    monkeypatch.setattr(runner, "PACE", 0.01)
+    monkeypatch.setattr(runner, "PROGRESS_INTERVAL_SECONDS", 0.01)
     return Forest("/a/b/c", "/a/d", page=100)
 
 
@@ -103,20 +103,20 @@ async def test_a_copy_into_itself_through_another_entry_ends(
     operator: Person, hub: Forest, other: Forest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Both clusters are one ensemble."""
-    monkeypatch.setattr("dashboard.jobs.transfer.ROOM", 10)
+    monkeypatch.setattr("dashboard.jobs.transfer.GROWTH_MARGIN_ZNODES", 10)
     other.nodes = hub.nodes
     hub.page = 1
-    monkeypatch.setattr("dashboard.jobs.context.MOST_OPS", 1)
+    monkeypatch.setattr("dashboard.jobs.context.MAX_BATCH_OPERATIONS", 1)
     job = await finished(operator, "/api/jobs/copy", {**COPY, "to": "/a/b/c/x"})
     assert job["state"] == "failed" and "keeps growing during the copy" in job["problem"]["message"]
     assert len(hub.nodes) < 40
 
 
 async def test_both_rows_are_closed_if_the_process_ends(operator: Person, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(runner, "begin", lambda *about: None)
+    monkeypatch.setattr(runner, "start", lambda *about: None)
     response = await operator.post("/api/jobs/copy", COPY)
     ident = response.json()["job"]["id"]
     await Job.objects.aupdate(last_seen_at="2020-01-01T00:00:00Z")
-    await store.find_abandoned()
+    await store.close_abandoned()
     assert (await ended(operator, ident))["state"] == "unknown"
     assert [row.result async for row in AuditEntry.objects.all()] == ["unknown", "unknown"]

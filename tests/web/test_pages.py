@@ -21,7 +21,7 @@ from django.test import AsyncRequestFactory
 from django.urls import URLPattern, URLResolver, get_resolver
 
 from dashboard.accounts import permissions
-from dashboard.api import api, description
+from dashboard.api import api, openapi_view
 from dashboard.core import csrf
 from dashboard.core.static_files import StaticFiles
 from dashboard.models import ApiToken, AuditEntry
@@ -90,12 +90,12 @@ def test_no_view_is_synchronous() -> None:
 
 async def test_the_api_is_described_once_for_each_cluster() -> None:
     """It takes long: a hundred strangers who asked for it let everybody else wait for 17 s."""
-    api.text.cache_clear()
+    api.get_openapi_json.cache_clear()
     with mock.patch.object(api, "get_openapi_schema", wraps=api.get_openapi_schema) as made:
         for root in ("", "/c/other") * 3:
             request = AsyncRequestFactory().get("/api/openapi.json")
             request.META["SCRIPT_NAME"] = root
-            assert f"{root}/api/me" in json.loads((await description(request)).content)["paths"]
+            assert f"{root}/api/me" in json.loads((await openapi_view(request)).content)["paths"]
     assert made.call_count == 2
 
 

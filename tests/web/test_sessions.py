@@ -85,7 +85,7 @@ async def test_what_is_unknown_is_looked_for(operator: Person, hub: FakeHub) -> 
     assert response.status_code == 504 and response.json()["problem"]["code"] == "unknown"
     address = f"/api/actions/{response.json()['audit_id']}"
     async with asyncio.timeout(10 * SCALE):
-        await asyncio.gather(*actions._verdicts_under_way)
+        await asyncio.gather(*actions._verdict_tasks)
     assert (await operator.browser.get(address)).json()["verdict"] == "applied"
     (asked,) = hub.asked_for("session.verdict")
     assert asked["id"] == ID and asked["at"] > 1e12 and asked["owned"] == 2

@@ -80,7 +80,7 @@ async def test_what_is_not_known_now_is_not_told(viewer: Person, stranger: Brows
 
 
 def samples(values: dict[str, Any]) -> dict[str, Metric]:
-    return {family.name: family for family in cluster_metrics.families([("here", values)])}
+    return {family.name: family for family in cluster_metrics.collect_families([("here", values)])}
 
 
 def test_each_system_has_a_state_and_a_leader_in_metrics() -> None:
@@ -99,7 +99,7 @@ def test_each_system_has_a_state_and_a_leader_in_metrics() -> None:
 def test_labels_of_systems_are_bounded_and_elections_come_first() -> None:
     many = [msgspec.structs.replace(HIVE, path=f"/a/{number}") for number in range(1_000)]
     found = samples(told(*many, ORDERS))
-    assert len(found["zooscope_application_state"].samples) == 4 * cluster_metrics.MOST_SYSTEMS
+    assert len(found["zooscope_application_state"].samples) == 4 * cluster_metrics.MAX_LABELED_APPLICATIONS
     assert found["zooscope_application_leader"].samples[0].labels["name"] == "orders-db"
 
 
@@ -110,7 +110,7 @@ def test_new_elections_push_none_out_of_metrics_that_was_known_before() -> None:
     values["groups"]["leader_history"] = msgspec.to_builtins(led)
     found = samples(values)
     assert found["zooscope_application_leader"].samples[0].labels["path"] == PG
-    assert found["zooscope_applications_omitted"].samples[0].value == 101 - cluster_metrics.MOST_SYSTEMS
+    assert found["zooscope_applications_omitted"].samples[0].value == 101 - cluster_metrics.MAX_LABELED_APPLICATIONS
 
 
 def test_metrics_tell_no_old_leader() -> None:

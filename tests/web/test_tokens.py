@@ -17,7 +17,7 @@ from django.utils import timezone
 from dashboard.accounts import access_links, api_tokens, rate_limit, users
 from dashboard.accounts.permissions import ClusterPermissions
 from dashboard.models import ApiToken, AuditEntry, Grant
-from dashboard.pages.tokens import _groups
+from dashboard.pages.tokens import _group_permissions
 from dashboard.settings import MaskTokens
 from tests.web.support import Browser, FakeHub, Person, problem
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
@@ -32,7 +32,7 @@ def make(user: Any, *scopes: str, name: str = "backup", days: int = 30) -> str:
 
 def test_each_permission_has_a_heading_of_its_own_on_the_page() -> None:
     rights = ClusterPermissions(frozenset(PERMISSIONS))
-    assert sorted(name for _, names in _groups(rights) for name, _ in names) == sorted(PERMISSIONS)
+    assert sorted(name for _, names in _group_permissions(rights) for name, _ in names) == sorted(PERMISSIONS)
 
 
 @pytest.fixture

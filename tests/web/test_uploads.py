@@ -79,7 +79,7 @@ async def test_a_file_has_its_room_until_nobody_reads_it(room: UploadSpace) -> N
 
 
 async def test_large_bodies_wait_in_the_network_for_their_turn(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(auth, "bodies", FairQueue(4, 40))
+    monkeypatch.setattr(auth, "large_body_slots", FairQueue(4, 40))
     begun = asyncio.Queue[str]()
 
     async def read(who: str, *, ends: bool) -> None:
@@ -91,7 +91,7 @@ async def test_large_bodies_wait_in_the_network_for_their_turn(monkeypatch: pyte
 
         request: Any = SimpleNamespace(scope={"body": body()}, META={})
         user: Any = SimpleNamespace(get_username=lambda: who)
-        await auth._read(request, user)
+        await auth._read_large_body(request, user)
         assert request._body == b"x"
 
     endless = [asyncio.create_task(read("ann", ends=False)) for _ in range(4)]

@@ -60,7 +60,7 @@ async def rows() -> list[AuditEntry]:
 
 @pytest.fixture(autouse=True)
 def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(actions, "PAUSES", (0.01,))
+    monkeypatch.setattr(actions, "VERDICT_RETRY_DELAYS_SECONDS", (0.01,))
 
 
 async def judged() -> AuditEntry:
@@ -337,7 +337,7 @@ async def test_what_is_unknown_is_found_out(operator: Person, hub: FakeHub) -> N
 
 
 async def test_who_asks_is_given_up_in_the_end(operator: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(actions, "LONGEST", 0.05)
+    monkeypatch.setattr(actions, "VERDICT_TIMEOUT_SECONDS", 0.05)
     hub.fails("unknown", "znode.delete")
     hub.fails("not-live", "znode.verdict")
     await operator.send(*REQUESTS["znode.delete"])

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from dashboard.jobs.export_format import FORMAT, Header, Writer
-from dashboard.jobs.subtree import Item
+from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
+from dashboard.jobs.subtree import ZnodeItem
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.stack import LiveClient, Stack
@@ -26,10 +26,12 @@ LARGE = 10_000
 
 
 def export(znodes: int, size: int) -> bytes:
-    writer = Writer()
-    text = writer.begin(Header("export", FORMAT, "/from", acl=False))
-    text += writer.lines([Item(""), *(Item(f"n{number:05}", data=b"x" * size) for number in range(znodes - 1))])
-    return text + writer.end()
+    writer = ExportWriter()
+    text = writer.encode_header(Header("export", FORMAT_VERSION, "/from", acl=False))
+    text += writer.encode_znodes(
+        [ZnodeItem(""), *(ZnodeItem(f"n{number:05}", data=b"x" * size) for number in range(znodes - 1))]
+    )
+    return text + writer.encode_trailer()
 
 
 def shut_out(stack: Stack, active: bool = False) -> None:

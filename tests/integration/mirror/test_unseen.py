@@ -175,7 +175,7 @@ def blind(stack: Stack) -> Script:
 
 def routes() -> set[tuple[str, str]]:
     """All that take a path, from the description of the API."""
-    schema = json.loads(api.text(""))
+    schema = json.loads(api.get_openapi_json(""))
     taking: set[tuple[str, str]] = set()
     for address, verbs in schema["paths"].items():
         for verb, operation in verbs.items():
