@@ -560,7 +560,7 @@ class Bridge:
     async def _cut_off(self, session: str) -> None:
         """Break the connection of a client that connects through Zooscope."""
         if self._lens is not None:
-            await feed.order(self._lens.socket, feed.Order(cut_off=parse_hex(session)))
+            await feed.send_command(self._lens.socket, feed.ProxyCommand(disconnect_session=parse_hex(session)))
 
     async def _reading_nodes(self, seen: Path) -> None:
         """Learn from the relay what the lab's nodes ask."""
@@ -570,21 +570,21 @@ class Bridge:
                 self._cluster_state.on_node(client.map_paths(self._shown_of_clients))
             self._server.wake()
 
-        await feed.follow(seen, feed.Order, take)
+        await feed.follow_feed(seen, feed.ProxyCommand, take)
 
     async def _reading_along(self, lens: ReadAlong) -> None:
         """Learn from the proxy what clients ask that connect there."""
 
-        def begin() -> feed.Order:
+        def begin() -> feed.ProxyCommand:
             self._cluster_state.on_lens(lens.address + self._session.hosts.chroot)
-            return feed.Order(self._session.hosts.normalized)
+            return feed.ProxyCommand(self._session.hosts.normalized)
 
         def take(client: ClientTrace) -> None:
             with self._safely():
                 self._cluster_state.on_client(client.map_paths(self._shown_of_clients))
             self._server.wake()
 
-        await feed.follow(lens.socket, begin, take)
+        await feed.follow_feed(lens.socket, begin, take)
 
     @contextlib.contextmanager
     def _safely(self) -> Iterator[None]:
@@ -769,7 +769,9 @@ class Bridge:
         """Use these addresses for all future connections."""
         self._session.hosts = msgspec.structs.replace(self._session.hosts, servers=hosts.servers)
         if self._lens is not None:
-            ordering = asyncio.create_task(feed.order(self._lens.socket, feed.Order(self._session.hosts.normalized)))
+            ordering = asyncio.create_task(
+                feed.send_command(self._lens.socket, feed.ProxyCommand(self._session.hosts.normalized))
+            )
             self._ordering.add(ordering)
             ordering.add_done_callback(self._ordering.discard)
 

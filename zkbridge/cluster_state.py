@@ -13,7 +13,7 @@ import msgspec
 
 from zkbridge.alerts.evaluator import AlertMonitor, stamped
 from zkbridge.applications import course
-from zkbridge.applications.detector import Finder, Lines
+from zkbridge.applications.detector import ApplicationDetector, OrderedGroupDetector
 from zkbridge.ensemble import status_topic
 from zkbridge.ensemble.rolling_restart import RestartPlan
 from zkbridge.ensemble.servers_topic import ServerDetails
@@ -64,7 +64,7 @@ from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.invalidation import Stamps
 from zkbridge.sessions.registry import OWN_SESSION_NAME, SessionRegistry, SessionTopics
-from zkbridge.tracing.topic import LensView
+from zkbridge.tracing.topic import TracingTopic
 from zkbridge.znodes import changes_topic as changes_view
 from zkbridge.znodes import znode_topic as znode
 from zkbridge.znodes.children_topic import ChildrenTopic
@@ -76,7 +76,7 @@ _MOST_DELAYED = 5_000
 
 class ClusterState:
     """``tree`` and ``log`` belong to the mirror. They must already be in the new state when `on_changes` is called.
-    ``rules`` are the rules for alerts, by name. ``cpu_clock`` limits the work on applications: see `Finder`."""
+    ``rules`` are the rules for alerts, by name. ``cpu_clock`` limits the work on applications: see `ApplicationDetector`."""
 
     def __init__(
         self,
@@ -104,13 +104,13 @@ class ClusterState:
             return tree.owners.get(parse_hex(session), ())
 
         self._known = {lab.election: course.ELECTION, lab.registry: course.REGISTRY} if lab else {}
-        self._finder = Finder(tree, self._known, cpu_clock=cpu_clock)
+        self._finder = ApplicationDetector(tree, self._known, cpu_clock=cpu_clock)
         self._chronicle = EventCorrelator(
             EventLog(CLASSROOM_PATH if lab else ""),
             now,
             owned,
             ClientNames(owned),
-            None if lab else self._finder.around,
+            None if lab else self._finder.enclosing_application,
         )
         self._ensemble_state = EnsembleState(lab.tick_ms if lab else 0, self._chronicle.processes)
         self._server_details = ServerDetails(self._ensemble_state, now)
@@ -126,7 +126,7 @@ class ClusterState:
         self.alert_monitor = AlertMonitor(
             rules,
             self._count_members,
-            self._finder.all,
+            self._finder.groups,
             self._ensemble_state.latencies.without_totals,
             self._ensemble_state.provisional_ids,
             self.restart_plan.restarting,
@@ -135,7 +135,7 @@ class ClusterState:
         self.session_topics = SessionTopics(
             tree, sessions, self._chronicle, self._finder, self._stamps, chroot, has_hidden_paths
         )
-        self._lens = LensView(tree, self._chronicle, self._finder, self._visibility)
+        self._lens = TracingTopic(tree, self._chronicle, self._finder, self._visibility)
         self._stages = DiagramTopic(
             tree, self._chronicle, self._finder, lab, sessions, self._faults.describe_links, self._lens
         )
@@ -151,7 +151,7 @@ class ClusterState:
     def on_changes(self, changes: Sequence[Change], now: Ms) -> None:
         """The mirror has these ``changes``. Changes that were ``found`` after a gap count in no second's rate, because
         their time is not known."""
-        self._finder.note(changes)
+        self._finder.on_changes(changes)
         self._workload.apply_changes(changes)
         seen = (change for change in changes if not change.inferred and change.kind not in ("gap", "children"))
         self._rates.add(sum(change.writes for change in seen), now)
@@ -188,8 +188,8 @@ class ClusterState:
                 return is_unaffected(event.group)
             return is_allowed(Sources.of([event.path, event.group]))
 
-        self._finder.note(Change(0, now, "deleted", path) for path in revocation.pruned)
-        self._finder.note(Change(0, now, "acl", path) for path in revocation.protected)
+        self._finder.on_changes(Change(0, now, "deleted", path) for path in revocation.pruned)
+        self._finder.on_changes(Change(0, now, "acl", path) for path in revocation.protected)
         self._chronicle.on_tree_changes((), self._stages.refresh(now), now)
         self._delayed = [change for change in self._delayed if is_allowed(Sources([change.path]))]
         self._chronicle.names.retain(is_allowed)
@@ -248,7 +248,7 @@ class ClusterState:
         self._chronicle.losses.add_probes(probes, leader_sessions)
         self.session_topics.on_probes(probes, now)
         if self._lab is None:
-            self._finder.locate(self._sessions.host)
+            self._finder.name_members_by_host(self._sessions.host)
         ensemble = self._ensemble_state.value(now)
         if self.restart_plan.update(ensemble, now) and (restart := self.restart_plan.value) is not None:
             restarted = [ident for ident, server in restart.servers.items() if server.state == "restarted"]
@@ -267,7 +267,7 @@ class ClusterState:
     @property
     def used(self) -> Collection[Path]:
         """Znodes whose data names of clients, and what is said of systems, are made of."""
-        return self._finder.used
+        return self._finder.data_sources
 
     @property
     def traced_parents(self) -> Collection[Path]:
@@ -276,17 +276,17 @@ class ClusterState:
 
     def list_sources(self) -> set[Path]:
         """Return the znodes whose data or child names the groups and the sessions currently show."""
-        paths = {*self.used, *self._finder.member_parents, *(group.path for group in self._finder.all())}
+        paths = {*self.used, *self._finder.member_parents, *(group.path for group in self._finder.groups())}
         # Nothing is shown of an unreadable znode. Listing it would restrict the recording after every restart.
         return {path for path in paths if path not in self._tree.unreadable}
 
     def wanted(self, now: Ms, most: int) -> list[str]:
         """Up to this many znodes whose whole data a system needs. Call `on_data` for each one that was read."""
-        return self._finder.wanted(now, most)
+        return self._finder.next_fetches(now, most)
 
     def on_data(self, path: str, mzxid: int, data: bytes, now: Ms) -> None:
         """The data of such a znode were read. ``mzxid`` is the transaction that wrote them."""
-        self._finder.arrived(path, mzxid, data)
+        self._finder.on_full_data(path, mzxid, data)
         self._regroup(now)
         self._settle(now)
 
@@ -335,17 +335,17 @@ class ClusterState:
 
     def on_lens(self, address: str) -> None:
         """Clients can connect at this address, and all of them will be told."""
-        self._lens.begin(address)
+        self._lens.reset(address)
         self._stamps.touch("tracing")
 
     def on_client(self, client: ClientTrace) -> None:
         """What a client does that connects there."""
-        self._lens.take(client)
+        self._lens.on_client(client)
         self._stamps.touch("tracing", "diagram")
 
     def on_node(self, client: ClientTrace) -> None:
         """The same of a node of the lab."""
-        self._lens.take_node(client)
+        self._lens.on_lab_node(client)
         self._stamps.touch("diagram")
 
     def on_costs(self, costs: MirrorOverhead, now: Ms) -> None:
@@ -426,7 +426,7 @@ class ClusterState:
         self._tell_tasks()
         if self._stages.is_time_dependent(now):
             self._stamps.touch("diagram")
-        if self._facts.state == "live" and self._lens.judge():
+        if self._facts.state == "live" and self._lens.assess_clients():
             self._stamps.touch("tracing", "diagram")
         second = int(now // 1000)
         if second != self._second:
@@ -483,9 +483,9 @@ class ClusterState:
         self._chronicle.date_deletion(path, at, zxid)
         self._stamps.touch("diagram", "timeline")
 
-    def lines(self, tree: TreeReader) -> Lines:
+    def lines(self, tree: TreeReader) -> OrderedGroupDetector:
         """Finds elections and locks in another tree of this cluster."""
-        return Lines(tree, self._known)
+        return OrderedGroupDetector(tree, self._known)
 
     def called(self, session: Hex) -> str:
         """What a session is called on all pages; '' if nothing names it."""
@@ -569,7 +569,7 @@ class ClusterState:
         while nearest != "/" and self._tree.get(nearest) is None:
             nearest = parent_of(nearest)
         znode = self._tree.get(nearest)
-        return None if znode is not None and znode.is_unreadable else self._finder.count(path)
+        return None if znode is not None and znode.is_unreadable else self._finder.count_members(path)
 
     def _called(self, session: int) -> str:
         """'' where nothing names it."""
@@ -590,7 +590,7 @@ class ClusterState:
         not known."""
         ready, delayed = list[Change](), list[Change]()
         for change in (*self._delayed, *changes):
-            (delayed if self._finder.waits(change.path) else ready).append(change)
+            (delayed if self._finder.is_pending(change.path) else ready).append(change)
         self._delayed = delayed[-_MOST_DELAYED:]
         return ready
 

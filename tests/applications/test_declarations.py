@@ -20,8 +20,8 @@ from hypothesis import strategies as st
 
 from tests.applications.test_detector import build, find, grow, grown
 from zkbridge.applications import registry as known
-from zkbridge.applications.declarations import Place, State, System
-from zkbridge.applications.detector import MOST_COUNTED, REMEMBER, Finder
+from zkbridge.applications.declarations import ApplicationStatus, Declaration, ZnodeView
+from zkbridge.applications.detector import EMPTY_RETENTION_MS, MAX_COUNTED_PER_REFRESH, ApplicationDetector
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import Znode
@@ -463,10 +463,10 @@ def test_who_takes_part_who_leads_and_what_is_said_of_it(case: Case) -> None:
     tree = lay(case)
     finder = find(tree)
     group = finder.get(case.path)
-    assert [(one.path, one.layout) for one in finder.all()] == [(case.path, case.title)], "it has its whole subtree"
+    assert [(one.path, one.layout) for one in finder.groups()] == [(case.path, case.title)], "it has its whole subtree"
     assert group is not None
     assert (told(group), group.message) == (case.members, case.says)
-    finder.note(fail_over(tree, case))
+    finder.on_changes(fail_over(tree, case))
     finder.refresh(1.0)
     group = finder.get(case.path)
     assert group is not None and group.message == case.then
@@ -525,7 +525,7 @@ ONCE_WRONG: dict[str, tuple[Layout, dict[str, tuple[str, ...]]]] = {
 def test_what_was_told_wrongly_once(known: str) -> None:
     layout, groups = ONCE_WRONG[known]
     tree = build(*((path, owner, data) for path, (owner, data) in layout.items()))
-    assert {group.path: told(group) for group in find(tree).all()} == groups
+    assert {group.path: told(group) for group in find(tree).groups()} == groups
 
 
 def test_all_systems_run_side_by_side() -> None:
@@ -537,7 +537,7 @@ def test_all_systems_run_side_by_side() -> None:
         for path, (owner, data) in case.before.items():
             grow(tree, path.removeprefix(top), Znode(owner=owner, data=data, data_length=len(data)))
         said[homes.get(case.title, case.path)] = case.title, case.says
-    assert {group.path: (group.layout, group.message) for group in find(tree).all()} == said
+    assert {group.path: (group.layout, group.message) for group in find(tree).groups()} == said
 
 
 STRAYS = {
@@ -559,7 +559,7 @@ def test_a_strangers_znode_hides_no_system(stray: str) -> None:
     known = find(tree)
     before = {path: known.get(path) for path in ("/", "/service/db")}
     assert None not in before.values()
-    known.note([grown(tree, stray, STRAYS[stray])])
+    known.on_changes([grown(tree, stray, STRAYS[stray])])
     known.refresh(0.0)
     assert {path: known.get(path) for path in before} == before == {path: find(tree).get(path) for path in before}
 
@@ -567,13 +567,13 @@ def test_a_strangers_znode_hides_no_system(stray: str) -> None:
 @pytest.mark.parametrize("stray", [stray for stray, owner in STRAYS.items() if not owner])
 def test_one_znode_that_anybody_may_have_is_no_system(stray: str) -> None:
     """Each of them was a system that was broken."""
-    assert not [*find(build(persistent=(stray,))).all()]
+    assert not [*find(build(persistent=(stray,))).groups()]
 
 
 def test_consumers_without_a_provider_need_attention() -> None:
     consumer = "/dubbo/org.{0}/consumers/consumer%3A%2F%2Fh1%2Forg.{0}%3Ftimestamp%3D1797639612041"
     tree = build((consumer.format("Shop"), A, b""), (consumer.format("Cart"), A, b""))
-    assert find(tree).main() == "/dubbo"
+    assert find(tree).main_group() == "/dubbo"
     group = find(tree).get("/dubbo")
     assert group is not None and (group.state, group.problems) == (
         "attention",
@@ -589,7 +589,7 @@ def test_a_system_that_left_nothing_is_gone_at_once() -> None:
     known = find(tree)
     assert known.get("/service") is not None
     tree.apply({"/service/master_status": None})
-    known.note([Change(1, 0.0, "deleted", f"/service/{one}") for one in ("master_status/app_1", "master_status")])
+    known.on_changes([Change(1, 0.0, "deleted", f"/service/{one}") for one in ("master_status/app_1", "master_status")])
     known.refresh(0.0)
     assert known.get("/service") is None
 
@@ -598,7 +598,7 @@ def test_a_system_is_recognised_by_the_first_znode_that_it_counts() -> None:
     tree = build(persistent=("/ch/tables/a/b/replicas",))
     known = find(tree)
     assert known.get("/ch") is None
-    known.note([grown(tree, "/ch/tables/a/b/replicas/y", 0)])
+    known.on_changes([grown(tree, "/ch/tables/a/b/replicas/y", 0)])
     known.refresh(0.0)
     assert known.get("/ch") == find(tree).get("/ch") is not None
 
@@ -606,9 +606,9 @@ def test_a_system_is_recognised_by_the_first_znode_that_it_counts() -> None:
 def test_an_ephemeral_is_no_sign_of_what_stays_however_it_is_found() -> None:
     tree = build(persistent=("/service",))
     known = find(tree)
-    known.note([grown(tree, "/service/master_status", C)])
+    known.on_changes([grown(tree, "/service/master_status", C)])
     known.refresh(0.0)
-    assert [*known.all()] == [*find(tree).all()] == []
+    assert [*known.groups()] == [*find(tree).groups()] == []
 
 
 def test_the_leader_of_patroni_may_come_after_the_members() -> None:
@@ -616,7 +616,7 @@ def test_the_leader_of_patroni_may_come_after_the_members() -> None:
     finder = find(tree)
     group = finder.get("/svc/db")
     assert group is not None and (group.leader, group.message, group.state) == ("", "There is no primary.", "broken")
-    finder.note([grown(tree, "/svc/db/leader", A)])
+    finder.on_changes([grown(tree, "/svc/db/leader", A)])
     finder.refresh(0.0)
     group = finder.get("/svc/db")
     assert group is not None and group.message == "a is the primary."
@@ -626,11 +626,11 @@ def test_a_system_that_is_down_is_told_after_a_restart_too() -> None:
     """All of its sessions are gone. What they left tells what it is, and that somebody must lead it."""
     for case in CASES:
         tree = lay(case)
-        system = next(one for one in known.KNOWN if one.title == case.title)
+        system = next(one for one in known.DECLARATIONS if one.title == case.title)
         for session in list(tree.owners):
             tree.apply(dict.fromkeys(tree.owners[session]))
         group = find(tree).get(case.path)
-        assert (group is not None) == bool(system.stays), case.title
+        assert (group is not None) == bool(system.anchors), case.title
         if group is not None:
             assert group.state == "broken", case.title
 
@@ -652,7 +652,7 @@ def read(data: bytes, name: str = "h") -> None:
     held = [(path, owner, data) for case in CASES for path, (owner, _) in case.before.items()]
     dubbo = f"/dubbo/org.Other/providers/dubbo%3A%2F%2F{quote(name, safe='')}"
     finder = find(build(*held, (dubbo, A, data)))
-    assert {case.path for case in CASES} <= {group.path for group in finder.all()}
+    assert {case.path for case in CASES} <= {group.path for group in finder.groups()}
     assert msgspec.json.encode(finder.value()), "it can be sent"
 
 
@@ -684,17 +684,17 @@ def test_a_system_is_declared_by_another_package(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setitem(sys.modules, "acme_zooscope", module := ModuleType("acme_zooscope"))
     exec(code, module.__dict__)  # noqa: S102
     points = [
-        EntryPoint("acme-scheduler", "acme_zooscope:SCHEDULER", known.GROUP),
-        EntryPoint("broken", "acme_zooscope:NOTHING", known.GROUP),
-        EntryPoint("no-system", "acme_zooscope:read", known.GROUP),
+        EntryPoint("acme-scheduler", "acme_zooscope:SCHEDULER", known.ENTRY_POINT_GROUP),
+        EntryPoint("broken", "acme_zooscope:NOTHING", known.ENTRY_POINT_GROUP),
+        EntryPoint("no-system", "acme_zooscope:read", known.ENTRY_POINT_GROUP),
     ]
     monkeypatch.setattr(known, "entry_points", lambda group: points)
-    systems = (*known.installed(), *known.KNOWN)
-    assert len(systems) == len(known.KNOWN) + 1
+    systems = (*known.load_plugins(), *known.DECLARATIONS)
+    assert len(systems) == len(known.DECLARATIONS) + 1
     node = json_of(host="n1", version=3)
     tree = build(("/acme/nodes/a", A, node), ("/acme/nodes/b", B, b"{}"), ("/acme/master", A, b""))
     grow(tree, "/acme/queue/job-1", Znode())
-    finder = Finder(tree, systems=systems)
+    finder = ApplicationDetector(tree, declarations=systems)
     finder.rescan()
     finder.refresh(0.0)
     group = finder.get("/acme")
@@ -703,15 +703,15 @@ def test_a_system_is_declared_by_another_package(monkeypatch: pytest.MonkeyPatch
 
 
 def test_a_declaration_that_fails_is_told_once_and_harms_nothing(caplog: pytest.LogCaptureFixture) -> None:
-    def fail(at: Place, found: list[Place]) -> State:
+    def fail(at: ZnodeView, found: list[ZnodeView]) -> ApplicationStatus:
         raise KeyError("what it expected")
 
-    systems = (System("Acme", "acme/.+", "membership", fail), *known.KNOWN)
+    systems = (Declaration("Acme", "acme/.+", "membership", fail), *known.DECLARATIONS)
     tree = build(("/a/acme/1", A, b""), ("/b/acme/1", B, b""), ("/e/c_0000000001", A, b""))
-    finder = Finder(tree, systems=systems)
+    finder = ApplicationDetector(tree, declarations=systems)
     finder.rescan()
     finder.refresh(0.0)
-    assert {one.path: one.state for one in finder.all()} == {"/a": "unknown", "/b": "unknown", "/e": "ok"}
+    assert {one.path: one.state for one in finder.groups()} == {"/a": "unknown", "/b": "unknown", "/e": "ok"}
     assert [record.message for record in caplog.records] == [
         "The declaration of Acme raised an error. Its status is reported as 'unknown'."
     ]
@@ -726,7 +726,7 @@ def test_a_collection_that_cannot_be_read_says_nothing_of_the_overseer() -> None
     assert group is not None and (group.state, group.leader_name) == ("unknown", "a")
     assert group.message == "a is the overseer. Analyzing this application failed. See the bridge's log."
     tree.apply({"/solr/collections/c/state.json": None})
-    finder.note([Change(1, 0.0, "deleted", "/solr/collections/c/state.json")])
+    finder.on_changes([Change(1, 0.0, "deleted", "/solr/collections/c/state.json")])
     finder.refresh(0.0)
     group = finder.get("/solr")
     assert group is not None and group.state == "ok"
@@ -754,7 +754,7 @@ def test_a_znode_that_no_session_holds_is_no_member_and_no_session() -> None:
 
 def test_the_data_of_one_system_leave_room_for_those_of_others(monkeypatch: pytest.MonkeyPatch) -> None:
     """One stranger's data left every other system 'unknown', even after they were deleted."""
-    monkeypatch.setattr("zkbridge.applications.reading.MOST_DATA", 10_000)
+    monkeypatch.setattr("zkbridge.applications.reading.MAX_FULL_DATA_BYTES", 10_000)
     tree = build(("/mine/controller", A, b"{}"), ("/db/initialize", 0, b"7"), ("/db/leader", B, b"pg1"))
     grow(tree, "/db/members/pg1", Znode(owner=B, data=b"{}", data_length=2))
     large = {f"/mine/brokers/ids/{number}": b"{" + b" " * 998 + b"}" for number in range(20)}
@@ -763,19 +763,19 @@ def test_the_data_of_one_system_leave_room_for_those_of_others(monkeypatch: pyte
     finder = find(tree)
 
     def feed(now: float) -> None:
-        for path in finder.wanted(now, 99):
-            finder.arrived(path, 0, (large | config)[path])
+        for path in finder.next_fetches(now, 99):
+            finder.on_full_data(path, 0, (large | config)[path])
         finder.refresh(now)
 
     config = {"/db/config": b"{" + b" " * 2_000 + b"}"}
     feed(0.0)
     grow(tree, "/db/config", Znode(data=b"{", data_length=2_002))
-    finder.note([Change(1, 0.0, "created", "/db/config")])
+    finder.on_changes([Change(1, 0.0, "created", "/db/config")])
     finder.refresh(0.0)
-    states = {group.path: group.state for group in finder.all()}
+    states = {group.path: group.state for group in finder.groups()}
     assert states == {"/mine": "unknown", "/db": "unknown"}
     feed(1.0)
-    states = {group.path: group.state for group in finder.all()}
+    states = {group.path: group.state for group in finder.groups()}
     assert states == {"/mine": "unknown", "/db": "ok"}
 
 
@@ -785,22 +785,26 @@ def test_the_data_of_one_system_leave_room_for_those_of_others(monkeypatch: pyte
     ids=str,
 )
 def test_what_a_declaration_gives_of_a_wrong_type_harms_nothing(wrong: dict[str, Any]) -> None:
-    mine = System("Acme", "acme/.+", "membership", lambda at, found: State([(one, "") for one in found], **wrong))
-    finder = Finder(build(("/a/acme/1", A, b""), ("/e/c_0000000001", A, b"")), systems=(mine, *known.KNOWN))
+    mine = Declaration(
+        "Acme", "acme/.+", "membership", lambda at, found: ApplicationStatus([(one, "") for one in found], **wrong)
+    )
+    finder = ApplicationDetector(
+        build(("/a/acme/1", A, b""), ("/e/c_0000000001", A, b"")), declarations=(mine, *known.DECLARATIONS)
+    )
     finder.rescan()
     finder.refresh(0.0)
-    assert {one.path: one.state for one in finder.all()} == {"/a": "unknown", "/e": "ok"}
+    assert {one.path: one.state for one in finder.groups()} == {"/a": "unknown", "/e": "ok"}
 
 
 @pytest.mark.parametrize("mark", ["job-(a|b)-.+", "(?i)job-.+", "(?P<x>j)ob-.+"])
 def test_a_declared_mark_is_any_regular_expression(mark: str) -> None:
     held = {"/j/job-a-1": A, f"/l/{latch(1)}": B, f"/k/{'0' * 32}__lock__0000000001": C}
     tree = build(*((path, owner, b"") for path, owner in held.items()))
-    finder = Finder(tree, systems=(System("mine", mark, "membership"), *known.KNOWN))
+    finder = ApplicationDetector(tree, declarations=(Declaration("mine", mark, "membership"), *known.DECLARATIONS))
     finder.rescan()
     finder.refresh(0.0)
     layouts = {"/j": "mine", "/k": "kazoo Lock or Election", "/l": "Curator LeaderLatch"}
-    assert {one.path: one.layout for one in finder.all()} == layouts
+    assert {one.path: one.layout for one in finder.groups()} == layouts
 
 
 def test_a_system_is_unknown_until_all_data_are_read_that_it_needs() -> None:
@@ -823,21 +827,21 @@ def test_a_system_is_unknown_until_all_data_are_read_that_it_needs() -> None:
     down = "1 shard has no leader. 1 replica is not active, though its node is live."
     down += " 7 replicas are on nodes that are not live."
     assert said() == unread
-    assert finder.wanted(0.0, 0) == [] and finder.wanted(0.0, 8) == [path]
-    assert finder.wanted(900.0, 8) == [], "it is on its way"
-    finder.arrived(path, 6, data)
+    assert finder.next_fetches(0.0, 0) == [] and finder.next_fetches(0.0, 8) == [path]
+    assert finder.next_fetches(900.0, 8) == [], "it is on its way"
+    finder.on_full_data(path, 6, data)
     assert said() == unread, "that was before the last change"
-    finder.arrived(path, 7, b"")
+    finder.on_full_data(path, 7, b"")
     assert said() == unread, "the data are kept back"
-    finder.arrived(path, 7, data)
+    finder.on_full_data(path, 7, data)
     assert said() == ("broken", down)
     write(8)
-    finder.note([Change(1, 0.0, "data", path)])
+    finder.on_changes([Change(1, 0.0, "data", path)])
     assert said() == unread
-    assert finder.wanted(900.0, 8) == [], "one that is written all the time is read once a second"
-    assert finder.wanted(1_000.0, 8) == [path]
+    assert finder.next_fetches(900.0, 8) == [], "one that is written all the time is read once a second"
+    assert finder.next_fetches(1_000.0, 8) == [path]
     finder.rescan()
-    finder.arrived(path, 8, data)
+    finder.on_full_data(path, 8, data)
     assert said() == ("broken", down)
 
 
@@ -846,7 +850,7 @@ def test_a_large_system_is_read_in_time_that_grows_with_it(path: str) -> None:
     """And not with the square of that."""
 
     def took(size: int) -> float:
-        finder = Finder(build(*((path.format(n, n % 9), 1 + n % 99, b"") for n in range(size))))
+        finder = ApplicationDetector(build(*((path.format(n, n % 9), 1 + n % 99, b"") for n in range(size))))
         found = []
         for _ in range(3):
             began = time.process_time()
@@ -861,11 +865,11 @@ def test_a_large_system_is_read_in_time_that_grows_with_it(path: str) -> None:
 def test_many_systems_are_found_in_time_that_grows_with_them() -> None:
     def took(number: int) -> float:
         tree = build(persistent=tuple(f"/t/{one}/master_status/app_1" for one in range(number)))
-        finder = Finder(tree)
+        finder = ApplicationDetector(tree)
         finder.rescan()
         began = time.process_time()
         finder.refresh(0.0)
-        assert len([*finder.all()]) == number
+        assert len([*finder.groups()]) == number
         return time.process_time() - began
 
     assert took(4_000) < 20 * min(took(500) for _ in range(3))
@@ -876,7 +880,7 @@ def test_names_that_were_listed_are_not_listed_again_for_each_that_comes() -> No
     tree.apply({f"/flink/jobgraphs/{one}": Znode() for one in range(5_000)})
     finder, said = find(tree), []
     for now in (100.0, 200.0, 1_500.0, 1_600.0):
-        finder.note([grown(tree, f"/flink/jobgraphs/at-{now}", 0)])
+        finder.on_changes([grown(tree, f"/flink/jobgraphs/at-{now}", 0)])
         finder.refresh(now)
         group = finder.get("/flink")
         assert group is not None
@@ -905,7 +909,7 @@ def test_of_ten_thousand_partitions_a_change_costs_what_it_touches() -> None:
             states[f"{path}/partitions/{part}"] = Znode()
             states[f"{path}/partitions/{part}/state"] = Znode(data=json_of(leader=1, isr=[1, 2]))
     tree.apply(states)
-    finder = Finder(tree)
+    finder = ApplicationDetector(tree)
 
     def took(work: Callable[[], object]) -> float:
         began = time.process_time()
@@ -916,12 +920,12 @@ def test_of_ten_thousand_partitions_a_change_costs_what_it_touches() -> None:
     def fail(number: int) -> None:
         path = f"/brokers/topics/t{number}/partitions/7/state"
         tree.apply({path: Znode(mzxid=number + 1, data=json_of(leader=-1, isr=[1]))})
-        finder.note([Change(1, 0.0, "data", path)])
+        finder.on_changes([Change(1, 0.0, "data", path)])
 
     whole = took(finder.rescan)
     group = finder.get("/")
     assert group is not None and (group.state, group.problems) == ("unknown", []), "they are not all counted in one go"
-    whole += sum(took(lambda: None) for _ in range(10_000 // MOST_COUNTED))
+    whole += sum(took(lambda: None) for _ in range(10_000 // MAX_COUNTED_PER_REFRESH))
     single = sorted(took(lambda number=number: fail(number)) for number in range(50))[25]  # type: ignore[misc]
     group = finder.get("/")
     assert group is not None and group.problems == [
@@ -930,7 +934,7 @@ def test_of_ten_thousand_partitions_a_change_costs_what_it_touches() -> None:
     ]
     assert single < whole / 500, f"{single * 1000:.2f} ms of {whole * 1000:.0f} ms"
     tree.apply({"/brokers/topics/t1": Znode(data=json_of(partitions=dict.fromkeys(topics["t1"], [1, 2, 3])))})
-    finder.note([Change(1, 0.0, "data", "/brokers/topics/t1")])
+    finder.on_changes([Change(1, 0.0, "data", "/brokers/topics/t1")])
     finder.refresh(0.0)
     group = finder.get("/")
     assert group is not None and group.problems[1] == "149 partitions are under-replicated.", (
@@ -953,15 +957,15 @@ def test_the_same_znodes_are_told_the_same_way_whatever_came_first(data: st.Data
             if tree.names(path):
                 continue
             tree.apply({path: None})
-            followed.note([Change(1, 0.0, "deleted", path)])
+            followed.on_changes([Change(1, 0.0, "deleted", path)])
         else:
             missing = [one for one in above(path) if one not in tree]
             grow(tree, path, Znode(owner=max(owner, 0), data=said, data_length=len(said), mzxid=7))
-            followed.note([Change(1, 0.0, "created", one) for one in missing])
-            followed.note([Change(1, 0.0, "data" if there else "created", path)])
+            followed.on_changes([Change(1, 0.0, "created", one) for one in missing])
+            followed.on_changes([Change(1, 0.0, "data" if there else "created", path)])
         if data.draw(st.booleans()):
             followed.refresh(0.0)
     followed.refresh(0.0)
-    followed.refresh(REMEMBER)
-    live = {group.path: group for group in followed.all()}
-    assert live == {group.path: group for group in find(tree).all()}
+    followed.refresh(EMPTY_RETENTION_MS)
+    live = {group.path: group for group in followed.groups()}
+    assert live == {group.path: group for group in find(tree).groups()}

@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zkbridge.applications.detector import MOST_MEMBERS, Finder, Index
-from zkbridge.applications.registry import KNOWN
+from zkbridge.applications.detector import MAX_MEMBERS, ApplicationDetector, DeclarationIndex
+from zkbridge.applications.registry import DECLARATIONS
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import CONTAINER_OWNER, Znode, parent_of
 from zkbridge.protocol.groups import Group
@@ -44,8 +44,8 @@ def grown(tree: Tree, path: str, owner: int) -> Change:
     return Change(1, 0.0, "created", path)
 
 
-def find(tree: Tree) -> Finder:
-    finder = Finder(tree)
+def find(tree: Tree) -> ApplicationDetector:
+    finder = ApplicationDetector(tree)
     finder.rescan()
     finder.refresh(0.0)
     return finder
@@ -116,7 +116,7 @@ def test_of_a_layout_that_nobody_declared_only_the_sessions_are_counted(names: l
 def test_a_semaphore_is_known_by_the_lock_beside_it() -> None:
     inner, other = (f"/{name}-__lock__/{HEX}__lock__0000000001" for name in ("sem", "my"))
     tree = build((f"/sem/{HEX}", 7, b"me"), (f"/sem/{HEX[::-1]}", 8, b"you"), (inner, 8, b""), (other, 8, b""))
-    assert {group.path for group in find(tree).all()} == {"/sem", "/my-__lock__"}
+    assert {group.path for group in find(tree).groups()} == {"/sem", "/my-__lock__"}
     group = read(tree, "/sem")
     assert (group.layout, group.leader, [one.label for one in group.members]) == ("kazoo Semaphore", "", ["me", "you"])
 
@@ -129,11 +129,11 @@ def test_a_system_has_what_is_below_it() -> None:
         (f"/sem/other/_c_{UUID}-lock-0000000000", 8, b""),
     )
     finder = find(tree)
-    assert {group.path: group.layout for group in finder.all()} == {
+    assert {group.path: group.layout for group in finder.groups()} == {
         "/sem": "Curator semaphore",
         "/sem/other": "Curator LeaderSelector or InterProcessMutex",
     }
-    assert finder.of("/sem/locks") == finder.of("/sem/leases") == finder.get("/sem")
+    assert finder.group_for_children("/sem/locks") == finder.group_for_children("/sem/leases") == finder.get("/sem")
 
 
 def test_the_owner_of_the_leaders_znode_leads_whatever_the_order() -> None:
@@ -155,10 +155,10 @@ def test_the_owner_of_the_leaders_znode_leads_whatever_the_order() -> None:
 def test_a_system_is_recognised_when_the_last_of_its_znodes_comes() -> None:
     tree = build(("/app/workers/w-1", 7, b""), ("/app/workers/w-2", 8, b""), ("/app/master", 9, b"m"))
     finder = find(tree)
-    assert {group.path: group.kind for group in finder.all()} == {"/app/workers": ""}
+    assert {group.path: group.kind for group in finder.groups()} == {"/app/workers": ""}
     for path in ("/app/tasks", "/app/assign"):
         tree.apply({path: Znode()})
-        finder.note([Change(1, 0.0, "created", path)])
+        finder.on_changes([Change(1, 0.0, "created", path)])
     differ = finder.refresh(1.0)
     assert {path: after is not None for path, (_, after) in differ.items()} == {"/app": True, "/app/workers": False}
     group = finder.get("/app")
@@ -186,7 +186,7 @@ def test_persistent_services_are_found_at_once_and_as_they_come_and_go() -> None
         ("deleted", None, ["one"]),
     ):
         tree.apply({"/base/db/two": znode})
-        finder.note([Change(1, 0.0, kind, "/base/db/two")])  # type: ignore[arg-type]
+        finder.on_changes([Change(1, 0.0, kind, "/base/db/two")])  # type: ignore[arg-type]
         finder.refresh(0.0)
         group = finder.get("/base/db")
         assert group is not None
@@ -208,7 +208,7 @@ def test_other_persistent_json_is_no_service() -> None:
     for number, data in enumerate((b"{}", b'{"id":1,"name":2}', b'"address" "id" "name"', b'{"address":"id":"name":')):
         grow(tree, f"/config/{number}", Znode(data=data))
     finder = find(tree)
-    assert not list(finder.all())
+    assert not list(finder.groups())
 
 
 @given(st.lists(st.integers(-(2**31), 2**31 - 1), unique=True, min_size=1, max_size=12), st.randoms())
@@ -251,7 +251,7 @@ def test_an_election_is_remembered_while_its_parent_exists() -> None:
     finder = find(tree)
     for path, still in (("/e/c_0000000001", True), ("/e", False)):
         tree.apply({path: None})
-        finder.note([Change(1, 0.0, "deleted", path)])
+        finder.on_changes([Change(1, 0.0, "deleted", path)])
         finder.refresh(0.0)
         assert (finder.get("/e") is not None) is still
         if still:
@@ -260,10 +260,10 @@ def test_an_election_is_remembered_while_its_parent_exists() -> None:
             assert empty.message == "There are no members."
 
 
-def change(tree: Tree, finder: Finder, path: str, owner: int | None, now: float) -> None:
+def change(tree: Tree, finder: ApplicationDetector, path: str, owner: int | None, now: float) -> None:
     """Create an ephemeral, or delete a znode (``owner`` None)."""
     tree.apply({path: None if owner is None else Znode(owner=owner)})
-    finder.note([Change(1, now, "deleted" if owner is None else "created", path)])
+    finder.on_changes([Change(1, now, "deleted" if owner is None else "created", path)])
     finder.refresh(now)
 
 
@@ -300,7 +300,7 @@ def test_a_group_without_a_known_layout_is_forgotten_a_minute_after_its_last_mem
     before = finder.get("/lab")
     assert before is not None
     assert finder.refresh(61_000.0) == {"/lab": (before, None)}
-    assert {group.path for group in finder.all()} == {"/e"}
+    assert {group.path for group in finder.groups()} == {"/e"}
 
 
 def test_members_that_come_in_time_keep_the_group() -> None:
@@ -324,7 +324,7 @@ def test_a_group_goes_with_its_parent() -> None:
 
 def test_zookeepers_own_znodes_are_no_group() -> None:
     finder = find(build(("/zookeeper/x/a", 1, b"")))
-    assert not list(finder.all())
+    assert not list(finder.groups())
 
 
 def test_members_of_an_unknown_layout_are_called_by_their_znodes() -> None:
@@ -338,11 +338,11 @@ def test_members_of_an_unknown_layout_are_called_by_their_znodes() -> None:
 
 
 def test_a_crowd_is_cut_and_said_to_be() -> None:
-    group = read(build(*((f"/m/c_{i:010d}", 1 + i, b"") for i in range(MOST_MEMBERS + 5))), "/m")
-    assert len(group.members) == MOST_MEMBERS
+    group = read(build(*((f"/m/c_{i:010d}", 1 + i, b"") for i in range(MAX_MEMBERS + 5))), "/m")
+    assert len(group.members) == MAX_MEMBERS
     assert "The first 1,000 of 1,005 members are listed." in group.reason
-    unknown = read(build(*((f"/m/x{i:05d}", 1 + i, b"") for i in range(MOST_MEMBERS + 5))), "/m")
-    assert len(unknown.members) == MOST_MEMBERS
+    unknown = read(build(*((f"/m/x{i:05d}", 1 + i, b"") for i in range(MAX_MEMBERS + 5))), "/m")
+    assert len(unknown.members) == MAX_MEMBERS
     assert unknown.reason.startswith("1,005 sessions own ephemeral znodes here.")
 
 
@@ -356,19 +356,19 @@ def test_following_changes_gives_what_reading_anew_gives(steps: list[tuple[int, 
         path = [f"/e/c_{number:010d}", lock, "/app/master", "/app/tasks"][where]
         create = tree.get(path) is None
         tree.apply({path: Znode(owner=0 if where == 3 else number + 1) if create else None})
-        followed.note([Change(1, 0.0, "created" if create else "deleted", path)])
+        followed.on_changes([Change(1, 0.0, "created" if create else "deleted", path)])
         followed.refresh(0.0)
-    known = {group.path: group for group in followed.all() if group.kind and group.members}
-    assert known == {group.path: group for group in find(tree).all() if group.kind and group.members}
+    known = {group.path: group for group in followed.groups() if group.kind and group.members}
+    assert known == {group.path: group for group in find(tree).groups() if group.kind and group.members}
 
 
 def test_a_path_that_is_made_to_hurt_is_looked_up_at_once() -> None:
     """In time that grows with its length, not with the square of that."""
-    marks = Index(KNOWN)
+    marks = DeclarationIndex(DECLARATIONS)
 
     def took(names: int) -> float:
         began = time.process_time()
-        marks.held("/rs" * names + "/" + ",1" * names + "x", b"")
+        marks.match_member("/rs" * names + "/" + ",1" * names + "x", b"")
         return time.process_time() - began
 
     assert min(took(8_000) for _ in range(3)) < 0.02 + 16 * min(took(1_000) for _ in range(3))

@@ -168,7 +168,7 @@ def test_what_members_write_for_themselves_costs_the_same_however_many_there_are
 
 def test_who_comes_and_goes_is_told_where_a_group_is_not_read_at_each_change(monkeypatch: pytest.MonkeyPatch) -> None:
     (patroni,) = (case for case in CASES if case.title == "Patroni")
-    monkeypatch.setattr(detector, "_LARGE", 1)
+    monkeypatch.setattr(detector, "_THROTTLE_THRESHOLD_ZNODES", 1)
     world, members = lay(patroni), [f"{patroni.path}/members/pg{number}" for number in (5, 6)]
     for owner, path in enumerate(members, 50):
         world.put(path, b"{}", owner=owner)

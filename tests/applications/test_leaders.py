@@ -80,4 +80,4 @@ def test_leader_keeps_its_name_without_a_member_znode(title: str, name: str) -> 
         path for path, (owner, _) in case.before.items() if owner == A and (is_leader_znode(path) or "latch" in path)
     )
     world.put(path, SOLR_LEADER if title == "SolrCloud" else case.before[path][1], A)
-    assert world.value("groups").groups[case.path].leads == name
+    assert world.value("groups").groups[case.path].leader_name == name

@@ -16,9 +16,9 @@ import pytest
 from tests.applications.test_declarations import A, B, json_of, replicas
 from tests.applications.test_detector import build, find, grow, grown
 from zkbridge.applications import budget, decoding, reading, service_discovery
-from zkbridge.applications.declarations import Place, State, System
-from zkbridge.applications.detector import MAX_DEFERRAL_MS, MAX_DEPTH_LEVELS, Finder, Lines
-from zkbridge.applications.registry import KNOWN
+from zkbridge.applications.declarations import ApplicationStatus, Declaration, ZnodeView
+from zkbridge.applications.detector import MAX_DEFERRAL_MS, MAX_DEPTH_LEVELS, ApplicationDetector, OrderedGroupDetector
+from zkbridge.applications.registry import DECLARATIONS
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.groups import Group
@@ -38,7 +38,7 @@ def build_kafka(znodes: dict[str, bytes]) -> Tree:
     return build(("/k/brokers/ids/1", A, b"{}"), ("/k/controller", A, b"{}"), *entries)
 
 
-def get_group(finder: Finder, path: str) -> Group:
+def get_group(finder: ApplicationDetector, path: str) -> Group:
     group = finder.get(path)
     assert group is not None
     return group
@@ -75,7 +75,7 @@ def test_unusable_data_makes_the_status_incomplete(kind: str) -> None:
     group = get_group(finder, "/k")
     assert (group.state, group.incomplete) == ("unknown", True)
     assert group.message.endswith("malformed or too large to analyze.")
-    assert finder.wanted(0.0, 8) == [], "reading it again would not help"
+    assert finder.next_fetches(0.0, 8) == [], "reading it again would not help"
 
 
 def test_status_recovers_when_the_hostile_znode_is_repaired(parsed_sizes: list[int]) -> None:
@@ -84,7 +84,7 @@ def test_status_recovers_when_the_hostile_znode_is_repaired(parsed_sizes: list[i
     finder = find(tree)
     assert max(parsed_sizes) < 100
     grow(tree, path, Znode(data=HEALTHY_PARTITION))
-    finder.note([Change(1, 0.0, "data", path)])
+    finder.on_changes([Change(1, 0.0, "data", path)])
     finder.refresh(0.0)
     assert get_group(finder, "/k").state == "ok"
 
@@ -106,7 +106,7 @@ def test_too_many_members_make_the_status_incomplete(monkeypatch: pytest.MonkeyP
 
 
 def test_time_travel_does_not_decode_large_documents(parsed_sizes: list[int]) -> None:
-    finder = Lines(build_kafka({f"{TOPIC}/partitions/0/state": make_bomb(100_000)}))
+    finder = OrderedGroupDetector(build_kafka({f"{TOPIC}/partitions/0/state": make_bomb(100_000)}))
     finder.rescan()
     finder.refresh(0.0)
     assert max(parsed_sizes) < 100
@@ -169,15 +169,15 @@ def test_crafted_names_are_processed_quickly(path: str) -> None:
 def test_applications_are_detected_down_to_the_maximum_depth() -> None:
     roots = ["/a" * depth for depth in range(1, MAX_DEPTH_LEVELS + 10)]
     finder = find(build(*((f"{root}/lock-0000000001", A, b"") for root in roots)))
-    assert {group.path for group in finder.all()} == set(roots[:MAX_DEPTH_LEVELS])
+    assert {group.path for group in finder.groups()} == set(roots[:MAX_DEPTH_LEVELS])
 
 
 def test_finding_the_application_around_a_deep_znode_takes_bounded_work() -> None:
     root = "/a" * MAX_DEPTH_LEVELS
     finder = find(build((f"{root}/brokers/ids/1", A, b"{}"), (f"{root}/controller", A, b"{}")))
-    assert finder.around(f"{root}/brokers" + "/b" * 1_500) == root
-    with mock.patch.object(finder, "_spans", return_value=None) as lookup:
-        finder.around("/b" * 1_500)
+    assert finder.enclosing_application(f"{root}/brokers" + "/b" * 1_500) == root
+    with mock.patch.object(finder, "_nested_declaration", return_value=None) as lookup:
+        finder.enclosing_application("/b" * 1_500)
     assert lookup.call_count < 2 * MAX_DEPTH_LEVELS
 
 
@@ -204,8 +204,10 @@ class SlowApplications:
             grown(self.tree, f"{root}/nodes/a", A)
             for number in range(znodes):
                 grown(self.tree, f"{root}/jobs/{number}", 0)
-        system = System("Slow", "nodes/.+", "membership", self._read, counts={"jobs/.+": self._count})
-        self.finder = Finder(self.tree, systems=(system, *KNOWN), cpu_clock=lambda: self.cpu_ms / 1000)
+        system = Declaration("Slow", "nodes/.+", "membership", self._read, counters={"jobs/.+": self._count})
+        self.finder = ApplicationDetector(
+            self.tree, declarations=(system, *DECLARATIONS), cpu_clock=lambda: self.cpu_ms / 1000
+        )
         self.finder.rescan()
 
     def refresh(self, after_ms: float = TICK_MS) -> float:
@@ -219,14 +221,14 @@ class SlowApplications:
         return {get_group(self.finder, root).state for root in self.roots}
 
     def touch_all(self) -> None:
-        self.finder.note([Change(1, 0.0, "data", f"{root}/jobs/0") for root in self.roots])
+        self.finder.on_changes([Change(1, 0.0, "data", f"{root}/jobs/0") for root in self.roots])
 
-    def _count(self, job: Place) -> dict[str, int]:
+    def _count(self, job: ZnodeView) -> dict[str, int]:
         self.cpu_ms += self.STEP_MS
         return {"jobs": 1}
 
-    def _read(self, at: Place, nodes: list[Place]) -> State:
-        return State([(node, node.name) for node in nodes], message=f"{at.counted.get('jobs')} jobs.")
+    def _read(self, at: ZnodeView, nodes: list[ZnodeView]) -> ApplicationStatus:
+        return ApplicationStatus([(node, node.name) for node in nodes], message=f"{at.totals.get('jobs')} jobs.")
 
 
 @pytest.mark.parametrize(("applications", "znodes"), [(1, 100), (100, 1)])
@@ -241,7 +243,7 @@ def test_frequent_refreshes_share_one_budget_and_serve_cheap_applications_first(
     slow = SlowApplications(1, 1_000)
     assert sum(slow.refresh(after_ms=10) for _ in range(300)) < 1_200
     assert slow.list_states() == {"unknown"}
-    slow.finder.note([grown(slow.tree, "/z/c_0000000000", B)])
+    slow.finder.on_changes([grown(slow.tree, "/z/c_0000000000", B)])
     slow.refresh(after_ms=0)
     assert get_group(slow.finder, "/z").leader == "/z/c_0000000000"
 
@@ -249,7 +251,7 @@ def test_frequent_refreshes_share_one_budget_and_serve_cheap_applications_first(
 def test_new_application_is_not_starved_by_an_expensive_one() -> None:
     slow = SlowApplications(1, 1_000)
     slow.refresh()
-    slow.finder.note([grown(slow.tree, "/y/c_0000000000", B)])
+    slow.finder.on_changes([grown(slow.tree, "/y/c_0000000000", B)])
     slow.refresh(after_ms=10_000)
     assert slow.finder.get("/y") is not None
 
@@ -289,7 +291,7 @@ def test_unreadable_znode_makes_the_status_unknown_rather_than_healthy_or_broken
     finder = find(tree)
     assert get_group(finder, path[:2]).state == "ok"
     removed = tree.apply({f"{path}/{name}": None for name in tree.names(path)} | {path: Znode(is_unreadable=True)})
-    finder.note(Change(1, 0.0, "acl" if change.new else "deleted", change.path) for change in removed)
+    finder.on_changes(Change(1, 0.0, "acl" if change.new else "deleted", change.path) for change in removed)
     finder.refresh(0.0)
     for group in (get_group(finder, path[:2]), get_group(find(tree), path[:2])):
         assert (group.state, group.incomplete, group.problems) == ("unknown", True, [])

@@ -69,7 +69,7 @@ def test_shard_elections_belong_to_solr(root: str, group_path: str) -> None:
         (f"{election}/1-core_a-n_0000000001", A, b""),
         (f"{election}/2-core_b-n_0000000002", B, b""),
     )
-    assert [group.path for group in find(tree).all()] == [group_path]
+    assert [group.path for group in find(tree).groups()] == [group_path]
 
 
 def test_leaderless_shard_raises_a_critical_alert_by_default() -> None:

@@ -13,7 +13,7 @@ from kazoo.client import KazooClient
 from kazoo.recipe.cache import TreeCache, TreeEvent
 
 from tests.support.mirroring import mirroring
-from zkbridge.applications.detector import Finder
+from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.zookeeper.requests import MultiRead
@@ -107,10 +107,10 @@ async def mirror(hosts: str) -> None:
     async with mirroring(hosts, 20.0) as m:
         await m.until("live", lambda: m.mirror.live, 300.0)
         ended = time.monotonic()
-        finder = Finder(m.tree)
+        finder = ApplicationDetector(m.tree)
         finder.rescan()
         finder.refresh(0.0)
-        recognising, found = time.monotonic() - ended, len([*finder.all()])
+        recognising, found = time.monotonic() - ended, len([*finder.groups()])
         tell(began, ended, znodes=len(m.tree), heaviest=max(replies), recognising=recognising, systems=found)
 
 

@@ -33,7 +33,7 @@ def test_cause_and_effect_meet_in_either_order_and_keep_their_order() -> None:
     # A client cannot hear of a deletion before it: what the bridge heard of later is moved back, with its causes.
     assert (fired.cause, went.cause, ended.cause) == (went, ended, killed) and not fired.awaits_cause
     assert [event.at for event in (killed, ended, went, fired)] == [1.0, 10.0, 10.0, 10.0]
-    assert log.events() == [killed, ended, went, fired]
+    assert log.sorted_events() == [killed, ended, went, fired]
 
 
 def test_nothing_causes_itself() -> None:

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from zkbridge.applications.detector import Lines
+from zkbridge.applications.detector import OrderedGroupDetector
 from zkbridge.history.change_store import ChangeStore
 from zkbridge.history.messages import GAP_NUMBER, PastDirectory, PastLog, ReadDirectory, ReadLog, Row
 from zkbridge.history.point_in_time import PointInTimeCommands
@@ -46,7 +46,7 @@ class Past:
         tree = Tree()
         tree.adopt(FreshTree(pack(Znode()), {"/": {"locked": pack(Znode())}}, {"/locked"}), 1, 1)
         rights = ValueAccess(tree, PathFilter(["/hidden"], ["/secret"]), look)
-        self.command = PointInTimeCommands(Recorder(), rights, Lines, lambda session: "")  # type: ignore[arg-type]
+        self.command = PointInTimeCommands(Recorder(), rights, OrderedGroupDetector, lambda session: "")  # type: ignore[arg-type]
 
     async def ask(self, topic: str, at: int, **parameters: str | int) -> Any:
         found: Any = await self.command.topic(ReadTopic(topic=format_topic(topic, **parameters), at=at))

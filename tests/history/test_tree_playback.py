@@ -12,7 +12,7 @@ import msgspec
 import pytest
 
 from tests.history.test_point_in_time import Past, row
-from zkbridge.applications.detector import Lines
+from zkbridge.applications.detector import OrderedGroupDetector
 from zkbridge.history.messages import GAP_NUMBER, PastSpan, ReadSpan, Row
 from zkbridge.history.tree_playback import CHANGES_TOPIC, TreePlaybackCommands
 from zkbridge.model.hidden import NO_FILTER
@@ -63,7 +63,9 @@ class Shared(Past):
                     for one in wanted
                 ]
 
-        command = TreePlaybackCommands(Recorder(), Asker(), NO_FILTER, Lines, lambda _: "", lambda _: Sources())  # type: ignore[arg-type]
+        command = TreePlaybackCommands(
+            Recorder(), Asker(), NO_FILTER, OrderedGroupDetector, lambda _: "", lambda _: Sources()
+        )  # type: ignore[arg-type]
         self.tree = command.read
 
     async def share(self, since: int, until: int) -> RecordedTree:

@@ -350,7 +350,7 @@ async def test_it_reads_along_what_a_node_asks_of_a_server(net: Net) -> None:
     ):
         one.send(data)
         await other.hears(data)
-    seen = net.relay.clients.session(42, "").seen
+    seen = net.relay.clients.get_or_create(42, "").state
     assert seen.data_watches == {"/c_1"}
     server.writer.transport.abort()
     await client.hears_end()

@@ -173,7 +173,7 @@ def test_a_declaration_that_fails_tells_nobody_gone(monkeypatch: pytest.MonkeyPa
     world.advance(5_000)
     before = led(world), world.summary
     with monkeypatch.context() as patch:
-        patch.setattr("zkbridge.applications.patroni._WELL", None)
+        patch.setattr("zkbridge.applications.patroni._HEALTHY_STATES", None)
         world.put(f"{DB}/members/pg2", b"{}", owner=2)
     group = world.value("groups").groups[DB]
     assert (group.state, group.leader, group.missing, group.message) == (

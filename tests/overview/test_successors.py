@@ -116,7 +116,7 @@ def died_with_its_heir_in_a_gap(w: SimulatedCluster) -> list[str]:
     kill(w, "node-1")
     kill(w, "node-2")
     w.advance(6000)
-    entries = [*w.expire("node-1", tell=False, found=True), *w.expire("node-2", notify=False, inferred=True)]
+    entries = [*w.expire("node-1", notify=False, inferred=True), *w.expire("node-2", notify=False, inferred=True)]
     w.cluster_state.on_session(SessionStatus("live", w.now, 2), w.now)
     w.notify_changes(entries)
     return newest(w)

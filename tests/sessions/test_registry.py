@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, START_MS, SimulatedCluster
-from zkbridge.applications.detector import Finder
+from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.events import types as ev
 from zkbridge.events.correlator import EventCorrelator
@@ -263,10 +263,10 @@ def test_several_znodes_in_one_group_are_one_place() -> None:
     for number in range(4):
         world.put(f"/locks/n{number}", owner=A)
     world.put("/locks/other", owner=B)
-    finder = Finder(world.tree)
+    finder = ApplicationDetector(world.tree)
     finder.rescan()
     finder.refresh(world.now)
-    found = roles_by_session(finder.all())
+    found = roles_by_session(finder.groups())
     assert [(place.group, place.path, place.znodes) for place in found[A]] == [("/locks", "/locks/n0", 4)]
 
 

@@ -8,17 +8,17 @@ from pathlib import Path
 import pytest
 
 from tests.support.listening import until
-from zkbridge.tracing.feed import Order, SeenClients, order
+from zkbridge.tracing.feed import ClientFeed, ProxyCommand, send_command
 
 
 async def test_an_order_arrives_while_many_clients_are_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)  # the path of a socket must be short
-    taken: list[Order] = []
-    clients = SeenClients(lambda: 0, taken.append)
+    taken: list[ProxyCommand] = []
+    clients = ClientFeed(lambda: 0, taken.append)
     for number in range(1, 900):
-        clients.session(number, "127.0.0.1:1").seen.data_watches = {f"/{number}/{'a' * 900}"}
+        clients.get_or_create(number, "127.0.0.1:1").state.data_watches = {f"/{number}/{'a' * 900}"}
     serving = asyncio.create_task(clients.serve(Path("socket")))
     await until("it listens", Path("socket").exists)
-    await order(Path("socket"), Order(cut_off=7))
-    assert taken == [Order(cut_off=7)]
+    await send_command(Path("socket"), ProxyCommand(disconnect_session=7))
+    assert taken == [ProxyCommand(disconnect_session=7)]
     serving.cancel()

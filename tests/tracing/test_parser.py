@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 from kazoo.protocol.serialization import Auth, Connect, Create, Exists, GetChildren, int_struct, write_string
 from kazoo.security import OPEN_ACL_UNSAFE
 
-from zkbridge.tracing.client import LONGEST_PATH, MOST_WATCHED, Reader, Session
-from zkbridge.tracing.parser import KEPT, count_before
+from zkbridge.tracing.client import MAX_PATH_CHARS, MAX_WATCHED_PATH_CHARS, ConnectionTracer, SessionTracker
+from zkbridge.tracing.parser import MAX_RETAINED_BYTES, count_predecessors
 
 PASSWORD = b"a secret that passes through"
 
@@ -37,36 +37,36 @@ def greeting() -> bytes:
 
 
 class Client:
-    """What a `Reader` knows after these bytes, which come in such pieces."""
+    """What a `ConnectionTracer` knows after these bytes, which come in such pieces."""
 
     def __init__(self) -> None:
-        self.sessions: dict[int, Session] = {}
-        self.reader = Reader("10.0.0.1:5", self._session, lambda: 1.0)
+        self.sessions: dict[int, SessionTracker] = {}
+        self.reader = ConnectionTracer("10.0.0.1:5", self._session, lambda: 1.0)
 
-    def _session(self, session: int, address: str) -> Session:
-        return self.sessions.setdefault(session, Session(session, address, 1.0))
+    def _session(self, session: int, address: str) -> SessionTracker:
+        return self.sessions.setdefault(session, SessionTracker(session, address, 1.0))
 
     def greet(self) -> None:
-        self.reader.asked(greeting())
+        self.reader.on_client_data(greeting())
         self.grant()
 
     def grant(self) -> None:
-        self.reader.answered(framed(struct.pack("!iiq", 0, 6000, 42) + write_string("x" * 16)))
+        self.reader.on_server_data(framed(struct.pack("!iiq", 0, 6000, 42) + write_string("x" * 16)))
 
 
-@given(st.lists(st.integers(1, 40), min_size=1, max_size=30), st.sampled_from([b"", b"x" * (KEPT + 5)]))
+@given(st.lists(st.integers(1, 40), min_size=1, max_size=30), st.sampled_from([b"", b"x" * (MAX_RETAINED_BYTES + 5)]))
 def test_frames_are_read_however_they_are_cut(sizes: list[int], data: bytes) -> None:
     client = Client()
     client.greet()
     there = asked(1, create(data)) + asked(2, GetChildren("/election", None)) + asked(3, Exists("/election/c_1", print))
     at = 0
     for size in (*sizes, len(there)):
-        client.reader.asked(there[at : at + size])
+        client.reader.on_client_data(there[at : at + size])
         at += size
     back = answered(1, write_string("/election/c_0000000002")) + answered(2, struct.pack("!i", 0)) + answered(3)
     for byte in back:
-        client.reader.answered(bytes([byte]))
-    seen = client.sessions[42].seen
+        client.reader.on_server_data(bytes([byte]))
+    seen = client.sessions[42].state
     assert seen.data_watches == {"/election/c_1"} and not seen.untraceable_reason
     assert seen.queues["/election"].own_znodes == {"/election/c_0000000002": "ephemeral"}
     assert seen.queues["/election"].last_read_at and not seen.queues["/election"].pending_requests
@@ -79,15 +79,15 @@ def test_frames_are_read_however_they_are_cut(sizes: list[int], data: bytes) -> 
         framed(struct.pack("!iii", 9, 1, 1 << 30)),
         struct.pack("!i", -5),
         asked(9, create(b"")) * 2,
-        asked(9, Exists("/" + "x" * LONGEST_PATH, None)),
+        asked(9, Exists("/" + "x" * MAX_PATH_CHARS, None)),
     ],
 )
 def test_what_cannot_be_read_makes_a_client_unknown(bytes_: bytes) -> None:
     client = Client()
     client.greet()
-    client.reader.asked(bytes_)
-    client.reader.answered(b"more" * 100)
-    seen = client.sessions[42].seen
+    client.reader.on_client_data(bytes_)
+    client.reader.on_server_data(b"more" * 100)
+    seen = client.sessions[42].state
     assert seen.untraceable_reason and not seen.queues
 
 
@@ -96,31 +96,31 @@ def test_no_bytes_make_it_fail(there: bytes, back: bytes) -> None:
     client = Client()
     client.greet()
     for data in (there, framed(there)):
-        client.reader.asked(data)
-        client.reader.answered(back)
-        client.reader.answered(framed(back))
+        client.reader.on_client_data(data)
+        client.reader.on_server_data(back)
+        client.reader.on_server_data(framed(back))
 
 
 def test_names_in_a_list_are_counted_unless_it_is_cut_or_hostile() -> None:
     names = b"".join(map(write_string, ["c_0000000002", "c_0000000007", "x", "", "other-name", "0000000003"]))
-    assert count_before(5, int_struct.pack(6) + names) == 2
-    assert count_before(5, int_struct.pack(7) + names) == -1
-    assert count_before(5, struct.pack("!ii", (1 << 31) - 1, -4)) == -1
+    assert count_predecessors(5, int_struct.pack(6) + names) == 2
+    assert count_predecessors(5, int_struct.pack(7) + names) == -1
+    assert count_predecessors(5, struct.pack("!ii", (1 << 31) - 1, -4)) == -1
 
 
 def test_a_client_that_speaks_tls_is_listed_as_such() -> None:
     client = Client()
-    client.reader.asked(b"\x16\x03\x01\x02\x00\x01")
-    assert "TLS" in client.sessions[0].seen.untraceable_reason
+    client.reader.on_client_data(b"\x16\x03\x01\x02\x00\x01")
+    assert "TLS" in client.sessions[0].state.untraceable_reason
 
 
 def test_passwords_are_not_kept() -> None:
     client = Client()
     client.greet()
-    client.reader.asked(asked(-4, Auth(0, "digest", PASSWORD.decode())))
-    seen = client.sessions[42].seen
+    client.reader.on_client_data(asked(-4, Auth(0, "digest", PASSWORD.decode())))
+    seen = client.sessions[42].state
     assert seen.last_seen and not seen.untraceable_reason
-    parts = [vars(part) for part in (client.reader, client.reader._there, client.sessions[42])]
+    parts = [vars(part) for part in (client.reader, client.reader._request_splitter, client.sessions[42])]
     assert PASSWORD.decode() not in str(parts)
 
 
@@ -133,17 +133,17 @@ def set_watches(count: int) -> bytes:
 @pytest.mark.parametrize("early", [True, False])
 def test_only_so_many_watches_are_kept_and_none_after_the_connection(early: bool) -> None:
     """``early``: before the session is granted."""
-    for count in (MOST_WATCHED // 100, MOST_WATCHED // 100 + 1):
+    for count in (MAX_WATCHED_PATH_CHARS // 100, MAX_WATCHED_PATH_CHARS // 100 + 1):
         client = Client()
         if early:
-            client.reader.asked(greeting() + set_watches(count))
+            client.reader.on_client_data(greeting() + set_watches(count))
             client.grant()
         else:
             client.greet()
-            client.reader.asked(set_watches(count))
-        seen = client.sessions[42].seen
+            client.reader.on_client_data(set_watches(count))
+        seen = client.sessions[42].state
         assert (len(seen.data_watches), bool(seen.untraceable_reason)) == (
-            (count, False) if count * 100 <= MOST_WATCHED else (0, True)
+            (count, False) if count * 100 <= MAX_WATCHED_PATH_CHARS else (0, True)
         )
-        client.reader.ended()
+        client.reader.on_closed()
         assert not seen.data_watches

@@ -15,7 +15,7 @@ from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.tracing import TracedClient
-from zkbridge.tracing.client import Reader, Session
+from zkbridge.tracing.client import ConnectionTracer, SessionTracker
 
 EPHEMERAL, PERSISTENT, TTL = 3, 2, 6
 PING = 2_000
@@ -43,7 +43,7 @@ class Ensemble:
 
     def tell(self) -> None:
         for client in self.clients:
-            seen = msgspec.json.decode(msgspec.json.encode(client.session.seen), type=ClientTrace)
+            seen = msgspec.json.decode(msgspec.json.encode(client.session.state), type=ClientTrace)
             self.world.cluster_state.on_client(seen)
         self.world.advance(1)
         self.blamed += [one.message for one in self.world.value("tracing").clients if one.verdict == "wrong"]
@@ -64,7 +64,7 @@ class Client:
     def __init__(self, ensemble: Ensemble, path: str = "/election", prefix: str = "c_", host: str = "10.0.0.1") -> None:
         self.ensemble, self.path, self.prefix, self.host = ensemble, path, prefix, host
         self.number = len(ensemble.clients) + 1
-        self.session = Session(self.number, f"{host}:{self.number}", ensemble.world.now)
+        self.session = SessionTracker(self.number, f"{host}:{self.number}", ensemble.world.now)
         self.single, self.all = set[str](), set[str]()
         ensemble.clients.append(self)
         self.connect()
@@ -72,22 +72,24 @@ class Client:
     def connect(self) -> None:
         """Also again, with the same session and without its watches."""
         self.single, self.all, self.connected = set[str](), set[str](), True
-        self.reader = Reader(f"{self.host}:{self.number}", lambda *_: self.session, lambda: self.ensemble.world.now)
+        self.reader = ConnectionTracer(
+            f"{self.host}:{self.number}", lambda *_: self.session, lambda: self.ensemble.world.now
+        )
         greeting = Connect(0, 0, 6000, 0, b"\0" * 16, False).serialize()
-        self.reader.asked(int_struct.pack(len(greeting)) + greeting)
+        self.reader.on_client_data(int_struct.pack(len(greeting)) + greeting)
         self.back(struct.pack("!iiq", 0, 6000, self.number) + write_string("x" * 16))
 
     def crash(self) -> None:
         self.connected = False
-        self.reader.ended()
+        self.reader.on_closed()
         self.single, self.all = set(), set()
         self.ensemble.tell()
 
     def send(self, xid: int, body: bytes) -> None:
-        self.reader.asked(int_struct.pack(len(body) + 4) + int_struct.pack(xid) + body)
+        self.reader.on_client_data(int_struct.pack(len(body) + 4) + int_struct.pack(xid) + body)
 
     def back(self, body: bytes) -> None:
-        self.reader.answered(int_struct.pack(len(body)) + body)
+        self.reader.on_server_data(int_struct.pack(len(body)) + body)
 
     def answer(self, xid: int, body: bytes = b"", error: int = 0) -> None:
         self.back(struct.pack("!iqi", xid, 7, error) + body)

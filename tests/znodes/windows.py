@@ -10,7 +10,7 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.applications.detector import Finder
+from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode
@@ -26,7 +26,7 @@ def made() -> dict[str, Any]:
     znodes = {f"/app/{name}": Znode(1 << 33 | at % 4, data_length=at % 3) for at, name in enumerate(NAMES)}
     tree.kinds = 1 << 33 | 3
     tree.apply({"/": Znode(), "/app": Znode(num_children=len(NAMES)), **znodes})
-    topic = ChildrenTopic(tree, ChangeLog(), Finder(tree), lambda session: "")
+    topic = ChildrenTopic(tree, ChangeLog(), ApplicationDetector(tree), lambda session: "")
     whole = msgspec.to_builtins(topic.build_value(Window("/app", 0, 0, "name", ""), NAMES, len(NAMES)))
     del whole["order"]
     asked: list[dict[str, str | int]] = [{"order": order} for order in ORDERS]

@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterator
 import msgspec
 
 from zkbridge.alerts.deduplication import Book
-from zkbridge.applications.zooscope import BOOK, CANDIDATE
+from zkbridge.applications.zooscope import ALERTS_ZNODE, CANDIDATE_PREFIX
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.znode import join, unpack
@@ -56,7 +56,7 @@ class Election:
     """Run `run`. ``path`` is created if it does not exist; its parent must exist."""
 
     def __init__(self, path: Path, session: Session, mirror: Mirror, tree: TreeReader, clock: Callable[[], Ms]) -> None:
-        self._path, self._book = path, join(path, BOOK)
+        self._path, self._book = path, join(path, ALERTS_ZNODE)
         self._session, self._mirror, self._tree, self._clock = session, mirror, tree, clock
         self.place: Path = ""
         """This bridge's znode, if it was elected when that was last known."""
@@ -135,7 +135,7 @@ class Election:
     def _line(self) -> list[Path]:
         """The znodes of all bridges, lowest number first. Copies of them, which belong to no session, are left
         out."""
-        names = [name for name in self._tree.names(self._path) if name.startswith(CANDIDATE)]
+        names = [name for name in self._tree.names(self._path) if name.startswith(CANDIDATE_PREFIX)]
         line = [join(self._path, name) for name in sorted(names, key=lambda name: get_sequence_number(name) or 0)]
         return [path for path in line if (znode := self._tree.get(path)) is not None and znode.kind == "ephemeral"]
 
@@ -157,7 +157,7 @@ class Election:
             if self._tree.get(self._path) is None:
                 await self._make(self._path, b"", "persistent")
             if not self._own():
-                await self._make(join(self._path, CANDIDATE), socket.gethostname().encode(), "ephemeral")
+                await self._make(join(self._path, CANDIDATE_PREFIX), socket.gethostname().encode(), "ephemeral")
                 await self._mirror.catch_up()
             return
         await asyncio.sleep(AGAIN)

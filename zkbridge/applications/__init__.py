@@ -1,1 +1,6 @@
-"""Who takes part in the systems that keep their state in ZooKeeper, who leads and who waits."""
+"""Recognize the applications that use ZooKeeper, and derive their members, leader and health from the tree.
+
+`declarations` defines how an application is described, `registry` lists the declarations, and `detector` evaluates them
+as the tree changes. `dependencies`, `decoding` and `budget` keep that evaluation incremental and bounded. Each other
+module declares one or more applications.
+"""

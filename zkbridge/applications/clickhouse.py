@@ -1,6 +1,6 @@
-"""ClickHouse's replicated tables: each replica of each table has a znode that its server holds.
+"""ClickHouse replicated tables, in which each server owns one ephemeral per replica.
 
-They have no leader: below a table's `leader_election` replicas stand in line only for who plans merges of its parts.
+There is no leader. A table's `leader_election` znode decides only which replica schedules merges.
 """
 
 from __future__ import annotations
@@ -8,46 +8,50 @@ from __future__ import annotations
 import re
 from collections import Counter
 
-from zkbridge.applications.declarations import UUID, Place, State, System
+from zkbridge.applications.declarations import UUID, ApplicationStatus, Declaration, ZnodeView
 from zkbridge.model.text import format_count
 
-# Most have shard and table in their paths, or an id and the shard; some have the database too.
+# A table's path usually contains the shard and the table name or UUID, and sometimes also the database.
 _TABLES = ("tables/.+/.+", "tables/.+/.+/.+")
 
 
-def _replica(at: Place) -> dict[tuple[str, str], int]:
-    """Of '…/replicas/NAME'. A table is known by its id, which all of its shards have, or by its path."""
-    table = at.parent.parent.path
-    own = re.search(UUID, table)
-    return {("table", own[0] if own else table): 1, ("replicas", at.name): 1}
+def _count_replica(replica: ZnodeView) -> dict[tuple[str, str], int]:
+    """Count '…/replicas/NAME'. A table is identified by its UUID, which all shards share, or else by its path."""
+    table = replica.parent.parent.path
+    uuid = re.search(UUID, table)
+    return {("table", uuid[0] if uuid else table): 1, ("replicas", replica.name): 1}
 
 
-def _active(at: Place) -> dict[tuple[str, str], int]:
-    return {("active", at.parent.name): 1}
+def _count_active(is_active: ZnodeView) -> dict[tuple[str, str], int]:
+    return {("active", is_active.parent.name): 1}
 
 
-def _read(at: Place, found: list[Place]) -> State | None:
-    counted = at.counted
-    if not counted:
+def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    totals = root.totals
+    if not totals:
         return None
-    sums = Counter(what for what, _ in counted)
-    total = sum(number for (what, _), number in counted.items() if what == "replicas")
-    wrong = []
-    for (what, name), number in sorted(counted.items()):
-        if what == "replicas" and (gone := number - counted.get(("active", name), 0)) > 0:
-            wrong.append(f"{format_count(gone, 'replica')} of {name} {'is' if gone == 1 else 'are'} not active.")
-    servers = {one.path.split("/")[-2]: one for one in reversed(found)}
-    says = format_count(sums["table"], "table") + ("." if wrong else f", all {total:,} replicas active.")
-    return State([(one, name) for name, one in sorted(servers.items())], message=says, problems=wrong)
+    key_counts = Counter(kind for kind, _ in totals)
+    total = sum(number for (kind, _), number in totals.items() if kind == "replicas")
+    problems = []
+    for (kind, name), number in sorted(totals.items()):
+        if kind == "replicas" and (inactive := number - totals.get(("active", name), 0)) > 0:
+            problems.append(
+                f"{format_count(inactive, 'replica')} of {name} {'is' if inactive == 1 else 'are'} not active."
+            )
+    servers = {znode.path.split("/")[-2]: znode for znode in reversed(matches)}
+    message = format_count(key_counts["table"], "table") + ("." if problems else f", all {total:,} replicas active.")
+    return ApplicationStatus(
+        [(znode, name) for name, znode in sorted(servers.items())], message=message, problems=problems
+    )
 
 
-CLICKHOUSE = System(
+CLICKHOUSE = Declaration(
     "ClickHouse",
     " ".join(f"{table}/replicas/.+/is_active" for table in _TABLES),
     "membership",
     _read,
-    stays=" ".join(f"{table}/replicas" for table in _TABLES),
-    counts={f"{table}/replicas/.+": _replica for table in _TABLES}
-    | {f"{table}/replicas/.+/is_active": _active for table in _TABLES},
-    owns=frozenset(("task_queue",)),
+    anchors=" ".join(f"{table}/replicas" for table in _TABLES),
+    counters={f"{table}/replicas/.+": _count_replica for table in _TABLES}
+    | {f"{table}/replicas/.+/is_active": _count_active for table in _TABLES},
+    owned_children=frozenset(("task_queue",)),
 )

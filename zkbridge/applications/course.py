@@ -1,31 +1,31 @@
-"""The course's layout, which the lab's nodes use too, and the master and workers of ZooKeeper's own book."""
+"""The course's layout, which lab nodes also use, and the master-worker example from the O'Reilly ZooKeeper book."""
 
 from __future__ import annotations
 
-from zkbridge.applications.declarations import N, Place, State, System
+from zkbridge.applications.declarations import SEQUENCE, ApplicationStatus, Declaration, ZnodeView
 
-ELECTION = System("course", rf"c_{N}", "election", line=True)
-
-
-def _registry(at: Place, found: list[Place]) -> State | None:
-    return State([(one, one.text) for one in found]) if "registry" in at.name else None
+ELECTION = Declaration("course", rf"c_{SEQUENCE}", "election", is_ordered=True)
 
 
-REGISTRY = System("course", rf"n_{N}", "registry", _registry)
+def _read_registry(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    return ApplicationStatus([(znode, znode.text) for znode in matches]) if "registry" in root.name else None
 
 
-def _workers(at: Place, found: list[Place]) -> State | None:
-    if not (at["tasks"] and at["assign"]):
+REGISTRY = Declaration("course", rf"n_{SEQUENCE}", "registry", _read_registry)
+
+
+def _read_master_and_workers(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    if not (root["tasks"] and root["assign"]):
         return None
-    return State([(one, one.name) for one in at["workers"]], at["master"])
+    return ApplicationStatus([(znode, znode.name) for znode in root["workers"]], root["master"])
 
 
-MASTER_AND_WORKERS = System(
+MASTER_AND_WORKERS = Declaration(
     "master and workers",
     "workers/.+ master",
     "election",
-    _workers,
+    _read_master_and_workers,
     role="master",
     leader_name=lambda master: master.text,
-    owns=frozenset(("tasks", "assign", "status")),
+    owned_children=frozenset(("tasks", "assign", "status")),
 )

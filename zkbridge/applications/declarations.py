@@ -1,7 +1,7 @@
-"""How a system is declared: the znodes by which it is recognised, and a function that reads its part of the tree. Pure.
+"""The API for declaring an application: patterns that recognize its znodes, and a function that reads its status.
 
-Members are sessions, not paths. The leader is the session that owns the leader's znode. So if this znode is deleted and
-created again, another session may lead.
+Members are sessions, not paths. The leader is the session that owns the leader znode, so the leader can change when
+that znode is deleted and recreated.
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ from zkbridge.model.znode import Znode, join, name_of, parent_of
 from zkbridge.protocol.groups import GroupKind
 from zkbridge.protocol.znodes import get_sequence_number
 
-N = r"(?:(?<!\d)\d{10}|-[12]?\d{9})"
-"""In a mark: the number that ZooKeeper appends to the name of a sequential znode."""
+# Matches the counter that ZooKeeper appends to a sequential znode. It is negative after an overflow.
+SEQUENCE = r"(?:(?<!\d)\d{10}|-[12]?\d{9})"
 
 UUID = r"[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}"
 HEX = r"[0-9a-f]{32}"
 
-_PLAIN = re.compile(r"[\w-]+")
-"""A name in a mark that is no pattern."""
+# Matches a pattern segment that contains no regular expression syntax.
+_LITERAL = re.compile(r"[\w-]+")
 
 _ABSENT = Znode()
 # A declaration cannot be interrupted, and takes about 50 µs per znode.
@@ -35,31 +35,33 @@ MAX_LISTED_ZNODES = 20_000
 _MAX_PROTOBUF_BYTES = 1_024
 
 
-class Look:
-    """Keeps what a declaration has looked at. The declaration is called again when any of this changes."""
+class ReadContext:
+    """Record what one call of a declaration accesses, so that it can be called again when any of that changes."""
 
     def __init__(
         self,
         tree: TreeReader,
-        held: Mapping[str, Collection[str]],
-        whole: Mapping[str, tuple[int, bytes]],
+        ephemerals_by_parent: Mapping[str, Collection[str]],
+        full_data: Mapping[str, tuple[int, bytes]],
         decoder: JsonDecoder,
         decode_budget_bytes: int,
     ) -> None:
-        self.tree, self.held, self.whole = tree, held, whole
-        self.counted: Callable[[], Mapping[Any, int]] = dict
+        self.tree = tree
+        self.ephemerals_by_parent = ephemerals_by_parent
+        self.full_data = full_data
+        self.totals: Callable[[], Mapping[Any, int]] = dict
         self.decoder = decoder
         self.decode_budget_bytes = decode_budget_bytes
+        # Whether data was malformed or exceeded the budget.
         self.has_rejected_data = False
-        """Whether data was malformed or exceeded the budget."""
+        # Whether a list of znodes was cut off, so that nothing can be concluded from a znode's absence.
         self.is_truncated = False
-        """Whether a list of znodes was cut off, so that nothing can be concluded from a znode's absence."""
-        self.seen: set[str] = set()
-        """Paths of znodes. If a path ends with '/', the children of the znode were listed."""
-        self.lacks: set[str] = set()
-        """Znodes whose data were needed, but only the first bytes are known."""
-        self.used: set[str] = set()
-        """Znodes whose data were used. What they tell is shown only while Zooscope may read them."""
+        # A trailing '/' means that the znode's children were listed.
+        self.accessed_paths: set[str] = set()
+        # Znodes whose full data is needed but has not been fetched.
+        self.incomplete_paths: set[str] = set()
+        # Znodes whose data was read. The result may be shown only while they remain readable.
+        self.data_sources: set[str] = set()
 
     def truncate(self, paths: list[str]) -> list[str]:
         if len(paths) > MAX_LISTED_ZNODES:
@@ -67,24 +69,28 @@ class Look:
         return paths[:MAX_LISTED_ZNODES]
 
 
-class Place:
-    """A znode, as declarations read it. ``place["a/b"]`` is the znode with this relative path. It is false if there is
-    no such znode. A loop over a place gives its ephemeral children, sorted by name."""
+class ZnodeView:
+    """A znode, as a declaration accesses it.
 
-    __slots__ = ("_look", "_znode", "path")
+    ``view["a/b"]`` is the znode at that relative path, and is falsy if it does not exist. Iterating over a view yields
+    its ephemeral children, sorted by name.
+    """
 
-    def __init__(self, look: Look, path: str) -> None:
-        self._look, self.path = look, path
+    __slots__ = ("_context", "_znode", "path")
+
+    def __init__(self, context: ReadContext, path: str) -> None:
+        self._context = context
+        self.path = path
         self._znode: Znode | None = None
 
-    def __getitem__(self, below: str) -> Place:
-        return Place(self._look, join(self.path, below))
+    def __getitem__(self, relative_path: str) -> ZnodeView:
+        return ZnodeView(self._context, join(self.path, relative_path))
 
-    def __iter__(self) -> Iterator[Place]:
-        self._look.seen.add(self.path + "/")
-        paths = self._look.truncate(sorted(self._look.held.get(self.path, ())))
-        places = (Place(self._look, path) for path in paths)
-        return (place for place in places if place.owner)
+    def __iter__(self) -> Iterator[ZnodeView]:
+        self._context.accessed_paths.add(self.path + "/")
+        paths = self._context.truncate(sorted(self._context.ephemerals_by_parent.get(self.path, ())))
+        views = (ZnodeView(self._context, path) for path in paths)
+        return (view for view in views if view.owner)
 
     def __bool__(self) -> bool:
         return self.znode is not _ABSENT
@@ -92,13 +98,13 @@ class Place:
     @property
     def znode(self) -> Znode:
         if self._znode is None:
-            self._look.seen.add(self.path)
-            self._znode = self._look.tree.get(self.path) or _ABSENT
+            self._context.accessed_paths.add(self.path)
+            self._znode = self._context.tree.get(self.path) or _ABSENT
         return self._znode
 
     @property
-    def parent(self) -> Place:
-        return Place(self._look, parent_of(self.path))
+    def parent(self) -> ZnodeView:
+        return ZnodeView(self._context, parent_of(self.path))
 
     @property
     def name(self) -> str:
@@ -106,323 +112,352 @@ class Place:
 
     @property
     def names(self) -> list[str]:
-        """The names of all its children, sorted."""
-        self._look.seen.add(self.path + "/")
-        return self._look.truncate(sorted(self._look.tree.names(self.path)))
+        """The sorted names of all children."""
+        self._context.accessed_paths.add(self.path + "/")
+        return self._context.truncate(sorted(self._context.tree.names(self.path)))
 
     @property
     def owner(self) -> int:
-        """The session that owns it, or 0 if it is not ephemeral."""
+        """The session that owns the znode, or 0 if it is not ephemeral."""
         return self.znode.owner if self.znode.kind == "ephemeral" else 0
 
     @property
-    def counted(self) -> Mapping[Any, int]:
-        """The sums of what the functions in the system's ``counts`` have counted."""
-        return self._look.counted()
+    def totals(self) -> Mapping[Any, int]:
+        """The summed results of the declaration's ``counters``."""
+        return self._context.totals()
 
     @property
-    def first(self) -> bytes:
-        """The first bytes of its data: as many as the tree keeps."""
-        self._look.used.add(self.path)
+    def data_prefix(self) -> bytes:
+        """The start of the data, which is all that the mirror stores."""
+        self._context.data_sources.add(self.path)
         return self.znode.data
 
     @property
     def text(self) -> str:
-        """Its data, if they are one line of text and not JSON; otherwise ''. At most 200 characters."""
+        """Up to 200 characters of the data if it is one line of text other than JSON, otherwise ''."""
         try:
-            text = self.first[:800].decode().strip()
+            text = self.data_prefix[:800].decode().strip()
         except UnicodeDecodeError:
             return ""
         return text[:200] if text.isprintable() and text[:1] not in ("{", "[") else ""
 
     @property
     def data(self) -> bytes:
-        """All its data. The tree keeps only the first bytes of each znode. If there are more, the system is 'unknown'
-        until Zooscope has read them."""
-        znode, data = self.znode, self.first
+        """The full data.
+
+        If the mirror holds only a prefix, that is returned, and the application's status is 'unknown' until the rest
+        has been fetched.
+        """
+        znode = self.znode
+        data = self.data_prefix
         if znode.is_unreadable or znode.data_length > len(data):
-            mzxid, whole = self._look.whole.get(self.path, (0, b""))
-            if mzxid == znode.mzxid and len(whole) == znode.data_length and not znode.is_unreadable:
-                data = whole
+            mzxid, full_data = self._context.full_data.get(self.path, (0, b""))
+            if mzxid == znode.mzxid and len(full_data) == znode.data_length and not znode.is_unreadable:
+                data = full_data
             else:
-                self._look.lacks.add(self.path)
+                self._context.incomplete_paths.add(self.path)
         return data
 
     @property
     def json(self) -> Mapping[str, Any]:
-        """Its data as a JSON object, which may be compressed with gzip or zlib.
+        """The data as a JSON object, which may be compressed with gzip or zlib.
 
-        Empty if the znode has no data. Also empty if the data is not read yet, is malformed or exceeds the budget; the
-        application's status is then incomplete.
+        Empty if the znode has no data. Also empty if the data has not been fetched, is malformed or exceeds the budget;
+        the application's status is then incomplete.
         """
-        look = self._look
+        context = self._context
         data = self.data
-        if self.path in look.lacks:
+        if self.path in context.incomplete_paths:
             return {}
-        document, cost_bytes = look.decoder.decode(data, look.decode_budget_bytes)
-        look.decode_budget_bytes -= cost_bytes
+        document, cost_bytes = context.decoder.decode(data, context.decode_budget_bytes)
+        context.decode_budget_bytes -= cost_bytes
         if document is None:
             self.reject()
         return document or {}
 
     def reject(self) -> None:
         """Mark the application's status as incomplete, because this znode's data does not have the expected form."""
-        if self.path not in self._look.lacks:
-            self._look.has_rejected_data = True
+        if self.path not in self._context.incomplete_paths:
+            self._context.has_rejected_data = True
 
     @property
     def strings(self) -> list[str]:
-        """All texts in its data, which must be a protobuf message, with those in nested messages. This is enough to
-        find names."""
-        return list(_strings(self.first[:_MAX_PROTOBUF_BYTES].rpartition(b"PBUF")[2]))  # HBase prepends a header
+        """All strings in the data, which must be a protobuf message. Nested messages are included."""
+        return list(
+            _extract_strings(self.data_prefix[:_MAX_PROTOBUF_BYTES].rpartition(b"PBUF")[2])
+        )  # HBase prepends a header
 
 
-def _strings(message: bytes, depth: int = 4) -> Iterator[str]:
-    """Fields are a varint with number and type, then a varint, 8 bytes, a length with so many bytes, or 4 bytes."""
-    at = 0
+def _extract_strings(message: bytes, depth: int = 4) -> Iterator[str]:
+    """Yield the strings in a protobuf message without knowing its schema.
+
+    Each field is a varint tag followed by a varint (wire type 0), 8 bytes (1), length-prefixed bytes (2) or 4 bytes
+    (5).
+    """
+    offset = 0
 
     def varint() -> int:
-        nonlocal at
+        nonlocal offset
         value = shift = 0
-        while at < len(message):
-            byte, at = message[at], at + 1
-            value, shift = value | (byte & 127) << shift, shift + 7
+        while offset < len(message):
+            byte = message[offset]
+            offset = offset + 1
+            value = value | (byte & 127) << shift
+            shift = shift + 7
             if byte < 128 or shift > 63:
                 break
         return value
 
-    while at < len(message):
-        wire = varint() & 7
-        if wire == 2:
+    while offset < len(message):
+        wire_type = varint() & 7
+        if wire_type == 2:
             length = varint()
-            part, at = message[at : at + length], at + length
+            part = message[offset : offset + length]
+            offset = offset + length
             text = part.decode(errors="replace")
             if text.isprintable() and "\ufffd" not in text:
                 yield text
             elif depth:
-                yield from _strings(part, depth - 1)
-        elif wire == 0:
+                yield from _extract_strings(part, depth - 1)
+        elif wire_type == 0:
             varint()
-        elif wire in (1, 5):
-            at += 8 if wire == 1 else 4
+        elif wire_type in (1, 5):
+            offset += 8 if wire_type == 1 else 4
         else:
             return
 
 
-class State(NamedTuple):
-    """What a declaration tells about one system."""
+class ApplicationStatus(NamedTuple):
+    """The result of a declaration's ``read`` function."""
 
-    members: Iterable[tuple[Place, str]]
-    """For each member: its ephemeral znode, and its name. If the name is '', the name of the znode is shown, unless
-    ZooKeeper numbered the znode. A session with several znodes is listed once, with the first."""
-    leader: Place | None = None
-    """The session that owns this znode leads. If the znode does not exist, nobody leads. None: there is no such znode,
-    and the first member in line leads."""
+    # The ephemeral znode and the name of each member. An empty name falls back to the znode's name, unless the znode is
+    # sequential. A session with several znodes is listed once, with the first.
+    members: Iterable[tuple[ZnodeView, str]]
+    # The session that owns this znode is the leader, and there is none while it does not exist. None means that the
+    # application has no leader znode; if it is ordered, its first member leads.
+    leader: ZnodeView | None = None
+    # Defaults to the name of the application's root znode.
     name: str = ""
-    """The name of the system, if it is not the name of its znode."""
+    # A short note for each member, by the path of its znode.
     notes: Mapping[str, str] = {}
-    """A few words about members, by the path of the member's znode."""
-    waiting: Sequence[Place] = ()
-    """Members that can take over from the leader."""
+    # Members that can take over from the leader.
+    standby: Sequence[ZnodeView] = ()
+    # Additional status text in full sentences, such as 'All 36 replicas are active.'
     message: str = ""
-    """Other information, in whole sentences: 'All 36 replicas are active.'"""
+    # A sentence for each problem that needs attention.
     problems: Sequence[str] = ()
-    """A sentence for each problem that needs attention."""
+    # Names of members that the application's own znodes list. They are reported as missing while absent.
     expected_members: Iterable[str] = ()
-    """Names of members that the system's znodes name even while they are away. They are then shown as missing."""
+    # A sentence that explains why no member could take over from the leader, or ''.
     no_failover: str = ""
-    """A sentence that says why nobody could take over if the leader were lost; '' if somebody could."""
+    # A sentence for each problem that makes data unavailable. The application is broken, and an alert fires.
     critical: Sequence[str] = ()
-    """A sentence for each problem that makes data unavailable. The application is broken, and an alert fires."""
 
 
-def by_text(at: Place, found: list[Place]) -> State:
-    return State([(one, one.text) for one in found])
+def read_text_names(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
+    """Name each member after the text in its znode. This is the default ``read`` function."""
+    return ApplicationStatus([(znode, znode.text) for znode in matches])
 
 
-def in_line(places: Iterable[Place]) -> list[Place]:
-    """``places``, sorted by the numbers that ZooKeeper gave them."""
-    return sorted(places, key=lambda place: get_sequence_number(place.name) or 0)
+def sort_by_sequence(views: Iterable[ZnodeView]) -> list[ZnodeView]:
+    return sorted(views, key=lambda view: get_sequence_number(view.name) or 0)
 
 
-class System(msgspec.Struct, frozen=True, eq=False):
-    """One system or recipe."""
+class Declaration(msgspec.Struct, frozen=True, eq=False):
+    """Describes how to recognize and read one application or recipe."""
 
     title: str
-    marks: str
-    """Paths of ephemeral znodes, relative to the top znode of the system and separated by spaces. Each name in them is
-    a regular expression. When such a znode exists, ``read`` is called."""
+    # Space-separated paths of ephemeral znodes, relative to the application's root znode. Each segment is a regular
+    # expression. `read` is called when a matching znode exists.
+    patterns: str
     kind: GroupKind
-    read: Callable[[Place, list[Place]], State | None] = by_text
-    """Called with the top znode of the system, and with the znodes that match ``marks``, sorted by number or name.
-    Returns None if this is another system."""
-    stays: str = ""
-    """Like ``marks``, for a znode that exists even while the system has no members. The system is then still
-    recognised."""
-    counts: Mapping[str, Callable[[Place], Mapping[Any, int]]] = {}
-    """For systems with very many znodes: a path as in ``marks``, and a function that counts something in one such
-    znode. ``place.counted`` has the sums. After a change, only the znodes that changed are counted again."""
-    line: bool = False
-    """Whether members stand in line by number. The first one leads, and each other one waits for one before it."""
-    shared: str = ""
-    """For locks: members with this text in their names are readers. They can hold the lock together, and wait only for
-    writers with lower numbers."""
+    # Called with the root znode and the znodes that match `patterns`, sorted by sequence number or name. Returns None
+    # if they belong to a different application.
+    read: Callable[[ZnodeView, list[ZnodeView]], ApplicationStatus | None] = read_text_names
+    # Patterns for persistent znodes that identify the application even while it has no members.
+    anchors: str = ""
+    # For applications with very many znodes: maps a pattern to a function that returns counts for one matching znode.
+    # `ZnodeView.totals` has the sums. Only the znodes that change are counted again.
+    counters: Mapping[str, Callable[[ZnodeView], Mapping[Any, int]]] = {}
+    # Whether the members are queued by sequence number: the first one leads, and the others watch a predecessor.
+    is_ordered: bool = False
+    # For read-write locks: members whose znode name contains this text are readers. They share the lock, and wait only
+    # for writers with lower sequence numbers.
+    reader_marker: str = ""
+    # The application's term for its leader, such as 'master', or '' if it has none.
     role: str = ""
-    """What the system calls its leader, such as 'master'; '' if it has no word for it."""
-    leader_name: Callable[[Place], str] = lambda leader: ""
-    """Returns the leader's member name from the leader znode's data, or ''. Used while the leader's session has no
-    member znode, as happens during startup and shutdown."""
-    certain: bool = True
-    """False if another recipe has the same znodes, so that Zooscope cannot tell them apart."""
+    # Returns the leader's member name from the leader znode's data, or ''. Used while the leader's session has no
+    # member znode, as happens during startup and shutdown.
+    leader_name: Callable[[ZnodeView], str] = lambda leader: ""
+    # False if another recipe uses the same znode names.
+    is_unambiguous: bool = True
+    # Whether members keep their name across restarts, which allows absent ones to be reported as missing.
     stable_names: bool = False
-    """Whether a member has the same name when it comes back. Then a member that is away is shown as missing."""
-    owns: frozenset[str] = frozenset()
-    """More children of the top znode that belong to the system, besides those in ``marks``. All other children can
-    belong to other systems."""
+    # Children of the root znode that belong to the application in addition to those in `patterns`. All other children
+    # can belong to other applications.
+    owned_children: frozenset[str] = frozenset()
+    # The child that represents the application if its root znode is '/', which other applications share. For example,
+    # SolrCloud without a chroot is shown as /live_nodes.
     root_child: str = ""
-    """The child that stands for the system if its top znode is the root, where other systems may be too. For example,
-    SolrCloud without a chroot is shown as /live_nodes, not as /."""
+    # Byte strings that every member's data contains, for applications without recognizable znode names. For example,
+    # Curator's ServiceDiscovery writes JSON with "name", "id" and "address".
     data_contains: tuple[bytes, ...] = ()
-    """What the data of each member contain, for systems that cannot be recognised by names. For example, Curator's
-    ServiceDiscovery writes JSON with "name", "id" and "address"."""
 
     @property
-    def numbered(self) -> bool:
-        """Whether ZooKeeper gave its members numbers."""
-        return self.marks.endswith(N)
+    def is_sequential(self) -> bool:
+        """Whether the members are sequential znodes."""
+        return self.patterns.endswith(SEQUENCE)
 
     @property
-    def deep(self) -> bool:
-        """Whether it has znodes further down than its children."""
-        return "/" in self.marks
+    def is_nested(self) -> bool:
+        """Whether the application has members deeper than the children of its root znode."""
+        return "/" in self.patterns
 
-    def has_fixed_name(self, znode: Place) -> bool:
+    def has_fixed_name(self, znode: ZnodeView) -> bool:
         """Return whether ``znode`` is named after a role, such as 'leader', rather than after its owner."""
         return znode.name in _fixed_names(self)
 
-    def group(self, place: str) -> str:
-        """The path of its group, where ``place`` is its own."""
-        return "/" + self.root_child if self.root_child and place == "/" else place
+    def group_path(self, root_path: str) -> str:
+        """Return the path under which the application is shown, given the path of its root znode."""
+        return "/" + self.root_child if self.root_child and root_path == "/" else root_path
 
-    def place(self, group: str) -> str:
-        """Its own path, where ``group`` is that of its group."""
-        return "/" if self.root_child and group == "/" + self.root_child else group
+    def root_path(self, group_path: str) -> str:
+        """Return the path of the root znode. This is the inverse of `group_path`."""
+        return "/" if self.root_child and group_path == "/" + self.root_child else group_path
 
-    def has(self, below: str) -> bool:
-        """Whether a path below its own znode is the system's, and no place for another one."""
-        return any(own.match(below) for own in _own(self))
-
-
-@lru_cache(256)
-def _fixed_names(system: System) -> frozenset[str]:
-    return frozenset(filter(_PLAIN.fullmatch, map(name_of, system.marks.split())))
+    def owns_path(self, relative_path: str) -> bool:
+        """Return whether a path under the root znode belongs to this application, which excludes all others."""
+        return any(pattern.match(relative_path) for pattern in _owned_path_patterns(self))
 
 
 @lru_cache(256)
-def _own(system: System) -> list[re.Pattern[str]]:
-    """What begins as a mark does, up to the first name that is no pattern: 'brokers', '.+/providers'."""
-    own = {re.escape(child) for child in system.owns}
-    for mark in f"{system.marks} {system.stays}".split():
-        names = mark.split("/")
-        plain = next((i for i, name in enumerate(names, 1) if _PLAIN.fullmatch(name)), 0)
-        own.add("/".join(names[:plain]).replace(".+", "[^/]+"))
-    return [re.compile(f"{one}(?:/|\\Z)", re.DOTALL) for one in sorted(own - {""})]
+def _fixed_names(declaration: Declaration) -> frozenset[str]:
+    return frozenset(filter(_LITERAL.fullmatch, map(name_of, declaration.patterns.split())))
 
 
-Named = TypeVar("Named", bound=Hashable)
+@lru_cache(256)
+def _owned_path_patterns(declaration: Declaration) -> list[re.Pattern[str]]:
+    """Compile each pattern up to its first literal segment, for example 'brokers' or '.+/providers'."""
+    prefixes = {re.escape(child) for child in declaration.owned_children}
+    for pattern in f"{declaration.patterns} {declaration.anchors}".split():
+        names = pattern.split("/")
+        literal_index = next((i for i, name in enumerate(names, 1) if _LITERAL.fullmatch(name)), 0)
+        prefixes.add("/".join(names[:literal_index]).replace(".+", "[^/]+"))
+    return [re.compile(f"{prefix}(?:/|\\Z)", re.DOTALL) for prefix in sorted(prefixes - {""})]
 
 
-class Marks(Generic[Named]):
-    """An index of marks by name, so that a znode is looked up and no tree searched."""
+Value = TypeVar("Named", bound=Hashable)
 
-    def __init__(self, marks: Iterable[tuple[str, Named]]) -> None:
-        self._named: dict[tuple[int, str], list[tuple[int, re.Pattern[str], Named]]] = {}
-        """By the last name in a mark that is no pattern, and how far it is from the end."""
-        patterns: dict[str, list[Named]] = {}
-        for mark, named in marks:
-            names = mark.split("/")
-            plain = next((i for i, name in enumerate(reversed(names)) if _PLAIN.fullmatch(name)), None)
-            if plain is not None:
-                pattern = re.compile(mark.replace(".+", "[^/]+"), re.DOTALL)
-                self._named.setdefault((plain, names[-1 - plain]), []).append((len(names), pattern, named))
+
+class PatternIndex(Generic[Value]):
+    """Map path patterns to values. Patterns are indexed by a literal segment, so that a lookup tries only a few."""
+
+    def __init__(self, entries: Iterable[tuple[str, Value]]) -> None:
+        # Keyed by the last literal segment's distance from the end, and that segment.
+        self._by_literal: dict[tuple[int, str], list[tuple[int, re.Pattern[str], Value]]] = {}
+        values_by_pattern: dict[str, list[Value]] = {}
+        for pattern, value in entries:
+            names = pattern.split("/")
+            literal_index = next((i for i, name in enumerate(reversed(names)) if _LITERAL.fullmatch(name)), None)
+            if literal_index is not None:
+                regex = re.compile(pattern.replace(".+", "[^/]+"), re.DOTALL)
+                self._by_literal.setdefault((literal_index, names[-1 - literal_index]), []).append(
+                    (len(names), regex, value)
+                )
             else:
-                assert len(names) == 1, f"{mark!r} has several names, so one must be a literal"
-                patterns.setdefault(mark, []).append(named)
-        self._depth = max((depth for depth, _ in self._named), default=0) + 1
-        # Each by itself: a package's pattern may have groups and flags of its own.
-        self._patterns = [(re.compile(mark, re.DOTALL), named) for mark, named in patterns.items()]
-        self.names = frozenset(name for depth, name in self._named if depth == 0)
-        """Last names of marks."""
+                assert len(names) == 1, f"{pattern!r} has several names, so one must be a literal"
+                values_by_pattern.setdefault(pattern, []).append(value)
+        self._depth = max((depth for depth, _ in self._by_literal), default=0) + 1
+        # Patterns are compiled separately, because a plugin's pattern can have its own groups and flags.
+        self._patterns = [(re.compile(pattern, re.DOTALL), value) for pattern, value in values_by_pattern.items()]
+        self.last_names = frozenset(name for depth, name in self._by_literal if depth == 0)
 
-    def of(self, path: str) -> list[tuple[str, Named]]:
-        """Where a znode may belong: the path of a system, and what was given with the mark."""
+    def match(self, path: str) -> list[tuple[str, Value]]:
+        """Return the root path and the value for each pattern that matches the end of ``path``."""
         names = path.rsplit("/", self._depth)
-        found = []
+        matches = []
         for depth in range(min(self._depth, len(names))):
-            for length, pattern, named in self._named.get((depth, names[-1 - depth]), ()):
+            for length, regex, value in self._by_literal.get((depth, names[-1 - depth]), ()):
                 # Matching only the last segments keeps backtracking linear in the length of the path.
                 top, *segments = path.rsplit("/", length)
-                if len(segments) == length and pattern.fullmatch("/".join(segments)):
-                    found.append((top or "/", named))
-        for pattern, several in self._patterns:
-            if pattern.fullmatch(names[-1]):
-                found += [(parent_of(path), named) for named in several]
-        return found
+                if len(segments) == length and regex.fullmatch("/".join(segments)):
+                    matches.append((top or "/", value))
+        for regex, values in self._patterns:
+            if regex.fullmatch(names[-1]):
+                matches += [(parent_of(path), value) for value in values]
+        return matches
 
 
-class Index:
-    """The marks of all systems. Each is answered with the path of the group that a znode belongs to."""
+class DeclarationIndex:
+    """Index the patterns of all declarations. Each match starts with the path of the group that it would form."""
 
-    def __init__(self, systems: Sequence[System]) -> None:
-        self.order = {system: place for place, system in enumerate(systems)}
-        self.root_children = ["/" + system.root_child for system in systems if system.root_child]
-        self._marks = Marks((mark, one) for one in systems for mark in one.marks.split())
-        self._stays = Marks((mark, one) for one in systems for mark in one.stays.split())
-        self._counts = Marks((mark, (one, mark)) for one in systems for mark in one.counts)
-        self._lineage = Marks(
-            (prefix, (system, has_members))
-            for system in systems
-            if system.deep
-            for has_members, marks in ((True, system.marks.split()), (False, system.counts))
-            for prefix in _list_prefixes(marks)
+    def __init__(self, declarations: Sequence[Declaration]) -> None:
+        self.precedence = {declaration: position for position, declaration in enumerate(declarations)}
+        self.root_children = ["/" + declaration.root_child for declaration in declarations if declaration.root_child]
+        self._member_patterns = PatternIndex(
+            (pattern, declaration) for declaration in declarations for pattern in declaration.patterns.split()
         )
-        self._saying = [system for system in systems if system.data_contains]
-        self.staying = self._stays.names
-        """Names of the znodes that stay."""
+        self._anchor_patterns = PatternIndex(
+            (pattern, declaration) for declaration in declarations for pattern in declaration.anchors.split()
+        )
+        self._counter_patterns = PatternIndex(
+            (pattern, (declaration, pattern)) for declaration in declarations for pattern in declaration.counters
+        )
+        self._ancestor_patterns = PatternIndex(
+            (prefix, (declaration, has_members))
+            for declaration in declarations
+            if declaration.is_nested
+            for has_members, patterns in ((True, declaration.patterns.split()), (False, declaration.counters))
+            for prefix in _list_prefixes(patterns)
+        )
+        self._recognized_by_data = [declaration for declaration in declarations if declaration.data_contains]
+        self.anchor_names = self._anchor_patterns.last_names
 
-    def held(self, path: str, data: bytes) -> list[tuple[str, System]]:
-        """Where a znode that a session holds may belong."""
-        found = self._marks.of(path)
+    def match_member(self, path: str, data: bytes) -> list[tuple[str, Declaration]]:
+        """Return the applications of which an ephemeral or a service znode may be a member."""
+        matches = self._member_patterns.match(path)
         if data[:1] == b"{":
-            found += [(parent_of(path), one) for one in self._saying if all(word in data for word in one.data_contains)]
-        return [(system.group(place), system) for place, system in found]
+            matches += [
+                (parent_of(path), declaration)
+                for declaration in self._recognized_by_data
+                if all(token in data for token in declaration.data_contains)
+            ]
+        return [(declaration.group_path(root), declaration) for root, declaration in matches]
 
-    def stays(self, path: str) -> list[tuple[str, System]]:
-        """Which systems a znode tells even while nobody takes part."""
-        return [(system.group(place), system) for place, system in self._stays.of(path)]
+    def match_anchor(self, path: str) -> list[tuple[str, Declaration]]:
+        """Return the applications that a persistent znode identifies."""
+        return [(declaration.group_path(root), declaration) for root, declaration in self._anchor_patterns.match(path)]
 
-    def counts(self, path: str) -> list[tuple[str, System, str]]:
-        """Which systems count it, and by which mark."""
-        return [(system.group(place), system, mark) for place, (system, mark) in self._counts.of(path)]
+    def match_counter(self, path: str) -> list[tuple[str, Declaration, str]]:
+        """Return the applications that count a znode, each with the matching pattern."""
+        return [
+            (declaration.group_path(root), declaration, pattern)
+            for root, (declaration, pattern) in self._counter_patterns.match(path)
+        ]
 
-    def conceals(self, path: str) -> list[tuple[str, System, bool]]:
+    def match_ancestor(self, path: str) -> list[tuple[str, Declaration, bool]]:
         """Return the applications that may depend on the subtree at ``path``, and whether it may hold members."""
-        return [(system.group(place), system, has_members) for place, (system, has_members) in self._lineage.of(path)]
+        return [
+            (declaration.group_path(root), declaration, has_members)
+            for root, (declaration, has_members) in self._ancestor_patterns.match(path)
+        ]
 
 
-def _list_prefixes(marks: Iterable[str]) -> set[str]:
-    """Return ``marks`` and their ancestors, as far as `Marks` can index them."""
-    prefixes = (names[:end] for names in (mark.split("/") for mark in marks) for end in range(1, len(names) + 1))
-    return {"/".join(names) for names in prefixes if len(names) == 1 or any(map(_PLAIN.fullmatch, names))}
+def _list_prefixes(patterns: Iterable[str]) -> set[str]:
+    """Return the patterns and their ancestors, as far as `PatternIndex` can index them."""
+    prefixes = (
+        names[:end] for names in (pattern.split("/") for pattern in patterns) for end in range(1, len(names) + 1)
+    )
+    return {"/".join(names) for names in prefixes if len(names) == 1 or any(map(_LITERAL.fullmatch, names))}
 
 
-def expand(tree: TreeReader, path: str, mark: str) -> list[str]:
-    """Paths of all znodes below ``path`` that fit a mark."""
-    found = [path]
-    for name in mark.split("/"):
-        if _PLAIN.fullmatch(name):
-            found = [join(above, name) for above in found if name in tree.names(above)]
+def expand_pattern(tree: TreeReader, path: str, pattern: str) -> list[str]:
+    """Return the paths of all znodes under ``path`` that match a pattern."""
+    matches = [path]
+    for name in pattern.split("/"):
+        if _LITERAL.fullmatch(name):
+            matches = [join(parent, name) for parent in matches if name in tree.names(parent)]
         else:
-            fits = re.compile(name, re.DOTALL).fullmatch
-            found = [join(above, child) for above in found for child in tree.names(above) if fits(child)]
-    return found
+            is_match = re.compile(name, re.DOTALL).fullmatch
+            matches = [join(parent, child) for parent in matches for child in tree.names(parent) if is_match(child)]
+    return matches

@@ -24,8 +24,8 @@ _DETECT_HEADER_WBITS = 32 + zlib.MAX_WBITS
 
 
 class Decoded(NamedTuple):
+    # None if the data is not a JSON object or exceeds the budget.
     document: Mapping[str, Any] | None
-    """None if the data is not a JSON object or exceeds the budget."""
     cost_bytes: int
 
 

@@ -1,7 +1,7 @@
-"""Finds the systems that are declared, wherever they are in the tree, and follows them. Pure.
+"""Detects declared applications anywhere in the tree, and keeps their status up to date.
 
-Each znode that a session holds is looked up in an index of marks, so the cost is bounded by their number and not by the
-tree's. A system is read again only when something changed that its declaration had looked at.
+Each ephemeral is looked up in an index of patterns, so the cost depends on the number of ephemerals and not on the size
+of the tree. An application is evaluated again only when a znode that its declaration accessed has changed.
 """
 
 from __future__ import annotations
@@ -16,10 +16,25 @@ from typing import Any
 import msgspec
 
 from zkbridge.applications.budget import CpuBudget
-from zkbridge.applications.declarations import HEX, UUID, Index, Look, Place, State, System, expand
+from zkbridge.applications.declarations import (
+    HEX,
+    UUID,
+    ApplicationStatus,
+    Declaration,
+    DeclarationIndex,
+    ReadContext,
+    ZnodeView,
+    expand_pattern,
+)
 from zkbridge.applications.decoding import MAX_DECODED_BYTES
-from zkbridge.applications.reading import MAX_TALLY_KEYS, MAX_TOTAL_TALLY_BYTES, Reading, Tally, estimate_charge_bytes
-from zkbridge.applications.registry import KNOWN
+from zkbridge.applications.reading import (
+    MAX_TALLY_KEYS,
+    MAX_TOTAL_TALLY_BYTES,
+    DependencyTracker,
+    Tally,
+    estimate_charge_bytes,
+)
+from zkbridge.applications.registry import DECLARATIONS
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.text import capitalize_name, format_count, format_list, sanitize_name
@@ -28,14 +43,13 @@ from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.groups import Group, GroupHealth, Groups, Member, MissingMember
 from zkbridge.protocol.znodes import Change, get_sequence_number
 
-MOST_MEMBERS = 1_000
-"""Members of one group that are listed."""
+MAX_MEMBERS = 1_000
 
-_LARGE = 200
-"""Znodes to look at, from which on a group is not read again at each change."""
+# A group with at least this many znodes is not evaluated on every change.
+_THROTTLE_THRESHOLD_ZNODES = 200
 
-MOST_COUNTED = 2_000
-"""Znodes that are counted in one `refresh`: about a fifth of a second. The others are counted in the next ones."""
+# Counting this many znodes takes about 200 ms.
+MAX_COUNTED_PER_REFRESH = 2_000
 
 # How long an application may wait for CPU time before its status is marked as incomplete.
 MAX_DEFERRAL_MS = 1_000
@@ -44,37 +58,38 @@ MAX_DEFERRAL_MS = 1_000
 # without a limit a chain of nested locks would take quadratic time.
 MAX_DEPTH_LEVELS = 64
 
-_SENTENCE, _WRONG = 400, 20
-"""Letters of a sentence, and how many sentences tell what is wrong: names in them are from outside."""
+# Status messages contain untrusted names, so their size is limited.
+_MAX_SENTENCE_CHARS = 400
+_MAX_PROBLEMS = 20
 
-_SEARCHED = 200
-"""Letters of a znode's name in which an id is looked for: it can have a million."""
+# A znode name can be a megabyte long.
+_MAX_SEARCHED_NAME_CHARS = 200
 
-FORGET = 60_000
-"""ms without a member after which a group is forgotten that no declaration knows."""
+# How long an unrecognized group is retained once it has fewer than two sessions.
+UNRECOGNIZED_RETENTION_MS = 60_000
 
-REMEMBER = 24 * 3_600_000
-"""The same of a system of which nothing else is in the tree."""
+# How long an application is retained once none of its znodes match its patterns.
+EMPTY_RETENTION_MS = 24 * 3_600_000
 
-_COMMON = frozenset({"election", "latch", "leader", "leaders", "leadership", "lock", "locks", "master", "mutex"})
-"""Names that tell nothing without the one above them."""
+# These names are shown together with their parent's, because they do not identify an application.
+_GENERIC_NAMES = frozenset({"election", "latch", "leader", "leaders", "leadership", "lock", "locks", "master", "mutex"})
 
-_SYSTEM = "/zookeeper/"
-_NAMELESS = System("", "", "")
-_NOTHING = Tally()
+_RESERVED_PREFIX = "/zookeeper/"
+_UNRECOGNIZED = Declaration("", "", "")
+_EMPTY_TALLY = Tally()
 
-_UNREAD = "Some of its data has not been read yet."
-_REJECTED = "The status is incomplete: some znode data is malformed or too large to analyze."
-_DENIED = "The status is incomplete: an ACL keeps Zooscope from reading some of its znodes."
-_DEFERRED = "The status may be out of date: Zooscope is still analyzing recent changes."
-_BROKE = "Analyzing this application failed. See the bridge's log."
+_PENDING_MESSAGE = "Some of its data has not been read yet."
+_REJECTED_MESSAGE = "The status is incomplete: some znode data is malformed or too large to analyze."
+_DENIED_MESSAGE = "The status is incomplete: an ACL keeps Zooscope from reading some of its znodes."
+_DEFERRED_MESSAGE = "The status may be out of date: Zooscope is still analyzing recent changes."
+_FAILED_MESSAGE = "Analyzing this application failed. See the bridge's log."
 
-_index = lru_cache(4)(Index)
+_build_index = lru_cache(4)(DeclarationIndex)
 
 logger = logging.getLogger(__name__)
 
 
-class Finder:
+class ApplicationDetector:
     """Track the applications in ``tree``.
 
     Args:
@@ -87,118 +102,130 @@ class Finder:
     def __init__(
         self,
         tree: TreeReader,
-        pinned: Mapping[str, System] | None = None,
-        systems: tuple[System, ...] = KNOWN,
+        pinned: Mapping[str, Declaration] | None = None,
+        declarations: tuple[Declaration, ...] = DECLARATIONS,
         cpu_clock: Callable[[], float] | None = None,
     ) -> None:
         self._budget = CpuBudget(cpu_clock or (lambda: 0.0))
         self._deferred_since: dict[str, Ms] = {}
         self._tree = tree
-        self._index = _index(systems)
+        self._index = _build_index(declarations)
         self._pinned = dict(pinned or {})
-        self._systems = dict(self._pinned)
-        """What was found at each path, which it stays while that exists."""
+        # The declaration that matched at each path. It remains a candidate while the znode exists.
+        self._declarations = dict(self._pinned)
         self._groups: dict[str, Group] = {}
-        self._held: dict[str, dict[str, int]] = {}
-        """Paths of znodes that sessions hold, and of services, with their owners, by their parent."""
-        self._marks: dict[str, list[tuple[str, System]]] = {}
-        """Where each of them may belong, and znodes that stay."""
-        self._marked: dict[str, dict[System, set[str]]] = {}
-        """The same, by the path of the system."""
-        self._denied: dict[tuple[str, System, bool], set[str]] = {}
-        """Unreadable znodes, by the results of `Index.conceals`."""
-        self._reading = Reading(tree, self._held)
-        self._tallies: dict[str, tuple[System, Tally]] = {}
+        # By parent: the paths of ephemerals and services, with their owners.
+        self._ephemerals: dict[str, dict[str, int]] = {}
+        # The groups that each ephemeral, service or anchor znode may belong to.
+        self._matches_by_znode: dict[str, list[tuple[str, Declaration]]] = {}
+        # The inverse of `_matches_by_znode`.
+        self._matches_by_group: dict[str, dict[Declaration, set[str]]] = {}
+        # Unreadable znodes, by the results of `DeclarationIndex.match_ancestor`.
+        self._denied: dict[tuple[str, Declaration, bool], set[str]] = {}
+        self._dependencies = DependencyTracker(tree, self._ephemerals)
+        self._tallies: dict[str, tuple[Declaration, Tally]] = {}
+        # By application: the znodes that have to be counted. The order keeps siblings together, because they share
+        # cached documents.
         self._uncounted: dict[str, dict[str, None]] = {}
-        """By path of a system: znodes that it counts, and that changed or were not counted yet. The order keeps
-        siblings together, because they share cached documents."""
-        self._left = 0
-        """How many of them may still be counted in this `refresh`."""
+        # How many more znodes the current `refresh` may count.
+        self._remaining_counts = 0
         self._dirty: set[str] = set()
-        self._read_at: dict[str, Ms] = {}
-        self._empty: dict[str, Ms] = {}
-        """Groups that have no member, nor anything else to know them by, and since when."""
-        self._failed: set[System] = set()
-        self._nameless: dict[str, set[int]] = {}
-        """Sessions by path of their group, where nothing in the tree names them."""
-        self._hosts: dict[int, str] = {}
-        """What these are called instead, once that is known; '' where another member is on the same host."""
-        self._used: dict[str, set[str]] = {}
-        """Znodes whose data each group is told from."""
+        self._evaluated_at: dict[str, Ms] = {}
+        # Groups that no znode identifies any longer.
+        self._empty_since: dict[str, Ms] = {}
+        self._failed_declarations: set[Declaration] = set()
+        # By group: the members' sessions for which the tree provides no name.
+        self._unnamed_sessions: dict[str, set[int]] = {}
+        # Fallback names for those sessions, or '' if another member is on the same host.
+        self._host_names: dict[int, str] = {}
+        # By group: the znodes whose data its status is derived from.
+        self._data_sources: dict[str, set[str]] = {}
 
-    # ---- changes in ----
+    # Tree changes
 
     def rescan(self) -> None:
-        """Forget what was read and look at every ephemeral and service: after a new reading of the whole tree."""
+        """Rebuild all indexes after the whole tree was reread."""
         self._dirty = set(self._groups) | set(self._pinned)
-        for one in (self._held, self._marks, self._marked, self._read_at, self._tallies, self._uncounted):
-            one.clear()
+        for table in (
+            self._ephemerals,
+            self._matches_by_znode,
+            self._matches_by_group,
+            self._evaluated_at,
+            self._tallies,
+            self._uncounted,
+        ):
+            table.clear()
         self._denied.clear()
         for path in self._tree.unreadable:
             self._track_access(path)
-        self._reading.restart()
+        self._dependencies.reset()
         self._budget.extend_next_slice()
-        for paths in (*self._tree.owners.values(), self._tree.services, self._tree.named(self._index.staying)):
+        for paths in (*self._tree.owners.values(), self._tree.services, self._tree.named(self._index.anchor_names)):
             for path in paths:
-                self._place(path)
+                self._index_znode(path)
 
-    def note(self, changes: Iterable[Change]) -> None:
-        """Take in changes that the tree has already applied."""
+    def on_changes(self, changes: Iterable[Change]) -> None:
+        """Process changes that were already applied to the tree."""
         for change in changes:
             if change.kind not in ("gap", "children"):
-                self._note(change.path, written=change.kind == "data")
+                self._on_change(change.path, is_data_change=change.kind == "data")
 
-    def arrived(self, path: str, mzxid: int, data: bytes) -> None:
-        """The data of one of the znodes that are `wanted` were read, as the transaction ``mzxid`` left them."""
-        self._reading.arrived(path, mzxid, data)
-        self._changed(path)
+    def on_full_data(self, path: str, mzxid: int, data: bytes) -> None:
+        """Accept the data of a znode that `next_fetches` returned."""
+        self._dependencies.store_data(path, mzxid, data)
+        self._invalidate(path)
 
-    def locate(self, host: Callable[[int], str]) -> None:
-        """Call members that nothing in the tree names by the ``host`` that a session comes from, '' where that is not
-        known. Each keeps the name that it gets."""
-        there = self._tree.owners
-        self._hosts = {session: name for session, name in self._hosts.items() if session in there}
-        for path, sessions in self._nameless.items():
-            found = {session: host(session) for session in sessions - self._hosts.keys()}
-            others = Counter([*found.values(), *(self._hosts.get(session, "") for session in sessions)])
-            if fresh := {session: name if others[name] == 1 else "" for session, name in found.items() if name}:
-                self._hosts |= fresh
+    def name_members_by_host(self, get_host: Callable[[int], str]) -> None:
+        """Name otherwise unnamed members after their host. A name does not change once it is assigned.
+
+        Args:
+            get_host: Returns the host of a session, or '' if it is unknown.
+        """
+        live_sessions = self._tree.owners
+        self._host_names = {session: name for session, name in self._host_names.items() if session in live_sessions}
+        for path, sessions in self._unnamed_sessions.items():
+            hosts = {session: get_host(session) for session in sessions - self._host_names.keys()}
+            host_counts = Counter([*hosts.values(), *(self._host_names.get(session, "") for session in sessions)])
+            if new_names := {
+                session: name if host_counts[name] == 1 else "" for session, name in hosts.items() if name
+            }:
+                self._host_names |= new_names
                 self._dirty.add(path)
 
-    def wanted(self, now: Ms, most: int) -> list[str]:
-        """Znodes whose data a system needs whole: so many at the most. `arrived` must follow for each, or nothing."""
-        return self._reading.wanted(now, most)
+    def next_fetches(self, now: Ms, limit: int) -> list[str]:
+        """Return the znodes whose full data is needed. Pass each result to `on_full_data`."""
+        return self._dependencies.next_fetches(now, limit)
 
     def sources(self, group: Group) -> set[str]:
-        """Its members, and the znodes whose data it is told from."""
-        return {member.path for member in group.members} | self._used.get(group.path, set())
+        """Return the group's member znodes, and the znodes whose data its status is derived from."""
+        return {member.path for member in group.members} | self._data_sources.get(group.path, set())
 
     @property
-    def used(self) -> set[str]:
-        """Znodes whose data names and sentences are made of. Very many that are only counted are not among them."""
-        return set().union(*(used for path, used in self._used.items() if path in self._groups))
+    def data_sources(self) -> set[str]:
+        """The znodes whose data appears in names and messages. Znodes that are only counted are excluded."""
+        return set().union(*(sources for path, sources in self._data_sources.items() if path in self._groups))
 
     @property
     def member_parents(self) -> Collection[str]:
         """The parents of all ephemerals and services."""
-        return self._held.keys()
+        return self._ephemerals.keys()
 
-    def _note(self, path: str, *, written: bool) -> None:
-        """``written``: only its data differ. Many members write theirs every few seconds and nobody is told."""
-        self._reading.drop(path)
+    def _on_change(self, path: str, *, is_data_change: bool) -> None:
+        # Many members rewrite their data every few seconds, so a data change invalidates as little as possible.
+        self._dependencies.evict_data(path)
         self._track_access(path)
-        self._changed(path, written=written)
-        if not written:
-            self._changed(parent_of(path) + "/")
-            if path in self._systems or path in self._groups:
+        self._invalidate(path, is_data_change=is_data_change)
+        if not is_data_change:
+            self._invalidate(parent_of(path) + "/")
+            if path in self._declarations or path in self._groups:
                 self._dirty.add(path)
-        self._place(path, written=written)
+        self._index_znode(path, is_data_change=is_data_change)
 
     def _track_access(self, path: str) -> None:
         # An ephemeral has no children, and its owner is all that most declarations need.
         znode = self._tree.get(path)
         is_denied = znode is not None and znode.is_unreadable and znode.kind != "ephemeral"
-        for key in self._index.conceals(path) if is_denied or self._denied else ():
+        for key in self._index.match_ancestor(path) if is_denied or self._denied else ():
             paths = self._denied.setdefault(key, set())
             if is_denied != (path in paths):
                 paths ^= {path}
@@ -206,85 +233,90 @@ class Finder:
             if not paths:
                 del self._denied[key]
 
-    def _changed(self, path: str, *, written: bool = False) -> None:
-        """What had looked at ``path`` is to be read again; where it was only ``written``, what had read its data."""
-        for place, system, _ in self._index.counts(path):
-            if self._tallies.get(place, (None,))[0] is system:
-                self._uncounted.setdefault(place, {})[path] = None
-            elif place not in self._tallies and system in self._marked.get(place, ()):
-                self._dirty.add(place)  # it may have been none only because there was nothing to count
-        for place, part in self._reading.readers(path):
-            if part:
-                self._uncounted.setdefault(place, {})[part] = None
-            elif not written or path in self._used.get(place, ()):
-                self._dirty.add(place)
+    def _invalidate(self, path: str, *, is_data_change: bool = False) -> None:
+        """Schedule everything that depends on ``path``. A data change affects only what read the data."""
+        for group_path, declaration, _ in self._index.match_counter(path):
+            if self._tallies.get(group_path, (None,))[0] is declaration:
+                self._uncounted.setdefault(group_path, {})[path] = None
+            elif group_path not in self._tallies and declaration in self._matches_by_group.get(group_path, ()):
+                self._dirty.add(group_path)  # It may have been rejected only because there was nothing to count.
+        for group_path, counted_path in self._dependencies.dependents(path):
+            if counted_path:
+                self._uncounted.setdefault(group_path, {})[counted_path] = None
+            elif not is_data_change or path in self._data_sources.get(group_path, ()):
+                self._dirty.add(group_path)
 
-    def _place(self, path: str, *, written: bool = False) -> None:
-        """Remember whether a session holds a znode, and where it may belong: the same however we came to know of it."""
-        parent, znode = parent_of(path), self._tree.get(path)
+    def _index_znode(self, path: str, *, is_data_change: bool = False) -> None:
+        """Update the indexes from the znode's current state, regardless of the change that led to it."""
+        parent = parent_of(path)
+        znode = self._tree.get(path)
         if znode is not None and (znode.kind == "ephemeral" or path in self._tree.services):
-            marks = self._index.held(path, znode.data)
-            held = self._held.setdefault(parent, {})
-            same = written and held.get(path) == znode.owner
-            places = {parent, *(place for place, _ in marks)}
-            self._dirty.update(place for place in places if not same or path in self._used.get(place, ()))
-            held[path] = znode.owner
+            matches = self._index.match_member(path, znode.data)
+            siblings = self._ephemerals.setdefault(parent, {})
+            is_same_owner = is_data_change and siblings.get(path) == znode.owner
+            group_paths = {parent, *(group_path for group_path, _ in matches)}
+            self._dirty.update(
+                group_path
+                for group_path in group_paths
+                if not is_same_owner or path in self._data_sources.get(group_path, ())
+            )
+            siblings[path] = znode.owner
         else:
-            stays = znode is not None and name_of(path) in self._index.staying
-            marks = self._index.stays(path) if stays else []
-            if path in self._held.get(parent, ()):
+            is_anchor = znode is not None and name_of(path) in self._index.anchor_names
+            matches = self._index.match_anchor(path) if is_anchor else []
+            if path in self._ephemerals.get(parent, ()):
                 self._dirty.add(parent)
-                del self._held[parent][path]
-                if not self._held[parent]:
-                    del self._held[parent]
-        self._mark(path, marks)
+                del self._ephemerals[parent][path]
+                if not self._ephemerals[parent]:
+                    del self._ephemerals[parent]
+        self._set_matches(path, matches)
 
-    def _mark(self, path: str, marks: list[tuple[str, System]]) -> None:
-        """Remember where a znode may belong, instead of where it did."""
-        if marks == self._marks.get(path, []):
+    def _set_matches(self, path: str, matches: list[tuple[str, Declaration]]) -> None:
+        """Replace the groups that a znode may belong to."""
+        if matches == self._matches_by_znode.get(path, []):
             return
-        for place, system in self._marks.pop(path, ()):
-            self._dirty.add(place)
-            marked = self._marked[place]
-            marked[system].discard(path)
-            if not marked[system]:
-                del marked[system]
-            if not marked:
-                del self._marked[place]
-        for place, system in marks:
-            self._marks[path] = marks
-            self._dirty.add(place)
-            self._marked.setdefault(place, {}).setdefault(system, set()).add(path)
+        for group_path, declaration in self._matches_by_znode.pop(path, ()):
+            self._dirty.add(group_path)
+            matched = self._matches_by_group[group_path]
+            matched[declaration].discard(path)
+            if not matched[declaration]:
+                del matched[declaration]
+            if not matched:
+                del self._matches_by_group[group_path]
+        for group_path, declaration in matches:
+            self._matches_by_znode[path] = matches
+            self._dirty.add(group_path)
+            self._matches_by_group.setdefault(group_path, {}).setdefault(declaration, set()).add(path)
 
-    # ---- groups out ----
+    # Results
 
     def refresh(self, now: Ms) -> dict[str, tuple[Group | None, Group | None]]:
-        """Evaluate the applications that changed, and return the groups that differ as (before, after).
+        """Evaluate the applications that changed, and return the groups that differ as (old, new).
 
-        Work that exceeds the CPU budget is left for later calls. An application with very many znodes is also
-        evaluated less often. In both cases `waits` is true in the meantime.
+        Work that exceeds the CPU budget is left for later calls. An application with very many znodes is also evaluated
+        less often. In both cases `is_pending` is true in the meantime.
         """
         previous: dict[str, Group | None] = {}
         expired = {
             path
-            for path, since in self._empty.items()
-            if now - since >= (REMEMBER if self._groups[path].kind else FORGET)
+            for path, since in self._empty_since.items()
+            if now - since >= (EMPTY_RETENTION_MS if self._groups[path].kind else UNRECOGNIZED_RETENTION_MS)
         }
-        self._left = MOST_COUNTED
+        self._remaining_counts = MAX_COUNTED_PER_REFRESH
         self._dirty |= expired
         due = self._dirty | self._uncounted.keys()
         with self._budget.run_slice(now):
             while due:
                 changed_roots = self._evaluate(due, expired, previous, now)
                 # An application that appears claims the znodes under it, and one that disappears releases them.
-                candidates = {*self._held, *self._groups} if changed_roots else set()
-                due = {path for path in candidates if not _is_too_deep(path) and _below(path, changed_roots)}
+                candidates = {*self._ephemerals, *self._groups} if changed_roots else set()
+                due = {path for path in candidates if not _is_too_deep(path) and _has_ancestor_in(path, changed_roots)}
                 self._dirty |= due
                 for path in due:
-                    self._read_at.pop(path, None)
+                    self._evaluated_at.pop(path, None)
         if not self._uncounted:
-            self._reading.decoder.clear()
-        return {path: (before, after) for path, before in previous.items() if before != (after := self.get(path))}
+            self._dependencies.decoder.clear()
+        return {path: (old, new) for path, old in previous.items() if old != (new := self.get(path))}
 
     def _evaluate(self, paths: set[str], expired: set[str], previous: dict[str, Group | None], now: Ms) -> set[str]:
         """Evaluate as many of ``paths`` as the budget admits, saving their groups in ``previous`` first.
@@ -306,35 +338,39 @@ class Finder:
                     continue
                 self._deferred_since.pop(path, None)
                 previous.setdefault(path, self._groups.get(path))
-                old_system = self._spans(path)
+                old_declaration = self._nested_declaration(path)
                 with self._budget.measure(path):
                     self._update(path, now, has_expired=path in expired)
                 expired.discard(path)
                 if path not in self._groups:
                     self._budget.forget(path)
-                if old_system != (new_system := self._spans(path)):
-                    changed_roots.add((new_system or old_system or _NAMELESS).place(path))
+                if old_declaration != (new_declaration := self._nested_declaration(path)):
+                    changed_roots.add((new_declaration or old_declaration or _UNRECOGNIZED).root_path(path))
         return changed_roots
 
     def _update(self, path: str, now: Ms, *, has_expired: bool) -> None:
-        if path in self._uncounted and self._catch_up(path):
+        if path in self._uncounted and self._count_pending(path):
             self._dirty.add(path)
         if has_expired:
-            del self._empty[path]
+            del self._empty_since[path]
             if path not in self._pinned:
-                self._systems.pop(path, None)
-        elif path not in self._dirty or self._rests(path, now):
+                self._declarations.pop(path, None)
+        elif path not in self._dirty or self._is_throttled(path, now):
             return
         self._dirty.discard(path)
-        group = self._read(path, None if has_expired else self._groups.get(path))
+        group = self._read_group(path, None if has_expired else self._groups.get(path))
         if group is not None:
             self._groups[path] = group
         else:
             self._groups.pop(path, None)
-        if group is None or path in self._pinned or (path in self._marked if group.kind else _several(group)):
-            self._empty.pop(path, None)
+        if (
+            group is None
+            or path in self._pinned
+            or (path in self._matches_by_group if group.kind else _has_several_sessions(group))
+        ):
+            self._empty_since.pop(path, None)
         else:
-            self._empty.setdefault(path, now)
+            self._empty_since.setdefault(path, now)
 
     def _defer(self, path: str, previous: dict[str, Group | None], now: Ms) -> None:
         group = self._groups.get(path)
@@ -343,42 +379,38 @@ class Finder:
         previous.setdefault(path, group)
         self._dirty.add(path)
         state = "unknown" if group.state == "ok" else group.state
-        says = sanitize_name(" ".join([_DEFERRED, *group.problems]), _SENTENCE * 2)
-        self._groups[path] = msgspec.structs.replace(group, state=state, message=says, incomplete=True)
+        message = sanitize_name(" ".join([_DEFERRED_MESSAGE, *group.problems]), _MAX_SENTENCE_CHARS * 2)
+        self._groups[path] = msgspec.structs.replace(group, state=state, message=message, incomplete=True)
 
-    def waits(self, path: str) -> bool:
-        """Whether a znode may belong to a group that is not read again yet."""
+    def is_pending(self, path: str) -> bool:
+        """Return whether a znode may belong to a group that is waiting to be evaluated."""
         if not self._dirty:
             return False
-        places = {parent_of(path), *(place for place, _ in self._index.held(path, b""))}
-        return not places.isdisjoint(self._dirty)
+        group_paths = {parent_of(path), *(group_path for group_path, _ in self._index.match_member(path, b""))}
+        return not group_paths.isdisjoint(self._dirty)
 
     def get(self, path: str) -> Group | None:
         return self._groups.get(path)
 
-    def of(self, parent: str) -> Group | None:
-        """The group that children of ``parent`` may take part in: there, or of a system around it."""
-        return self._groups.get(parent) or self._groups.get(self._around(parent))
+    def group_for_children(self, parent: str) -> Group | None:
+        """Return the group of which the children of ``parent`` may be members: its own, or the enclosing one."""
+        return self._groups.get(parent) or self._groups.get(self.enclosing_application(parent))
 
-    def around(self, path: str) -> str:
-        """Path of the system that has ``path`` further down; '' for none."""
-        return self._around(path)
-
-    def all(self) -> Iterable[Group]:
+    def groups(self) -> Iterable[Group]:
         return self._groups.values()
 
     def value(self) -> Groups:
         return Groups(dict(sorted(self._groups.items())))
 
-    def count(self, path: str) -> int:
-        """Members of the group at ``path``; where none is known, its ephemerals and services."""
+    def count_members(self, path: str) -> int:
+        """Return the group's number of members, or the number of ephemerals and services if there is no group."""
         group = self._groups.get(path)
-        if group is None or len(group.members) >= MOST_MEMBERS:
-            return len(self._held.get(path, ()))
+        if group is None or len(group.members) >= MAX_MEMBERS:
+            return len(self._ephemerals.get(path, ()))
         return sum(bool(member.session) for member in group.members) if group.line else len(group.members)
 
-    def main(self) -> str:
-        """The group for the stage when nobody chose one: the best election, '' for none."""
+    def main_group(self) -> str:
+        """Return the path of the group that the diagram shows by default, or ''. Elections take precedence."""
         order = {"election": 0, "lock": 1, "membership": 2, "registry": 3, "": 4}
         ranked = sorted(
             self._groups.values(),
@@ -392,215 +424,249 @@ class Finder:
         )
         return ranked[0].path if ranked else ""
 
-    # ---- inside ----
+    # Evaluation
 
-    def _rests(self, path: str, now: Ms) -> bool:
-        marked = sum(map(len, self._marked.get(path, {}).values()))
-        size = max(marked, len(self._held.get(path, ())), self._reading.listed(path))
-        if size < _LARGE:
+    def _is_throttled(self, path: str, now: Ms) -> bool:
+        matched = sum(map(len, self._matches_by_group.get(path, {}).values()))
+        size = max(matched, len(self._ephemerals.get(path, ())), self._dependencies.count_listed_children(path))
+        if size < _THROTTLE_THRESHOLD_ZNODES:
             return False
-        if path in self._read_at and now - self._read_at[path] < size / 4:
+        if path in self._evaluated_at and now - self._evaluated_at[path] < size / 4:
             return True
-        self._read_at[path] = now
+        self._evaluated_at[path] = now
         return False
 
-    def _spans(self, path: str) -> System | None:
-        """The system at ``path``, if it has znodes further down."""
-        system = self._systems.get(path)
-        return system if system is not None and path in self._groups and system.deep else None
+    def _nested_declaration(self, path: str) -> Declaration | None:
+        """Return the declaration of the application at ``path`` if it is nested."""
+        declaration = self._declarations.get(path)
+        return declaration if declaration is not None and path in self._groups and declaration.is_nested else None
 
-    def _around(self, path: str) -> str:
-        """Path of the system that has ``path`` below it; '' for none."""
-        above = "/"
+    def enclosing_application(self, path: str) -> str:
+        """Return the path of the application that owns ``path``, or '' if there is none."""
+        ancestor = "/"
         for name in path.split("/", MAX_DEPTH_LEVELS + 1)[1:]:
-            for group in (above, *self._index.root_children) if above == "/" else (above,):
-                system = self._spans(group)
-                if system is None or group == path or system.place(group) != above:
+            for group in (ancestor, *self._index.root_children) if ancestor == "/" else (ancestor,):
+                declaration = self._nested_declaration(group)
+                if declaration is None or group == path or declaration.root_path(group) != ancestor:
                     continue
-                if system.has(path[len(above.rstrip("/")) + 1 :]):
+                if declaration.owns_path(path[len(ancestor.rstrip("/")) + 1 :]):
                     return group
-            above = join(above, name)
+            ancestor = join(ancestor, name)
         return ""
 
-    def _read(self, path: str, before: Group | None) -> Group | None:
-        look, group, found = self._reading.look(self._decode_budget_bytes), None, None
-        is_excluded = f"{path}/".startswith(_SYSTEM) or _is_too_deep(path)
-        if not (is_excluded or self._tree.get(path) is None or self._around(path)):
-            systems = self._candidates(path)
-            for found in systems:
-                group = self._group(path, found, look)
+    def _read_group(self, path: str, previous_group: Group | None) -> Group | None:
+        context = self._dependencies.create_context(self._decode_budget_bytes)
+        group = None
+        declaration = None
+        is_excluded = f"{path}/".startswith(_RESERVED_PREFIX) or _is_too_deep(path)
+        if not (is_excluded or self._tree.get(path) is None or self.enclosing_application(path)):
+            declarations = self._candidate_declarations(path)
+            for declaration in declarations:
+                group = self._apply_declaration(path, declaration, context)
                 if group is not None:
                     break
             else:
-                found, group = None, self._unknown(path, before, look.used)
-        self._reading.took(path, "", look)
-        self._used.pop(path, None)
-        self._nameless.pop(path, None)
-        sessions = {parse_hex(one.session): one.label for one in group.members} if group is not None else {}
-        if nameless := {one for one, label in sessions.items() if one and (not label or one in self._hosts)}:
-            self._nameless[path] = nameless
-        if look.used:
-            self._used[path] = look.used
-        if found is not None:
-            self._systems[path] = found
+                declaration = None
+                group = self._read_unrecognized(path, previous_group, context.data_sources)
+        self._dependencies.record(path, "", context)
+        self._data_sources.pop(path, None)
+        self._unnamed_sessions.pop(path, None)
+        sessions = {parse_hex(member.session): member.label for member in group.members} if group is not None else {}
+        if unnamed := {
+            session for session, label in sessions.items() if session and (not label or session in self._host_names)
+        }:
+            self._unnamed_sessions[path] = unnamed
+        if context.data_sources:
+            self._data_sources[path] = context.data_sources
+        if declaration is not None:
+            self._declarations[path] = declaration
         elif path not in self._pinned:
-            self._systems.pop(path, None)
-        if path in self._tallies and self._tallies[path][0] is not found:
+            self._declarations.pop(path, None)
+        if path in self._tallies and self._tallies[path][0] is not declaration:
             del self._tallies[path]
             self._uncounted.pop(path, None)
-            self._reading.forget_parts(path)
+            self._dependencies.forget_counted_znodes(path)
         # A declaration also reads optional znodes. One that does not exist has no ACL that could allow an export.
-        sources = Sources.of(data=(source for source in look.used if self._tree.get(source) is not None))
+        sources = Sources.of(data=(source for source in context.data_sources if self._tree.get(source) is not None))
         return msgspec.structs.replace(group, sources=sources) if group is not None else None
 
-    def _candidates(self, path: str) -> list[System]:
-        """Systems that may be at ``path``, the best first. Anybody may put a znode beside those of a system: one that
-        fits a recipe, or that no session holds, does not take its place."""
+    def _candidate_declarations(self, path: str) -> list[Declaration]:
+        """Return the declarations that may apply at ``path``, best first.
 
-        def rank(system: System) -> tuple[bool, bool, int]:
-            held = any(one in self._held.get(parent_of(one), ()) for one in marked[system])
-            return not system.deep, not held, self._index.order[system]
+        Any client can create a znode next to an application's. Recipes and declarations without live members therefore
+        rank last, so that such a znode does not displace the application.
+        """
 
-        marked = self._marked.get(path, {})
-        found = sorted(marked, key=rank)
-        known = self._systems.get(path)
-        # What stays tells whether such a system is still there; of others nothing is left while nobody takes part.
-        if known is not None and path != "/" and (path in self._pinned or not known.stays):
-            found.append(known)
-        return found
+        def rank(declaration: Declaration) -> tuple[bool, bool, int]:
+            has_members = any(match in self._ephemerals.get(parent_of(match), ()) for match in matched[declaration])
+            return not declaration.is_nested, not has_members, self._index.precedence[declaration]
 
-    def _unknown(self, path: str, before: Group | None, used: set[str]) -> Group | None:
-        """Who holds ephemerals there, where no declaration knows more."""
-        held = self._held.get(path, ())
-        look = self._reading.look(self._decode_budget_bytes)
-        places = [Place(look, one) for one in sorted(held)]
-        sessions = len({place.owner for place in places} - {0})
-        # Anybody may put an ephemeral anywhere: by itself it makes no group.
-        if sessions < 2 and (before is None or before.kind or path == "/"):
+        matched = self._matches_by_group.get(path, {})
+        candidates = sorted(matched, key=rank)
+        current = self._declarations.get(path)
+        # Without anchors, nothing identifies an application while it has no members, so the last match still applies.
+        if current is not None and path != "/" and (path in self._pinned or not current.anchors):
+            candidates.append(current)
+        return candidates
+
+    def _read_unrecognized(self, path: str, previous_group: Group | None, data_sources: set[str]) -> Group | None:
+        """Build a group from the ephemerals under a path that no declaration recognizes."""
+        paths = self._ephemerals.get(path, ())
+        context = self._dependencies.create_context(self._decode_budget_bytes)
+        views = [ZnodeView(context, member_path) for member_path in sorted(paths)]
+        sessions = len({view.owner for view in views} - {0})
+        # The ephemerals of a single session do not form a group.
+        if sessions < 2 and (previous_group is None or previous_group.kind or path == "/"):
             return None
-        members = [_member(place, _said(place), _NAMELESS) for place in places[:MOST_MEMBERS]]
-        used |= look.used
-        holds = "1 session owns" if sessions == 1 else f"{sessions:,} sessions own"
-        why = f"{holds} ephemeral znodes here. No known application uses this layout."
-        return Group(path, "", "", members, reason=why, name=name_of(path), message=f"{holds} ephemeral znodes here.")
+        members = [_make_member(view, _name_from_data(view), _UNRECOGNIZED) for view in views[:MAX_MEMBERS]]
+        data_sources |= context.data_sources
+        owners = "1 session owns" if sessions == 1 else f"{sessions:,} sessions own"
+        reason = f"{owners} ephemeral znodes here. No known application uses this layout."
+        return Group(
+            path, "", "", members, reason=reason, name=name_of(path), message=f"{owners} ephemeral znodes here."
+        )
 
-    def _group(self, path: str, system: System, look: Look) -> Group | None:
-        marked = self._marked.get(path, {}).get(system, ())
-        found = [one for one in marked if one in self._held.get(parent_of(one), ())]
-        if system.line and not system.deep:
-            # A persistent znode has its place in line too, though no session holds it.
-            mark = re.compile(system.marks)
-            found = [join(path, name) for name in self._tree.names(path) if mark.fullmatch(name)]
-            look.seen.add(path + "/")
-        found.sort(key=_place if system.numbered else None)
-        # Each child that fits is a member, and needs no look beyond those that are listed.
-        places = [Place(look, one) for one in (look.truncate(found) if system.deep else found[:MOST_MEMBERS])]
-        look.counted = lambda: self._tally(path, system)
+    def _apply_declaration(self, path: str, declaration: Declaration, context: ReadContext) -> Group | None:
+        matched = self._matches_by_group.get(path, {}).get(declaration, ())
+        matches = [match for match in matched if match in self._ephemerals.get(parent_of(match), ())]
+        if declaration.is_ordered and not declaration.is_nested:
+            # A persistent znode also occupies a position in the queue.
+            pattern = re.compile(declaration.patterns)
+            matches = [join(path, name) for name in self._tree.names(path) if pattern.fullmatch(name)]
+            context.accessed_paths.add(path + "/")
+        matches.sort(key=_sequence_key if declaration.is_sequential else None)
+        # In a flat layout every match is a member, so only those that can be listed are needed.
+        views = [
+            ZnodeView(context, match)
+            for match in (context.truncate(matches) if declaration.is_nested else matches[:MAX_MEMBERS])
+        ]
+        context.totals = lambda: self._tally(path, declaration)
         try:
-            state = system.read(Place(look, system.place(path)), places)
-            if state is None:
+            status = declaration.read(ZnodeView(context, declaration.root_path(path)), views)
+            if status is None:
                 return None
-            if isinstance(state.problems, str) or isinstance(state.critical, str):
+            if isinstance(status.problems, str) or isinstance(status.critical, str):
                 raise TypeError("'problems' and 'critical' must be lists of sentences")
-            return self._told(path, system, state, len(found), look)
-        except Exception:  # also where it gave something of a wrong type
-            self._fails(system)
+            return self._build_group(path, declaration, status, len(matches), context)
+        except Exception:  # This includes a result of the wrong type.
+            self._log_failure(declaration)
             members = [
-                _member(place, "", system) for place in places[:MOST_MEMBERS] if not system.has_fixed_name(place)
+                _make_member(view, "", declaration)
+                for view in views[:MAX_MEMBERS]
+                if not declaration.has_fixed_name(view)
             ]
-            name = sanitize_name(_own_name(path) or system.title)
+            name = sanitize_name(_default_name(path) or declaration.title)
             return Group(
-                path, system.kind, system.title, members, name=name, message=_BROKE, failed=True, incomplete=True
+                path,
+                declaration.kind,
+                declaration.title,
+                members,
+                name=name,
+                message=_FAILED_MESSAGE,
+                failed=True,
+                incomplete=True,
             )
 
-    def _told(self, path: str, system: System, state: State, total: int, look: Look) -> Group:
-        """What a declaration read, as a group. ``total``: znodes that fit a mark, of which not all may be listed."""
+    def _build_group(
+        self, path: str, declaration: Declaration, status: ApplicationStatus, total: int, context: ReadContext
+    ) -> Group:
+        """Convert a declaration's result to a group. ``total`` counts all matching znodes, including unlisted ones."""
         members = [
-            _member(place, name or self._host_name(place, system), system, state.notes) for place, name in state.members
+            _make_member(view, name or self._host_name(view, declaration), declaration, status.notes)
+            for view, name in status.members
         ]
-        counting = path in self._uncounted
-        has_all_members = not look.is_truncated and (path, system, True) not in self._denied
-        if counting or not has_all_members:
-            state = state._replace(message="", problems=(), critical=(), expected_members=())
-        state = state._replace(problems=[*state.critical, *state.problems])
-        absent = {*state.expected_members} - {member.label for member in members}
-        if system.deep:  # a session may have several znodes in it
-            first: dict[str, Member] = {}
-            for one in members:
-                first.setdefault(one.session or one.path, one)
-            members = [*first.values()]
-        leader = _leader(system, state, members)
+        is_counting = path in self._uncounted
+        has_all_members = not context.is_truncated and (path, declaration, True) not in self._denied
+        if is_counting or not has_all_members:
+            status = status._replace(message="", problems=(), critical=(), expected_members=())
+        status = status._replace(problems=[*status.critical, *status.problems])
+        absent = {*status.expected_members} - {member.label for member in members}
+        if declaration.is_nested:  # A session can own several znodes in the application.
+            by_session: dict[str, Member] = {}
+            for member in members:
+                by_session.setdefault(member.session or member.path, member)
+            members = [*by_session.values()]
+        leader = _find_leader(declaration, status, members)
         if leader is not None and leader not in members:
             members.insert(0, leader)
             absent.discard(leader.label)
-        why = "Recognized by its znode names."
-        if system.line:
-            why += f" The lowest sequence number {'holds the lock' if system.kind == 'lock' else 'leads'}."
-        total = len(members) if system.deep else total
-        if total > MOST_MEMBERS:
-            why += f" The first {MOST_MEMBERS:,} of {total:,} members are listed."
-        waiting = _waiting(system, state, leader, members)
+        reason = "Recognized by its znode names."
+        if declaration.is_ordered:
+            reason += f" The lowest sequence number {'holds the lock' if declaration.kind == 'lock' else 'leads'}."
+        total = len(members) if declaration.is_nested else total
+        if total > MAX_MEMBERS:
+            reason += f" The first {MAX_MEMBERS:,} of {total:,} members are listed."
+        successors = _find_successors(declaration, status, leader, members)
         group = Group(
             path=path,
-            kind=system.kind,
-            layout=system.title,
-            members=members[:MOST_MEMBERS],
+            kind=declaration.kind,
+            layout=declaration.title,
+            members=members[:MAX_MEMBERS],
             leader=leader.path if leader is not None else "",
             leader_session=leader.session if leader is not None else "",
-            since=_since(state.leader),
-            certain=system.certain,
-            reason=why,
-            line=system.line,
-            role=system.role or ("holder" if system.kind == "lock" else ""),
-            name=sanitize_name(state.name or _own_name(path) or system.title),
-            problems=[sanitize_name(one, _SENTENCE) for one in state.problems[:_WRONG]],
-            next=waiting[0].path if len(waiting) == 1 else "",
-            no_failover=sanitize_name(state.no_failover, _SENTENCE),
-            stable_names=system.stable_names,
-            missing=[MissingMember(sanitize_name(name)) for name in sorted(absent)[:MOST_MEMBERS]],
-            critical=[sanitize_name(problem, _SENTENCE) for problem in state.critical[:_WRONG]],
+            since=_term_start(status.leader),
+            certain=declaration.is_unambiguous,
+            reason=reason,
+            line=declaration.is_ordered,
+            role=declaration.role or ("holder" if declaration.kind == "lock" else ""),
+            name=sanitize_name(status.name or _default_name(path) or declaration.title),
+            problems=[sanitize_name(problem, _MAX_SENTENCE_CHARS) for problem in status.problems[:_MAX_PROBLEMS]],
+            next=successors[0].path if len(successors) == 1 else "",
+            no_failover=sanitize_name(status.no_failover, _MAX_SENTENCE_CHARS),
+            stable_names=declaration.stable_names,
+            missing=[MissingMember(sanitize_name(name)) for name in sorted(absent)[:MAX_MEMBERS]],
+            critical=[sanitize_name(problem, _MAX_SENTENCE_CHARS) for problem in status.critical[:_MAX_PROBLEMS]],
         )
-        gap = self._explain_incomplete(path, system, look)
-        condition, says = describe(system, state, leader, members, waiting, gap, has_all_members=has_all_members)
+        incomplete_reason = self._explain_incomplete(path, declaration, context)
+        condition, message = assess_health(
+            declaration, status, leader, members, successors, incomplete_reason, has_all_members=has_all_members
+        )
         return msgspec.structs.replace(
-            group, state=condition, message=sanitize_name(says, _SENTENCE * 2), incomplete=bool(gap)
+            group,
+            state=condition,
+            message=sanitize_name(message, _MAX_SENTENCE_CHARS * 2),
+            incomplete=bool(incomplete_reason),
         )
 
-    def _host_name(self, znode: Place, system: System) -> str:
+    def _host_name(self, znode: ZnodeView, declaration: Declaration) -> str:
         # A leader that is briefly named after its host would later be reported as a missing member.
-        return "" if system.has_fixed_name(znode) else self._hosts.get(znode.owner, "")
+        return "" if declaration.has_fixed_name(znode) else self._host_names.get(znode.owner, "")
 
-    def _explain_incomplete(self, path: str, system: System, look: Look) -> str:
+    def _explain_incomplete(self, path: str, declaration: Declaration, context: ReadContext) -> str:
         """Return why the application's status is incomplete, or '' if it is complete."""
-        _, tally = self._tallies.get(path, (system, _NOTHING))
+        _, tally = self._tallies.get(path, (declaration, _EMPTY_TALLY))
         if tally.failed:
-            return _BROKE
-        if (path, system, True) in self._denied or (path, system, False) in self._denied:
-            return _DENIED
-        if tally.rejected or look.has_rejected_data:
-            return _REJECTED
-        if path in self._uncounted or look.lacks or self._reading.lacks(path):
-            return _UNREAD
+            return _FAILED_MESSAGE
+        if (path, declaration, True) in self._denied or (path, declaration, False) in self._denied:
+            return _DENIED_MESSAGE
+        if tally.rejected or context.has_rejected_data:
+            return _REJECTED_MESSAGE
+        if path in self._uncounted or context.incomplete_paths or self._dependencies.has_incomplete_counts(path):
+            return _PENDING_MESSAGE
         return ""
 
-    def _tally(self, path: str, system: System) -> Mapping[Any, int]:
-        """What the many znodes of a system come to. Each is counted once, and then as it changes."""
-        if path not in self._tallies or self._tallies[path][0] is not system:
-            self._reading.forget_parts(path)
-            self._tallies[path] = system, Tally()
-            at = system.place(path)
-            if parts := dict.fromkeys(part for mark in system.counts for part in expand(self._tree, at, mark)):
-                self._uncounted[path] = parts
-                self._left = max(self._left, 1)  # a declaration may ask whether there are any
-                self._catch_up(path)
+    def _tally(self, path: str, declaration: Declaration) -> Mapping[Any, int]:
+        """Return the sums of the application's counters. Znodes are counted once, and again when they change."""
+        if path not in self._tallies or self._tallies[path][0] is not declaration:
+            self._dependencies.forget_counted_znodes(path)
+            self._tallies[path] = declaration, Tally()
+            root_path = declaration.root_path(path)
+            if counted_paths := dict.fromkeys(
+                counted_path
+                for pattern in declaration.counters
+                for counted_path in expand_pattern(self._tree, root_path, pattern)
+            ):
+                self._uncounted[path] = counted_paths
+                self._remaining_counts = max(self._remaining_counts, 1)  # A declaration may test for an empty result.
+                self._count_pending(path)
         return self._tallies[path][1].sums
 
-    def _catch_up(self, path: str) -> bool:
+    def _count_pending(self, path: str) -> bool:
         """Count pending znodes until the budget runs out. Return whether the group has to be evaluated again."""
         pending = self._uncounted[path]
         has_changed = False
-        while pending and self._left:
-            self._left -= 1
+        while pending and self._remaining_counts:
+            self._remaining_counts -= 1
             has_changed |= self._count(path, pending.popitem()[0])
             if self._budget.is_exhausted:
                 break
@@ -609,30 +675,38 @@ class Finder:
         group = self._groups.get(path)
         return has_changed or not pending or group is None or not group.incomplete
 
-    def _count(self, path: str, part: str) -> bool:
-        """Count the znode ``part`` of the application at ``path``. Return whether that affects its status."""
-        system, tally = self._tallies[path]
-        look = self._reading.look(self._decode_budget_bytes)
-        znode = Place(look, part)
-        gaps_before = (part in tally.failed, part in tally.rejected, self._reading.lacks(path))
-        tally.failed.discard(part)
-        tally.rejected.discard(part)
+    def _count(self, path: str, counted_path: str) -> bool:
+        """Count one znode of the application at ``path``. Return whether that affects its status."""
+        declaration, tally = self._tallies[path]
+        context = self._dependencies.create_context(self._decode_budget_bytes)
+        znode = ZnodeView(context, counted_path)
+        gaps_before = (
+            counted_path in tally.failed,
+            counted_path in tally.rejected,
+            self._dependencies.has_incomplete_counts(path),
+        )
+        tally.failed.discard(counted_path)
+        tally.rejected.discard(counted_path)
         counts: dict[Any, int] = {}
-        for place, counting_system, mark in self._index.counts(part):
-            if place == path and counting_system is system and znode:
+        for group_path, counting_declaration, pattern in self._index.match_counter(counted_path):
+            if group_path == path and counting_declaration is declaration and znode:
                 try:
-                    result = dict(system.counts[mark](znode))
+                    result = dict(declaration.counters[pattern](znode))
                     sum(result.values())  # Raises unless all values are numbers.
                     counts = result
                 except Exception:
-                    self._fails(system)
-                    tally.failed.add(part)
-        if look.has_rejected_data or not self._can_retain(tally, counts):
-            tally.rejected.add(part)
+                    self._log_failure(declaration)
+                    tally.failed.add(counted_path)
+        if context.has_rejected_data or not self._can_retain(tally, counts):
+            tally.rejected.add(counted_path)
             counts = {}
-        self._reading.took(path, part, look)
-        gaps_after = (part in tally.failed, part in tally.rejected, self._reading.lacks(path))
-        return tally.put(part, counts) or gaps_before != gaps_after
+        self._dependencies.record(path, counted_path, context)
+        gaps_after = (
+            counted_path in tally.failed,
+            counted_path in tally.rejected,
+            self._dependencies.has_incomplete_counts(path),
+        )
+        return tally.put(counted_path, counts) or gaps_before != gaps_after
 
     def _can_retain(self, tally: Tally, counts: Mapping[Any, int]) -> bool:
         if len(counts) > MAX_TALLY_KEYS:
@@ -641,26 +715,28 @@ class Finder:
         total_bytes = sum(other.charged_bytes for _, other in self._tallies.values()) if size_bytes else 0
         return tally.has_capacity(counts, size_bytes) and total_bytes + size_bytes <= MAX_TOTAL_TALLY_BYTES
 
-    def _fails(self, system: System) -> None:
-        if system not in self._failed:
-            self._failed.add(system)
+    def _log_failure(self, declaration: Declaration) -> None:
+        if declaration not in self._failed_declarations:
+            self._failed_declarations.add(declaration)
             logger.exception(
-                "The declaration of %s raised an error. Its status is reported as 'unknown'.", system.title
+                "The declaration of %s raised an error. Its status is reported as 'unknown'.", declaration.title
             )
 
 
-class Lines(Finder):
-    """Tells only of groups whose members stand in line: for these, all children of one znode are enough to know. Other
-    systems have znodes elsewhere, which a small tree may lack."""
+class OrderedGroupDetector(ApplicationDetector):
+    """Report only ordered groups, which can be recognized from the children of a single znode.
+
+    Use this for a partial tree, which may lack the znodes that other applications keep elsewhere.
+    """
 
     # Callers need the result of a single `refresh`, which has no time limit, so only small documents are decoded.
     _decode_budget_bytes = 0
 
     def get(self, path: str) -> Group | None:
-        found = super().get(path)
-        return found if found is not None and found.line else None
+        group = super().get(path)
+        return group if group is not None and group.line else None
 
-    def of(self, parent: str) -> Group | None:
+    def group_for_children(self, parent: str) -> Group | None:
         return self.get(parent)
 
 
@@ -668,114 +744,132 @@ def _is_too_deep(path: str) -> bool:
     return path.count("/") > MAX_DEPTH_LEVELS
 
 
-def _below(path: str, places: set[str]) -> bool:
-    """Whether one of the places is above it."""
+def _has_ancestor_in(path: str, ancestors: set[str]) -> bool:
     end = path.rfind("/")
-    while end > 0 and path[:end] not in places:
+    while end > 0 and path[:end] not in ancestors:
         end = path.rfind("/", 0, end)
-    return end > 0 or (path != "/" and "/" in places)
+    return end > 0 or (path != "/" and "/" in ancestors)
 
 
-def _several(group: Group) -> bool:
-    """Whether several sessions take part."""
-    return len({one.session for one in group.members}) > 1
+def _has_several_sessions(group: Group) -> bool:
+    return len({member.session for member in group.members}) > 1
 
 
-def _leader(system: System, state: State, members: list[Member]) -> Member | None:
-    """The member whose session leads; it need not be among the members that the declaration gave."""
-    if state.leader is None:
-        first = members[0] if system.line and members else None
+def _find_leader(declaration: Declaration, status: ApplicationStatus, members: list[Member]) -> Member | None:
+    """Return the leader, which need not be among the members that the declaration returned."""
+    if status.leader is None:
+        first = members[0] if declaration.is_ordered and members else None
         return first if first is not None and first.session and not first.shares else None
-    if not state.leader.owner:
+    if not status.leader.owner:
         return None
-    session = format_hex(state.leader.owner)
+    session = format_hex(status.leader.owner)
     if member := next((member for member in members if member.session == session), None):
         return member
-    name = system.leader_name(state.leader)
-    return _member(state.leader, name, system, state.notes) if name else Member(state.leader.path, session)
+    name = declaration.leader_name(status.leader)
+    return _make_member(status.leader, name, declaration, status.notes) if name else Member(status.leader.path, session)
 
 
-def _since(leads: Place | None) -> Ms | None:
-    """When the leader's znode was made. One with a number was made when its owner got in line."""
-    return leads.znode.ctime if leads is not None and leads.owner and get_sequence_number(leads.name) is None else None
+def _term_start(leader_znode: ZnodeView | None) -> Ms | None:
+    """Return the leader znode's ctime. For a sequential znode, that is the time of joining, so return None."""
+    return (
+        leader_znode.znode.ctime
+        if leader_znode is not None and leader_znode.owner and get_sequence_number(leader_znode.name) is None
+        else None
+    )
 
 
-def _waiting(system: System, state: State, leader: Member | None, members: list[Member]) -> list[Member]:
-    """Who takes over from the leader: whoever stands next in line, or all that stand by."""
+def _find_successors(
+    declaration: Declaration, status: ApplicationStatus, leader: Member | None, members: list[Member]
+) -> list[Member]:
+    """Return the members that can take over: the next one in the queue, or all standbys."""
     if leader is None:
         return []
-    if system.line:
-        after = members[1:2] if members[0] is leader else []
-        return [one for one in after if one.session and not one.shares]
-    stand_by = {format_hex(place.owner) for place in state.waiting} - {leader.session}
-    return [one for one in members if one.session in stand_by]
+    if declaration.is_ordered:
+        next_members = members[1:2] if members[0] is leader else []
+        return [member for member in next_members if member.session and not member.shares]
+    standby_sessions = {format_hex(view.owner) for view in status.standby} - {leader.session}
+    return [member for member in members if member.session in standby_sessions]
 
 
-def describe(
-    system: System,
-    state: State,
+def assess_health(
+    declaration: Declaration,
+    status: ApplicationStatus,
     leader: Member | None,
     members: list[Member],
-    waiting: list[Member],
-    unread: str,
+    successors: list[Member],
+    incomplete_reason: str,
     *,
     has_all_members: bool,
 ) -> tuple[GroupHealth, str]:
-    """How a system is, and that in words. ``unread``: why not all is known of it."""
+    """Return an application's condition and status message. ``incomplete_reason`` is '' for a complete status."""
     if leader is None and not has_all_members:
-        return "unknown", unread
-    must = system.kind == "election" and bool(members or system.stays)
+        return "unknown", incomplete_reason
+    needs_leader = declaration.kind == "election" and bool(members or declaration.anchors)
     if leader is not None:
-        name, after = leader.display_name, [one.display_name for one in waiting]
-        says = capitalize_name(name) + (
-            " holds the lock" if system.kind == "lock" else f" is the {system.role}" if system.role else " leads"
+        name = leader.display_name
+        successor_names = [member.display_name for member in successors]
+        message = capitalize_name(name) + (
+            " holds the lock"
+            if declaration.kind == "lock"
+            else f" is the {declaration.role}"
+            if declaration.role
+            else " leads"
         )
-        if after and system.line:
-            says += f", {after[0]} is next in line"
-        elif after:
-            who = format_list(after) if len(after) < 4 else f"{len(after)} others"
-            says += f", {who} {'is' if len(after) == 1 else 'are'} on standby"
-        says += "."
-    elif must:
-        says = f"There is no {system.role or 'leader'}."
+        if successor_names and declaration.is_ordered:
+            message += f", {successor_names[0]} is next in line"
+        elif successor_names:
+            names = format_list(successor_names) if len(successor_names) < 4 else f"{len(successor_names)} others"
+            message += f", {names} {'is' if len(successor_names) == 1 else 'are'} on standby"
+        message += "."
+    elif needs_leader:
+        message = f"There is no {declaration.role or 'leader'}."
     elif not members:
-        says = "There are no members."
+        message = "There are no members."
     else:
-        says = "" if state.message else format_count(len(members), "member") + "."
-    empty = not members and system.kind != "lock"
+        message = "" if status.message else format_count(len(members), "member") + "."
+    is_empty = not members and declaration.kind != "lock"
     condition: GroupHealth = "ok"
-    if state.critical or (must and leader is None) or (empty and (system.stays or system.kind == "registry")):
+    if (
+        status.critical
+        or (needs_leader and leader is None)
+        or (is_empty and (declaration.anchors or declaration.kind == "registry"))
+    ):
         condition = "broken"
-    elif state.problems:
+    elif status.problems:
         condition = "attention"
-    elif unread or empty:
+    elif incomplete_reason or is_empty:
         condition = "unknown"
-    return condition, " ".join(filter(None, [says, unread or state.message, *state.problems]))
+    return condition, " ".join(filter(None, [message, incomplete_reason or status.message, *status.problems]))
 
 
-def _own_name(path: str) -> str:
-    """'orders' of '/apps/orders', and 'payments/leader' of '/apps/payments/leader'."""
-    name, above = name_of(path), name_of(parent_of(path))
-    return f"{above}/{name}" if above and name in _COMMON else name
+def _default_name(path: str) -> str:
+    """Return 'orders' for '/apps/orders', and 'payments/leader' for '/apps/payments/leader'."""
+    name = name_of(path)
+    parent_name = name_of(parent_of(path))
+    return f"{parent_name}/{name}" if parent_name and name in _GENERIC_NAMES else name
 
 
-def _place(path: str) -> tuple[int, str]:
-    """In line: by number."""
+def _sequence_key(path: str) -> tuple[int, str]:
     return get_sequence_number(path) or 0, path
 
 
-def _said(place: Place) -> str:
-    """What its data call a member of an unknown layout, where its znode's name has a number or is random. Elsewhere '',
-    for data may be anything: Curator writes the client's address if it is given none."""
-    random = re.search(f"{UUID}|{HEX}", place.name[:_SEARCHED]) or get_sequence_number(place.name) is not None
-    return place.text if random else ""
+def _name_from_data(view: ZnodeView) -> str:
+    """Return the znode's text if its own name is sequential or random, otherwise ''.
+
+    A meaningful znode name is preferred because the data can be anything. For example, Curator defaults to the client's
+    address.
+    """
+    has_generated_name = (
+        re.search(f"{UUID}|{HEX}", view.name[:_MAX_SEARCHED_NAME_CHARS]) or get_sequence_number(view.name) is not None
+    )
+    return view.text if has_generated_name else ""
 
 
-def _member(place: Place, name: str, system: System, notes: Mapping[str, str] = {}) -> Member:
-    session = format_hex(place.owner) if place.owner else ""
-    shares = bool(system.shared) and system.shared in place.name
-    number = get_sequence_number(place.name) if system.numbered else None
-    default_name = "" if system.numbered or system.has_fixed_name(place) else place.name
-    # JSON can have halves of characters in it, which could not be sent.
+def _make_member(view: ZnodeView, name: str, declaration: Declaration, notes: Mapping[str, str] = {}) -> Member:
+    session = format_hex(view.owner) if view.owner else ""
+    shares = bool(declaration.reader_marker) and declaration.reader_marker in view.name
+    number = get_sequence_number(view.name) if declaration.is_sequential else None
+    default_name = "" if declaration.is_sequential or declaration.has_fixed_name(view) else view.name
+    # JSON can contain lone surrogates, which cannot be encoded as UTF-8.
     label = (name or default_name)[:200].encode(errors="replace").decode()
-    return Member(place.path, session, number, label, shares, sanitize_name(notes.get(place.path, "")))
+    return Member(view.path, session, number, label, shares, sanitize_name(notes.get(view.path, "")))

@@ -1,72 +1,84 @@
-"""Apache Hadoop's name nodes and resource managers (see ActiveStandbyElector), and HBase (see ZNodePaths)."""
+"""Apache Hadoop NameNodes and ResourceManagers (see ActiveStandbyElector), and HBase (see ZNodePaths)."""
 
 from __future__ import annotations
 
-from zkbridge.applications.declarations import Place, State, System
+from zkbridge.applications.declarations import ApplicationStatus, Declaration, ZnodeView
 from zkbridge.model.text import format_count
 
 
-def _hdfs(at: Place, found: list[Place]) -> State:
-    """Only the active one has a znode. Its data name name service, name node and host; those of YARN cluster and
-    manager."""
-    lock, crumb = at["ActiveStandbyElectorLock"], at["ActiveBreadCrumb"]
-    said, before = lock.strings, crumb.strings
-    # Who takes over writes itself there, once it has made sure that the last one is no longer active.
-    fences = bool(lock and before and said != before)
-    return State(
-        [(lock, ["", *said][-1])] if lock else [],
+def _read_hdfs(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
+    """Read the active instance, which is the only one with a znode.
+
+    For HDFS, the data holds the nameservice, the NameNode ID and the host. For YARN, it holds the cluster ID and the
+    ResourceManager ID.
+    """
+    lock = root["ActiveStandbyElectorLock"]
+    breadcrumb = root["ActiveBreadCrumb"]
+    fields = lock.strings
+    previous_fields = breadcrumb.strings
+    # A successor overwrites the breadcrumb only after it has fenced the previous active instance.
+    is_fencing = bool(lock and previous_fields and fields != previous_fields)
+    return ApplicationStatus(
+        [(lock, ["", *fields][-1])] if lock else [],
         lock,
-        notes={lock.path: said[1]} if len(said) > 2 else {},
-        problems=[f"{before[-1]}, which was previously active, has not been fenced yet."] if fences else [],
+        notes={lock.path: fields[1]} if len(fields) > 2 else {},
+        problems=[f"{previous_fields[-1]}, which was previously active, has not been fenced yet."]
+        if is_fencing
+        else [],
     )
 
 
-def _yarn(at: Place, found: list[Place]) -> State | None:
-    said = at["ActiveStandbyElectorLock"].strings or at["ActiveBreadCrumb"].strings
-    return _hdfs(at, found) if len(said) == 2 else None
+def _read_yarn(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    fields = root["ActiveStandbyElectorLock"].strings or root["ActiveBreadCrumb"].strings
+    return _read_hdfs(root, matches) if len(fields) == 2 else None
 
 
-_LOCK, _CRUMB = "ActiveStandbyElectorLock", "ActiveBreadCrumb"
+_LOCK = "ActiveStandbyElectorLock"
+_BREADCRUMB = "ActiveBreadCrumb"
 
-YARN = System("YARN", _LOCK, "election", _yarn, stays=_CRUMB, role="active ResourceManager")
-HDFS = System("HDFS", _LOCK, "election", _hdfs, stays=_CRUMB, role="active NameNode")
+YARN = Declaration("YARN", _LOCK, "election", _read_yarn, anchors=_BREADCRUMB, role="active ResourceManager")
+HDFS = Declaration("HDFS", _LOCK, "election", _read_hdfs, anchors=_BREADCRUMB, role="active NameNode")
 
 
-_OWN = """acl balancer draining flush-table-proc namespace online-snapshot region-in-transition region-normalizer
+_HBASE_CHILDREN = """acl balancer draining flush-table-proc namespace online-snapshot region-in-transition region-normalizer
 replication rsgroup snapshot-cleanup splitWAL switch table table-lock tokenauth"""
 
 
-def _server(name: str) -> str:
-    """The host of 'host,port,start'."""
+def _host(name: str) -> str:
+    """Return the host from 'host,port,startcode'."""
     return name.partition(",")[0]
 
 
-def _hbase(at: Place, found: list[Place]) -> State | None:
-    master, backups, servers = at["master"], at["backup-masters"], at["rs"]
+def _read_hbase(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    master = root["master"]
+    backups = root["backup-masters"]
+    servers = root["rs"]
     if not (backups and servers):
         return None
     members = [(master, [*master.strings, ""][0])] if master else []
-    members += [(one, _server(one.name)) for place in (backups, servers) for one in place]
-    regions = list(servers)
-    meta = at["meta-region-server"].strings
-    return State(
+    members += [(znode, _host(znode.name)) for parent in (backups, servers) for znode in parent]
+    region_servers = list(servers)
+    meta = root["meta-region-server"].strings
+    return ApplicationStatus(
         members,
         master,
-        notes={one.path: "region server" + ", has hbase:meta" * (_server(one.name) in meta) for one in regions},
-        waiting=list(backups),
-        message=format_count(len(regions), "region server") + "." if regions else "",
-        problems=[] if regions else ["There is no region server."],
+        notes={
+            znode.path: "region server" + ", has hbase:meta" * (_host(znode.name) in meta) for znode in region_servers
+        },
+        standby=list(backups),
+        message=format_count(len(region_servers), "region server") + "." if region_servers else "",
+        problems=[] if region_servers else ["There is no region server."],
         expected_members=meta[:1],
     )
 
 
-HBASE = System(
+HBASE = Declaration(
     "HBase",
     r"rs/.+,\d+,\d+ backup-masters/.+,\d+,\d+ master",
     "election",
-    _hbase,
-    stays="backup-masters",
+    _read_hbase,
+    anchors="backup-masters",
     role="active master",
     stable_names=True,
-    owns=frozenset(_OWN.split()),
+    owned_children=frozenset(_HBASE_CHILDREN.split()),
 )

@@ -4,53 +4,61 @@ from __future__ import annotations
 
 import msgspec
 
-from zkbridge.applications.declarations import Place, State, System
+from zkbridge.applications.declarations import ApplicationStatus, Declaration, ZnodeView
 from zkbridge.model.text import format_count
 
-_OWN = """CONFIGS CONTROLLER CUSTOMIZEDVIEW EXTERNALVIEW IDEALSTATES INSTANCES PROPERTYSTORE STATEMODELDEFS"""
+_HELIX_CHILDREN = (
+    """CONFIGS CONTROLLER CUSTOMIZEDVIEW EXTERNALVIEW IDEALSTATES INSTANCES PROPERTYSTORE STATEMODELDEFS"""
+)
 
 
-def _resource(ideal: Place) -> dict[str | tuple[str], int]:
-    """Of '…/IDEALSTATES/NAME': partitions, those that are elsewhere than they should be, and, in tuples, the instances
-    that should have some."""
+def _count_resource(ideal: ZnodeView) -> dict[str | tuple[str], int]:
+    """Count the partitions of '…/IDEALSTATES/NAME', and those that differ from the ideal state.
+
+    Each instance that should host a partition is counted under a 1-tuple of its name.
+    """
     view = ideal.parent.parent["EXTERNALVIEW"][ideal.name].json.get("mapFields", {})
-    counted: dict[str | tuple[str], int] = {"all": 0, "differ": 0}
+    counts: dict[str | tuple[str], int] = {"all": 0, "differ": 0}
     for partition, replicas in ideal.json.get("mapFields", {}).items():
-        wanted = {(node, state) for node, state in replicas.items() if state not in ("OFFLINE", "DROPPED")}
-        counted["all"] += 1
-        counted["differ"] += not wanted <= view.get(partition, {}).items()
-        counted |= {(node,): 1 for node, _ in wanted}
-    return counted
+        assignments = {(node, state) for node, state in replicas.items() if state not in ("OFFLINE", "DROPPED")}
+        counts["all"] += 1
+        counts["differ"] += not assignments <= view.get(partition, {}).items()
+        counts |= {(node,): 1 for node, _ in assignments}
+    return counts
 
 
-def _read(at: Place, found: list[Place]) -> State | None:
-    leader, instances = at["CONTROLLER/LEADER"], at["LIVEINSTANCES"]
-    if not (instances and at["CONTROLLER"]):
+def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    leader = root["CONTROLLER/LEADER"]
+    instances = root["LIVEINSTANCES"]
+    if not (instances and root["CONTROLLER"]):
         return None
-    members = [(one, one.name) for one in instances]
-    if leader.owner not in {one.owner for one, _ in members}:
+    members = [(znode, znode.name) for znode in instances]
+    if leader.owner not in {znode.owner for znode, _ in members}:
         members += [(leader, str(leader.json.get("id", "")))] * bool(leader)
-    what = "segment" if at["PROPERTYSTORE/CONFIGS/TABLE"] else "partition"
-    total, differ = at.counted.get("all", 0), at.counted.get("differ", 0)
-    wrong = [f"{format_count(differ, f'{what} differs', f'{what}s differ')} from the ideal state."] * bool(differ)
-    says = f"All {total:,} {what}s match the ideal state." if total > 2 and not wrong else ""
-    belongs = [key[0] for key in at.counted if isinstance(key, tuple)]
-    return State(members, leader, message=says, problems=wrong, expected_members=belongs)
+    unit = "segment" if root["PROPERTYSTORE/CONFIGS/TABLE"] else "partition"
+    total = root.totals.get("all", 0)
+    mismatched = root.totals.get("differ", 0)
+    problems = [f"{format_count(mismatched, f'{unit} differs', f'{unit}s differ')} from the ideal state."] * bool(
+        mismatched
+    )
+    message = f"All {total:,} {unit}s match the ideal state." if total > 2 and not problems else ""
+    expected = [key[0] for key in root.totals if isinstance(key, tuple)]
+    return ApplicationStatus(members, leader, message=message, problems=problems, expected_members=expected)
 
 
-def _pinot(at: Place, found: list[Place]) -> State | None:
-    return _read(at, found) if at["PROPERTYSTORE/CONFIGS/TABLE"] else None
+def _read_pinot(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    return _read(root, matches) if root["PROPERTYSTORE/CONFIGS/TABLE"] else None
 
 
-HELIX = System(
+HELIX = Declaration(
     "Helix",
     "LIVEINSTANCES/.+ CONTROLLER/LEADER",
     "election",
     _read,
-    stays="LIVEINSTANCES",
-    counts={"IDEALSTATES/.+": _resource},
+    anchors="LIVEINSTANCES",
+    counters={"IDEALSTATES/.+": _count_resource},
     role="controller",
     stable_names=True,
-    owns=frozenset(_OWN.split()),
+    owned_children=frozenset(_HELIX_CHILDREN.split()),
 )
-PINOT = msgspec.structs.replace(HELIX, title="Pinot", read=_pinot)
+PINOT = msgspec.structs.replace(HELIX, title="Pinot", read=_read_pinot)

@@ -1,12 +1,12 @@
-"""Apache Mesos: the master with the lowest number leads."""
+"""Apache Mesos, in which the master with the lowest sequence number leads."""
 
 from __future__ import annotations
 
-from zkbridge.applications.declarations import N, Place, State, System
+from zkbridge.applications.declarations import SEQUENCE, ApplicationStatus, Declaration, ZnodeView
 
 
-def _read(at: Place, found: list[Place]) -> State:
-    return State([(one, str(one.json.get("hostname", ""))) for one in found])
+def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
+    return ApplicationStatus([(znode, str(znode.json.get("hostname", ""))) for znode in matches])
 
 
-MESOS = System("Mesos", rf"json\.info_{N}", "election", _read, line=True, role="leading master")
+MESOS = Declaration("Mesos", rf"json\.info_{SEQUENCE}", "election", _read, is_ordered=True, role="leading master")

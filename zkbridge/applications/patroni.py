@@ -1,77 +1,87 @@
-"""Patroni, which keeps PostgreSQL clusters: see patroni/dcs/zookeeper.py.
+"""Patroni, which manages PostgreSQL clusters. See patroni/dcs/zookeeper.py.
 
-A member deletes its znode and makes it anew when it starts, stops or gets other tags, so that the primary's watch on
-the children fires. Its session stays the same. The primary's role is 'master' in its data, since Patroni 4 'primary'.
+A member deletes and recreates its znode when it starts, stops or changes its tags, so that the primary's child watch
+fires. Its session stays the same. The primary's role is 'master' before Patroni 4, and 'primary' since.
 """
 
 from __future__ import annotations
 
 import re
 
-from zkbridge.applications.declarations import Place, State, System
+from zkbridge.applications.declarations import ApplicationStatus, Declaration, ZnodeView
 
-_WELL = ("", "running", "streaming", "in archive recovery")
-_MOST_LAG = 1_048_576
-"""Bytes that a replica may be behind and still take over, where `maximum_lag_on_failover` does not say."""
+_HEALTHY_STATES = ("", "running", "streaming", "in archive recovery")
+# Patroni's default for `maximum_lag_on_failover`.
+_DEFAULT_MAX_LAG_BYTES = 1_048_576
 
 _MAX_SLOT_NAME_CHARS = 63  # PostgreSQL's NAMEDATALEN - 1
 _MAX_RETAINED_SLOTS = 1_000
 
 
-def _timeline(member: Place) -> int | None:
+def _timeline(member: ZnodeView) -> int | None:
     timeline = member.json.get("timeline")
     return timeline if isinstance(timeline, int) and 0 < timeline < 2**32 else None
 
 
-def _slot(member: str) -> str:
-    """What Patroni calls the replication slot of a member."""
+def _slot_name(member: str) -> str:
+    """Return the name of a member's replication slot, as Patroni derives it."""
     name = member[:_MAX_SLOT_NAME_CHARS].lower()
-    slot = re.sub("[^a-z0-9_]", lambda letter: "_" if letter[0] in "-." else f"u{ord(letter[0]):04d}", name)
+    slot = re.sub("[^a-z0-9_]", lambda match: "_" if match[0] in "-." else f"u{ord(match[0]):04d}", name)
     return slot[:_MAX_SLOT_NAME_CHARS]
 
 
-def _read(at: Place, found: list[Place]) -> State | None:
-    if not (at["initialize"] and at["members"]):
+def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    if not (root["initialize"] and root["members"]):
         return None
-    leader, members, config = at["leader"], list(at["members"]), at["config"].json
-    status = at["status"].json
-    end, most = status.get("optime"), config.get("maximum_lag_on_failover", _MOST_LAG)
-    primary = next((one for one in members if leader.owner == one.owner), None)
+    leader = root["leader"]
+    members = list(root["members"])
+    config = root["config"].json
+    status = root["status"].json
+    primary_lsn = status.get("optime")
+    max_lag_bytes = config.get("maximum_lag_on_failover", _DEFAULT_MAX_LAG_BYTES)
+    primary = next((member for member in members if leader.owner == member.owner), None)
     paused = "Patroni is paused: it will not fail over." if config.get("pause") is True else ""
-    notes, wrong, able = {}, [paused] * bool(paused), 0
-    ahead = _timeline(primary) if primary is not None else None
-    for one in members:
-        said, role = one.json, "primary" if one is primary else "replica"
-        state, at_byte, timeline = said.get("state", ""), said.get("xlog_location"), _timeline(one)
-        notes[one.path] = role
-        told = len(wrong)
-        if state not in _WELL:
-            wrong.append(f"PostgreSQL is not running on {one.name}: {state}.")
-        elif one is not primary and isinstance(end, int) and isinstance(at_byte, int):
-            behind = max(0, end - at_byte)
-            notes[one.path] += f", {behind:,} bytes behind"
-            if isinstance(most, int) and behind > most:
-                wrong.append(f"{one.name} is {behind:,} bytes behind, too far to be promoted.")
+    notes = {}
+    problems = [paused] * bool(paused)
+    promotable = 0
+    primary_timeline = _timeline(primary) if primary is not None else None
+    for member in members:
+        document = member.json
+        role = "primary" if member is primary else "replica"
+        state = document.get("state", "")
+        lsn = document.get("xlog_location")
+        timeline = _timeline(member)
+        notes[member.path] = role
+        problem_count = len(problems)
+        if state not in _HEALTHY_STATES:
+            problems.append(f"PostgreSQL is not running on {member.name}: {state}.")
+        elif member is not primary and isinstance(primary_lsn, int) and isinstance(lsn, int):
+            lag_bytes = max(0, primary_lsn - lsn)
+            notes[member.path] += f", {lag_bytes:,} bytes behind"
+            if isinstance(max_lag_bytes, int) and lag_bytes > max_lag_bytes:
+                problems.append(f"{member.name} is {lag_bytes:,} bytes behind, too far to be promoted.")
         elif timeline:
-            notes[one.path] += f", timeline {timeline}"
-        if timeline and ahead and timeline != ahead:
-            wrong.append(f"{one.name} is on timeline {timeline}, the primary on {ahead}.")
-        able += one is not primary and len(wrong) == told
-    stuck = paused or "No replica can be promoted." * (len(members) > 1 and not able)
-    # Patroni 4 keeps the slot of a replica that is away for half an hour. '_' may stand for another letter of its name.
+            notes[member.path] += f", timeline {timeline}"
+        if timeline and primary_timeline and timeline != primary_timeline:
+            problems.append(f"{member.name} is on timeline {timeline}, the primary on {primary_timeline}.")
+        promotable += member is not primary and len(problems) == problem_count
+    no_failover = paused or "No replica can be promoted." * (len(members) > 1 and not promotable)
+    # Patroni 4 retains an absent replica's slot for 30 minutes. A '_' in a slot name is ambiguous, so those are skipped.
     retained = status.get("retain_slots")
     slots = {str(slot) for slot in retained[:_MAX_RETAINED_SLOTS]} if isinstance(retained, list) else set()
-    belongs = [slot for slot in slots - {_slot(one.name) for one in members} if "_" not in slot]
-    named = [(one, one.name) for one in members]
-    return State(named, leader, notes=notes, problems=wrong, expected_members=belongs, no_failover=stuck)
+    expected = [slot for slot in slots - {_slot_name(member.name) for member in members} if "_" not in slot]
+    named_members = [(member, member.name) for member in members]
+    return ApplicationStatus(
+        named_members, leader, notes=notes, problems=problems, expected_members=expected, no_failover=no_failover
+    )
 
 
-PATRONI = System(
+PATRONI = Declaration(
     "Patroni",
     "members/.+ leader",
     "election",
     _read,
-    stays="initialize",
+    anchors="initialize",
     role="primary",
     leader_name=lambda leader: leader.text,
     stable_names=True,

@@ -1,67 +1,77 @@
-"""Apache Pulsar (see LeaderElectionService) and Apache BookKeeper, which keeps its data (see AuditorElector)."""
+"""Apache Pulsar (see LeaderElectionService) and its storage layer, Apache BookKeeper (see AuditorElector)."""
 
 from __future__ import annotations
 
-from zkbridge.applications.declarations import N, Place, State, System
+from zkbridge.applications.declarations import SEQUENCE, ApplicationStatus, Declaration, ZnodeView
 from zkbridge.model.text import format_count, format_list
 
 
-def _brokers(at: Place, found: list[Place]) -> State | None:
-    return State([(one, one.name) for one in at["brokers"]], at["leader"]) if at.name == "loadbalance" else None
+def _read_pulsar(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    return (
+        ApplicationStatus([(znode, znode.name) for znode in root["brokers"]], root["leader"])
+        if root.name == "loadbalance"
+        else None
+    )
 
 
-def _leader_name(leader: Place) -> str:
+def _leader_name(leader: ZnodeView) -> str:
     """Older versions of LeaderBroker have no ``brokerId``, and name brokers after their service URL."""
     broker = leader.json
     return str(broker.get("brokerId") or broker.get("serviceUrl") or "").rpartition("://")[2]
 
 
-PULSAR = System(
+PULSAR = Declaration(
     "Pulsar",
     "brokers/.+ leader",
     "election",
-    _brokers,
-    stays="brokers",
+    _read_pulsar,
+    anchors="brokers",
     role="leader",
     leader_name=_leader_name,
     stable_names=True,
-    owns=frozenset(("broker-time-average", "bundle-data", "resource-quota")),
+    owned_children=frozenset(("broker-time-average", "bundle-data", "resource-quota")),
 )
 
 
-def _bookies(at: Place, found: list[Place]) -> State | None:
-    if not (at["available"] and (at["INSTANCEID"] or at["LAYOUT"])):
+def _read_bookkeeper(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    if not (root["available"] and (root["INSTANCEID"] or root["LAYOUT"])):
         return None
-    writable = [one for one in at["available"] if one.name != "readonly"]
-    reading = list(at["available/readonly"])
-    # Each bookie that ever took part left a cookie, until it is decommissioned.
-    away = sorted({*at["cookies"].names} - {one.name for one in (*writable, *reading)})
-    short = at.counted.get("ledgers", 0)
-    wrong = [f"{format_list([one.name for one in reading])} {'is' if len(reading) == 1 else 'are'} read-only."] * bool(
-        reading
+    writable = [znode for znode in root["available"] if znode.name != "readonly"]
+    read_only = list(root["available/readonly"])
+    # Every bookie has a cookie from its first start until it is decommissioned.
+    unavailable = sorted({*root["cookies"].names} - {znode.name for znode in (*writable, *read_only)})
+    under_replicated = root.totals.get("ledgers", 0)
+    problems = [
+        f"{format_list([znode.name for znode in read_only])} {'is' if len(read_only) == 1 else 'are'} read-only."
+    ] * bool(read_only)
+    problems += [f"{format_list(unavailable)} {'is' if len(unavailable) == 1 else 'are'} unavailable."] * bool(
+        unavailable
     )
-    wrong += [f"{format_list(away)} {'is' if len(away) == 1 else 'are'} unavailable."] * bool(away)
-    wrong += [f"{format_count(short, 'ledger is', 'ledgers are')} under-replicated."] * bool(short)
-    notes = dict.fromkeys((one.path for one in reading), "read-only")
-    return State([(one, one.name) for one in (*writable, *reading)], notes=notes, problems=wrong)
+    problems += [f"{format_count(under_replicated, 'ledger is', 'ledgers are')} under-replicated."] * bool(
+        under_replicated
+    )
+    notes = dict.fromkeys((znode.path for znode in read_only), "read-only")
+    return ApplicationStatus([(znode, znode.name) for znode in (*writable, *read_only)], notes=notes, problems=problems)
 
 
-BOOKIES = System(
+BOOKKEEPER = Declaration(
     "BookKeeper",
     r"available/.+:\d+ available/readonly/.+:\d+",
     "membership",
-    _bookies,
-    stays="available",
-    counts={"underreplication/ledgers/.+/.+/.+/.+/urL.+": lambda ledger: {"ledgers": 1}},
-    owns=frozenset(("cookies",)),
+    _read_bookkeeper,
+    anchors="available",
+    counters={"underreplication/ledgers/.+/.+/.+/.+/urL.+": lambda ledger: {"ledgers": 1}},
+    owned_children=frozenset(("cookies",)),
 )
 
 
-def _auditor(at: Place, found: list[Place]) -> State | None:
-    if at.name != "auditorelection":
+def _read_auditor(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    if root.name != "auditorelection":
         return None
-    # Their data are a protobuf message as text: 'bookieId: "host:3181"'.
-    return State([(one, one.text.partition('"')[2].rstrip('"')) for one in found])
+    # The data is a protobuf message in text format: 'bookieId: "host:3181"'.
+    return ApplicationStatus([(znode, znode.text.partition('"')[2].rstrip('"')) for znode in matches])
 
 
-AUDITOR = System("BookKeeper auditor", rf"V_{N}", "election", _auditor, line=True, role="auditor")
+AUDITOR = Declaration(
+    "BookKeeper auditor", rf"V_{SEQUENCE}", "election", _read_auditor, is_ordered=True, role="auditor"
+)

@@ -1,4 +1,4 @@
-"""What each declaration looked at, so that it is read again when that changes, and data that they need whole. Pure."""
+"""Tracks which znodes each declaration depends on, and caches the full data of those that the mirror truncates."""
 
 from __future__ import annotations
 
@@ -7,19 +7,20 @@ from collections import Counter
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from zkbridge.applications.declarations import Look
+from zkbridge.applications.declarations import ReadContext
 from zkbridge.applications.decoding import JsonDecoder
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.protocol.base import Ms
 
-Reader = tuple[str, str]
-"""Path of a system, and of the znode of it that is counted; '' for the system itself."""
+# The path of an application, and the path of one of its counted znodes or '' for its `read` function.
+Dependent = tuple[str, str]
 
-CHANGED, UNCHANGED = 1_000, 60_000
-"""ms after which the data of one znode are asked for again: when it has changed, and when they did not come."""
+# Minimum delays before a znode's data is requested again: after it changed, and after a request without a result.
+REFETCH_CHANGED_MS = 1_000
+REFETCH_UNCHANGED_MS = 60_000
 
-MOST_DATA = 64_000_000
-"""Bytes of data that are kept whole. Where there is no room, the system that has most of them gives way."""
+# When the cache is full, the application that uses the most is evicted first.
+MAX_FULL_DATA_BYTES = 64_000_000
 
 # Counts can be far larger than the compressed data they come from, and they stay in memory. Counts up to the first
 # limit take about as much as the mirrored znode and are always kept. Larger ones are charged to the other two.
@@ -31,121 +32,129 @@ MAX_TALLY_KEYS = 50_000
 _BYTES_PER_COUNT = 150
 
 
-class Reading:
-    """``held``: paths of znodes that sessions hold, by their parent; it may change."""
+class DependencyTracker:
+    """Record the dependencies of each `Dependent`, and decide which data has to be fetched.
 
-    def __init__(self, tree: TreeReader, held: Mapping[str, Collection[str]]) -> None:
-        self._tree, self._held = tree, held
+    Args:
+        ephemerals_by_parent: A live view of the paths of ephemerals and services, by parent.
+    """
+
+    def __init__(self, tree: TreeReader, ephemerals_by_parent: Mapping[str, Collection[str]]) -> None:
+        self._tree = tree
+        self._ephemerals_by_parent = ephemerals_by_parent
         self.decoder = JsonDecoder()
-        self._whole: dict[str, tuple[int, bytes]] = {}
-        self._sizes: Counter[str] = Counter()
-        """Bytes that are kept whole for each system."""
-        self._kept_for: dict[str, str] = {}
-        self._seen: dict[str, dict[str, set[str]]] = {}
-        """Paths that were looked at, by both parts of the reader."""
-        self._readers: dict[str, set[Reader]] = {}
-        self._lacks: dict[str, dict[str, set[str]]] = {}
-        """Those of znodes whose data are lacking, in the same way."""
-        self._missing: Counter[tuple[str, str]] = Counter()
-        """The number of readers that wait for data, by znode and application."""
-        self._asked: dict[str, tuple[Ms, int, str]] = {}
-        """When data were asked for, after which transaction, and for which system."""
+        self._full_data: dict[str, tuple[int, bytes]] = {}
+        self._bytes_by_application: Counter[str] = Counter()
+        self._application_by_path: dict[str, str] = {}
+        # The accessed paths, by application and counted path.
+        self._dependencies: dict[str, dict[str, set[str]]] = {}
+        self._dependents: dict[str, set[Dependent]] = {}
+        # The paths whose full data is missing, with the same keys.
+        self._incomplete_paths: dict[str, dict[str, set[str]]] = {}
+        # The number of dependents that wait for data, by znode and application.
+        self._waiting_counts: Counter[tuple[str, str]] = Counter()
+        # By path: the time of the last fetch, the znode's mzxid at that time, and the application.
+        self._requests: dict[str, tuple[Ms, int, str]] = {}
 
-    def look(self, decode_budget_bytes: int) -> Look:
-        return Look(self._tree, self._held, self._whole, self.decoder, decode_budget_bytes)
+    def create_context(self, decode_budget_bytes: int) -> ReadContext:
+        return ReadContext(self._tree, self._ephemerals_by_parent, self._full_data, self.decoder, decode_budget_bytes)
 
-    def took(self, system: str, part: str, look: Look) -> None:
-        """Remember what was looked at for a reader, instead of what it looked at before."""
-        self._forget(system, part)
-        # A znode that is counted is looked up by its mark anyhow.
-        if seen := look.seen - {part}:
-            self._seen.setdefault(system, {})[part] = seen
-            for path in seen:
-                self._readers.setdefault(path, set()).add((system, part))
-        if look.lacks:
-            self._lacks.setdefault(system, {})[part] = look.lacks
-            self._missing.update((path, system) for path in look.lacks)
+    def record(self, application: str, counted_path: str, context: ReadContext) -> None:
+        """Replace the dependencies of one dependent with those in ``context``."""
+        self._forget(application, counted_path)
+        # A counted znode need not depend on itself, because its changes are matched by pattern.
+        if paths := context.accessed_paths - {counted_path}:
+            self._dependencies.setdefault(application, {})[counted_path] = paths
+            for path in paths:
+                self._dependents.setdefault(path, set()).add((application, counted_path))
+        if context.incomplete_paths:
+            self._incomplete_paths.setdefault(application, {})[counted_path] = context.incomplete_paths
+            self._waiting_counts.update((path, application) for path in context.incomplete_paths)
 
-    def forget_parts(self, system: str) -> None:
-        """Nothing of the system is counted any more."""
-        for part in {*self._seen.get(system, ()), *self._lacks.get(system, ())} - {""}:
-            self._forget(system, part)
+    def forget_counted_znodes(self, application: str) -> None:
+        for counted_path in {*self._dependencies.get(application, ()), *self._incomplete_paths.get(application, ())} - {
+            ""
+        }:
+            self._forget(application, counted_path)
 
-    def _forget(self, system: str, part: str) -> None:
-        for path in self._seen.get(system, {}).get(part, ()):
-            readers = self._readers[path]
-            readers.discard((system, part))
-            if not readers:
-                del self._readers[path]
-        for path in self._lacks.get(system, {}).get(part, ()):
-            self._missing[path, system] -= 1
-            if not self._missing[path, system]:
-                del self._missing[path, system]
-        for known in (self._seen, self._lacks):
-            if part in known.get(system, ()):
-                del known[system][part]
-                if not known[system]:
-                    del known[system]
+    def _forget(self, application: str, counted_path: str) -> None:
+        for path in self._dependencies.get(application, {}).get(counted_path, ()):
+            dependents = self._dependents[path]
+            dependents.discard((application, counted_path))
+            if not dependents:
+                del self._dependents[path]
+        for path in self._incomplete_paths.get(application, {}).get(counted_path, ()):
+            self._waiting_counts[path, application] -= 1
+            if not self._waiting_counts[path, application]:
+                del self._waiting_counts[path, application]
+        for table in (self._dependencies, self._incomplete_paths):
+            if counted_path in table.get(application, ()):
+                del table[application][counted_path]
+                if not table[application]:
+                    del table[application]
 
-    def lacks(self, system: str) -> bool:
-        """Whether data are lacking that a part of the system needs."""
-        return any(part for part in self._lacks.get(system, ()))
+    def has_incomplete_counts(self, application: str) -> bool:
+        """Return whether any counted znode of the application is waiting for data."""
+        return any(counted_path for counted_path in self._incomplete_paths.get(application, ()))
 
-    def restart(self) -> None:
-        """The tree was read anew. Whole data are as good as before, where their znodes did not change."""
-        for path in [*self._whole]:
+    def reset(self) -> None:
+        """Forget all dependencies after the tree was reread. Cached data stays valid while its mzxid matches."""
+        for path in [*self._full_data]:
             if self._tree.get(path) is None:
-                self.drop(path)
-        self._seen.clear()
-        self._readers.clear()
-        self._lacks.clear()
-        self._missing.clear()
+                self.evict_data(path)
+        self._dependencies.clear()
+        self._dependents.clear()
+        self._incomplete_paths.clear()
+        self._waiting_counts.clear()
 
-    def readers(self, path: str) -> list[Reader]:
-        """Who looked at ``path``; with a '/' at its end, at the list of its children."""
-        return [*self._readers.get(path, ())]
+    def dependents(self, path: str) -> list[Dependent]:
+        """Return what accessed ``path``. With a trailing '/', return what listed its children."""
+        return [*self._dependents.get(path, ())]
 
-    def listed(self, system: str) -> int:
-        """How many children there are to go through when the system is read again."""
-        seen = self._seen.get(system, {}).get("", ())
-        return sum(len(self._tree.names(path[:-1] or "/")) for path in seen if path.endswith("/"))
+    def count_listed_children(self, application: str) -> int:
+        """Return how many children the application's ``read`` function lists, as an estimate of its cost."""
+        paths = self._dependencies.get(application, {}).get("", ())
+        return sum(len(self._tree.names(path[:-1] or "/")) for path in paths if path.endswith("/"))
 
-    def wanted(self, now: Ms, most: int) -> list[str]:
-        """Paths of znodes whose data are to be read whole now. `arrived` must follow, or nothing."""
-        found: list[str] = []
-        for path, system in self._missing:
-            if len(found) >= most:
+    def next_fetches(self, now: Ms, limit: int) -> list[str]:
+        """Return the paths whose full data should be fetched now. Pass the results to `store_data`."""
+        paths: list[str] = []
+        for path, application in self._waiting_counts:
+            if len(paths) >= limit:
                 break
             znode = self._tree.get(path)
             if znode is None or znode.is_unreadable:
                 continue
-            asked, mzxid, _ = self._asked.get(path, (-math.inf, 0, ""))
-            if now - asked >= (UNCHANGED if mzxid == znode.mzxid else CHANGED):
-                self._asked[path] = now, znode.mzxid, system
-                found.append(path)
-        return found
+            requested_at, mzxid, _ = self._requests.get(path, (-math.inf, 0, ""))
+            if now - requested_at >= (REFETCH_UNCHANGED_MS if mzxid == znode.mzxid else REFETCH_CHANGED_MS):
+                self._requests[path] = now, znode.mzxid, application
+                paths.append(path)
+        return paths
 
-    def arrived(self, path: str, mzxid: int, data: bytes) -> None:
-        """Data were read, as the transaction ``mzxid`` left them."""
-        self.drop(path)
-        system = self._asked[path][2] if path in self._asked else ""
-        while self._sizes.total() + len(data) > MOST_DATA:
-            largest = max(self._sizes, key=self._sizes.__getitem__, default=system)
-            if self._sizes[largest] <= self._sizes[system] + len(data):
+    def store_data(self, path: str, mzxid: int, data: bytes) -> None:
+        """Cache a znode's full data, unless that would take space from an application that uses less."""
+        self.evict_data(path)
+        application = self._requests[path][2] if path in self._requests else ""
+        while self._bytes_by_application.total() + len(data) > MAX_FULL_DATA_BYTES:
+            largest = max(self._bytes_by_application, key=self._bytes_by_application.__getitem__, default=application)
+            if self._bytes_by_application[largest] <= self._bytes_by_application[application] + len(data):
                 return
-            self.drop(next(one for one, kept_for in self._kept_for.items() if kept_for == largest))
-        self._whole[path], self._kept_for[path] = (mzxid, data), system
-        self._sizes[system] += len(data)
+            self.evict_data(
+                next(cached_path for cached_path, owner in self._application_by_path.items() if owner == largest)
+            )
+        self._full_data[path] = (mzxid, data)
+        self._application_by_path[path] = application
+        self._bytes_by_application[application] += len(data)
 
-    def drop(self, path: str) -> None:
-        """The znode is gone, or its data are others."""
-        if path in self._whole:
-            system = self._kept_for.pop(path)
-            self._sizes[system] -= len(self._whole.pop(path)[1])
-            if not self._sizes[system]:
-                del self._sizes[system]
-        if path in self._asked and self._tree.get(path) is None:
-            del self._asked[path]
+    def evict_data(self, path: str) -> None:
+        """Drop the cached data of a znode that was changed or deleted."""
+        if path in self._full_data:
+            application = self._application_by_path.pop(path)
+            self._bytes_by_application[application] -= len(self._full_data.pop(path)[1])
+            if not self._bytes_by_application[application]:
+                del self._bytes_by_application[application]
+        if path in self._requests and self._tree.get(path) is None:
+            del self._requests[path]
 
 
 def estimate_charge_bytes(counts: Mapping[Any, int]) -> int:
@@ -155,34 +164,34 @@ def estimate_charge_bytes(counts: Mapping[Any, int]) -> int:
 
 
 class Tally:
-    """Very many znodes of one system, each counted by itself, and what they come to."""
+    """The counts of each counted znode in one application, and their sums."""
 
     def __init__(self) -> None:
         self.sums: Counter[Any] = Counter()
-        self.parts: dict[str, Mapping[Any, int]] = {}
+        self.counts_by_path: dict[str, Mapping[Any, int]] = {}
+        # Znodes for which the counter function raised an exception.
         self.failed: set[str] = set()
-        """Those that the declaration could not count."""
+        # Znodes whose data is malformed or exceeds a limit.
         self.rejected: set[str] = set()
-        """Znodes whose data is malformed or exceeds a limit."""
         self.charged_bytes = 0
 
     def has_capacity(self, counts: Mapping[Any, int], size_bytes: int) -> bool:
         new_keys = sum(key not in self.sums for key in counts)
         return len(self.sums) + new_keys <= MAX_TALLY_KEYS and self.charged_bytes + size_bytes <= MAX_TALLY_BYTES
 
-    def put(self, part: str, counted: Mapping[Any, int]) -> bool:
-        """Count one anew; an empty mapping forgets it. True where that makes a difference."""
-        before = self.parts.pop(part, {})
-        if counted:
-            self.parts[part] = counted
-        if before == counted:
+    def put(self, counted_path: str, counts: Mapping[Any, int]) -> bool:
+        """Replace a znode's counts, and return whether they changed. An empty mapping removes the znode."""
+        old_counts = self.counts_by_path.pop(counted_path, {})
+        if counts:
+            self.counts_by_path[counted_path] = counts
+        if old_counts == counts:
             return False
-        self.charged_bytes += estimate_charge_bytes(counted) - estimate_charge_bytes(before)
-        for key, number in before.items():
+        self.charged_bytes += estimate_charge_bytes(counts) - estimate_charge_bytes(old_counts)
+        for key, number in old_counts.items():
             self.sums[key] -= number
-        for key, number in counted.items():
+        for key, number in counts.items():
             self.sums[key] += number
-        for key in before.keys() | counted.keys():
+        for key in old_counts.keys() | counts.keys():
             if not self.sums[key]:
                 del self.sums[key]
         return True

@@ -1,69 +1,110 @@
-"""Recipes that libraries bring along: of ZooKeeper's documentation, of Curator and of kazoo."""
+"""The standard recipes from the ZooKeeper documentation, Curator and kazoo."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
-from zkbridge.applications.declarations import HEX, UUID, N, Place, State, System, by_text
+from zkbridge.applications.declarations import (
+    HEX,
+    SEQUENCE,
+    UUID,
+    ApplicationStatus,
+    Declaration,
+    ZnodeView,
+    read_text_names,
+)
 from zkbridge.model.observations import format_address
 
 # zookeeper.apache.org/doc/current/recipes.html, and WriteLock of zookeeper-recipes
 
 DOCUMENTED = (
-    System("ZooKeeper election recipe", rf"{UUID}-n_{N}", "election", line=True),
-    System("ZooKeeper lock recipe", rf"(?:(?:{UUID}-)?lock-|x--?\d+-){N}", "lock", line=True),
-    System("ZooKeeper read-write lock", rf"(?:{UUID}-)?(?:read|write)-{N}", "lock", line=True, shared="read-"),
+    Declaration("ZooKeeper election recipe", rf"{UUID}-n_{SEQUENCE}", "election", is_ordered=True),
+    Declaration("ZooKeeper lock recipe", rf"(?:(?:{UUID}-)?lock-|x--?\d+-){SEQUENCE}", "lock", is_ordered=True),
+    Declaration(
+        "ZooKeeper read-write lock",
+        rf"(?:{UUID}-)?(?:read|write)-{SEQUENCE}",
+        "lock",
+        is_ordered=True,
+        reader_marker="read-",
+    ),
 )
 
 # curator.apache.org: LeaderLatch, LockInternals, InterProcessReadWriteLock, InterProcessSemaphoreV2, ServiceDiscovery
 
 
-def _services(at: Place, found: list[Place]) -> State | None:
-    said = [(one, one.json) for one in found]
-    services = [(one, _address(json)) for one, json in said if {"name", "id", "address"} <= json.keys()]
-    return State(services) if services or not found else None
+def _read_services(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    documents = [(znode, znode.json) for znode in matches]
+    services = [
+        (znode, _address(document)) for znode, document in documents if {"name", "id", "address"} <= document.keys()
+    ]
+    return ApplicationStatus(services) if services or not matches else None
 
 
-def _address(json: Mapping[str, object]) -> str:
-    where, port = str(json["address"]), json.get("port")
-    return format_address(where, port) if port and isinstance(port, int) else where
+def _address(document: Mapping[str, object]) -> str:
+    host = str(document["address"])
+    port = document.get("port")
+    return format_address(host, port) if port and isinstance(port, int) else host
 
 
 CURATOR = (
-    System("Curator LeaderLatch", rf"_c_{UUID}-latch-{N}", "election", line=True),
-    # Both write the same names.
-    System("Curator LeaderSelector or InterProcessMutex", rf"_c_{UUID}-lock-{N}", "lock", line=True, certain=False),
-    System("Curator read-write lock", rf"_c_{UUID}-__(?:READ|WRIT)__{N}", "lock", line=True, shared="__READ__"),
-    System("Curator semaphore", rf"leases/_c_{UUID}-lease-{N}", "lock", owns=frozenset(("locks",))),
-    System("Curator ServiceDiscovery", "", "registry", _services, data_contains=(b'"name"', b'"id"', b'"address"')),
+    Declaration("Curator LeaderLatch", rf"_c_{UUID}-latch-{SEQUENCE}", "election", is_ordered=True),
+    # Both recipes use the same znode names.
+    Declaration(
+        "Curator LeaderSelector or InterProcessMutex",
+        rf"_c_{UUID}-lock-{SEQUENCE}",
+        "lock",
+        is_ordered=True,
+        is_unambiguous=False,
+    ),
+    Declaration(
+        "Curator read-write lock",
+        rf"_c_{UUID}-__(?:READ|WRIT)__{SEQUENCE}",
+        "lock",
+        is_ordered=True,
+        reader_marker="__READ__",
+    ),
+    Declaration(
+        "Curator semaphore", rf"leases/_c_{UUID}-lease-{SEQUENCE}", "lock", owned_children=frozenset(("locks",))
+    ),
+    Declaration(
+        "Curator ServiceDiscovery", "", "registry", _read_services, data_contains=(b'"name"', b'"id"', b'"address"')
+    ),
 )
 
 # kazoo.readthedocs.io: recipe/lock.py, recipe/party.py
 
 
-def _shallow(at: Place, found: list[Place]) -> State | None:
-    return State([(one, one.name[33:]) for one in found])
+def _read_shallow_party(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    return ApplicationStatus([(znode, znode.name[33:]) for znode in matches])
 
 
-_INNER = "-__lock__"
+_SEMAPHORE_LOCK_SUFFIX = "-__lock__"
 
 
-def _semaphore(at: Place, found: list[Place]) -> State | None:
-    """The members of a double barrier have such names too; but a semaphore has a lock beside it."""
-    return by_text(at, found) if at.parent[at.name + _INNER] else None
+def _read_semaphore(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    """Require a sibling lock znode, which distinguishes a semaphore from a double barrier with the same names."""
+    return read_text_names(root, matches) if root.parent[root.name + _SEMAPHORE_LOCK_SUFFIX] else None
 
 
-def _lock(at: Place, found: list[Place]) -> State | None:
-    """A semaphore's own lock is held for moments only, by whoever takes its turn."""
-    inner = at.name.endswith(_INNER) and at.parent[at.name.removesuffix(_INNER)]
-    return None if inner else by_text(at, found)
+def _read_lock(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    """Ignore a semaphore's internal lock, which is held only briefly while a lease is acquired."""
+    is_semaphore_lock = (
+        root.name.endswith(_SEMAPHORE_LOCK_SUFFIX) and root.parent[root.name.removesuffix(_SEMAPHORE_LOCK_SUFFIX)]
+    )
+    return None if is_semaphore_lock else read_text_names(root, matches)
 
 
 KAZOO = (
-    System(
-        "kazoo Lock or Election", rf"{HEX}__r?lock__{N}", "lock", _lock, line=True, shared="__rlock__", certain=False
+    Declaration(
+        "kazoo Lock or Election",
+        rf"{HEX}__r?lock__{SEQUENCE}",
+        "lock",
+        _read_lock,
+        is_ordered=True,
+        reader_marker="__rlock__",
+        is_unambiguous=False,
     ),
-    System("kazoo Party", rf"{HEX}__party__", "membership"),
-    System("kazoo ShallowParty", rf"{HEX}-.+", "membership", _shallow),
-    System("kazoo Semaphore", HEX, "lock", _semaphore),
+    Declaration("kazoo Party", rf"{HEX}__party__", "membership"),
+    Declaration("kazoo ShallowParty", rf"{HEX}-.+", "membership", _read_shallow_party),
+    Declaration("kazoo Semaphore", HEX, "lock", _read_semaphore),
 )

@@ -1,4 +1,4 @@
-"""All systems that are declared. Where several fit, the first has it."""
+"""All application declarations. If several match the same znodes, the first one wins."""
 
 from __future__ import annotations
 
@@ -23,31 +23,31 @@ from zkbridge.applications import (
     solr,
     zooscope,
 )
-from zkbridge.applications.declarations import Index, System
+from zkbridge.applications.declarations import Declaration, DeclarationIndex
 from zkbridge.protocol.groups import GroupKind
 
-GROUP = "zooscope.applications"
+ENTRY_POINT_GROUP = "zooscope.applications"
 
 logger = logging.getLogger(__name__)
 
 
-def installed() -> Iterator[System]:
-    """Those that other packages declare: see docs/guide/applications.md. The log says why one cannot be used."""
-    for point in entry_points(group=GROUP):
+def load_plugins() -> Iterator[Declaration]:
+    """Yield the declarations of installed packages, and log those that are invalid. See docs/guide/applications.md."""
+    for entry_point in entry_points(group=ENTRY_POINT_GROUP):
         try:
-            system = point.load()
-            if not isinstance(system, System):
-                raise TypeError(f"{point.value} is not a zkbridge.applications.declarations.System")
-            msgspec.convert(system.kind, GroupKind)
-            Index([system])
+            declaration = entry_point.load()
+            if not isinstance(declaration, Declaration):
+                raise TypeError(f"{entry_point.value} is not a zkbridge.applications.declarations.System")
+            msgspec.convert(declaration.kind, GroupKind)
+            DeclarationIndex([declaration])
         except Exception:
-            logger.exception("Cannot load the application declaration %s", point.name)
+            logger.exception("Cannot load the application declaration %s", entry_point.name)
         else:
-            yield system
+            yield declaration
 
 
-KNOWN = (
-    *installed(),
+DECLARATIONS = (
+    *load_plugins(),
     course.MASTER_AND_WORKERS,
     course.ELECTION,
     course.REGISTRY,
@@ -61,7 +61,7 @@ KNOWN = (
     helix.PINOT,
     helix.HELIX,
     pulsar.PULSAR,
-    pulsar.BOOKIES,
+    pulsar.BOOKKEEPER,
     pulsar.AUDITOR,
     mesos.MESOS,
     service_discovery.KYUUBI,

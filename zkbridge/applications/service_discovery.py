@@ -1,90 +1,97 @@
-"""Systems in which services only say where they are: HiveServer2, Kyuubi, Dubbo, DolphinScheduler."""
+"""Applications that use ZooKeeper for service discovery: HiveServer2, Kyuubi, Dubbo and DolphinScheduler."""
 
 from __future__ import annotations
 
 import re
 from urllib.parse import unquote
 
-from zkbridge.applications.declarations import N, Place, State, System
+from zkbridge.applications.declarations import SEQUENCE, ApplicationStatus, Declaration, ZnodeView
 from zkbridge.model.text import format_count
 
 # The address is at the start of a znode's name, which can be a megabyte long.
 _MAX_ADDRESS_CHARS = 400
 
-# ZooKeeperHiveHelper, and ZookeeperDiscoveryClient of Kyuubi, whose names are the same
+# HiveServer2 (ZooKeeperHiveHelper) and Kyuubi (ZookeeperDiscoveryClient) use the same znode names.
 
 
-def _hive(at: Place, found: list[Place]) -> State:
-    return State([(one, _server_uri(one)) for one in found])
+def _read_hive(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
+    return ApplicationStatus([(znode, _server_uri(znode)) for znode in matches])
 
 
-def _server_uri(server: Place) -> str:
+def _server_uri(server: ZnodeView) -> str:
     return re.split("[=;]", server.name[:_MAX_ADDRESS_CHARS])[1]
 
 
-def _kyuubi(at: Place, found: list[Place]) -> State | None:
-    """Its data are the address alone, where HiveServer2 writes its configuration. Engines of a user have an id."""
-    own = "kyuubi" in at.path or any(one.text == _server_uri(one) or ";refId=" in one.name for one in found)
-    return _hive(at, found) if own else None
+def _read_kyuubi(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    """Recognize Kyuubi by its path, by data that holds only the address, or by the ``refId`` of a user's engine."""
+    is_kyuubi = "kyuubi" in root.path or any(
+        znode.text == _server_uri(znode) or ";refId=" in znode.name for znode in matches
+    )
+    return _read_hive(root, matches) if is_kyuubi else None
 
 
-_URI = rf"serverUri=.+;sequence={N}"
-KYUUBI = System("Kyuubi", _URI, "registry", _kyuubi)
-HIVE = System("HiveServer2", _URI, "registry", _hive)
+_URI = rf"serverUri=.+;sequence={SEQUENCE}"
+KYUUBI = Declaration("Kyuubi", _URI, "registry", _read_kyuubi)
+HIVE = Declaration("HiveServer2", _URI, "registry", _read_hive)
 
-# ZookeeperRegistry: one znode for each interface, below it providers and consumers, named by URLs
+# Dubbo (ZookeeperRegistry) has one znode per interface. Its providers and consumers are named after their URLs.
 
 # Matches the percent-encoded URL, because decoding all of it would dominate the cost of a large registry.
 _URL_AUTHORITY = re.compile(r"(?::|%3A)%2F%2F(.*?)(?:%2F|%3F|\?|\Z)", re.IGNORECASE | re.DOTALL)
 
 
-def _address(url: Place) -> str:
+def _address(url: ZnodeView) -> str:
     match = _URL_AUTHORITY.search(url.name[:_MAX_ADDRESS_CHARS])
     return unquote(match[1]) if match else ""
 
 
-def _dubbo(at: Place, found: list[Place]) -> State:
-    """A process is a provider of many interfaces, and has one session."""
-    processes: dict[tuple[bool, str], Place] = {}
-    for one in found:
-        processes.setdefault((_consumes(one), _address(one)), one)
-    providers = format_count(sum(not _consumes(one) for one in found), "provider")
-    hosts = format_count(len({name.rpartition(":")[0] for consumes, name in processes if not consumes}), "host")
-    offered, wanted = ({one.parent.parent.name for one in found if _consumes(one) is only} for only in (False, True))
-    # Since Dubbo 3 a provider may tell only which application has the interface.
-    vain = [name for name in sorted(wanted - offered) if not at["mapping"][name]]
-    lacks = f"{vain[0]} has" if len(vain) == 1 else f"{len(vain):,} interfaces have"
-    return State(
-        [(one, name) for (_, name), one in sorted(processes.items())],
+def _read_dubbo(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
+    """List each process once, although it can provide many interfaces."""
+    processes: dict[tuple[bool, str], ZnodeView] = {}
+    for znode in matches:
+        processes.setdefault((_is_consumer(znode), _address(znode)), znode)
+    providers = format_count(sum(not _is_consumer(znode) for znode in matches), "provider")
+    hosts = format_count(len({name.rpartition(":")[0] for is_consumer, name in processes if not is_consumer}), "host")
+    provided, consumed = (
+        {znode.parent.parent.name for znode in matches if _is_consumer(znode) is is_consumer}
+        for is_consumer in (False, True)
+    )
+    # Since Dubbo 3, a provider can register only a mapping from the interface to its application.
+    unprovided = [name for name in sorted(consumed - provided) if not root["mapping"][name]]
+    subject = f"{unprovided[0]} has" if len(unprovided) == 1 else f"{len(unprovided):,} interfaces have"
+    return ApplicationStatus(
+        [(znode, name) for (_, name), znode in sorted(processes.items())],
         message=f"{providers} on {hosts}.",
-        problems=[f"{lacks} consumers, but no provider."] * bool(vain),
+        problems=[f"{subject} consumers, but no provider."] * bool(unprovided),
     )
 
 
-def _consumes(url: Place) -> bool:
+def _is_consumer(url: ZnodeView) -> bool:
     return "/consumers/" in url.path
 
 
-DUBBO = System("Dubbo", ".+/providers/.+%3A%2F%2F.+ .+/consumers/.+%3A%2F%2F.+", "registry", _dubbo)
+DUBBO = Declaration("Dubbo", ".+/providers/.+%3A%2F%2F.+ .+/consumers/.+%3A%2F%2F.+", "registry", _read_dubbo)
 
-# RegistryNodeType: each writes its heartbeat there
+# DolphinScheduler (RegistryNodeType): each server writes its heartbeat to its own znode.
 
 
-def _dolphin(at: Place, found: list[Place]) -> State | None:
-    if not found:
-        return State([]) if at["nodes/worker"] else None
-    notes = {one.path: "master" if "/nodes/master/" in one.path else "worker" for one in found}
+def _read_dolphinscheduler(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    if not matches:
+        return ApplicationStatus([]) if root["nodes/worker"] else None
+    notes = {znode.path: "master" if "/nodes/master/" in znode.path else "worker" for znode in matches}
     masters = [*notes.values()].count("master")
-    says = f"{format_count(masters, 'master')}, {format_count(len(found) - masters, 'worker')}."
-    wrong = [] if masters else ["There is no master."]
-    return State([(one, one.name) for one in found], notes=notes, message=says, problems=wrong)
+    message = f"{format_count(masters, 'master')}, {format_count(len(matches) - masters, 'worker')}."
+    problems = [] if masters else ["There is no master."]
+    return ApplicationStatus(
+        [(znode, znode.name) for znode in matches], notes=notes, message=message, problems=problems
+    )
 
 
-DOLPHINSCHEDULER = System(
+DOLPHINSCHEDULER = Declaration(
     "DolphinScheduler",
     r"nodes/master/.+:\d+ nodes/worker/.+:\d+ nodes/worker/.+/.+:\d+",
     "registry",
-    _dolphin,
-    stays="nodes/master",
-    owns=frozenset(("lock",)),
+    _read_dolphinscheduler,
+    anchors="nodes/master",
+    owned_children=frozenset(("lock",)),
 )

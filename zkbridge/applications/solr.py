@@ -11,10 +11,10 @@ from collections import Counter
 from collections.abc import Iterable
 from typing import Literal, NamedTuple
 
-from zkbridge.applications.declarations import Place, State, System, in_line
+from zkbridge.applications.declarations import ApplicationStatus, Declaration, ZnodeView, sort_by_sequence
 from zkbridge.model.text import format_count
 
-_OWN = """aliases.json autoscaling autoscaling.json clusterprops.json clusterstate.json collections configs live_nodes
+_SOLR_CHILDREN = """aliases.json autoscaling autoscaling.json clusterprops.json clusterstate.json collections configs live_nodes
 node_roles overseer overseer_elect packages.json security.json solr.xml"""
 
 # NAME:VERSION:STATE, followed by ":L" for the shard's leader.
@@ -40,7 +40,7 @@ def _parse_per_replica_states(names: Iterable[str]) -> dict[str, ReplicaState]:
     return states
 
 
-def _count_collection(state_json: Place) -> Counter[CountKey]:
+def _count_collection(state_json: ZnodeView) -> Counter[CountKey]:
     counts: Counter[CountKey] = Counter()
     collection = state_json.json.get(state_json.parent.name)
     if collection is None:
@@ -69,21 +69,21 @@ def _host(node: str) -> str:
     return node.removesuffix("_solr").removesuffix(":8983")
 
 
-def _overseer_name(leader: Place) -> str:
+def _overseer_name(leader: ZnodeView) -> str:
     """Return the node in ``{"id": "SESSION-NODE-n_SEQUENCE"}``. The session id can be negative."""
     election_id = str(leader.json.get("id", ""))
     return _host(election_id.removeprefix("-").partition("-")[2].rpartition("-n_")[0])
 
 
-def _read(at: Place, ephemerals: list[Place]) -> State | None:
-    overseer = at["overseer_elect/leader"]
-    if not (at["live_nodes"] and at["overseer_elect"]):
+def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    overseer = root["overseer_elect/leader"]
+    if not (root["live_nodes"] and root["overseer_elect"]):
         return None
-    nodes = list(at["live_nodes"])
+    nodes = list(root["live_nodes"])
     live_names = {node.name for node in nodes}
     replica_hosts = set()
     replicas = inactive = stranded = leaderless = 0
-    for (kind, node_names), number in at.counted.items():
+    for (kind, node_names), number in root.totals.items():
         is_live = not live_names.isdisjoint(node_names)
         if kind == "shard":
             leaderless += 0 if is_live else number
@@ -101,12 +101,14 @@ def _read(at: Place, ephemerals: list[Place]) -> State | None:
     if stranded:
         subject = format_count(stranded, "replica is on a node that is", "replicas are on nodes that are")
         warnings.append(f"{subject} not live.")
-    candidates = [znode.owner for znode in in_line(at["overseer_elect/election"]) if znode.owner != overseer.owner]
-    return State(
+    candidates = [
+        znode.owner for znode in sort_by_sequence(root["overseer_elect/election"]) if znode.owner != overseer.owner
+    ]
+    return ApplicationStatus(
         [(node, _host(node.name)) for node in nodes],
         overseer,
-        name=at.name or "Solr",
-        waiting=[node for node in nodes if node.owner in candidates[:1]],
+        name=root.name or "Solr",
+        standby=[node for node in nodes if node.owner in candidates[:1]],
         message=f"All {replicas:,} replicas are active." if replicas > 2 and not warnings else "",
         problems=warnings,
         critical=[f"{format_count(leaderless, 'shard has', 'shards have')} no leader."] if leaderless else [],
@@ -114,16 +116,16 @@ def _read(at: Place, ephemerals: list[Place]) -> State | None:
     )
 
 
-SOLR = System(
+SOLR = Declaration(
     "SolrCloud",
     "live_nodes/.+ overseer_elect/leader overseer_elect/election/.+",
     "election",
     _read,
-    stays="overseer_elect",
-    counts={r"collections/.+/state\.json": _count_collection},
+    anchors="overseer_elect",
+    counters={r"collections/.+/state\.json": _count_collection},
     role="overseer",
     leader_name=_overseer_name,
     stable_names=True,
-    owns=frozenset(_OWN.split()),
+    owned_children=frozenset(_SOLR_CHILDREN.split()),
     root_child="live_nodes",
 )

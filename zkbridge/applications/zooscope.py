@@ -1,10 +1,17 @@
-"""Zooscope itself, where several of them elect the one that sends alerts: see `zkbridge.alerts.sender_election`."""
+"""The election in which Zooscope instances choose the alert sender. See `zkbridge.alerts.sender_election`."""
 
 from __future__ import annotations
 
-from zkbridge.applications.declarations import N, System
+from zkbridge.applications.declarations import SEQUENCE, Declaration
 
-CANDIDATE, BOOK = "zooscope-", "alerts"
-"""Names of its znodes."""
+CANDIDATE_PREFIX = "zooscope-"
+ALERTS_ZNODE = "alerts"
 
-ZOOSCOPE = System("Zooscope", CANDIDATE + N, "election", line=True, role="alert sender", owns=frozenset((BOOK,)))
+ZOOSCOPE = Declaration(
+    "Zooscope",
+    CANDIDATE_PREFIX + SEQUENCE,
+    "election",
+    is_ordered=True,
+    role="alert sender",
+    owned_children=frozenset((ALERTS_ZNODE,)),
+)

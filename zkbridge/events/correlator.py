@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from zkbridge.applications.detector import MOST_MEMBERS
+from zkbridge.applications.detector import MAX_MEMBERS
 from zkbridge.events import types as ev
 from zkbridge.events.detection import LeadershipLoss, LossTracker
 from zkbridge.events.log import EventKey, EventLog, iter_causes, link_cause
@@ -230,7 +230,7 @@ class EventCorrelator:
                 self._add(ev.GroupRemoved, at, group=path)
             elif new is not None:
                 self._update_leader(new, old, at, is_initial)
-                if old is not None and new.stable_names and max(len(new.members), len(old.members)) < MOST_MEMBERS:
+                if old is not None and new.stable_names and max(len(new.members), len(old.members)) < MAX_MEMBERS:
                     self._log_absent_members(new, _changed_members(new, old), at)
 
     def _update_groups(self, groups: Mapping[Path, Group | None], previous_groups: Mapping[Path, Group | None]) -> None:

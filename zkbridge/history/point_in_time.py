@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.applications.detector import Lines
+from zkbridge.applications.detector import OrderedGroupDetector
 from zkbridge.history.messages import MIN_RECONCILED_NUMBER, LogEntry, PastDirectory, ReadDirectory, ReadLog, Row
 from zkbridge.history.queries import ACL_CHECK_TIMEOUT_SECONDS, ValueAccess
 from zkbridge.history.visible_history import VisibleHistory
@@ -42,7 +42,7 @@ class PointInTimeCommands:
         self,
         history: VisibleHistory,
         access: ValueAccess,
-        create_detector: Callable[[TreeReader], Lines],
+        create_detector: Callable[[TreeReader], OrderedGroupDetector],
         session_name: Callable[[Hex], str],
     ) -> None:
         self._history = history
@@ -152,7 +152,7 @@ class PointInTimeCommands:
         tree.kinds = min(directory.kinds_known_zxid for directory in directories)
         return tree
 
-    def _detect_groups(self, tree: Tree, at_ms: int, *, is_complete: bool) -> Lines:
+    def _detect_groups(self, tree: Tree, at_ms: int, *, is_complete: bool) -> OrderedGroupDetector:
         """Detect the groups in a partial tree. An incomplete listing yields none, since members could be missing."""
         detector = self._create_detector(tree if is_complete else Tree())
         detector.rescan()

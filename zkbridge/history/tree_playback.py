@@ -16,7 +16,7 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.applications.detector import Lines
+from zkbridge.applications.detector import OrderedGroupDetector
 from zkbridge.history.change_recorder import ChangeRecorder
 from zkbridge.history.messages import Counters, LogEntry, PastSpan, ReadSpan, Row
 from zkbridge.history.point_in_time import build_partial_tree, to_change_entry, to_transaction
@@ -79,7 +79,7 @@ class TreePlaybackCommands:
         recorder: ChangeRecorder,
         client: CommandClient,
         hidden: PathFilter,
-        create_detector: Callable[[TreeReader], Lines],
+        create_detector: Callable[[TreeReader], OrderedGroupDetector],
         session_name: Callable[[Hex], str],
         name_sources: Callable[[Hex], Sources],
     ) -> None:
@@ -244,7 +244,7 @@ def _path_of(row: Row) -> Path:
 
 
 def _find_excluded_paths(
-    span: PastSpan, verdicts: Mapping[Path, Verdict], create_detector: Callable[[TreeReader], Lines]
+    span: PastSpan, verdicts: Mapping[Path, Verdict], create_detector: Callable[[TreeReader], OrderedGroupDetector]
 ) -> frozenset[Path]:
     """Return the roots of the subtrees to omit. Listing children requires read access to the parent.
 
@@ -266,7 +266,7 @@ def _find_excluded_paths(
 
 
 def _detect_groups(
-    rows: Iterable[Row], create_detector: Callable[[TreeReader], Lines]
+    rows: Iterable[Row], create_detector: Callable[[TreeReader], OrderedGroupDetector]
 ) -> list[tuple[Group, set[Path]]]:
     """Detect the groups among all znodes in ``rows``, and return each with the paths it is derived from."""
     states: dict[Path, dict[str, Row]] = {}
@@ -282,7 +282,7 @@ def _detect_groups(
     detector = create_detector(tree)
     detector.rescan()
     detector.refresh(0)
-    return [(group, detector.sources(group)) for group in detector.all()]
+    return [(group, detector.sources(group)) for group in detector.groups()]
 
 
 class _TreeReplayer:
@@ -293,7 +293,7 @@ class _TreeReplayer:
 
     def __init__(
         self,
-        create_detector: Callable[[TreeReader], Lines],
+        create_detector: Callable[[TreeReader], OrderedGroupDetector],
         names: Mapping[int, str],
         counters: Mapping[Path, Counters],
     ) -> None:
@@ -355,7 +355,7 @@ class _TreeReplayer:
             if row.kind != "gap":
                 self._apply(row)
                 touched |= {_path_of(row), row.parent}
-            self._detector.note([self._log_entry(entry)])
+            self._detector.on_changes([self._log_entry(entry)])
             self._span_log.append(entry)
         for path, groups in self._detector.refresh(time_ms).items():
             touched |= {path, *(member.path for group in groups if group is not None for member in group.members)}

@@ -31,8 +31,8 @@ import msgspec
 
 from zkbridge.lab.links import HEALTHY_LINK, HOST, LinkState, RelayPlan, Route, link_key
 from zkbridge.model.observations import format_address
-from zkbridge.tracing.client import Reader
-from zkbridge.tracing.feed import SeenClients
+from zkbridge.tracing.client import ConnectionTracer
+from zkbridge.tracing.feed import ClientFeed
 
 # Per direction. Beyond this, the relay stops reading from the sender.
 MAX_BUFFERED_BYTES = 1 << 18
@@ -203,11 +203,15 @@ class RelayedConnection:
         route: Route,
         get_state: Callable[[str], LinkState],
         on_closed: Callable[[RelayedConnection], None],
-        traced_clients: SeenClients,
+        traced_clients: ClientFeed,
     ) -> None:
         self.route = route
         self._traced_clients = traced_clients
-        self._reader = Reader("", traced_clients.session, traced_clients.clock) if route.purpose == "client" else None
+        self._reader = (
+            ConnectionTracer("", traced_clients.get_or_create, traced_clients.clock)
+            if route.purpose == "client"
+            else None
+        )
         self._on_closed = on_closed
         loop = asyncio.get_running_loop()
         self._finished_directions: set[str] = set()
@@ -235,8 +239,8 @@ class RelayedConnection:
         if self._handshake_buffer is None:
             self.upstream.feed(data)
             if self._reader is not None:
-                self._reader.asked(data)
-                self._traced_clients.changed(self._reader.client)
+                self._reader.on_client_data(data)
+                self._traced_clients.mark_changed(self._reader.client)
             return
         self._handshake_buffer += data
         handshake = rewrite_election_address(bytes(self._handshake_buffer), self.route.return_address)
@@ -247,8 +251,8 @@ class RelayedConnection:
     def on_server_data(self, data: bytes) -> None:
         self.downstream.feed(data)
         if self._reader is not None:
-            self._reader.answered(data)
-            self._traced_clients.changed(self._reader.client)
+            self._reader.on_server_data(data)
+            self._traced_clients.mark_changed(self._reader.client)
 
     def on_link_changed(self) -> None:
         self._link_changed.set()
@@ -274,8 +278,8 @@ class RelayedConnection:
     def on_server_eof(self, termination: str) -> None:
         """End the trace, since the client's watches are gone, and forward the server's end of stream."""
         if self._reader is not None:
-            self._reader.ended()
-            self._traced_clients.changed(self._reader.client)
+            self._reader.on_closed()
+            self._traced_clients.mark_changed(self._reader.client)
         if not self._is_closed:
             self.downstream.finish(termination)
 
@@ -448,7 +452,7 @@ class Relay:
         self._plan_path = plan
         self._control_socket = socket
         self._trace_socket = trace_socket
-        self.clients = SeenClients(lambda: time.time() * 1000)
+        self.clients = ClientFeed(lambda: time.time() * 1000)
         self._plan = RelayPlan()
         self._servers: dict[Route, asyncio.Server] = {}
         self._connections: set[RelayedConnection] = set()

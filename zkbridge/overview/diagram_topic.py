@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import msgspec
 
-from zkbridge.applications.detector import Finder
+from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.events import types as ev
 from zkbridge.events.correlator import EventCorrelator, session_end_cause
 from zkbridge.events.log import iter_causes
@@ -24,7 +24,7 @@ from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom, Phone
 from zkbridge.protocol.events import Lane
 from zkbridge.protocol.groups import Diagram, Failover, Fired, Group, Node, NodeState
 from zkbridge.sessions.registry import MAX_REPORT_AGE_MS, SessionRegistry, TrackedSession
-from zkbridge.tracing.topic import LensView
+from zkbridge.tracing.topic import TracingTopic
 
 FIRED_WATCH_VISIBLE_MS = 10_000
 
@@ -41,10 +41,10 @@ class DiagramRenderer:
         self,
         tree: TreeReader,
         correlator: EventCorrelator,
-        detector: Finder,
+        detector: ApplicationDetector,
         sessions: SessionRegistry,
         describe_link: Callable[[str], str],
-        tracing: LensView,
+        tracing: TracingTopic,
     ) -> None:
         self._tree = tree
         self._correlator = correlator
@@ -147,8 +147,8 @@ class DiagramRenderer:
             leads=is_leader,
             leads_since=self._correlator.leader_since(group) if is_leader else None,
             watches=watches,
-            traced=self.tracing.watched(session, ()) is not None,
-            problem=self.tracing.wrong(session, group) if slot.is_present else "",
+            traced=self.tracing.watched_among(session, ()) is not None,
+            problem=self.tracing.describe_mistake(session, group) if slot.is_present else "",
             elected_at=process.elected_at if process.elected_path and process.elected_path == slot.path else None,
             acknowledges=self._correlator.owner_of(process.acknowledged_path),
             connection=process.connection,
@@ -221,7 +221,7 @@ class DiagramRenderer:
         targets = {}
         for member_id in members_by_path.values():
             process = self._correlator.get_process(member_id)
-            traced_paths = self.tracing.watched(parse_hex(process.session), members_by_path)
+            traced_paths = self.tracing.watched_among(parse_hex(process.session), members_by_path)
             if traced_paths is not None:
                 watched = [members_by_path[path] for path in traced_paths]
             else:
@@ -338,11 +338,11 @@ class DiagramTopic:
         self,
         tree: TreeReader,
         correlator: EventCorrelator,
-        detector: Finder,
+        detector: ApplicationDetector,
         lab: LabInfo | None,
         sessions: SessionRegistry,
         describe_link: Callable[[str], str],
-        tracing: LensView,
+        tracing: TracingTopic,
     ) -> None:
         self._tree = tree
         self._correlator = correlator
@@ -505,7 +505,8 @@ class DiagramTopic:
             if not slot.is_present or slot.is_persistent or is_node(member_id):
                 return False
             return (
-                self._renderer.tracing.watched(parse_hex(self._correlator.get_process(member_id).session), ()) is None
+                self._renderer.tracing.watched_among(parse_hex(self._correlator.get_process(member_id).session), ())
+                is None
             )
 
         return any(
@@ -525,4 +526,4 @@ class DiagramTopic:
             return self._lab.election
         if self._main.path and self._detector.get(self._main.path) is not None:
             return self._main.path
-        return self._detector.main()
+        return self._detector.main_group()

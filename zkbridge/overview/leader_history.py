@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 import msgspec
 
-from zkbridge.applications.detector import MOST_MEMBERS
+from zkbridge.applications.detector import MAX_MEMBERS
 from zkbridge.events import types as ev
 from zkbridge.events.correlator import EventCorrelator, stable_name
 from zkbridge.events.types import Event
@@ -143,7 +143,7 @@ class AbsenceTracker:
                 MissingMember(event.name, None if event.is_inferred else event.at),
                 event.sources,
             )
-            if len(missing) > MOST_MEMBERS:
+            if len(missing) > MAX_MEMBERS:
                 del missing[next(iter(missing))]
         elif isinstance(event, ev.GroupRemoved):
             self._absences.pop(event.group, None)

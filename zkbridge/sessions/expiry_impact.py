@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from zkbridge.applications.detector import Finder
+from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.events.descriptions import has_role
 from zkbridge.events.member_slots import is_succession_order
 from zkbridge.model.observations import format_hex, parse_hex
@@ -33,14 +33,14 @@ def roles_by_session(groups: Iterable[Group]) -> dict[int, list[GroupRole]]:
     return roles
 
 
-def group_impacts(session: int, detector: Finder, node_name_of: Callable[[int], str]) -> list[GroupImpact]:
+def group_impacts(session: int, detector: ApplicationDetector, node_name_of: Callable[[int], str]) -> list[GroupImpact]:
     """Return the groups that change when ``session`` ends, starting with those that lose their leader.
 
     ``node_name_of`` returns the name of the node that owns a session, or '' if it is unknown.
     """
     hex_id = format_hex(session)
     impacts = []
-    for group in detector.all():
+    for group in detector.groups():
         if any(member.session == hex_id for member in group.members):
             impacts.append(_group_impact(hex_id, group, node_name_of))
     return sorted(impacts, key=lambda impact: (not impact.led, impact.group))

@@ -11,7 +11,7 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.applications.detector import Finder
+from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.events.correlator import EventCorrelator
 from zkbridge.mirror.tree import TreeReader
@@ -431,7 +431,7 @@ class SessionTopics:
         tree: TreeReader,
         registry: SessionRegistry,
         correlator: EventCorrelator,
-        detector: Finder,
+        detector: ApplicationDetector,
         stamps: Stamps,
         chroot: str = "",
         has_hidden_paths: bool = False,
@@ -536,7 +536,7 @@ class SessionTopics:
         hex_id = format_hex(session)
         owned = self._tree.owners.get(session, ())
         row = self._build_row(
-            tracked, len(owned), expiry_impact.roles_by_session(self._detector.all()).get(session, [])
+            tracked, len(owned), expiry_impact.roles_by_session(self._detector.groups()).get(session, [])
         )
         impacts = expiry_impact.group_impacts(session, self._detector, self._correlator.name_of_session)
         close_bytes = close_session_bytes(owned, self._chroot)
@@ -573,7 +573,7 @@ class SessionTopics:
         stamp = self._stamps.topic("sessions")
         if self._rows_stamp != stamp:
             self._rows_stamp = stamp
-            roles = expiry_impact.roles_by_session(self._detector.all())
+            roles = expiry_impact.roles_by_session(self._detector.groups())
             owners = self._tree.owners
             self._rows = [
                 self._build_row(tracked, len(owners.get(tracked.session, ())), roles.get(tracked.session, []))

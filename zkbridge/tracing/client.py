@@ -1,7 +1,7 @@
-"""What one client does, from the bytes of its connections. Pure.
+"""Tracks what one client does, from the bytes of its connections.
 
-A `Session` lasts as long as the client's session, which may go through several connections. `Reader` reads one of
-these. Whatever it cannot read makes the client's facts unknown, and never wrong.
+A `SessionTracker` follows a session, which can span several connections, and a `ConnectionTracer` parses one
+connection. Input that cannot be parsed makes the client's state unknown, never wrong.
 """
 
 from __future__ import annotations
@@ -14,26 +14,25 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import ClientStep
 from zkbridge.protocol.znodes import get_sequence_number
 from zkbridge.tracing import parser
-from zkbridge.tracing.parser import Asked, Encrypted, Unreadable
+from zkbridge.tracing.parser import EncryptedConnectionError, Request, UntraceableError
 
-MOST_ASKED = 1_000_000
-"""Characters of paths that are kept of a connection's requests until they are answered."""
-MOST_WATCHED = 100_000
-"""Characters of paths that one client watches. They are kept of 1,000 clients, and the bridge keeps them too."""
-MOST_LINES = 50
-"""Znodes below which a client takes part in something, and znodes that it has there."""
-MOST_EARLY = 100
-"""Requests before the session is granted. A client that comes back sets its watches then."""
-MOST_STEPS = 40
-LONGEST_PATH = 1_000
-"""Characters. They are kept even of requests that fail, and the bridge must be able to read all of a client."""
-LONGEST = 300
-"""Characters of a path in a `ClientStep`."""
+# The total length of the paths in one connection's pending requests.
+MAX_PENDING_PATH_CHARS = 1_000_000
+# The total length of one client's watched paths. Both the proxy and the bridge store them for 1,000 clients.
+MAX_WATCHED_PATH_CHARS = 100_000
+# Limits both the elections that are tracked per client, and its znodes in each of them.
+MAX_ELECTIONS = 50
+# A reconnecting client restores its watches before the connect response arrives.
+MAX_EARLY_REQUESTS = 100
+MAX_STEPS = 40
+# Paths are retained even for failed requests, and a client's state must fit into one line of the feed.
+MAX_PATH_CHARS = 1_000
+MAX_STEP_PATH_CHARS = 300
 
 NO_NODE = -101
-NO_SUCH_ZNODE = "NoNode"
-_ERRORS = {
-    NO_NODE: NO_SUCH_ZNODE,
+NO_NODE_NAME = "NoNode"
+_ERROR_NAMES = {
+    NO_NODE: NO_NODE_NAME,
     -102: "NoAuth",
     -103: "BadVersion",
     -108: "NoChildrenForEphemerals",
@@ -43,361 +42,394 @@ _ERRORS = {
     -115: "AuthFailed",
 }
 
-_EVENT = -1
-"""The number of an event. Pings, logins and lists of watches have negative numbers too. Their answers tell nothing."""
+# Pings, auth and setWatches requests also have negative xids. Their replies are ignored.
+_WATCH_EVENT_XID = -1
 
-_CREATED, _DELETED, _CHANGED, _CHILDREN = 1, 2, 3, 4
-_EVENTS = {
+_CREATED = 1
+_DELETED = 2
+_CHANGED = 3
+_CHILDREN = 4
+_EVENT_NAMES = {
     _CREATED: "NodeCreated",
     _DELETED: "NodeDeleted",
     _CHANGED: "NodeDataChanged",
     _CHILDREN: "NodeChildrenChanged",
 }
 
-_NAMES = {
-    **dict.fromkeys(parser.CREATED, "create"),
-    **dict.fromkeys(parser.DELETED, "delete"),
-    **dict.fromkeys(parser.LISTED, "getChildren"),
+_OPERATION_NAMES = {
+    **dict.fromkeys(parser.CREATE_OPCODES, "create"),
+    **dict.fromkeys(parser.DELETE_OPCODES, "delete"),
+    **dict.fromkeys(parser.GET_CHILDREN_OPCODES, "getChildren"),
     parser.EXISTS: "exists",
-    parser.GET: "getData",
+    parser.GET_DATA: "getData",
     parser.ADD_WATCH: "addWatch",
     parser.REMOVE_WATCHES: "removeWatches",
-    parser.CLOSE: "closeSession",
+    parser.CLOSE_SESSION: "closeSession",
     parser.MULTI: "multi",
 }
 
 
-class Session:
-    """The facts of one session. ``seen`` is complete after each call."""
+class SessionTracker:
+    """Maintain the traced state of one session. ``state`` is consistent after each call."""
 
     def __init__(self, session: int, address: str, now: Ms) -> None:
-        self.seen = ClientTrace(session, address, now, now)
+        self.state = ClientTrace(session, address, now, now)
 
     @property
-    def weight(self) -> int:
-        """Characters of all paths that it watches."""
-        return sum(len(path) for paths in self._watches() for path in paths)
+    def watched_path_chars(self) -> int:
+        return sum(len(path) for paths in self._watch_sets() for path in paths)
 
-    def connected(self, address: str, timeout: int, now: Ms) -> None:
-        """Watches belong to a connection: after a new one, a client sets them again."""
-        seen = self.seen
-        seen.address, seen.timeout_ms, seen.connected_at, seen.last_seen, seen.disconnected_at = (
-            address,
-            timeout,
-            now,
-            now,
-            0,
-        )
-        self._forget()
-        for line in seen.queues.values():
-            line.pending_requests, line.reads_since, line.read_count = 0, now, 0
-            _move(line, now, single=True)
-        self._tell(ClientStep(now, "connected"))
+    def on_connected(self, address: str, timeout_ms: int, now: Ms) -> None:
+        """Reset the watches. They belong to a connection, so the client has to set them again."""
+        state = self.state
+        state.address = address
+        state.timeout_ms = timeout_ms
+        state.connected_at = now
+        state.last_seen = now
+        state.disconnected_at = 0
+        self._clear_watches()
+        for election in state.queues.values():
+            election.pending_requests = 0
+            election.reads_since = now
+            election.read_count = 0
+            _record_activity(election, now, is_targeted=True)
+        self._add_step(ClientStep(now, "connected"))
 
-    def disconnected(self, address: str, now: Ms) -> None:
-        """The connection from this address has ended. The client may have come back through another one before."""
-        if self.seen.address != address or self.seen.disconnected_at:
+    def on_disconnected(self, address: str, now: Ms) -> None:
+        """Record that a connection closed, unless the client has already reconnected from another address."""
+        if self.state.address != address or self.state.disconnected_at:
             return
-        self.seen.disconnected_at = now
-        self._forget()
-        self._tell(ClientStep(now, "connection lost" if not self.seen.is_closed else "disconnected"))
+        self.state.disconnected_at = now
+        self._clear_watches()
+        self._add_step(ClientStep(now, "connection lost" if not self.state.is_closed else "disconnected"))
 
-    def unreadable(self, why: str) -> None:
-        """From now on nothing is known of it."""
-        self.seen.untraceable_reason, self.seen.queues = why, {}
-        self._forget()
+    def mark_untraceable(self, reason: str) -> None:
+        """Discard the client's elections and watches, which can no longer be kept up to date."""
+        self.state.untraceable_reason = reason
+        self.state.queues = {}
+        self._clear_watches()
 
-    def asks(self, asked: Asked, now: Ms) -> None:
-        seen = self.seen
-        seen.last_seen = now
-        for one in (asked, *asked.parts):
-            if one.sequential and not one.path.endswith("/"):
-                self._enter(parent_of(one.path), now)
-            for parent, line in self._lines(one.path):
-                line.pending_requests += 1
-                _move(line, now, single=one.path != parent)
-        if asked.kind in parser.SET_WATCHES:
-            data, missing, children, *others = map(set, asked.lists)
-            seen.data_watches |= data
-            seen.exists_watches |= missing
-            seen.child_watches |= children
+    def on_request(self, request: Request, now: Ms) -> None:
+        state = self.state
+        state.last_seen = now
+        for operation in (request, *request.operations):
+            if operation.sequential and not operation.path.endswith("/"):
+                self._on_sequential_create(parent_of(operation.path), now)
+            for parent, election in self._elections_for(operation.path):
+                election.pending_requests += 1
+                _record_activity(election, now, is_targeted=operation.path != parent)
+        if request.opcode in parser.SET_WATCHES_OPCODES:
+            data, missing, children, *others = map(set, request.watch_lists)
+            state.data_watches |= data
+            state.exists_watches |= missing
+            state.child_watches |= children
             if others:
-                persistent, below = others
-                seen.persistent_watches |= persistent
-                seen.recursive_watches |= below
-        elif asked.kind == parser.CLOSE:
-            seen.is_closed = True
+                persistent, recursive = others
+                state.persistent_watches |= persistent
+                state.recursive_watches |= recursive
+        elif request.opcode == parser.CLOSE_SESSION:
+            state.is_closed = True
 
-    def answered(self, asked: Asked, error: int, body: bytes, now: Ms) -> None:
-        """The server's answer to what it asked. Raise `Unreadable`."""
-        seen = self.seen
-        for one in (asked, *asked.parts):
-            for parent, line in self._lines(one.path):
-                line.pending_requests = max(0, line.pending_requests - 1)
-                _move(line, now, single=one.path != parent)
-                _look(parent, line, one, error, body, now)
+    def on_reply(self, request: Request, error: int, body: bytes, now: Ms) -> None:
+        """Apply the server's reply to a request.
+
+        Raises:
+            UntraceableError: If the reply cannot be parsed.
+        """
+        state = self.state
+        for operation in (request, *request.operations):
+            for parent, election in self._elections_for(operation.path):
+                election.pending_requests = max(0, election.pending_requests - 1)
+                _record_activity(election, now, is_targeted=operation.path != parent)
+                _record_check(parent, election, operation, error, body, now)
         if not error:
-            for one, path in parser.made(asked, body):
-                self._made(one, path, now)
-            if asked.kind == parser.ADD_WATCH:
-                (seen.recursive_watches if asked.number else seen.persistent_watches).add(asked.path)
-            elif asked.kind == parser.REMOVE_WATCHES:
-                self._unwatch(asked)
-        if asked.watch:
-            if asked.kind in parser.LISTED and not error:
-                seen.child_watches.add(asked.path)
-            elif asked.kind in (parser.GET, parser.EXISTS) and not error:
-                seen.data_watches.add(asked.path)
-            elif asked.kind == parser.EXISTS and error == NO_NODE:
-                seen.exists_watches.add(asked.path)
-        if asked.kind in _NAMES:
-            path = parser.made(asked, body)[0][1] if asked.kind in parser.CREATED and not error else asked.path
-            failed = _ERRORS.get(error, f"error {error}") if error else ""
-            self._tell(ClientStep(now, _NAMES[asked.kind], path[:LONGEST], asked.watch, failed))
+            for operation, path in parser.parse_affected_paths(request, body):
+                self._on_create_or_delete(operation, path, now)
+            if request.opcode == parser.ADD_WATCH:
+                (state.recursive_watches if request.watch_mode else state.persistent_watches).add(request.path)
+            elif request.opcode == parser.REMOVE_WATCHES:
+                self._remove_watches(request)
+        if request.watch:
+            if request.opcode in parser.GET_CHILDREN_OPCODES and not error:
+                state.child_watches.add(request.path)
+            elif request.opcode in (parser.GET_DATA, parser.EXISTS) and not error:
+                state.data_watches.add(request.path)
+            elif request.opcode == parser.EXISTS and error == NO_NODE:
+                state.exists_watches.add(request.path)
+        if request.opcode in _OPERATION_NAMES:
+            path = (
+                parser.parse_affected_paths(request, body)[0][1]
+                if request.opcode in parser.CREATE_OPCODES and not error
+                else request.path
+            )
+            error_name = _ERROR_NAMES.get(error, f"error {error}") if error else ""
+            self._add_step(
+                ClientStep(now, _OPERATION_NAMES[request.opcode], path[:MAX_STEP_PATH_CHARS], request.watch, error_name)
+            )
 
-    def woken(self, kind: int, path: Path, now: Ms) -> None:
-        """A watch event."""
-        seen = self.seen
-        if kind not in _EVENTS:
+    def on_watch_event(self, event_type: int, path: Path, now: Ms) -> None:
+        state = self.state
+        if event_type not in _EVENT_NAMES:
             return
-        if kind != _CHILDREN:
-            seen.data_watches.discard(path)
-            seen.exists_watches.discard(path)
-        if kind in (_DELETED, _CHILDREN):
-            seen.child_watches.discard(path)
-        for parent, line in self._lines(path):
-            _move(line, now, single=path != parent)
-            line.reads_since, line.read_count = now, 0
-            if kind == _DELETED and path != parent:
-                _learn(line, path)
-        self._tell(ClientStep(now, f"event: {_EVENTS[kind]}", path[:LONGEST]))
+        if event_type != _CHILDREN:
+            state.data_watches.discard(path)
+            state.exists_watches.discard(path)
+        if event_type in (_DELETED, _CHILDREN):
+            state.child_watches.discard(path)
+        for parent, election in self._elections_for(path):
+            _record_activity(election, now, is_targeted=path != parent)
+            election.reads_since = now
+            election.read_count = 0
+            if event_type == _DELETED and path != parent:
+                _record_deletion(election, path)
+        self._add_step(ClientStep(now, f"event: {_EVENT_NAMES[event_type]}", path[:MAX_STEP_PATH_CHARS]))
 
-    def _enter(self, parent: Path, now: Ms) -> None:
-        """It tries to create a sequential znode there."""
-        lines = self.seen.queues
-        line = lines.get(parent)
-        if line is None:
-            if len(lines) >= MOST_LINES:
-                del lines[next(iter(lines))]
-            line = lines[parent] = QueueActivity(reads_since=now)
-        elif self.seen.connected_at > line.last_create_at:
-            line.created_after_reconnect = True
-        line.last_create_at = now
+    def _on_sequential_create(self, parent: Path, now: Ms) -> None:
+        """Start tracking an election when the client tries to create a sequential znode under ``parent``."""
+        elections = self.state.queues
+        election = elections.get(parent)
+        if election is None:
+            if len(elections) >= MAX_ELECTIONS:
+                del elections[next(iter(elections))]
+            election = elections[parent] = QueueActivity(reads_since=now)
+        elif self.state.connected_at > election.last_create_at:
+            election.created_after_reconnect = True
+        election.last_create_at = now
 
-    def _lines(self, path: Path) -> list[tuple[Path, QueueActivity]]:
-        """Where a request or an event for this path belongs: below its parent, and below itself."""
-        lines = self.seen.queues
-        return [(one, lines[one]) for one in {path, parent_of(path)} if one in lines] if lines and path else []
-
-    def _made(self, asked: Asked, path: Path, now: Ms) -> None:
-        line = self.seen.queues.get(parent_of(path))
-        if line is None:
-            return
-        if asked.kind in parser.DELETED:
-            line.own_znodes.pop(path, None)
-        elif asked.sequential:
-            line.has_multiple_znodes |= bool(line.own_znodes) and not line.created_after_reconnect
-            if not line.own_znodes:
-                line.last_read_at, line.predecessor_count, line.listed_without_watch = 0, -1, False
-            line.reads_since, line.read_count, line.deleted_sibling, line.watches_sibling = now, 0, "", False
-            line.own_znodes[path] = asked.made
-            if len(line.own_znodes) > MOST_LINES:
-                del line.own_znodes[next(iter(line.own_znodes))]
-
-    def _unwatch(self, asked: Asked) -> None:
-        """``number`` is 1 for watches of children, 2 for those of data, 3 for all."""
-        seen = self.seen
-        if asked.number != 2:
-            seen.child_watches.discard(asked.path)
-        if asked.number != 1:
-            seen.data_watches.discard(asked.path)
-            seen.exists_watches.discard(asked.path)
-        if asked.number not in (1, 2):
-            seen.persistent_watches.discard(asked.path)
-            seen.recursive_watches.discard(asked.path)
-
-    def _watches(self) -> tuple[set[Path], ...]:
-        seen = self.seen
+    def _elections_for(self, path: Path) -> list[tuple[Path, QueueActivity]]:
+        """Return the tracked elections that a request or event concerns: at the path itself, and at its parent."""
+        elections = self.state.queues
         return (
-            seen.data_watches,
-            seen.exists_watches,
-            seen.child_watches,
-            seen.persistent_watches,
-            seen.recursive_watches,
+            [(parent, elections[parent]) for parent in {path, parent_of(path)} if parent in elections]
+            if elections and path
+            else []
         )
 
-    def _forget(self) -> None:
-        for paths in self._watches():
+    def _on_create_or_delete(self, request: Request, path: Path, now: Ms) -> None:
+        election = self.state.queues.get(parent_of(path))
+        if election is None:
+            return
+        if request.opcode in parser.DELETE_OPCODES:
+            election.own_znodes.pop(path, None)
+        elif request.sequential:
+            election.has_multiple_znodes |= bool(election.own_znodes) and not election.created_after_reconnect
+            if not election.own_znodes:
+                election.last_read_at = 0
+                election.predecessor_count = -1
+                election.listed_without_watch = False
+            election.reads_since = now
+            election.read_count = 0
+            election.deleted_sibling = ""
+            election.watches_sibling = False
+            election.own_znodes[path] = request.znode_kind
+            if len(election.own_znodes) > MAX_ELECTIONS:
+                del election.own_znodes[next(iter(election.own_znodes))]
+
+    def _remove_watches(self, request: Request) -> None:
+        """Apply removeWatches. The watcher type is 1 for child watches, 2 for data watches and 3 for all."""
+        state = self.state
+        if request.watch_mode != 2:
+            state.child_watches.discard(request.path)
+        if request.watch_mode != 1:
+            state.data_watches.discard(request.path)
+            state.exists_watches.discard(request.path)
+        if request.watch_mode not in (1, 2):
+            state.persistent_watches.discard(request.path)
+            state.recursive_watches.discard(request.path)
+
+    def _watch_sets(self) -> tuple[set[Path], ...]:
+        state = self.state
+        return (
+            state.data_watches,
+            state.exists_watches,
+            state.child_watches,
+            state.persistent_watches,
+            state.recursive_watches,
+        )
+
+    def _clear_watches(self) -> None:
+        for paths in self._watch_sets():
             paths.clear()
 
-    def _tell(self, step: ClientStep) -> None:
-        self.seen.steps.append(step)
-        del self.seen.steps[:-MOST_STEPS]
+    def _add_step(self, step: ClientStep) -> None:
+        self.state.steps.append(step)
+        del self.state.steps[:-MAX_STEPS]
 
 
-def _move(line: QueueActivity, now: Ms, *, single: bool) -> None:
-    line.last_activity_at = now
-    if single:
-        line.last_direct_activity_at = now
+def _record_activity(election: QueueActivity, now: Ms, *, is_targeted: bool) -> None:
+    election.last_activity_at = now
+    if is_targeted:
+        election.last_direct_activity_at = now
 
 
-def _look(parent: Path, line: QueueActivity, asked: Asked, error: int, body: bytes, now: Ms) -> None:
-    """Whoever lists the line looks who is left. So does who asks for one that is neither its own nor the one that
-    went."""
-    if asked.path == parent:
-        if asked.kind not in parser.LISTED or error:
+def _record_check(parent: Path, election: QueueActivity, request: Request, error: int, body: bytes, now: Ms) -> None:
+    """Record that the client checked the remaining candidates, if the request counts as such a check.
+
+    Listing the election counts, and so does reading a candidate other than the client's own or the one that was just
+    deleted.
+    """
+    if request.path == parent:
+        if request.opcode not in parser.GET_CHILDREN_OPCODES or error:
             return
-        line.watches_sibling = False
-        if not asked.watch:
-            line.listed_without_watch, line.last_direct_activity_at = True, now
-        own = get_sequence_number(next(iter(line.own_znodes), "")) if len(line.own_znodes) == 1 else None
-        line.predecessor_count = parser.count_before(own, body) if own is not None else -1
-    elif asked.kind not in (parser.EXISTS, parser.GET, parser.ADD_WATCH, *parser.LISTED):
+        election.watches_sibling = False
+        if not request.watch:
+            election.listed_without_watch = True
+            election.last_direct_activity_at = now
+        own_number = get_sequence_number(next(iter(election.own_znodes), "")) if len(election.own_znodes) == 1 else None
+        election.predecessor_count = parser.count_predecessors(own_number, body) if own_number is not None else -1
+    elif request.opcode not in (parser.EXISTS, parser.GET_DATA, parser.ADD_WATCH, *parser.GET_CHILDREN_OPCODES):
         return
     elif error == NO_NODE:
-        _learn(line, asked.path)
+        _record_deletion(election, request.path)
         return
-    elif asked.path in (line.deleted_sibling, *line.own_znodes):
+    elif request.path in (election.deleted_sibling, *election.own_znodes):
         return
     else:
-        line.watches_sibling |= asked.watch or asked.kind == parser.ADD_WATCH
-    line.deleted_sibling = ""
-    line.read_count += 1
-    line.max_read_interval_ms = max(line.max_read_interval_ms, now - max(line.reads_since, line.last_read_at))
-    line.last_read_at = now
+        election.watches_sibling |= request.watch or request.opcode == parser.ADD_WATCH
+    election.deleted_sibling = ""
+    election.read_count += 1
+    election.max_read_interval_ms = max(
+        election.max_read_interval_ms, now - max(election.reads_since, election.last_read_at)
+    )
+    election.last_read_at = now
 
 
-def _learn(line: QueueActivity, path: Path) -> None:
-    """It learns that this znode is gone."""
-    if path in line.own_znodes or path == line.deleted_sibling:
+def _record_deletion(election: QueueActivity, path: Path) -> None:
+    """Record that the client learned of a candidate's deletion."""
+    if path in election.own_znodes or path == election.deleted_sibling:
         return
-    line.deleted_sibling = path
-    own, number = get_sequence_number(next(iter(line.own_znodes), "")), get_sequence_number(path)
-    if own is not None and number is not None and number < own:
-        line.predecessor_count = max(-1, line.predecessor_count - 1)
+    election.deleted_sibling = path
+    own_number = get_sequence_number(next(iter(election.own_znodes), ""))
+    number = get_sequence_number(path)
+    if own_number is not None and number is not None and number < own_number:
+        election.predecessor_count = max(-1, election.predecessor_count - 1)
 
 
-class Reader:
-    """Reads one connection, in both directions. Nothing that comes through can make it fail.
+class ConnectionTracer:
+    """Trace both directions of one connection. Invalid input stops the tracing but never raises an exception.
 
-    ``session`` finds or makes the `Session` with this id, for a client at ``address``. ``clock`` returns ms.
+    Args:
+        get_session: Returns the tracker for a session ID and a client address.
+        clock: Returns the time in milliseconds.
     """
 
-    def __init__(self, address: str, session: Callable[[int, str], Session], clock: Callable[[], Ms]) -> None:
-        self.address, self._session, self._clock = address, session, clock
-        self.client: Session | None = None
-        """None until the server has granted a session."""
-        self.unread = ""
-        """Why it is not read any more."""
-        self._there, self._back = parser.Cutter(), parser.Cutter()
-        self._greeted = False
-        self._early: list[Asked] = []
-        """What it asked before the server had granted a session."""
-        self._open: dict[int, Asked] = {}
-        self._weight = 0
-        """Characters of all paths in ``_open``."""
-        self._watched = 0
-        """Characters of the paths that it has watched since all of them were last counted."""
+    def __init__(
+        self, address: str, get_session: Callable[[int, str], SessionTracker], clock: Callable[[], Ms]
+    ) -> None:
+        self.address = address
+        self._get_session = get_session
+        self._clock = clock
+        # None until the server has granted a session.
+        self.client: SessionTracker | None = None
+        # Set once tracing has stopped.
+        self.untraceable_reason = ""
+        self._request_splitter = parser.FrameSplitter()
+        self._reply_splitter = parser.FrameSplitter()
+        self._has_handshake = False
+        # Requests that arrived before the connect response.
+        self._early_requests: list[Request] = []
+        self._pending: dict[int, Request] = {}
+        self._pending_chars = 0
+        # An upper bound, which is recomputed exactly when it exceeds the limit.
+        self._watched_chars = 0
 
-    def asked(self, data: bytes) -> None:
-        """Bytes from the client."""
-        if self.unread:
+    def on_client_data(self, data: bytes) -> None:
+        if self.untraceable_reason:
             return
         try:
-            for frame in self._there.feed(data):
-                if self._greeted:
-                    self._request(*parser.request(frame))
+            for frame in self._request_splitter.feed(data):
+                if self._has_handshake:
+                    self._on_request(*parser.parse_request(frame))
                 else:
-                    parser.greeting(frame)
-                    self._greeted = True
-        except Unreadable as error:
-            self._give_up(error)
+                    parser.parse_connect_request(frame)
+                    self._has_handshake = True
+        except UntraceableError as error:
+            self._stop_tracing(error)
 
-    def answered(self, data: bytes) -> None:
-        """Bytes from the server."""
-        if self.unread:
+    def on_server_data(self, data: bytes) -> None:
+        if self.untraceable_reason:
             return
         try:
-            for frame in self._back.feed(data):
+            for frame in self._reply_splitter.feed(data):
                 if self.client is None:
-                    self._grant(parser.granted(frame))
+                    self._on_connect_response(parser.parse_connect_response(frame))
                 else:
-                    self._reply(self.client, parser.reply(frame))
-        except Unreadable as error:
-            self._give_up(error)
+                    self._on_reply(self.client, parser.parse_reply(frame))
+        except UntraceableError as error:
+            self._stop_tracing(error)
 
-    def ended(self) -> None:
-        """The connection has ended."""
+    def on_closed(self) -> None:
         if self.client is not None:
-            self.client.disconnected(self.address, self._clock())
+            self.client.on_disconnected(self.address, self._clock())
 
-    def _give_up(self, error: Unreadable) -> None:
-        self.unread = str(error)
-        self._open = {}
-        self._there, self._back = parser.Cutter(), parser.Cutter()
-        if self.client is None and isinstance(error, Encrypted):
-            self.client = self._session(0, self.address)
+    def _stop_tracing(self, error: UntraceableError) -> None:
+        self.untraceable_reason = str(error)
+        self._pending = {}
+        self._request_splitter = parser.FrameSplitter()
+        self._reply_splitter = parser.FrameSplitter()
+        if self.client is None and isinstance(error, EncryptedConnectionError):
+            self.client = self._get_session(0, self.address)
         if self.client is not None:
-            self.client.unreadable(self.unread)
+            self.client.mark_untraceable(self.untraceable_reason)
 
-    def _grant(self, found: parser.Greeting) -> None:
-        if not found.session:
-            raise Unreadable("had an expired session")
+    def _on_connect_response(self, handshake: parser.Handshake) -> None:
+        if not handshake.session:
+            raise UntraceableError("had an expired session")
         now = self._clock()
-        self.client = self._session(found.session, self.address)
-        self.client.connected(self.address, found.timeout, now)
-        if self.client.seen.untraceable_reason:
-            raise Unreadable(self.client.seen.untraceable_reason)
-        for asked in self._early:
-            self.client.asks(asked, now)
-        self._early = []
-        self._watch(0)
+        self.client = self._get_session(handshake.session, self.address)
+        self.client.on_connected(self.address, handshake.timeout_ms, now)
+        if self.client.state.untraceable_reason:
+            raise UntraceableError(self.client.state.untraceable_reason)
+        for request in self._early_requests:
+            self.client.on_request(request, now)
+        self._early_requests = []
+        self._count_watched_chars(0)
 
-    def _request(self, xid: int, asked: Asked) -> None:
-        if any(len(one.path) > LONGEST_PATH for one in (asked, *asked.parts)):
-            raise Unreadable("uses paths that are too long to trace")
+    def _on_request(self, xid: int, request: Request) -> None:
+        if any(len(operation.path) > MAX_PATH_CHARS for operation in (request, *request.operations)):
+            raise UntraceableError("uses paths that are too long to trace")
         if xid >= 0:
-            if xid in self._open:
-                raise Unreadable("sent two requests with the same xid")
-            self._open[xid] = asked
-            self._weight += _weight(asked)
-            self._limit(self._weight, MOST_ASKED)
+            if xid in self._pending:
+                raise UntraceableError("sent two requests with the same xid")
+            self._pending[xid] = request
+            self._pending_chars += _request_size(request)
+            self._check_limit(self._pending_chars, MAX_PENDING_PATH_CHARS)
         if self.client is not None:
-            self.client.asks(asked, self._clock())
-        elif len(self._early) < MOST_EARLY:
-            self._early.append(asked)
+            self.client.on_request(request, self._clock())
+        elif len(self._early_requests) < MAX_EARLY_REQUESTS:
+            self._early_requests.append(request)
         else:
-            raise Unreadable("sent requests before its session was established")
-        self._watch(sum(len(path) for paths in asked.lists for path in paths))
+            raise UntraceableError("sent requests before its session was established")
+        self._count_watched_chars(sum(len(path) for paths in request.watch_lists for path in paths))
 
-    def _reply(self, client: Session, reply: parser.Reply) -> None:
-        if reply.xid == _EVENT:
-            client.woken(*parser.event(reply.body), self._clock())
+    def _on_reply(self, client: SessionTracker, reply: parser.Reply) -> None:
+        if reply.xid == _WATCH_EVENT_XID:
+            client.on_watch_event(*parser.parse_watch_event(reply.body), self._clock())
         elif reply.xid >= 0:
-            asked = self._open.pop(reply.xid, None)
-            if asked is None:
-                raise Unreadable("received a response without a matching request")
-            self._weight -= _weight(asked)
-            client.answered(asked, reply.error, reply.body, self._clock())
-            if asked.watch or asked.kind == parser.ADD_WATCH:
-                self._watch(len(asked.path))
+            request = self._pending.pop(reply.xid, None)
+            if request is None:
+                raise UntraceableError("received a response without a matching request")
+            self._pending_chars -= _request_size(request)
+            client.on_reply(request, reply.error, reply.body, self._clock())
+            if request.watch or request.opcode == parser.ADD_WATCH:
+                self._count_watched_chars(len(request.path))
 
-    def _watch(self, characters: int) -> None:
-        self._watched += characters
-        if self._watched > MOST_WATCHED and self.client is not None:
-            self._watched = self.client.weight
-            self._limit(self._watched, MOST_WATCHED)
+    def _count_watched_chars(self, characters: int) -> None:
+        self._watched_chars += characters
+        if self._watched_chars > MAX_WATCHED_PATH_CHARS and self.client is not None:
+            self._watched_chars = self.client.watched_path_chars
+            self._check_limit(self._watched_chars, MAX_WATCHED_PATH_CHARS)
 
-    def _limit(self, characters: int, most: int) -> None:
-        if characters > most:
-            raise Unreadable("has too many watches or pending requests to trace")
+    def _check_limit(self, characters: int, limit: int) -> None:
+        if characters > limit:
+            raise UntraceableError("has too many watches or pending requests to trace")
 
 
-def _weight(asked: Asked) -> int:
-    """Characters; each request counts for some."""
+def _request_size(request: Request) -> int:
+    """Return the length of a request's paths, plus a fixed overhead."""
     return (
         50
-        + len(asked.path)
-        + sum(map(_weight, asked.parts))
-        + sum(len(path) for paths in asked.lists for path in paths)
+        + len(request.path)
+        + sum(map(_request_size, request.operations))
+        + sum(len(path) for paths in request.watch_lists for path in paths)
     )

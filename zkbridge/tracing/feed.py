@@ -1,7 +1,7 @@
-"""Passes what is known of clients from the process that reads along to the bridge, over a Unix socket.
+"""Streams the state of traced clients to the bridge over a Unix socket.
 
-Each line is a `ClientTrace`. A new connection first gets all of them, then those that change. The bridge may send lines,
-too: each is an `Order`.
+Each line is a JSON-encoded `ClientTrace`. A new connection receives all clients first, and then those that change. In
+the other direction, each line is a `ProxyCommand`.
 """
 
 from __future__ import annotations
@@ -16,133 +16,146 @@ import msgspec
 
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.protocol.base import Ms
-from zkbridge.tracing.client import Session
+from zkbridge.tracing.client import SessionTracker
 
-MOST_CLIENTS = 1_000
-REMEMBERED = 600_000
-"""ms for which a client is remembered after its connection ended."""
+MAX_CLIENTS = 1_000
+# How long a client is retained after it disconnects.
+RETENTION_MS = 600_000
 
-PAUSE = 0.05
-"""Seconds between two lines about the same client."""
+FLUSH_INTERVAL_SECONDS = 0.05
 
-AGAIN = 0.5
-"""Seconds until the bridge tries again to connect."""
+RECONNECT_DELAY_SECONDS = 0.5
 
-LONGEST = 1 << 25
-"""Bytes of the longest line."""
+MAX_LINE_BYTES = 1 << 25
 
-PATIENCE = 5.0
-"""Seconds for one order."""
+COMMAND_TIMEOUT_SECONDS = 5.0
 
 
-class Order(msgspec.Struct, frozen=True, omit_defaults=True):
-    """What the bridge wants of the proxy."""
+class ProxyCommand(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A request from the bridge to the proxy."""
 
+    # The connect string to use for new connections. It changes when the lab's ensemble is reconfigured.
     zookeeper: str = ""
-    """The connect string of the servers for new connections. A lab's servers change."""
-    cut_off: int = 0
-    """The session whose client's connection is to be broken."""
+    # The session whose connection the proxy should abort.
+    disconnect_session: int = 0
 
 
-class SeenClients:
-    """All clients that a process has read, at most `MOST_CLIENTS`. Others are passed on, but not remembered."""
+class ClientFeed:
+    """Track the clients of one process and publish their changes.
 
-    def __init__(self, clock: Callable[[], Ms], on_order: Callable[[Order], None] = lambda order: None) -> None:
-        self.clock, self._on_order = clock, on_order
-        self._sessions: dict[tuple[int, str], Session] = {}
-        self._changed: dict[Session, None] = {}
-        self._news = asyncio.Event()
+    Beyond `MAX_CLIENTS`, clients are still published but not retained.
+    """
 
-    def session(self, session: int, address: str) -> Session:
-        """Find or make it. ``session`` is 0 for a client whose session is not known."""
+    def __init__(
+        self, clock: Callable[[], Ms], on_command: Callable[[ProxyCommand], None] = lambda command: None
+    ) -> None:
+        self.clock = clock
+        self._on_command = on_command
+        self._sessions: dict[tuple[int, str], SessionTracker] = {}
+        self._changed: dict[SessionTracker, None] = {}
+        self._has_changes = asyncio.Event()
+
+    def get_or_create(self, session: int, address: str) -> SessionTracker:
+        """Return the tracker for a session. ``session`` is 0 if the client's session is unknown."""
         key = (session, "" if session else address)
-        found = self._sessions.get(key)
-        if found is None:
-            found = Session(session, address, self.clock())
-            self._forget()
-            if len(self._sessions) < MOST_CLIENTS:
-                self._sessions[key] = found
-        return found
+        tracker = self._sessions.get(key)
+        if tracker is None:
+            tracker = SessionTracker(session, address, self.clock())
+            self._evict()
+            if len(self._sessions) < MAX_CLIENTS:
+                self._sessions[key] = tracker
+        return tracker
 
-    def changed(self, session: Session | None) -> None:
+    def mark_changed(self, session: SessionTracker | None) -> None:
         if session is not None:
             self._changed[session] = None
-            self._news.set()
+            self._has_changes.set()
 
     async def serve(self, path: Path) -> None:
-        """Tell everybody who connects to the Unix socket ``path``."""
+        """Publish the clients to every connection on the Unix socket at ``path``."""
         with contextlib.suppress(FileNotFoundError):
             os.unlink(path)
         listeners: set[asyncio.StreamWriter] = set()
 
-        async def take(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            listeners.add(writer)  # at once, so that it learns of all changes
+        async def handle_connection(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            listeners.add(writer)  # Register first, so that no change is missed while the snapshot is sent.
             with contextlib.suppress(OSError, ValueError):
                 for session in list(self._sessions.values()):
-                    writer.write(_line(session))
+                    writer.write(_encode_line(session))
                     await writer.drain()
                 while line := await reader.readline():
-                    self._on_order(msgspec.json.decode(line, type=Order))
+                    self._on_command(msgspec.json.decode(line, type=ProxyCommand))
             listeners.discard(writer)
             writer.close()
 
-        async with await asyncio.start_unix_server(take, path):
+        async with await asyncio.start_unix_server(handle_connection, path):
             while True:
-                await self._news.wait()
-                self._news.clear()
-                changed, self._changed = self._changed, {}
-                lines = b"".join(map(_line, changed)) if listeners else b""
+                await self._has_changes.wait()
+                self._has_changes.clear()
+                changed = self._changed
+                self._changed = {}
+                lines = b"".join(map(_encode_line, changed)) if listeners else b""
                 for writer in list(listeners):
-                    if writer.transport.get_write_buffer_size() > LONGEST:  # it begins anew
+                    # A slow listener reconnects and receives a new snapshot.
+                    if writer.transport.get_write_buffer_size() > MAX_LINE_BYTES:
                         writer.transport.abort()
                     else:
                         writer.write(lines)
-                await asyncio.sleep(PAUSE)
+                await asyncio.sleep(FLUSH_INTERVAL_SECONDS)
 
-    def _forget(self) -> None:
-        """Remove those that are gone for long, and where there is no room, the first that are gone at all."""
-        if len(self._sessions) >= MOST_CLIENTS // 2:
+    def _evict(self) -> None:
+        """Remove clients that disconnected long ago. At the limit, also remove the oldest disconnected ones."""
+        if len(self._sessions) >= MAX_CLIENTS // 2:
             now = self.clock()
-            gone = {key: one.seen.disconnected_at for key, one in self._sessions.items() if one.seen.disconnected_at}
-            first = list(gone)[: max(0, len(self._sessions) + 1 - MOST_CLIENTS)]
-            for key in {*first, *(key for key, lost in gone.items() if now - lost > REMEMBERED)}:
+            disconnected = {
+                key: tracker.state.disconnected_at
+                for key, tracker in self._sessions.items()
+                if tracker.state.disconnected_at
+            }
+            oldest = list(disconnected)[: max(0, len(self._sessions) + 1 - MAX_CLIENTS)]
+            for key in {*oldest, *(key for key, lost_at in disconnected.items() if now - lost_at > RETENTION_MS)}:
                 del self._sessions[key]
 
 
-def _line(session: Session) -> bytes:
-    return msgspec.json.encode(session.seen) + b"\n"
+def _encode_line(session: SessionTracker) -> bytes:
+    return msgspec.json.encode(session.state) + b"\n"
 
 
-async def order(path: Path, wanted: Order) -> None:
-    """Send one order. If nobody takes it within `PATIENCE`, it is lost."""
+async def send_command(path: Path, command: ProxyCommand) -> None:
+    """Send one command. It is silently dropped if the proxy is unreachable or does not respond in time."""
     with contextlib.suppress(OSError, TimeoutError):
-        async with asyncio.timeout(PATIENCE):
-            await _send(path, wanted)
+        async with asyncio.timeout(COMMAND_TIMEOUT_SECONDS):
+            await _send(path, command)
 
 
-async def _send(path: Path, wanted: Order) -> None:
+async def _send(path: Path, command: ProxyCommand) -> None:
     reader, writer = await asyncio.open_unix_connection(str(path))
     try:
-        writer.write(msgspec.json.encode(wanted) + b"\n")
+        writer.write(msgspec.json.encode(command) + b"\n")
         writer.write_eof()
-        # The other side first tells of all clients. It would never read the order if this were closed meanwhile.
-        while await reader.read(LONGEST):
+        # The proxy sends its snapshot before it reads commands, so closing the socket early would lose the command.
+        while await reader.read(MAX_LINE_BYTES):
             pass
     finally:
         writer.close()
 
 
-async def follow(path: Path, begin: Callable[[], Order], take: Callable[[ClientTrace], None]) -> None:
-    """Read such a socket for ever. ``begin`` is called at each connection, before all clients are told again, and
-    returns the first order."""
+async def follow_feed(
+    path: Path, on_connect: Callable[[], ProxyCommand], on_client: Callable[[ClientTrace], None]
+) -> None:
+    """Read a feed forever, reconnecting as needed.
+
+    Args:
+        on_connect: Called for each connection before the snapshot arrives. Returns the first command to send.
+    """
     decoder = msgspec.json.Decoder(ClientTrace)
     while True:
         with contextlib.suppress(OSError, ValueError, msgspec.DecodeError):
-            reader, writer = await asyncio.open_unix_connection(str(path), limit=LONGEST)
+            reader, writer = await asyncio.open_unix_connection(str(path), limit=MAX_LINE_BYTES)
             try:
-                writer.write(msgspec.json.encode(begin()) + b"\n")
+                writer.write(msgspec.json.encode(on_connect()) + b"\n")
                 while line := await reader.readline():
-                    take(decoder.decode(line))
+                    on_client(decoder.decode(line))
             finally:
                 writer.close()
-        await asyncio.sleep(AGAIN)
+        await asyncio.sleep(RECONNECT_DELAY_SECONDS)

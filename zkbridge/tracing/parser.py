@@ -1,6 +1,6 @@
-"""Cuts the bytes of a connection into ZooKeeper's frames, and reads from them what a client does. Pure.
+"""Splits a connection's bytes into ZooKeeper frames, and parses the parts that tracing needs.
 
-Passwords are in frames that begin a session or log somebody in. Nothing of these is kept but numbers.
+Connect and auth frames contain passwords, so only their numeric fields are retained.
 """
 
 from __future__ import annotations
@@ -12,309 +12,332 @@ from typing import NamedTuple, TypeVar
 from zkbridge.protocol.znodes import ZnodeKind
 from zkbridge.zookeeper.requests import Malformed, read_text
 
-KEPT = 1 << 17
-"""Bytes that are kept of a frame. Clients send the lists of their watches in parts of this length."""
+# The prefix of a frame that is retained. Clients split their setWatches requests at this size.
+MAX_RETAINED_BYTES = 1 << 17
 
-_TAIL = 12
-"""Bytes at the end of a frame that are always kept. The flags of a new znode are there, after its data."""
+# The end of a frame is always retained, because a create request has its flags there, after the data.
+_TAIL_BYTES = 12
 
-_LONGEST = 1 << 27
-"""Bytes. What claims to be longer is no frame."""
+# A larger length means that the stream is not the ZooKeeper protocol.
+_MAX_FRAME_BYTES = 1 << 27
 
 _INT = struct.Struct("!i")
-_PART = struct.Struct("!i?i")
-_REPLY = struct.Struct("!iqi")
-_GRANTED = struct.Struct("!iiq")
-_GREETING = struct.Struct("!iqiq")
+_MULTI_HEADER = struct.Struct("!i?i")
+_REPLY_HEADER = struct.Struct("!iqi")
+_CONNECT_RESPONSE = struct.Struct("!iiq")
+_CONNECT_REQUEST = struct.Struct("!iqiq")
 
 
 T = TypeVar("T")
 
 
-class Unreadable(Exception):
-    """Raised where these are no frames that this module knows. The text says why, after 'it …'."""
+class UntraceableError(Exception):
+    """The connection cannot be traced. The message completes the sentence 'It …'."""
 
 
-class Encrypted(Unreadable):
-    """Raised for a client that speaks TLS."""
+class EncryptedConnectionError(UntraceableError):
+    """The client uses TLS."""
 
 
 class Frame(NamedTuple):
-    """A frame without its length. Of a long one, ``body`` has only the first bytes, and ``tail`` always the last."""
+    """A frame without its length prefix. ``body`` may be truncated, and ``tail`` always holds the last bytes."""
 
     body: bytes
     tail: bytes
     size: int
 
     @property
-    def whole(self) -> bool:
+    def is_complete(self) -> bool:
         return len(self.body) == self.size
 
 
-class Cutter:
-    """Cuts one direction of a connection. It keeps at most `KEPT` bytes of each frame, however long this is."""
+class FrameSplitter:
+    """Split one direction of a connection into frames, retaining at most `MAX_RETAINED_BYTES` of each."""
 
     def __init__(self) -> None:
-        self._held = bytearray()
+        self._buffer = bytearray()
         self._tail = b""
+        # The size of the current frame, or -1 until its length prefix is complete.
         self._size = -1
-        """Of the frame that has begun; -1 before one."""
-        self._missing = 0
+        self._remaining = 0
 
     def feed(self, data: bytes) -> Iterator[Frame]:
-        """The frames that end with these bytes. Raise `Unreadable`."""
-        at, end = 0, len(data)
+        """Yield the frames that these bytes complete.
+
+        Raises:
+            UntraceableError: If the stream is not the ZooKeeper protocol.
+        """
+        offset = 0
+        end = len(data)
         while True:
-            if not self._held and self._size < 0 and end - at >= 4:  # most frames come whole
-                (size,) = _INT.unpack_from(data, at)
-                if 0 <= size <= min(KEPT, end - at - 4):
-                    at += 4 + size
-                    body = data[at - size : at]
-                    yield Frame(body, body[-_TAIL:], size)
+            if not self._buffer and self._size < 0 and end - offset >= 4:  # Fast path for an unfragmented frame.
+                (size,) = _INT.unpack_from(data, offset)
+                if 0 <= size <= min(MAX_RETAINED_BYTES, end - offset - 4):
+                    offset += 4 + size
+                    body = data[offset - size : offset]
+                    yield Frame(body, body[-_TAIL_BYTES:], size)
                     continue
             if self._size < 0:
-                taken = min(4 - len(self._held), end - at)
-                self._held += data[at : at + taken]
-                at += taken
-                if self._held[:2] == b"\x16\x03":
-                    raise Encrypted("uses TLS, so it cannot be traced")
-                if len(self._held) < 4:
+                length = min(4 - len(self._buffer), end - offset)
+                self._buffer += data[offset : offset + length]
+                offset += length
+                if self._buffer[:2] == b"\x16\x03":
+                    raise EncryptedConnectionError("uses TLS, so it cannot be traced")
+                if len(self._buffer) < 4:
                     return
-                (self._size,) = _INT.unpack(self._held)
-                if not 0 <= self._size <= _LONGEST:
-                    raise Unreadable("does not use the ZooKeeper protocol")
-                self._held, self._tail, self._missing = bytearray(), b"", self._size
-            taken = min(self._missing, end - at)
-            piece = data[at : at + taken]
-            at += taken
-            self._missing -= taken
-            self._held += piece[: KEPT - len(self._held)]
-            self._tail = (self._tail + piece[-_TAIL:])[-_TAIL:]
-            if self._missing:
+                (self._size,) = _INT.unpack(self._buffer)
+                if not 0 <= self._size <= _MAX_FRAME_BYTES:
+                    raise UntraceableError("does not use the ZooKeeper protocol")
+                self._buffer = bytearray()
+                self._tail = b""
+                self._remaining = self._size
+            length = min(self._remaining, end - offset)
+            piece = data[offset : offset + length]
+            offset += length
+            self._remaining -= length
+            self._buffer += piece[: MAX_RETAINED_BYTES - len(self._buffer)]
+            self._tail = (self._tail + piece[-_TAIL_BYTES:])[-_TAIL_BYTES:]
+            if self._remaining:
                 return
-            frame = Frame(bytes(self._held), self._tail, self._size)
-            self._held, self._size = bytearray(), -1
+            frame = Frame(bytes(self._buffer), self._tail, self._size)
+            self._buffer = bytearray()
+            self._size = -1
             yield frame
 
 
-# What a request is about
+# Opcodes, from ZooDefs.OpCode
 
-CREATED = {1: 4, 15: 4, 19: 4, 21: 12}
-"""create, create2, createContainer, createTTL: how many bytes from the end of the request its flags stand."""
-DELETED = frozenset((2, 20))
-EXISTS, GET, LISTED = 3, 4, frozenset((8, 12))
-MULTI, MULTI_READ = 14, 22
-REMOVE_WATCHES, ADD_WATCH = 18, 106
-SET_WATCHES = {101: 3, 105: 5}
-"""setWatches, setWatches2: how many lists of paths they have."""
-PING, CLOSE = 11, -11
-_OTHERS = frozenset((5, 6, 7, 9, 13, 16, 17, 100, 102, 103, 104, 107))
-"""Requests that change nothing that is known here: data, ACLs, sync, checks, logins, counts."""
+# create, create2, createContainer and createTTL, with the offset of the flags from the end of the request.
+CREATE_OPCODES = {1: 4, 15: 4, 19: 4, 21: 12}
+DELETE_OPCODES = frozenset((2, 20))
+CREATE = 1
+EXISTS = 3
+GET_DATA = 4
+SET_DATA = 5
+CHECK = 13
+GET_CHILDREN_OPCODES = frozenset((8, 12))
+MULTI = 14
+MULTI_READ = 22
+REMOVE_WATCHES = 18
+ADD_WATCH = 106
+# setWatches and setWatches2, with their number of path lists.
+SET_WATCHES_OPCODES = {101: 3, 105: 5}
+PING = 11
+CLOSE_SESSION = -11
+# setData, ACL, sync, check, auth and count requests affect nothing that is traced.
+_IGNORED_OPCODES = frozenset((5, 6, 7, 9, 13, 16, 17, 100, 102, 103, 104, 107))
 
-_KINDS: dict[int, ZnodeKind] = {1: "ephemeral", 3: "ephemeral", 4: "container", 5: "ttl", 6: "ttl"}
-"""What the flags of a new znode make of it, if it is not persistent."""
-_SEQUENTIAL = frozenset((2, 3, 6))
+# All other create flags mean a persistent znode.
+_KINDS_BY_FLAGS: dict[int, ZnodeKind] = {1: "ephemeral", 3: "ephemeral", 4: "container", 5: "ttl", 6: "ttl"}
+_SEQUENTIAL_FLAGS = frozenset((2, 3, 6))
 
 
-class Asked(NamedTuple):
-    """A request. ``watch``: whether it leaves a watch if it succeeds. ``number`` is a mode of addWatch or a type of
-    removeWatches."""
+class Request(NamedTuple):
+    """A parsed request.
 
-    kind: int
+    Attributes:
+        watch: Whether the request sets a watch if it succeeds.
+        znode_kind: The kind of znode that a create request creates.
+        watch_mode: The mode of addWatch, or the watcher type of removeWatches.
+        operations: The requests in a multi.
+        watch_lists: The path lists of setWatches.
+    """
+
+    opcode: int
     path: str = ""
     watch: bool = False
-    made: ZnodeKind = "persistent"
-    """What it creates."""
+    znode_kind: ZnodeKind = "persistent"
     sequential: bool = False
-    number: int = 0
-    parts: tuple[Asked, ...] = ()
-    lists: tuple[tuple[str, ...], ...] = ()
+    watch_mode: int = 0
+    operations: tuple[Request, ...] = ()
+    watch_lists: tuple[tuple[str, ...], ...] = ()
 
 
-class Greeting(NamedTuple):
-    """What a client asks for first. ``session`` is 0 for a new one."""
+class Handshake(NamedTuple):
+    """The fields of a connect request or response. ``session`` is 0 for a new or an expired session."""
 
     session: int
-    timeout: int
+    timeout_ms: int
 
 
 class Reply(NamedTuple):
-    """``body`` begins after the header."""
+    """A parsed reply header, and the bytes that follow it."""
 
     xid: int
     error: int
     body: bytes
 
 
-def greeting(frame: Frame) -> Greeting:
-    """Raise `Unreadable`."""
-    if len(frame.body) < _GREETING.size or frame.size > 4_096:
-        raise Unreadable("does not use the ZooKeeper protocol")
-    _, _, timeout, session = _GREETING.unpack_from(frame.body)
-    return Greeting(session, timeout)
+def parse_connect_request(frame: Frame) -> Handshake:
+    if len(frame.body) < _CONNECT_REQUEST.size or frame.size > 4_096:
+        raise UntraceableError("does not use the ZooKeeper protocol")
+    _, _, timeout_ms, session = _CONNECT_REQUEST.unpack_from(frame.body)
+    return Handshake(session, timeout_ms)
 
 
-def granted(frame: Frame) -> Greeting:
-    """The server's answer to that. ``session`` is 0 if the old one has expired."""
-    if len(frame.body) < _GRANTED.size:
-        raise Unreadable("received an invalid response")
-    _, timeout, session = _GRANTED.unpack_from(frame.body)
-    return Greeting(session, timeout)
+def parse_connect_response(frame: Frame) -> Handshake:
+    if len(frame.body) < _CONNECT_RESPONSE.size:
+        raise UntraceableError("received an invalid response")
+    _, timeout_ms, session = _CONNECT_RESPONSE.unpack_from(frame.body)
+    return Handshake(session, timeout_ms)
 
 
-def request(frame: Frame) -> tuple[int, Asked]:
-    """Its number and what it asks. Raise `Unreadable`."""
+def parse_request(frame: Frame) -> tuple[int, Request]:
+    """Return the xid and the request."""
 
-    def read() -> tuple[int, Asked]:
-        xid, kind = struct.unpack_from("!ii", frame.body)
-        return xid, _asked(kind, frame)
+    def read() -> tuple[int, Request]:
+        xid, opcode = struct.unpack_from("!ii", frame.body)
+        return xid, _parse_request_body(opcode, frame)
 
-    return _strictly(read)
+    return _translate_errors(read)
 
 
-def reply(frame: Frame) -> Reply:
-    """Raise `Unreadable`."""
+def parse_reply(frame: Frame) -> Reply:
 
     def read() -> Reply:
-        xid, _, error = _REPLY.unpack_from(frame.body)
-        return Reply(xid, error, frame.body[_REPLY.size :])
+        xid, _, error = _REPLY_HEADER.unpack_from(frame.body)
+        return Reply(xid, error, frame.body[_REPLY_HEADER.size :])
 
-    return _strictly(read)
+    return _translate_errors(read)
 
 
-def event(body: bytes) -> tuple[int, str]:
-    """The type of a watch event and its path. Raise `Unreadable`."""
+def parse_watch_event(body: bytes) -> tuple[int, str]:
+    """Return the event type and the path."""
 
     def read() -> tuple[int, str]:
-        (kind,) = _INT.unpack_from(body)
-        return kind, read_text(body, 8)[0]
+        (event_type,) = _INT.unpack_from(body)
+        return event_type, read_text(body, 8)[0]
 
-    return _strictly(read)
-
-
-def made(asked: Asked, body: bytes) -> list[tuple[Asked, str]]:
-    """What a request that succeeded has created or deleted, each with its path. Raise `Unreadable`."""
-    if asked.kind in CREATED:
-        return [(asked, _strictly(lambda: read_text(body, 0)[0]))]
-    if asked.kind in DELETED:
-        return [(asked, asked.path)]
-    return _strictly(lambda: _made_together(asked.parts, body)) if asked.kind == MULTI else []
+    return _translate_errors(read)
 
 
-def count_before(number: int, body: bytes) -> int:
-    """How many names in the answer to a list end with a lower number. -1 if the answer is too long to be read whole."""
+def parse_affected_paths(request: Request, body: bytes) -> list[tuple[Request, str]]:
+    """Return each create or delete operation of a successful request, with the path that it affected."""
+    if request.opcode in CREATE_OPCODES:
+        return [(request, _translate_errors(lambda: read_text(body, 0)[0]))]
+    if request.opcode in DELETE_OPCODES:
+        return [(request, request.path)]
+    return _translate_errors(lambda: _parse_multi_results(request.operations, body)) if request.opcode == MULTI else []
+
+
+def count_predecessors(sequence_number: int, body: bytes) -> int:
+    """Count the names with a lower sequence number in a getChildren reply. Return -1 if the reply is truncated."""
     try:
         (count,) = _INT.unpack_from(body)
-        at, found = 4, 0
+        offset = 4
+        predecessors = 0
         for _ in range(count):
-            (length,) = _INT.unpack_from(body, at)
-            at += 4 + max(length, 0)
-            name = body[at - min(max(length, 0), 10) : at]
-            found += len(name) == 10 and name.isdigit() and int(name) < number
-        return found if at <= len(body) else -1
+            (length,) = _INT.unpack_from(body, offset)
+            offset += 4 + max(length, 0)
+            name = body[offset - min(max(length, 0), 10) : offset]
+            predecessors += len(name) == 10 and name.isdigit() and int(name) < sequence_number
+        return predecessors if offset <= len(body) else -1
     except struct.error:
         return -1
 
 
-def _strictly(read: Callable[[], T]) -> T:
+def _translate_errors(read: Callable[[], T]) -> T:
     try:
         return read()
     except (struct.error, IndexError, Malformed):
-        raise Unreadable("sent a frame that cannot be parsed") from None
+        raise UntraceableError("sent a frame that cannot be parsed") from None
 
 
-def _asked(kind: int, frame: Frame) -> Asked:
+def _parse_request_body(opcode: int, frame: Frame) -> Request:
     body = frame.body
-    if kind in CREATED:
-        return _create(kind, read_text(body, 8)[0], _INT.unpack_from(frame.tail, _TAIL - CREATED[kind])[0])
-    if kind in DELETED:
-        return Asked(kind, read_text(body, 8)[0])
-    if kind in (EXISTS, GET) or kind in LISTED:
-        path, at = read_text(body, 8)
-        return Asked(kind, path, watch=bool(body[at]))
-    if kind in (ADD_WATCH, REMOVE_WATCHES):
-        path, at = read_text(body, 8)
-        return Asked(kind, path, number=_INT.unpack_from(body, at)[0])
-    if kind in (PING, CLOSE) or kind in _OTHERS:
-        return Asked(kind)
-    if not frame.whole:
-        raise Unreadable("sent a request that is too large to trace")
-    if kind in SET_WATCHES:
-        return Asked(kind, lists=tuple(_lists(body, 16, SET_WATCHES[kind])))
-    if kind in (MULTI, MULTI_READ):
-        return Asked(kind, parts=tuple(_parts(body, 8)))
-    raise Unreadable(f"sent a request with the unknown opcode {kind}")
+    if opcode in CREATE_OPCODES:
+        return _create_request(
+            opcode, read_text(body, 8)[0], _INT.unpack_from(frame.tail, _TAIL_BYTES - CREATE_OPCODES[opcode])[0]
+        )
+    if opcode in DELETE_OPCODES:
+        return Request(opcode, read_text(body, 8)[0])
+    if opcode in (EXISTS, GET_DATA) or opcode in GET_CHILDREN_OPCODES:
+        path, offset = read_text(body, 8)
+        return Request(opcode, path, watch=bool(body[offset]))
+    if opcode in (ADD_WATCH, REMOVE_WATCHES):
+        path, offset = read_text(body, 8)
+        return Request(opcode, path, watch_mode=_INT.unpack_from(body, offset)[0])
+    if opcode in (PING, CLOSE_SESSION) or opcode in _IGNORED_OPCODES:
+        return Request(opcode)
+    if not frame.is_complete:
+        raise UntraceableError("sent a request that is too large to trace")
+    if opcode in SET_WATCHES_OPCODES:
+        return Request(opcode, watch_lists=tuple(_parse_watch_lists(body, 16, SET_WATCHES_OPCODES[opcode])))
+    if opcode in (MULTI, MULTI_READ):
+        return Request(opcode, operations=tuple(_parse_multi(body, 8)))
+    raise UntraceableError(f"sent a request with the unknown opcode {opcode}")
 
 
-def _create(kind: int, path: str, flags: int) -> Asked:
-    return Asked(kind, path, made=_KINDS.get(flags, "persistent"), sequential=flags in _SEQUENTIAL)
+def _create_request(opcode: int, path: str, flags: int) -> Request:
+    return Request(
+        opcode, path, znode_kind=_KINDS_BY_FLAGS.get(flags, "persistent"), sequential=flags in _SEQUENTIAL_FLAGS
+    )
 
 
-def _lists(body: bytes, at: int, count: int) -> Iterator[tuple[str, ...]]:
+def _parse_watch_lists(body: bytes, offset: int, count: int) -> Iterator[tuple[str, ...]]:
     for _ in range(count):
-        (length,) = _INT.unpack_from(body, at)
-        at += 4
+        (length,) = _INT.unpack_from(body, offset)
+        offset += 4
         paths = []
         for _ in range(length):
-            path, at = read_text(body, at)
+            path, offset = read_text(body, offset)
             paths.append(path)
         yield tuple(paths)
 
 
-def _parts(body: bytes, at: int) -> Iterator[Asked]:
-    """The requests in a multi."""
+def _parse_multi(body: bytes, offset: int) -> Iterator[Request]:
     while True:
-        kind, done, _ = _PART.unpack_from(body, at)
-        at += _PART.size
+        opcode, done, _ = _MULTI_HEADER.unpack_from(body, offset)
+        offset += _MULTI_HEADER.size
         if done:
             return
-        path, at = read_text(body, at)
-        if kind in CREATED:
-            at = _after_acl(body, _after_data(body, at))
-            yield _create(kind, path, _INT.unpack_from(body, at)[0])
-            at += CREATED[kind]
-        elif kind in DELETED or kind == 13:  # a check has a version, too
-            yield Asked(kind, path)
-            at += 4
-        elif kind == 5:
-            yield Asked(kind, path)
-            at = _after_data(body, at) + 4
-        elif kind == GET or kind in LISTED:
-            yield Asked(kind, path)
-            at += 1
+        path, offset = read_text(body, offset)
+        if opcode in CREATE_OPCODES:
+            offset = _skip_acl(body, _skip_data(body, offset))
+            yield _create_request(opcode, path, _INT.unpack_from(body, offset)[0])
+            offset += CREATE_OPCODES[opcode]
+        elif opcode in DELETE_OPCODES or opcode == CHECK:  # Both end with a version.
+            yield Request(opcode, path)
+            offset += 4
+        elif opcode == SET_DATA:
+            yield Request(opcode, path)
+            offset = _skip_data(body, offset) + 4
+        elif opcode == GET_DATA or opcode in GET_CHILDREN_OPCODES:
+            yield Request(opcode, path)
+            offset += 1
         else:
-            raise Unreadable(f"sent a multi request with the unknown opcode {kind}")
+            raise UntraceableError(f"sent a multi request with the unknown opcode {opcode}")
 
 
-def _after_data(body: bytes, at: int) -> int:
-    return at + 4 + int(max(_INT.unpack_from(body, at)[0], 0))
+def _skip_data(body: bytes, offset: int) -> int:
+    return offset + 4 + int(max(_INT.unpack_from(body, offset)[0], 0))
 
 
-def _after_acl(body: bytes, at: int) -> int:
-    (count,) = _INT.unpack_from(body, at)
-    at += 4
+def _skip_acl(body: bytes, offset: int) -> int:
+    (count,) = _INT.unpack_from(body, offset)
+    offset += 4
     for _ in range(count):
-        at = read_text(body, read_text(body, at + 4)[1])[1]
-    return at
+        offset = read_text(body, read_text(body, offset + 4)[1])[1]
+    return offset
 
 
-_STAT = 68
+_STAT_BYTES = 68
 
 
-def _made_together(parts: tuple[Asked, ...], body: bytes) -> list[tuple[Asked, str]]:
-    found: list[tuple[Asked, str]] = []
-    at = 0
-    for part in parts:
-        kind, done, _ = _PART.unpack_from(body, at)
-        at += _PART.size
-        if done or kind == -1:  # one has failed, so nothing was done
+def _parse_multi_results(operations: tuple[Request, ...], body: bytes) -> list[tuple[Request, str]]:
+    results: list[tuple[Request, str]] = []
+    offset = 0
+    for operation in operations:
+        opcode, done, _ = _MULTI_HEADER.unpack_from(body, offset)
+        offset += _MULTI_HEADER.size
+        if done or opcode == -1:  # One operation failed, so none was applied.
             return []
-        if part.kind in CREATED:
-            path, at = read_text(body, at)
-            at += _STAT if kind != 1 else 0
-            found.append((part, path))
-        elif part.kind in DELETED:
-            found.append((part, part.path))
-        elif part.kind == 5:
-            at += _STAT
-    return found
+        if operation.opcode in CREATE_OPCODES:
+            path, offset = read_text(body, offset)
+            offset += _STAT_BYTES if opcode != CREATE else 0
+            results.append((operation, path))
+        elif operation.opcode in DELETE_OPCODES:
+            results.append((operation, operation.path))
+        elif operation.opcode == SET_DATA:
+            offset += _STAT_BYTES
+    return results

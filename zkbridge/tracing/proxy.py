@@ -1,10 +1,9 @@
-"""The address for clients whose requests Zooscope reads along.
+"""A TCP proxy that traces the requests of ZooKeeper clients.
 
-    python -m zkbridge.tracing.proxy --fd NUMBER --zookeeper HOST:PORT,… --socket PATH
+Run it with ``python -m zkbridge.tracing.proxy --fd NUMBER --zookeeper HOST:PORT,… --socket PATH``.
 
-It passes on every byte at once and unchanged, whatever `zkbridge.tracing.client` understands of it. It is a
-process of its
-own, so that a bridge which is busy or starts again neither delays clients nor cuts them off.
+Every byte is forwarded immediately and unchanged, whether or not it can be parsed. The proxy is a separate process, so
+that a busy or restarting bridge neither delays nor disconnects clients.
 """
 
 from __future__ import annotations
@@ -22,145 +21,149 @@ from pathlib import Path
 
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import format_address
-from zkbridge.tracing.client import Reader
-from zkbridge.tracing.feed import Order, SeenClients
+from zkbridge.tracing.client import ConnectionTracer
+from zkbridge.tracing.feed import ClientFeed, ProxyCommand
 
-CONNECTING = 3.0
-"""Seconds that a server may take to accept a connection, before another one is tried."""
+CONNECT_TIMEOUT_SECONDS = 3.0
 
-MOST_CONNECTIONS = 2_000
+MAX_CONNECTIONS = 2_000
 
-log = logging.getLogger("lens")
+logger = logging.getLogger("tracing")
 
 
-class Side(asyncio.Protocol):
-    """One side of a connection: what comes here goes to ``other``, and then to ``read``."""
+class ForwardingProtocol(asyncio.Protocol):
+    """One side of a proxied connection. Received data is written to ``peer`` first, and traced afterwards."""
 
-    def __init__(self, proxied: Proxied, *, client: bool) -> None:
-        self._proxied, self._client = proxied, client
+    def __init__(self, connection: ProxiedConnection, *, is_client: bool) -> None:
+        self._connection = connection
+        self._is_client = is_client
         self.transport: asyncio.Transport | None = None
-        self.other: Side | None = None
+        self.peer: ForwardingProtocol | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
         self.transport = transport
-        if self._client:
-            self._proxied.accepted(self)
+        if self._is_client:
+            self._connection.on_accepted(self)
 
     def data_received(self, data: bytes) -> None:
-        assert self.other is not None and self.other.transport is not None
-        self.other.transport.write(data)
-        self._proxied.came(data, client=self._client)
+        assert self.peer is not None and self.peer.transport is not None
+        self.peer.transport.write(data)
+        self._connection.on_data(data, is_client=self._is_client)
 
     def pause_writing(self) -> None:
-        if self.other is not None and self.other.transport is not None:
-            self.other.transport.pause_reading()
+        if self.peer is not None and self.peer.transport is not None:
+            self.peer.transport.pause_reading()
 
     def resume_writing(self) -> None:
-        if self.other is not None and self.other.transport is not None:
-            self.other.transport.resume_reading()
+        if self.peer is not None and self.peer.transport is not None:
+            self.peer.transport.resume_reading()
 
     def connection_lost(self, error: Exception | None) -> None:
-        self._proxied.ended()
-        if self.other is not None and self.other.transport is not None:
-            self.other.transport.close()  # after what is on its way
+        self._connection.on_closed()
+        if self.peer is not None and self.peer.transport is not None:
+            self.peer.transport.close()  # Unlike abort(), this flushes buffered data.
 
 
-class Proxied:
-    """A client's connection."""
+class ProxiedConnection:
+    """A client's connection, paired with a connection to a server."""
 
-    def __init__(self, proxy: Proxy) -> None:
-        self._proxy, self._reader = proxy, Reader("", proxy.clients.session, proxy.clock)
-        self._opening: asyncio.Task[None] | None = None
-        self._near: asyncio.Transport | None = None
+    def __init__(self, proxy: TracingProxy) -> None:
+        self._proxy = proxy
+        self._tracer = ConnectionTracer("", proxy.feed.get_or_create, proxy.clock)
+        self._connect_task: asyncio.Task[None] | None = None
+        self._client_transport: asyncio.Transport | None = None
 
-    def accepted(self, near: Side) -> None:
-        assert near.transport is not None
-        host, port = near.transport.get_extra_info("peername")[:2]
-        self._reader.address = format_address(host, port)
-        self._near = near.transport
-        self._near.pause_reading()
-        self._opening = asyncio.create_task(self._open(near, near.transport))
+    def on_accepted(self, client_side: ForwardingProtocol) -> None:
+        assert client_side.transport is not None
+        host, port = client_side.transport.get_extra_info("peername")[:2]
+        self._tracer.address = format_address(host, port)
+        self._client_transport = client_side.transport
+        self._client_transport.pause_reading()
+        self._connect_task = asyncio.create_task(self._connect_upstream(client_side, client_side.transport))
 
-    def came(self, data: bytes, *, client: bool) -> None:
-        (self._reader.asked if client else self._reader.answered)(data)
-        self._proxy.clients.changed(self._reader.client)
+    def on_data(self, data: bytes, *, is_client: bool) -> None:
+        (self._tracer.on_client_data if is_client else self._tracer.on_server_data)(data)
+        self._proxy.feed.mark_changed(self._tracer.client)
 
     @property
     def session(self) -> int:
-        """0 while it is not known."""
-        return self._reader.client.seen.session if self._reader.client is not None else 0
+        """The session ID, or 0 while it is unknown."""
+        return self._tracer.client.state.session if self._tracer.client is not None else 0
 
-    def cut_off(self) -> None:
-        if self._near is not None:
-            self._near.abort()
+    def abort(self) -> None:
+        if self._client_transport is not None:
+            self._client_transport.abort()
 
-    def ended(self) -> None:
-        if self._opening is not None:
-            self._opening.cancel()
+    def on_closed(self) -> None:
+        if self._connect_task is not None:
+            self._connect_task.cancel()
         if self in self._proxy.connections:
             self._proxy.connections.remove(self)
-            self._reader.ended()
-            self._proxy.clients.changed(self._reader.client)
+            self._tracer.on_closed()
+            self._proxy.feed.mark_changed(self._tracer.client)
 
-    async def _open(self, near: Side, transport: asyncio.Transport) -> None:
-        far = await self._proxy.connect(self)
-        if far is None or far.transport is None or far.transport.is_closing():
+    async def _connect_upstream(self, client_side: ForwardingProtocol, transport: asyncio.Transport) -> None:
+        server_side = await self._proxy.connect(self)
+        if server_side is None or server_side.transport is None or server_side.transport.is_closing():
             transport.abort()
             return
-        near.other, far.other = far, near
+        client_side.peer = server_side
+        server_side.peer = client_side
         transport.resume_reading()
 
 
-class Proxy:
-    """``servers`` are (host, port). Each connection goes to one of them that accepts it."""
+class TracingProxy:
+    """Forward each connection to a random reachable server. ``servers`` holds (host, port) pairs."""
 
     def __init__(self, servers: Sequence[tuple[str, int]]) -> None:
         self._servers = servers
-        self.connections: set[Proxied] = set()
-        self.clients = SeenClients(self.clock, self._on_order)
+        self.connections: set[ProxiedConnection] = set()
+        self.feed = ClientFeed(self.clock, self._on_command)
 
     @staticmethod
     def clock() -> float:
         return time.time() * 1000
 
     async def serve(self, listener: socket.socket, path: Path) -> None:
-        """Run for ever. What is seen is told at the Unix socket ``path``."""
-        server = await asyncio.get_running_loop().create_server(self._take, sock=listener)
+        """Accept clients forever, and publish their state on the Unix socket at ``path``."""
+        server = await asyncio.get_running_loop().create_server(self._accept, sock=listener)
         async with server:
-            await self.clients.serve(path)
+            await self.feed.serve(path)
 
-    async def connect(self, proxied: Proxied) -> Side | None:
-        """The server's side; None where no server answers, or there are too many connections."""
-        if len(self.connections) > MOST_CONNECTIONS:
+    async def connect(self, connection: ProxiedConnection) -> ForwardingProtocol | None:
+        """Connect to a server. Return None if none is reachable, or if there are too many connections."""
+        if len(self.connections) > MAX_CONNECTIONS:
             return None
         for host, port in random.sample(self._servers, len(self._servers)):
             with contextlib.suppress(OSError, TimeoutError):
-                async with asyncio.timeout(CONNECTING):
-                    _, side = await asyncio.get_running_loop().create_connection(
-                        lambda: Side(proxied, client=False), host, port
+                async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
+                    _, protocol = await asyncio.get_running_loop().create_connection(
+                        lambda: ForwardingProtocol(connection, is_client=False), host, port
                     )
-                    return side
+                    return protocol
         return None
 
-    def _take(self) -> Side:
-        proxied = Proxied(self)
-        self.connections.add(proxied)
-        return Side(proxied, client=True)
+    def _accept(self) -> ForwardingProtocol:
+        connection = ProxiedConnection(self)
+        self.connections.add(connection)
+        return ForwardingProtocol(connection, is_client=True)
 
-    def _on_order(self, order: Order) -> None:
-        if order.zookeeper:
-            self._servers = parse_connect_string(order.zookeeper).servers
-        for proxied in [one for one in self.connections if one.session == order.cut_off != 0]:
-            proxied.cut_off()
+    def _on_command(self, command: ProxyCommand) -> None:
+        if command.zookeeper:
+            self._servers = parse_connect_string(command.zookeeper).servers
+        for connection in [
+            candidate for candidate in self.connections if candidate.session == command.disconnect_session != 0
+        ]:
+            connection.abort()
 
 
 async def run(listener: socket.socket, servers: Sequence[tuple[str, int]], path: Path) -> None:
-    work = asyncio.create_task(Proxy(servers).serve(listener, path))
-    for number in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(number, work.cancel)
+    task = asyncio.create_task(TracingProxy(servers).serve(listener, path))
+    for signal_number in (signal.SIGTERM, signal.SIGINT):
+        asyncio.get_running_loop().add_signal_handler(signal_number, task.cancel)
     with contextlib.suppress(asyncio.CancelledError):
-        await work
+        await task
 
 
 def main() -> None:

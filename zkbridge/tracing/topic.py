@@ -1,4 +1,4 @@
-"""Topic ``tracing``: clients whose requests Zooscope reads along, each with a verdict. Pure."""
+"""The ``tracing`` topic: the clients of the tracing proxy, each with a verdict."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from functools import partial
 
 import msgspec
 
-from zkbridge.applications.detector import Finder
+from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.events.correlator import EventCorrelator
 from zkbridge.events.names import put_bounded
 from zkbridge.mirror.tree import TreeReader
@@ -19,117 +19,132 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import TracedClient, Tracing
 from zkbridge.protocol.znodes import get_sequence_number
 from zkbridge.tracing import verdict
-from zkbridge.tracing.client import NO_SUCH_ZNODE
-from zkbridge.tracing.verdict import Judged
+from zkbridge.tracing.client import NO_NODE_NAME
+from zkbridge.tracing.verdict import Assessment
 
-MOST_SHOWN = 200
-MOST_WATCHES = 100
-MOST_REMEMBERED = 1_000
+MAX_SHOWN_CLIENTS = 200
+MAX_SHOWN_PATHS = 100
+MAX_CLIENTS = 1_000
 
 MAX_CONCEALED_PATHS = 50_000
 
-LONGEST_LINE = 5_000
-"""Znodes in a line that is still judged."""
+# Larger elections are not assessed.
+MAX_CANDIDATES = 5_000
 
-_NOWHERE = Judged("unknown", "Is not in an election.")
-_OTHER = Judged("unknown", "Has sequential znodes, but they do not look like an election.")
-_MAYBE_HERD = Judged("unknown", f"{verdict.HERD} That is a mistake in an election, but this may not be one.")
-_NEW = Judged("unknown", "Has just connected.")
-_SOON = Judged("unknown", "Has just joined.")
+_NO_ELECTION = Assessment("unknown", "Is not in an election.")
+_NOT_AN_ELECTION = Assessment("unknown", "Has sequential znodes, but they do not look like an election.")
+_MAYBE_HERD = Assessment(
+    "unknown", f"{verdict.HERD_MESSAGE} That is a mistake in an election, but this may not be one."
+)
+_JUST_CONNECTED = Assessment("unknown", "Has just connected.")
+_JUST_JOINED = Assessment("unknown", "Has just joined.")
 
 
-class _Last(msgspec.Struct):
-    """The last verdict on a client."""
+class _ClientResult(msgspec.Struct):
+    """The latest assessment of a client."""
 
-    judged: Judged
+    assessment: Assessment
     group: Path = ""
-    place: int | None = None
-    moved: Ms = 0
-    """When it did the last thing there that the verdict counts."""
+    position: int | None = None
+    # The client's last action in the election that the assessment takes into account.
+    last_activity_at: Ms = 0
+    # The znode that the verdict is about.
     path: Path = ""
-    """The znode that the verdict is about."""
 
 
-class LensView:
-    """`take` whatever is new of a client; `judge` when anything has changed."""
+class TracingTopic:
+    """Collect the traced clients. Call `assess_clients` after the clients or the tree have changed."""
 
-    def __init__(self, tree: TreeReader, chronicle: EventCorrelator, finder: Finder, visibility: Visibility) -> None:
-        self._tree, self._chronicle, self._finder = tree, chronicle, finder
+    def __init__(
+        self, tree: TreeReader, correlator: EventCorrelator, detector: ApplicationDetector, visibility: Visibility
+    ) -> None:
+        self._tree = tree
+        self._correlator = correlator
+        self._detector = detector
         self._visibility = visibility
+        # Traced paths that were unlistable. Deleting and recreating their parent must not reveal them.
         self._concealed: dict[Path, None] = {}
-        """Traced paths that were unlistable. Deleting and recreating their parent must not reveal them."""
         self.address = ""
         self.clients: dict[tuple[int, str], ClientTrace] = {}
-        self._last: dict[tuple[int, str], _Last] = {}
-        self.nodes: dict[int, ClientTrace] = {}
-        """The same facts of the lab's nodes, by their sessions. They are on the stage, and not judged."""
+        self._results: dict[tuple[int, str], _ClientResult] = {}
+        # Lab nodes trace themselves. They appear in the diagram but are not assessed.
+        self.lab_nodes: dict[int, ClientTrace] = {}
+        # Znodes under which a client has watched its predecessor.
         self._elections: set[Path] = set()
-        """Znodes below which somebody has watched the one ahead."""
-        self._silent: dict[int, Ms] = {}
-        """Sessions that still have znodes though their connections have ended, and when that was."""
-        self._helped: dict[int, None] = {}
-        """Sessions for which another one has watched."""
+        # Disconnected sessions that still own ephemerals.
+        self._disconnected_at: dict[int, Ms] = {}
+        # Sessions on whose behalf another session has set a watch.
+        self._helped_sessions: dict[int, None] = {}
 
-    def begin(self, address: str) -> None:
-        """Clients connect to ``address``. All will be told again."""
-        self.address, self.clients = address, {}
+    def reset(self, address: str) -> None:
+        """Forget all clients before the feed sends a new snapshot. ``address`` is the proxy's address."""
+        self.address = address
+        self.clients = {}
 
-    def take(self, client: ClientTrace) -> None:
+    def on_client(self, client: ClientTrace) -> None:
         key = (client.session, "" if client.session else client.address)
         self.clients.pop(key, None)
         self.clients[key] = client
         self._conceal(client, {})
-        if len(self.clients) > MOST_REMEMBERED:
-            first = next(iter(self.clients))
-            del self.clients[first]
-            self._last.pop(first, None)
+        if len(self.clients) > MAX_CLIENTS:
+            oldest = next(iter(self.clients))
+            del self.clients[oldest]
+            self._results.pop(oldest, None)
 
     def on_protected(self, protected_until: Mapping[Path, int]) -> None:
-        """These znodes have become unreadable. See `Visibility.access`."""
+        """Conceal the traced paths under znodes that have become unreadable. See `Visibility.access`."""
         for client in self.clients.values():
             self._conceal(client, protected_until)
 
     def _conceal(self, client: ClientTrace, protected_until: Mapping[Path, int]) -> None:
         for step in client.steps:
             # The proxy outlives the bridge, which does not know the ACLs from before its start.
-            is_older = step.at < self._chronicle.started_at
+            is_older = step.at < self._correlator.started_at
             if step.path and (is_older or self._visibility.unlistable_ancestor(step.path, ANY_ZXID, protected_until)):
                 put_bounded(self._concealed, step.path, None, MAX_CONCEALED_PATHS)
 
-    def take_node(self, client: ClientTrace) -> None:
-        self.nodes.pop(client.session, None)
-        self.nodes[client.session] = client
-        if len(self.nodes) > MOST_REMEMBERED:
-            del self.nodes[next(iter(self.nodes))]
+    def on_lab_node(self, client: ClientTrace) -> None:
+        self.lab_nodes.pop(client.session, None)
+        self.lab_nodes[client.session] = client
+        if len(self.lab_nodes) > MAX_CLIENTS:
+            del self.lab_nodes[next(iter(self.lab_nodes))]
 
-    def watched(self, session: int, paths: Collection[Path]) -> Collection[Path] | None:
-        """Which of these znodes it watches; None if that is not known. Whoever watches all children of a znode is woken
-        when one of them goes. A connection that has ended has no watches."""
-        client = self.clients.get((session, "")) or self.nodes.get(session)
+    def watched_among(self, session: int, paths: Collection[Path]) -> Collection[Path] | None:
+        """Return the paths whose deletion would notify the session, or None if its watches are unknown.
+
+        A child watch on the parent counts. A disconnected client has no watches.
+        """
+        client = self.clients.get((session, "")) or self.lab_nodes.get(session)
         if client is None or client.untraceable_reason:
             return None
-        return [] if client.disconnected_at else [path for path in paths if verdict.woken_by(client, path)]
+        return (
+            [] if client.disconnected_at else [path for path in paths if verdict.is_notified_of_deletion(client, path)]
+        )
 
-    def wrong(self, session: int, group: Path) -> str:
-        """What its client does wrong in the election ``group``; '' if nothing is known to be wrong."""
-        last = self._last.get((session, ""))
-        return last.judged.says if last and last.group == group and last.judged.verdict == "wrong" else ""
+    def describe_mistake(self, session: int, group: Path) -> str:
+        """Return the client's mistake in the election ``group``, or '' if none is known."""
+        result = self._results.get((session, ""))
+        return (
+            result.assessment.message
+            if result and result.group == group and result.assessment.verdict == "wrong"
+            else ""
+        )
 
-    def judge(self) -> bool:
-        """Judge all clients by what the tree holds now, which must be live. Returns whether anything is new."""
-        lines: dict[Path, verdict.Line | None] = {}
-        self._silent = {
-            one.session: one.disconnected_at
-            for one in self.clients.values()
-            if one.disconnected_at and not one.is_closed and self._tree.owners.get(one.session)
+    def assess_clients(self) -> bool:
+        """Assess all clients against the tree, which must be in sync. Return whether any result changed."""
+        queues: dict[Path, verdict.CandidateQueue | None] = {}
+        self._disconnected_at = {
+            client.session: client.disconnected_at
+            for client in self.clients.values()
+            if client.disconnected_at and not client.is_closed and self._tree.owners.get(client.session)
         }
         self._elections = {parent for parent in self._elections if self._tree.get(parent) is not None}
-        before = {key: msgspec.structs.astuple(last) for key, last in self._last.items()}
-        self._last = {key: last for key, last in self._last.items() if key in self.clients}
+        previous = {key: msgspec.structs.astuple(result) for key, result in self._results.items()}
+        self._results = {key: result for key, result in self._results.items() if key in self.clients}
         for key, client in self.clients.items():
             if not client.disconnected_at:
-                self._last[key] = self._judge(client, self._last.get(key), lines)
-        return before != {key: msgspec.structs.astuple(last) for key, last in self._last.items()}
+                self._results[key] = self._assess_client(client, self._results.get(key), queues)
+        return previous != {key: msgspec.structs.astuple(result) for key, result in self._results.items()}
 
     @property
     def parents(self) -> set[Path]:
@@ -138,39 +153,42 @@ class LensView:
         return {parent for parent in set(map(parent_of, paths)) if self._tree.get(parent) is not None}
 
     def value(self) -> Tracing:
-        latest = sorted(self.clients.items(), key=lambda item: item[1].first_connected_at, reverse=True)
-        shown = [self._client(client, self._last.get(key, _Last(_NEW))) for key, client in latest[:MOST_SHOWN]]
-        return Tracing(self.address, shown, len(latest) - len(shown))
+        newest_first = sorted(self.clients.items(), key=lambda item: item[1].first_connected_at, reverse=True)
+        shown = [
+            self._render_client(client, self._results.get(key, _ClientResult(_JUST_CONNECTED)))
+            for key, client in newest_first[:MAX_SHOWN_CLIENTS]
+        ]
+        return Tracing(self.address, shown, len(newest_first) - len(shown))
 
-    def _client(self, client: ClientTrace, last: _Last) -> TracedClient:
+    def _render_client(self, client: ClientTrace, result: _ClientResult) -> TracedClient:
         session = format_hex(client.session) if client.session else ""
-        client = self._visible(client)
+        client = self._redact(client)
         children = client.child_watches | client.persistent_watches | client.recursive_watches
-        if last.path and not self._visibility.access(last.path).shows_name:
-            last = _Last(_NOWHERE)
+        if result.path and not self._visibility.access(result.path).shows_name:
+            result = _ClientResult(_NO_ELECTION)
         return TracedClient(
             session,
-            sorted(self._own(client))[:MOST_WATCHES],
-            sorted(client.data_watches | client.exists_watches | children)[:MOST_WATCHES],
-            last.judged.verdict,
-            last.judged.says,
-            sorted(children)[:MOST_WATCHES],
-            self._chronicle.name_of_subject(self._chronicle.subject_of(session)) if session else "",
+            sorted(self._own_paths(client))[:MAX_SHOWN_PATHS],
+            sorted(client.data_watches | client.exists_watches | children)[:MAX_SHOWN_PATHS],
+            result.assessment.verdict,
+            result.assessment.message,
+            sorted(children)[:MAX_SHOWN_PATHS],
+            self._correlator.name_of_subject(self._correlator.subject_of(session)) if session else "",
             client.address,
             client.first_connected_at,
             client.timeout_ms,
             client.disconnected_at or None,
             bool(client.disconnected_at) and (client.is_closed or not self._tree.owners.get(client.session)),
-            last.group,
-            last.place,
-            last.moved,
+            result.group,
+            result.position,
+            result.last_activity_at,
             client.steps,
         )
 
-    def _visible(self, client: ClientTrace) -> ClientTrace:
+    def _redact(self, client: ClientTrace) -> ClientTrace:
         """Drop paths that Zooscope's credentials cannot list. ACLs change, so this cannot be done on arrival."""
         # A request that failed for a missing parent is a common mistake, and names no znode.
-        absent = client.exists_watches | {step.path for step in client.steps if step.error == NO_SUCH_ZNODE}
+        absent = client.exists_watches | {step.path for step in client.steps if step.error == NO_NODE_NAME}
         visibility = self._visibility
 
         def show(path: Path) -> Path | None:
@@ -181,137 +199,177 @@ class LensView:
 
         return client.map_paths(show)
 
-    def _judge(self, client: ClientTrace, before: _Last | None, lines: dict[Path, verdict.Line | None]) -> _Last:
+    def _assess_client(
+        self, client: ClientTrace, previous: _ClientResult | None, queues: dict[Path, verdict.CandidateQueue | None]
+    ) -> _ClientResult:
         if client.untraceable_reason:
-            return _Last(Judged("unknown", f"It {client.untraceable_reason}."))
-        own = [path for path in self._own(client) if get_sequence_number(name_of(path)) is not None]
-        found: list[_Last] = []
-        for path in sorted(own, key=_number, reverse=True):
+            return _ClientResult(Assessment("unknown", f"It {client.untraceable_reason}."))
+        own_paths = [path for path in self._own_paths(client) if get_sequence_number(name_of(path)) is not None]
+        results: list[_ClientResult] = []
+        for path in sorted(own_paths, key=_sequence_key, reverse=True):
             parent = parent_of(path)
-            if parent not in lines:
-                lines[parent] = self._line(parent)
-            line = lines[parent]
-            if line is None or path not in line.at:
-                found.append(_Last(_MAYBE_HERD if parent in client.child_watches else _OTHER))
+            if parent not in queues:
+                queues[parent] = self._build_queue(parent)
+            queue = queues[parent]
+            if queue is None or path not in queue.positions:
+                results.append(_ClientResult(_MAYBE_HERD if parent in client.child_watches else _NOT_AN_ELECTION))
                 continue
-            seen = client.queues.get(parent)
-            moved = seen.last_activity_at if seen is not None else 0.0
-            left, maybe = self._left(client, path, line)
-            waited, helped = parent in self._elections, partial(self._is_helped, client)
-            judged = verdict.judge(client, path, line, left, waited=waited, helped=helped)
-            judged = verdict.doubt(judged, maybe)
+            activity = client.queues.get(parent)
+            last_activity_at = activity.last_activity_at if activity is not None else 0.0
+            stale_paths, suspects = self._find_stale_znodes(client, path, queue)
+            is_known_election = parent in self._elections
+            has_helper = partial(self._has_helper, client)
+            assessment = verdict.assess(
+                client, path, queue, stale_paths, is_known_election=is_known_election, has_helper=has_helper
+            )
+            assessment = verdict.qualify_for_stale_znodes(assessment, suspects)
             if (
-                before is not None
-                and before.path == path
-                and (judged is None or (before.judged.stays and before.moved == moved))
+                previous is not None
+                and previous.path == path
+                and (
+                    assessment is None
+                    or (previous.assessment.is_sticky and previous.last_activity_at == last_activity_at)
+                )
             ):
-                judged, moved = before.judged, before.moved
-            found.append(_Last(judged or _SOON, parent, line.at[path] + 1, moved, path))
-        for wanted in ("wrong", "right"):
-            for one in found:
-                if one.judged.verdict == wanted:
-                    return one
-        return found[0] if found else _Last(_NOWHERE)
+                assessment = previous.assessment
+                last_activity_at = previous.last_activity_at
+            results.append(
+                _ClientResult(assessment or _JUST_JOINED, parent, queue.positions[path] + 1, last_activity_at, path)
+            )
+        for preferred in ("wrong", "right"):
+            for result in results:
+                if result.assessment.verdict == preferred:
+                    return result
+        return results[0] if results else _ClientResult(_NO_ELECTION)
 
-    def _own(self, client: ClientTrace) -> set[Path]:
-        """The ephemeral znodes of its session, and persistent ones in line that it made. Somebody else may have an
-        ephemeral one that is called as its own was."""
-        own = set(self._tree.owners.get(client.session, ())) if client.session else set[Path]()
-        for line in client.queues.values():
-            for path, kind in line.own_znodes.items():
+    def _own_paths(self, client: ClientTrace) -> set[Path]:
+        """Return the session's ephemerals, and the persistent candidates that it created.
+
+        A path that it created is excluded if another session now has an ephemeral there.
+        """
+        own_paths = set(self._tree.owners.get(client.session, ())) if client.session else set[Path]()
+        for activity in client.queues.values():
+            for path, kind in activity.own_znodes.items():
                 if kind != "ephemeral" and self._tree.get(path) is not None and not self._owner(path):
-                    own.add(path)
-        return own
+                    own_paths.add(path)
+        return own_paths
 
-    def _line(self, parent: Path) -> verdict.Line | None:
-        """Who stands in line there; None if it is no election or lock, or if nobody knows."""
+    def _build_queue(self, parent: Path) -> verdict.CandidateQueue | None:
+        """Return the candidates under ``parent``, or None unless it is known to be an election or lock."""
         names = self._tree.names(parent)
-        if len(names) > LONGEST_LINE:
+        if len(names) > MAX_CANDIDATES:
             return None
-        group = self._finder.get(parent)
-        shares = {member.path for member in group.members if member.shares} if group is not None else set[Path]()
-        paths = sorted((join(parent, name) for name in names if get_sequence_number(name) is not None), key=_number)
-        places = [verdict.Place(path, self._owner(path), path in shares) for path in paths]
-        if parent not in self._elections and any(verdict.waits(*standing) for standing in self._standing(places)):
+        group = self._detector.get(parent)
+        reader_paths = {member.path for member in group.members if member.shares} if group is not None else set[Path]()
+        paths = sorted(
+            (join(parent, name) for name in names if get_sequence_number(name) is not None), key=_sequence_key
+        )
+        candidates = [verdict.Candidate(path, self._owner(path), path in reader_paths) for path in paths]
+        if parent not in self._elections and any(
+            verdict.watches_one_predecessor(*pair) for pair in self._traced_candidates(candidates)
+        ):
             self._elections.add(parent)
         if group is not None and group.line:
-            return verdict.Line(places) if group.kind in ("election", "lock") else None
-        told = verdict.named(parent, [name_of(path) for path in paths]) if group is None or not group.kind else None
-        if told is False or (told is None and parent not in self._elections):
+            return verdict.CandidateQueue(candidates) if group.kind in ("election", "lock") else None
+        is_election = (
+            verdict.is_election_by_name(parent, [name_of(path) for path in paths])
+            if group is None or not group.kind
+            else None
+        )
+        if is_election is False or (is_election is None and parent not in self._elections):
             return None
-        return verdict.Line([place._replace(shares=verdict.reads(place.path)) for place in places])
+        return verdict.CandidateQueue(
+            [candidate._replace(is_reader=verdict.is_reader_name(candidate.path)) for candidate in candidates]
+        )
 
     def _owner(self, path: Path) -> int:
         znode = self._tree.get(path)
         return znode.owner if znode is not None and znode.kind == "ephemeral" else 0
 
-    def _standing(self, places: Sequence[verdict.Place]) -> Iterable[tuple[ClientTrace, Path]]:
-        for place in places:
-            client = self.clients.get((place.session, "")) if place.session else None
+    def _traced_candidates(self, candidates: Sequence[verdict.Candidate]) -> Iterable[tuple[ClientTrace, Path]]:
+        for candidate in candidates:
+            client = self.clients.get((candidate.session, "")) if candidate.session else None
             if client is not None:
-                yield client, place.path
+                yield client, candidate.path
 
-    def _is_helped(self, client: ClientTrace, ahead: Path) -> bool:
-        """Whether another session from the same host, which has no znode there itself, watches the one ahead."""
-        if client.session in self._helped:
+    def _has_helper(self, client: ClientTrace, predecessor: Path) -> bool:
+        """Return whether a session on the same host watches the predecessor without being a candidate itself."""
+        if client.session in self._helped_sessions:
             return True
-        parent, host = parent_of(ahead), _host(client)
+        parent = parent_of(predecessor)
+        host = _host(client)
         for other in self.clients.values():
             if (
-                ahead in other.data_watches
+                predecessor in other.data_watches
                 and not other.disconnected_at
                 and parent not in other.queues
                 and _host(other) == host
             ):
-                self._helped[client.session] = None
-                if len(self._helped) > MOST_REMEMBERED:
-                    del self._helped[next(iter(self._helped))]
+                self._helped_sessions[client.session] = None
+                if len(self._helped_sessions) > MAX_CLIENTS:
+                    del self._helped_sessions[next(iter(self._helped_sessions))]
                 return True
         return False
 
-    def _left(self, client: ClientTrace, path: Path, line: verdict.Line) -> tuple[list[Path], list[Path]]:
-        """Znodes ahead that it had before its connection broke or before it crashed, and others of which that is not
-        sure. A new session is known to be the same client only by what it alone writes about itself."""
-        if verdict.LIBRARY.match(name_of(path)):
+    def _find_stale_znodes(
+        self, client: ClientTrace, path: Path, queue: verdict.CandidateQueue
+    ) -> tuple[list[Path], list[Path]]:
+        """Return the stale candidates that a client left ahead of its own, and those that it may have left.
+
+        A new session is attributed to the same client only if its znode has data that no other live candidate shares.
+        """
+        if verdict.LIBRARY_ZNODE_NAME.match(name_of(path)):
             return [], []
-        seen = client.queues.get(parent_of(path))
-        found = list[Path]()
-        if seen is not None and seen.created_after_reconnect and not seen.has_multiple_znodes:
-            found = [one for one in self._before(client.session, path, line) if not self._minds(client, one, line)]
-        maybe = [
-            one
-            for session, lost in self._silent.items()
-            if lost <= client.first_connected_at
-            for one in self._before(session, path, line)
-            if self._is_like(client, path, line.places[line.at[one]])
+        activity = client.queues.get(parent_of(path))
+        stale_paths = list[Path]()
+        if activity is not None and activity.created_after_reconnect and not activity.has_multiple_znodes:
+            stale_paths = [
+                znode
+                for znode in self._candidates_ahead(client.session, path, queue)
+                if not self._still_waits_with(client, znode, queue)
+            ]
+        suspects = [
+            znode
+            for session, lost_at in self._disconnected_at.items()
+            if lost_at <= client.first_connected_at
+            for znode in self._candidates_ahead(session, path, queue)
+            if self._looks_like_same_client(client, path, queue.candidates[queue.positions[znode]])
         ]
-        own = self._tree.get(path)
-        if not maybe or own is None or not own.data:
-            return found, maybe
-        others = any(place.path not in maybe and self._is_like(client, path, place) for place in line.places)
-        return (found, maybe) if others else (found + maybe, [])
+        own_znode = self._tree.get(path)
+        if not suspects or own_znode is None or not own_znode.data:
+            return stale_paths, suspects
+        is_ambiguous = any(
+            candidate.path not in suspects and self._looks_like_same_client(client, path, candidate)
+            for candidate in queue.candidates
+        )
+        return (stale_paths, suspects) if is_ambiguous else (stale_paths + suspects, [])
 
-    def _before(self, session: int, path: Path, line: verdict.Line) -> list[Path]:
-        """The znodes of a session that stand in line before this one."""
-        return [one for one in self._tree.owners.get(session, ()) if line.at.get(one, line.at[path]) < line.at[path]]
+    def _candidates_ahead(self, session: int, path: Path, queue: verdict.CandidateQueue) -> list[Path]:
+        """Return the session's candidates that are ahead of ``path``."""
+        return [
+            znode
+            for znode in self._tree.owners.get(session, ())
+            if queue.positions.get(znode, queue.positions[path]) < queue.positions[path]
+        ]
 
-    def _minds(self, client: ClientTrace, own: Path, line: verdict.Line) -> bool:
-        """Whether it still watches for this znode of its own. Then it has it on purpose."""
-        at = line.at[own]
-        return at > 0 and verdict.woken_by(client, line.places[at - 1].path)
+    def _still_waits_with(self, client: ClientTrace, own_path: Path, queue: verdict.CandidateQueue) -> bool:
+        """Return whether the client watches the predecessor of ``own_path``, which shows that it is still in use."""
+        position = queue.positions[own_path]
+        return position > 0 and verdict.is_notified_of_deletion(client, queue.candidates[position - 1].path)
 
-    def _is_like(self, client: ClientTrace, path: Path, place: verdict.Place) -> bool:
-        """Whether this znode of another session has the same data and name, and comes from the same host."""
-        other = self.clients.get((place.session, "")) if place.session else None
-        own, there = self._tree.get(path), self._tree.get(place.path)
+    def _looks_like_same_client(self, client: ClientTrace, path: Path, candidate: verdict.Candidate) -> bool:
+        """Return whether another session's candidate has the same data, name prefix and host as the client's."""
+        other = self.clients.get((candidate.session, "")) if candidate.session else None
+        own_znode = self._tree.get(path)
+        other_znode = self._tree.get(candidate.path)
         return (
             other is not None
-            and own is not None
-            and there is not None
-            and place.session != client.session
+            and own_znode is not None
+            and other_znode is not None
+            and candidate.session != client.session
             and _host(other) == _host(client)
-            and name_of(place.path)[:-10] == name_of(path)[:-10]
-            and there.data == own.data
+            and name_of(candidate.path)[:-10] == name_of(path)[:-10]
+            and other_znode.data == own_znode.data
         )
 
 
@@ -319,5 +377,5 @@ def _host(client: ClientTrace) -> str:
     return client.address.rpartition(":")[0]
 
 
-def _number(path: Path) -> tuple[int, str]:
+def _sequence_key(path: Path) -> tuple[int, str]:
     return get_sequence_number(name_of(path)) or 0, path

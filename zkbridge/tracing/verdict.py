@@ -1,9 +1,8 @@
-"""Whether a client takes part in an election as it should. Pure.
+"""Assesses whether a traced client implements leader election correctly.
 
-A client is blamed for what it did: for its znode, and for the watches that it has. What it does not do is known only
-with time, because a client may wait on purpose, or ask again and again in place of a watch. So it is blamed for that
-only when it has sent nothing but pings for long, compared with the pauses that it has made before. Until then the
-verdict is unknown, and says what is missing.
+Mistakes in a client's znode or watches are reported as soon as the client is idle. An omission shows only over time,
+because the client may be waiting on purpose or polling. It is reported once the client has sent only pings for much
+longer than its earlier pauses. Until then, the verdict is unknown and its message says what is missing.
 """
 
 from __future__ import annotations
@@ -18,314 +17,373 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.tracing import ElectionVerdict
 from zkbridge.protocol.znodes import get_sequence_number
 
-REST: Ms = 2_500
-"""A client that asks for nothing in its election this long, though it is heard, has set the watches that it wants."""
+# A client that sends pings but no election requests for this long has set all its watches.
+SETTLE_MS: Ms = 2_500
 
-TIDYING: Ms = 1_000
-"""A client that came back, and then asks for nothing this long, does not delete its old znode."""
+# A client that is idle for this long after reconnecting is not going to delete its stale znode.
+CLEANUP_TIMEOUT_MS: Ms = 1_000
 
-PATIENCE: Ms = 11_000
-"""A client that asks for nothing there this long does not wait on purpose, if it has never made a longer pause. Many
-that do wait choose 10 s or less."""
+# A client that is idle for this long is not waiting on purpose, unless it has paused longer before. Deliberate delays
+# are usually 10 s or less.
+IDLE_TIMEOUT_MS: Ms = 11_000
 
-LONGEST_PAUSE: Ms = 30_000
-"""Of two looks. Whoever looks less often learns too late of everything."""
+# A longer interval between checks is too slow to count as polling.
+MAX_POLL_INTERVAL_MS: Ms = 30_000
 
-LIBRARY = re.compile(r"_c_[0-9a-f-]{32,36}-|[0-9a-f]{32}__r?lock__")
-"""Names of Curator and kazoo. Their recipes may wait for another znode than the one just ahead, as semaphores do, and
-find their own znode again after a lost answer."""
+# Curator's and kazoo's recipes can wait for a znode other than the predecessor, as semaphores do. They also find their
+# own znode again after a lost reply.
+LIBRARY_ZNODE_NAME = re.compile(r"_c_[0-9a-f-]{32,36}-|[0-9a-f]{32}__r?lock__")
 
-_ELECTION = re.compile(
+_ELECTION_NAME = re.compile(
     r"elect(?!r)|leader(?!board)|latch|(?<![bc])lock|mutex|candidate|master|primary|chief", re.IGNORECASE
 )
-_READER = re.compile(r"(?:^|[^a-z])(?:read(?:er|lock)?|shared?|(?P<short>r))[^a-z]*$", re.IGNORECASE)
-_OTHER = re.compile(
+_READER_NAME = re.compile(r"(?:^|[^a-z])(?:read(?:er|lock)?|shared?|(?P<short>r))[^a-z]*$", re.IGNORECASE)
+_NON_ELECTION_NAME = re.compile(
     r"queue|barrier|semaphore|permit|ticket|token|slot|lease|registry|member|service|instance|task|job|entr(?:y|ies)",
     re.I,
 )
 
 
-_UNSEEN = "Joined the election before tracing began."
+_UNTRACED_MESSAGE = "Joined the election before tracing began."
 
 
-class Place(NamedTuple):
-    """A znode in line. ``session`` is its owner's, 0 if it is persistent."""
+class Candidate(NamedTuple):
+    """A sequential znode in an election or lock. ``session`` is its owner, or 0 if it is persistent."""
 
     path: Path
     session: int
-    shares: bool = False
-    """A reader: it waits only for writers."""
+    # A reader waits only for writers.
+    is_reader: bool = False
 
 
-class Line:
-    """All who stand in line, in order."""
+class CandidateQueue:
+    """The candidates of an election or lock, ordered by sequence number."""
 
-    def __init__(self, places: Sequence[Place]) -> None:
-        self.places = places
-        self.at = {place.path: number for number, place in enumerate(places)}
+    def __init__(self, candidates: Sequence[Candidate]) -> None:
+        self.candidates = candidates
+        self.positions = {candidate.path: position for position, candidate in enumerate(candidates)}
 
 
-class Judged(NamedTuple):
+class Assessment(NamedTuple):
     verdict: ElectionVerdict
-    says: str
-    stays: bool = False
-    """Whether it holds until the client does something there. What others do mends no mistake."""
-    instead: str = ""
-    """What the client should do instead, if it is wrong."""
+    message: str
+    # True if the assessment holds until the client itself acts, because other clients cannot fix its mistake.
+    is_sticky: bool = False
+    # What to do instead, if the verdict is 'wrong'.
+    advice: str = ""
 
 
-HERD = "Watches all children, which causes a herd effect."
+HERD_MESSAGE = "Watches all children, which causes a herd effect."
 
-_ONE = "Watch only the predecessor."
-_LOOK = "List the children again whenever a watch fires."
-_NUMBERS = "Sort by the ten-digit sequence number."
+_WATCH_PREDECESSOR = "Watch only the predecessor."
+_LIST_AGAIN = "List the children again whenever a watch fires."
+_SORT_NUMERICALLY = "Sort by the ten-digit sequence number."
 
 
-def named(parent: Path, names: Collection[str]) -> bool | None:
-    """Whether names tell that sequential znodes below ``parent`` are an election or a lock: None if they do not say."""
-    nearest, other = name_of(parent), any(_OTHER.search(name) for name in names)
-    if _ELECTION.search(nearest):
+def is_election_by_name(parent: Path, names: Collection[str]) -> bool | None:
+    """Return whether the names suggest an election or lock under ``parent``, or None if they are inconclusive."""
+    parent_name = name_of(parent)
+    has_other_names = any(_NON_ELECTION_NAME.search(name) for name in names)
+    if _ELECTION_NAME.search(parent_name):
         return True
-    if _OTHER.search(nearest):
+    if _NON_ELECTION_NAME.search(parent_name):
         return False
-    if _ELECTION.search(parent):
-        return None if other else True
-    if other or _OTHER.search(parent):
+    if _ELECTION_NAME.search(parent):
+        return None if has_other_names else True
+    if has_other_names or _NON_ELECTION_NAME.search(parent):
         return False
     return (
-        True if names and all(re.match(r"[cn]_|candidate", name) or _ELECTION.search(name) for name in names) else None
+        True
+        if names and all(re.match(r"[cn]_|candidate", name) or _ELECTION_NAME.search(name) for name in names)
+        else None
     )
 
 
-def reads(path: Path) -> bool:
-    """Whether the name of a sequential znode tells that its client shares a lock with others of such names."""
-    found = _READER.search(_kind(path))
-    return found is not None and (not found["short"] or "lock" in parent_of(path).lower())
+def is_reader_name(path: Path) -> bool:
+    """Return whether a sequential znode's name suggests a reader in a read-write lock."""
+    match = _READER_NAME.search(_name_prefix(path))
+    return match is not None and (not match["short"] or "lock" in parent_of(path).lower())
 
 
-def waits(client: ClientTrace, path: Path) -> bool:
-    """Whether it watches one znode beside its own, and that is ahead of it: that makes it an election or a lock,
-    whatever the names are. Whoever watches several, or all of them, may only want to know who is there."""
-    seen = client.queues.get(parent_of(path))
-    if seen is None or seen.pending_requests or client.last_seen - seen.last_activity_at < REST:
-        return False  # it may set more watches
-    parent, own = parent_of(path), get_sequence_number(name_of(path))
+def watches_one_predecessor(client: ClientTrace, path: Path) -> bool:
+    """Return whether the client watches exactly one other candidate, which is ahead of its own.
+
+    That pattern identifies an election or lock regardless of names. A client that watches several candidates may only
+    be tracking membership.
+    """
+    activity = client.queues.get(parent_of(path))
+    if activity is None or activity.pending_requests or client.last_seen - activity.last_activity_at < SETTLE_MS:
+        return False  # The client may still set more watches.
+    parent = parent_of(path)
+    own_number = get_sequence_number(name_of(path))
     watched = [
-        get_sequence_number(name_of(one)) for one in client.data_watches if parent_of(one) == parent and one != path
+        get_sequence_number(name_of(znode))
+        for znode in client.data_watches
+        if parent_of(znode) == parent and znode != path
     ]
-    return own is not None and len(watched) == 1 and watched[0] is not None and watched[0] < own
+    return own_number is not None and len(watched) == 1 and watched[0] is not None and watched[0] < own_number
 
 
-def woken_by(client: ClientTrace, path: Path) -> bool:
-    """Whether the deletion of a znode would wake it."""
-    return _watches(client, path) or _all_children(client, parent_of(path))
+def is_notified_of_deletion(client: ClientTrace, path: Path) -> bool:
+    return _watches_znode(client, path) or _watches_all_children(client, parent_of(path))
 
 
-def doubt(judged: Judged | None, old: Collection[Path]) -> Judged | None:
-    """The same if these znodes may have been its own before it crashed, which nothing proves."""
-    if judged is None or judged.verdict != "right" or not old:
-        return judged
-    words = f"{judged.says} But {_names(old)} may be its own stale znode: a client at the same address disconnected"
-    return Judged("unknown", f"{words} before this one connected.")
+def qualify_for_stale_znodes(assessment: Assessment | None, suspects: Collection[Path]) -> Assessment | None:
+    """Downgrade a 'right' verdict to 'unknown' if the client may have left ``suspects`` behind in a crash."""
+    if assessment is None or assessment.verdict != "right" or not suspects:
+        return assessment
+    message = f"{assessment.message} But {_format_names(suspects)} may be its own stale znode: a client at the same address disconnected"
+    return Assessment("unknown", f"{message} before this one connected.")
 
 
-def judge(
+def assess(
     client: ClientTrace,
     path: Path,
-    line: Line,
-    left: Collection[Path] = (),
+    queue: CandidateQueue,
+    stale_paths: Collection[Path] = (),
     *,
-    waited: bool = True,
-    helped: Callable[[Path], bool] = lambda ahead: False,
-) -> Judged | None:
-    """The verdict on one znode of a client. ``line`` has ``path``. ``left`` are znodes there that it
-    had before it crashed. ``waited``: whether anybody has watched the one ahead there. ``helped``: whether another
-    session may watch this znode for it. None while it cannot be known: then the last verdict holds.
+    is_known_election: bool = True,
+    has_helper: Callable[[Path], bool] = lambda ahead: False,
+) -> Assessment | None:
+    """Assess one of a client's candidates.
+
+    Args:
+        path: The client's znode, which must be in ``queue``.
+        stale_paths: Znodes in the same queue that the client left behind when it crashed or reconnected.
+        is_known_election: Whether any client has watched its predecessor in this queue.
+        has_helper: Returns whether another session may be watching the given znode on the client's behalf.
+
+    Returns:
+        The assessment, or None if it is too early to tell and the previous one still applies.
     """
     parent = parent_of(path)
-    seen = client.queues.get(parent)
-    if seen is None:
-        found = _judge(client, QueueActivity(), path, line, (), waited, helped)
-        return found if found is not None and found.verdict == "right" else Judged("unknown", _UNSEEN)
-    found = _judge(client, seen, path, line, left, waited or named(parent, ()) is True, helped)
-    if found is None or found.verdict != "wrong":
-        return found
-    if LIBRARY.match(name_of(path)):
-        return Judged("unknown", found.says)
-    return found._replace(says=f"{found.says} {found.instead}")
-
-
-def _judge(
-    client: ClientTrace,
-    seen: QueueActivity,
-    path: Path,
-    line: Line,
-    left: Collection[Path],
-    sure: bool,
-    helped: Callable[[Path], bool],
-) -> Judged | None:
-    if seen.own_znodes.get(path) == "persistent":
-        if not sure and not any(place.session for place in line.places):
-            return Judged("unknown", "Creates persistent znodes, which is correct for a queue but not for an election.")
-        words = "Created a persistent znode: if the client crashes, its successor waits forever."
-        return Judged("wrong", words, instead="Make it ephemeral.")
-    parent = parent_of(path)
-    watched = [one for one in client.data_watches | client.child_watches if parent_of(one) == parent]
-    if any(one not in line.at and get_sequence_number(name_of(one)) is not None for one in watched):
-        return None  # an event is on its way to it
-    if left:
-        if seen.pending_requests or client.last_seen - seen.last_activity_at < TIDYING:
-            return None
-        words = f"Reconnected or restarted, and left its stale znode {_names(left)} in the election."
-        return Judged("wrong", words, instead="Check for an existing znode before creating another.")
-    ahead = _ahead(path, line)
-    near = ahead if line.places[line.at[path]].shares else ahead[-1:]
-    waits_for = next((place for place in reversed(near) if _watches(client, place.path)), None)
-    all_children = _all_children(client, parent)
-    if all_children and not (seen.listed_without_watch and (waits_for or not ahead)):
-        lasts = waits_for is not None or client.last_seen - max(seen.last_direct_activity_at, seen.last_create_at) >= (
-            PATIENCE if seen.listed_without_watch else REST
+    activity = client.queues.get(parent)
+    if activity is None:
+        assessment = _assess(client, QueueActivity(), path, queue, (), is_known_election, has_helper)
+        return (
+            assessment
+            if assessment is not None and assessment.verdict == "right"
+            else Assessment("unknown", _UNTRACED_MESSAGE)
         )
-        return Judged("wrong", HERD, True, _ONE) if lasts else None
-    also = " It also watches all children, so it is notified of every change." if all_children else ""
-    if not ahead:
-        if line.at[path]:
-            return Judged("right", "Shares the lock with its predecessors.")
-        return _judge_first(client, seen, also, helped(path))
-    if waits_for is not None:
-        words = f"Watches its predecessor, {name_of(waits_for.path)}."
-        if not waits_for.session:
-            words += " That znode is not ephemeral, so it stays until it is deleted."
-        return Judged("right", words + also)
-    if (seen.pending_requests or client.last_seen - seen.last_activity_at < REST) and not _polls(seen):
-        return None
-    return _judge_resting(client, seen, path, line, ahead, sure, helped)
+    assessment = _assess(
+        client,
+        activity,
+        path,
+        queue,
+        stale_paths,
+        is_known_election or is_election_by_name(parent, ()) is True,
+        has_helper,
+    )
+    if assessment is None or assessment.verdict != "wrong":
+        return assessment
+    if LIBRARY_ZNODE_NAME.match(name_of(path)):
+        return Assessment("unknown", assessment.message)
+    return assessment._replace(message=f"{assessment.message} {assessment.advice}")
 
 
-def _judge_first(client: ClientTrace, seen: QueueActivity, also: str, helped: bool) -> Judged | None:
-    """Of who is first in line: whether it can know that. ``also``: what else it does."""
-    if seen.last_read_at and not seen.deleted_sibling and seen.predecessor_count <= 0:
-        return Judged("right", f"Has the lowest sequence number, so it leads.{also}")
-    if seen.pending_requests or client.last_seen - seen.last_activity_at < REST:
-        return None
-    if not seen.last_read_at:
-        return Judged("unknown", "Is first in line but has not listed the candidates.")
-    if seen.deleted_sibling and seen.predecessor_count <= 0:
-        words = f"Took over when {name_of(seen.deleted_sibling)} was deleted, without listing the candidates again."
-        return Judged("unknown", f"{words} That is correct if it had seen no other candidate ahead.")
-    if helped or _is_patient(client, seen):
-        return Judged("unknown", "Is first in line but has not checked yet.")
-    if seen.deleted_sibling:
-        words = f"Took over when {name_of(seen.deleted_sibling)} was deleted, without listing the candidates again"
-        return Judged("wrong", f"{words}, although it had seen others ahead.", True, _LOOK)
-    return Judged("wrong", "Has no watch, so it does not know that it is first in line.", True, "List the candidates.")
-
-
-def _judge_resting(
+def _assess(
     client: ClientTrace,
-    seen: QueueActivity,
+    activity: QueueActivity,
     path: Path,
-    line: Line,
-    ahead: Sequence[Place],
-    sure: bool,
-    helped: Callable[[Path], bool],
-) -> Judged | None:
-    """Of who is not first, does not watch the one just ahead, and asks for nothing, or again and again. ``sure``: that
-    this is an election or a lock, whoever takes part."""
-    first, nearest = name_of(ahead[0].path), ahead[-1].path
-    patient = _is_patient(client, seen)
-    polls = patient and _polls(seen)
-    if seen.deleted_sibling:
-        if patient:
-            return Judged(
+    queue: CandidateQueue,
+    stale_paths: Collection[Path],
+    is_known_election: bool,
+    has_helper: Callable[[Path], bool],
+) -> Assessment | None:
+    if activity.own_znodes.get(path) == "persistent":
+        if not is_known_election and not any(candidate.session for candidate in queue.candidates):
+            return Assessment(
+                "unknown", "Creates persistent znodes, which is correct for a queue but not for an election."
+            )
+        message = "Created a persistent znode: if the client crashes, its successor waits forever."
+        return Assessment("wrong", message, advice="Make it ephemeral.")
+    parent = parent_of(path)
+    watched = [znode for znode in client.data_watches | client.child_watches if parent_of(znode) == parent]
+    if any(znode not in queue.positions and get_sequence_number(name_of(znode)) is not None for znode in watched):
+        return None  # A watched candidate was deleted, and the client has not received the event yet.
+    if stale_paths:
+        if activity.pending_requests or client.last_seen - activity.last_activity_at < CLEANUP_TIMEOUT_MS:
+            return None
+        message = f"Reconnected or restarted, and left its stale znode {_format_names(stale_paths)} in the election."
+        return Assessment("wrong", message, advice="Check for an existing znode before creating another.")
+    ahead = _blocking_candidates(path, queue)
+    blockers = ahead if queue.candidates[queue.positions[path]].is_reader else ahead[-1:]
+    watched_predecessor = next(
+        (candidate for candidate in reversed(blockers) if _watches_znode(client, candidate.path)), None
+    )
+    watches_all_children = _watches_all_children(client, parent)
+    if watches_all_children and not (activity.listed_without_watch and (watched_predecessor or not ahead)):
+        is_settled = watched_predecessor is not None or client.last_seen - max(
+            activity.last_direct_activity_at, activity.last_create_at
+        ) >= (IDLE_TIMEOUT_MS if activity.listed_without_watch else SETTLE_MS)
+        return Assessment("wrong", HERD_MESSAGE, True, _WATCH_PREDECESSOR) if is_settled else None
+    herd_note = " It also watches all children, so it is notified of every change." if watches_all_children else ""
+    if not ahead:
+        if queue.positions[path]:
+            return Assessment("right", "Shares the lock with its predecessors.")
+        return _assess_first(client, activity, herd_note, has_helper(path))
+    if watched_predecessor is not None:
+        message = f"Watches its predecessor, {name_of(watched_predecessor.path)}."
+        if not watched_predecessor.session:
+            message += " That znode is not ephemeral, so it stays until it is deleted."
+        return Assessment("right", message + herd_note)
+    if (activity.pending_requests or client.last_seen - activity.last_activity_at < SETTLE_MS) and not _is_polling(
+        activity
+    ):
+        return None
+    return _assess_without_predecessor_watch(client, activity, path, queue, ahead, is_known_election, has_helper)
+
+
+def _assess_first(client: ClientTrace, activity: QueueActivity, herd_note: str, has_helper: bool) -> Assessment | None:
+    """Assess whether the first candidate can know that it leads."""
+    if activity.last_read_at and not activity.deleted_sibling and activity.predecessor_count <= 0:
+        return Assessment("right", f"Has the lowest sequence number, so it leads.{herd_note}")
+    if activity.pending_requests or client.last_seen - activity.last_activity_at < SETTLE_MS:
+        return None
+    if not activity.last_read_at:
+        return Assessment("unknown", "Is first in line but has not listed the candidates.")
+    if activity.deleted_sibling and activity.predecessor_count <= 0:
+        message = (
+            f"Took over when {name_of(activity.deleted_sibling)} was deleted, without listing the candidates again."
+        )
+        return Assessment("unknown", f"{message} That is correct if it had seen no other candidate ahead.")
+    if has_helper or _may_check_again(client, activity):
+        return Assessment("unknown", "Is first in line but has not checked yet.")
+    if activity.deleted_sibling:
+        message = (
+            f"Took over when {name_of(activity.deleted_sibling)} was deleted, without listing the candidates again"
+        )
+        return Assessment("wrong", f"{message}, although it had seen others ahead.", True, _LIST_AGAIN)
+    return Assessment(
+        "wrong", "Has no watch, so it does not know that it is first in line.", True, "List the candidates."
+    )
+
+
+def _assess_without_predecessor_watch(
+    client: ClientTrace,
+    activity: QueueActivity,
+    path: Path,
+    queue: CandidateQueue,
+    ahead: Sequence[Candidate],
+    is_known_election: bool,
+    has_helper: Callable[[Path], bool],
+) -> Assessment | None:
+    """Assess an idle or polling client that is not first and does not watch its predecessor."""
+    first = name_of(ahead[0].path)
+    predecessor = ahead[-1].path
+    may_check_again = _may_check_again(client, activity)
+    is_polling = may_check_again and _is_polling(activity)
+    if activity.deleted_sibling:
+        if may_check_again:
+            return Assessment(
                 "unknown",
-                f"Was notified that {name_of(seen.deleted_sibling)} was deleted, "
+                f"Was notified that {name_of(activity.deleted_sibling)} was deleted, "
                 "but has not listed the candidates yet.",
             )
-        words = f"Took over when {name_of(seen.deleted_sibling)} was deleted, without listing the candidates again"
-        return Judged("wrong", f"{words}, although {first} is still ahead of it.", True, _LOOK)
-    watched = [place.path for place in line.places if place.path != path and _watches(client, place.path)]
-    if watched:
-        words = f"Watches {_names(watched)} instead of its predecessor, {name_of(nearest)}."
-        if polls:
-            return Judged("unknown", f"{words} However, it also polls.")
-        if patient and not seen.watches_sibling:
-            return Judged("unknown", f"{words} However, it has not set a watch since it last listed the candidates.")
-        if _may_share(path, watched, ahead):
-            return Judged("unknown", f"{words} That is correct if it shares a lock with the candidates in between.")
-        if any(one in watched for one in _ahead_as_text(path, line)):
-            words = f"Sorts names as text, not by sequence number: {words[0].lower()}{words[1:]}"
-            return Judged("wrong", words, True, _NUMBERS)
-        return Judged("wrong", words, True, _ONE)
-    if polls:
-        words = f"Polls instead of watching, so it will be slow to notice when {name_of(nearest)} is deleted."
-        return Judged("unknown", words)
-    if helped(nearest):
-        words = f"Has no watch, but another session from the same host watches {name_of(nearest)}"
-        return Judged("unknown", f"{words} and may belong to the same program.")
-    if patient:
-        return Judged(
-            "unknown", f"Has no watch. Unless it polls, it will not notice when {name_of(nearest)} is deleted."
+        message = (
+            f"Took over when {name_of(activity.deleted_sibling)} was deleted, without listing the candidates again"
         )
-    if not seen.last_read_at and not sure:
-        return Judged("unknown", "Has no watch and never listed the candidates. It may not be running an election.")
-    own = [one for one in (path, parent_of(path)) if _watches(client, one)]
-    words = f"Watches only {_names(own)}" if own else "Has no watch"
-    words += f", so it will never notice when {name_of(nearest)} is deleted."
-    if seen.last_read_at and None in _ahead_as_text(path, line):
-        words += " It may be sorting names as text, which would put it first."
-        return Judged("wrong", words, True, _NUMBERS)
-    return Judged("wrong", f"{words} It must not act as the leader: {first} is first in line.", True, _ONE)
+        return Assessment("wrong", f"{message}, although {first} is still ahead of it.", True, _LIST_AGAIN)
+    watched = [
+        candidate.path
+        for candidate in queue.candidates
+        if candidate.path != path and _watches_znode(client, candidate.path)
+    ]
+    if watched:
+        message = f"Watches {_format_names(watched)} instead of its predecessor, {name_of(predecessor)}."
+        if is_polling:
+            return Assessment("unknown", f"{message} However, it also polls.")
+        if may_check_again and not activity.watches_sibling:
+            return Assessment(
+                "unknown", f"{message} However, it has not set a watch since it last listed the candidates."
+            )
+        if _may_share_lock(path, watched, ahead):
+            return Assessment(
+                "unknown", f"{message} That is correct if it shares a lock with the candidates in between."
+            )
+        if any(znode in watched for znode in _predecessors_by_text(path, queue)):
+            message = f"Sorts names as text, not by sequence number: {message[0].lower()}{message[1:]}"
+            return Assessment("wrong", message, True, _SORT_NUMERICALLY)
+        return Assessment("wrong", message, True, _WATCH_PREDECESSOR)
+    if is_polling:
+        message = f"Polls instead of watching, so it will be slow to notice when {name_of(predecessor)} is deleted."
+        return Assessment("unknown", message)
+    if has_helper(predecessor):
+        message = f"Has no watch, but another session from the same host watches {name_of(predecessor)}"
+        return Assessment("unknown", f"{message} and may belong to the same program.")
+    if may_check_again:
+        return Assessment(
+            "unknown", f"Has no watch. Unless it polls, it will not notice when {name_of(predecessor)} is deleted."
+        )
+    if not activity.last_read_at and not is_known_election:
+        return Assessment("unknown", "Has no watch and never listed the candidates. It may not be running an election.")
+    own = [znode for znode in (path, parent_of(path)) if _watches_znode(client, znode)]
+    message = f"Watches only {_format_names(own)}" if own else "Has no watch"
+    message += f", so it will never notice when {name_of(predecessor)} is deleted."
+    if activity.last_read_at and None in _predecessors_by_text(path, queue):
+        message += " It may be sorting names as text, which would put it first."
+        return Assessment("wrong", message, True, _SORT_NUMERICALLY)
+    return Assessment(
+        "wrong", f"{message} It must not act as the leader: {first} is first in line.", True, _WATCH_PREDECESSOR
+    )
 
 
-def _is_patient(client: ClientTrace, seen: QueueActivity) -> bool:
-    """Whether it may still look again by itself."""
-    return client.last_seen - seen.last_activity_at < max(PATIENCE, 2 * min(seen.max_read_interval_ms, LONGEST_PAUSE))
+def _may_check_again(client: ClientTrace, activity: QueueActivity) -> bool:
+    """Return whether the client may still check the candidates without being notified."""
+    return client.last_seen - activity.last_activity_at < max(
+        IDLE_TIMEOUT_MS, 2 * min(activity.max_read_interval_ms, MAX_POLL_INTERVAL_MS)
+    )
 
 
-def _polls(seen: QueueActivity) -> bool:
-    """Whether it has looked again though nothing had woken it."""
-    return seen.read_count > 1 and seen.last_read_at - seen.reads_since >= REST
+def _is_polling(activity: QueueActivity) -> bool:
+    """Return whether the client has checked the candidates again without a watch event."""
+    return activity.read_count > 1 and activity.last_read_at - activity.reads_since >= SETTLE_MS
 
 
-def _may_share(path: Path, watched: Collection[Path], ahead: Sequence[Place]) -> bool:
-    """Whether all between it and the one that it watches are called as itself is, and that one is not: so readers wait
-    for a writer."""
-    kinds = [_kind(place.path) for place in ahead]
-    last = max((number for number, kind in enumerate(kinds) if kind != _kind(path)), default=-1)
+def _may_share_lock(path: Path, watched: Collection[Path], ahead: Sequence[Candidate]) -> bool:
+    """Return whether the client behaves like a reader: it watches the nearest candidate with a different prefix."""
+    prefixes = [_name_prefix(candidate.path) for candidate in ahead]
+    last = max((number for number, prefix in enumerate(prefixes) if prefix != _name_prefix(path)), default=-1)
     return last >= 0 and ahead[last].path in watched
 
 
-def _kind(path: Path) -> str:
-    """A sequential name without its number."""
+def _name_prefix(path: Path) -> str:
+    """Return a sequential znode's name without the sequence number."""
     return name_of(path)[:-10]
 
 
-def _ahead_as_text(path: Path, line: Line) -> list[Path | None]:
-    """Who would be just ahead if names were compared as text: whole, or their numbers without zeros. None: nobody."""
-    found: list[Path | None] = []
-    for text in (name_of, lambda one: str(get_sequence_number(name_of(one)))):
-        before = [place.path for place in line.places if text(place.path) < text(path)]
-        found.append(max(before, key=text, default=None))
-    return found
+def _predecessors_by_text(path: Path, queue: CandidateQueue) -> list[Path | None]:
+    """Return the predecessor under two incorrect text orders: by full name, and by unpadded sequence number.
+
+    An entry is None if the client would be first in that order.
+    """
+    predecessors: list[Path | None] = []
+    for sort_key in (name_of, lambda znode: str(get_sequence_number(name_of(znode)))):
+        before = [candidate.path for candidate in queue.candidates if sort_key(candidate.path) < sort_key(path)]
+        predecessors.append(max(before, key=sort_key, default=None))
+    return predecessors
 
 
-def _ahead(path: Path, line: Line) -> Sequence[Place]:
-    """Those that it has to wait for."""
-    at = line.at[path]
-    before = line.places[:at]
-    return [place for place in before if not place.shares] if line.places[at].shares else before
+def _blocking_candidates(path: Path, queue: CandidateQueue) -> Sequence[Candidate]:
+    """Return the candidates that this one has to wait for."""
+    position = queue.positions[path]
+    before = queue.candidates[:position]
+    return (
+        [candidate for candidate in before if not candidate.is_reader]
+        if queue.candidates[position].is_reader
+        else before
+    )
 
 
-def _watches(client: ClientTrace, path: Path) -> bool:
-    """Whether it watches this znode itself. A watch for its children also tells of its deletion."""
+def _watches_znode(client: ClientTrace, path: Path) -> bool:
+    """Return whether the client watches this znode itself. A child watch also fires when the znode is deleted."""
     return any(
         path in paths
         for paths in (client.data_watches, client.child_watches, client.persistent_watches, client.recursive_watches)
     )
 
 
-def _all_children(client: ClientTrace, parent: Path) -> bool:
+def _watches_all_children(client: ClientTrace, parent: Path) -> bool:
     return (
         parent in client.child_watches
         or parent in client.persistent_watches
@@ -337,6 +395,6 @@ def _covers(roots: Collection[Path], path: Path) -> bool:
     return any(root == "/" or path == root or path.startswith(root + "/") for root in roots)
 
 
-def _names(paths: Collection[Path]) -> str:
+def _format_names(paths: Collection[Path]) -> str:
     names = sorted(map(name_of, paths))
     return ", ".join(names[:3]) + (" …" if len(names) > 3 else "")

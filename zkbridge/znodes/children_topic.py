@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.applications.detector import Finder
+from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.mirror.tree import LogReader, TreeReader
 from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.znode import PackedZnode, czxid_of, displayed_kind, join, length_of, name_of, parent_of
@@ -197,7 +197,9 @@ def parse_window(topic: Topic) -> Window:
 class ChildrenTopic:
     """Compute ``children`` values. ``node_name_of`` returns the name of a session's owner, or '' if it is unknown."""
 
-    def __init__(self, tree: TreeReader, log: LogReader, detector: Finder, node_name_of: Callable[[int], str]) -> None:
+    def __init__(
+        self, tree: TreeReader, log: LogReader, detector: ApplicationDetector, node_name_of: Callable[[int], str]
+    ) -> None:
         self._tree = tree
         self._log = log
         self._detector = detector
@@ -249,7 +251,7 @@ class ChildrenTopic:
         if parent is None:
             return Children(path, False, 0, requested.offset, [], {}, deleted)
         unlisted = max(0, parent.num_children - len(self._tree.names(path))) if parent.is_unreadable else 0
-        group = self._detector.of(path)
+        group = self._detector.group_for_children(path)
         leader = group.leader if group is not None else ""
         rows: dict[str, Row] = {}
         for name in names:

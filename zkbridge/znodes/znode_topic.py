@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import msgspec
 
-from zkbridge.applications.detector import Finder
+from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.text import format_count, format_ordinal, sanitize_name
@@ -26,7 +26,7 @@ MAX_CACHED_PREVIEWS = 200
 
 
 def build_znode(
-    path: str, data: bytes | None, tree: TreeReader, detector: Finder, node_name_of: Callable[[int], str]
+    path: str, data: bytes | None, tree: TreeReader, detector: ApplicationDetector, node_name_of: Callable[[int], str]
 ) -> Znode:
     """Compute the topic's value. If ``data`` is None, use the truncated data that the mirror holds."""
     znode = tree.get(path)
@@ -42,7 +42,7 @@ def build_znode(
         )
     preview = (znode.data if data is None else data)[:MAX_PREVIEW_BYTES]
     owner_name = node_name_of(znode.owner) if znode.kind == "ephemeral" else ""
-    parent_group = detector.of(parent_of(path)) if path != "/" else None
+    parent_group = detector.group_for_children(parent_of(path)) if path != "/" else None
     is_member = (
         parent_group is not None
         and bool(parent_group.kind)

@@ -14,7 +14,7 @@ from tests.integration.conftest import Factory
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.receiver import Receiver
 from tests.support.stack import Stack
-from zkbridge.applications.zooscope import CANDIDATE
+from zkbridge.applications.zooscope import CANDIDATE_PREFIX
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
@@ -97,7 +97,7 @@ def candidates(ensemble: RunningEnsemble) -> list[str]:
     with ensemble.client() as client:
         if client.exists(ELECTION) is None:
             return []
-        return sorted(name for name in client.get_children(ELECTION) if name.startswith(CANDIDATE))
+        return sorted(name for name in client.get_children(ELECTION) if name.startswith(CANDIDATE_PREFIX))
 
 
 def told(*bridges: Bridge) -> list[tuple[str, str, str]]:
@@ -182,7 +182,7 @@ def test_what_others_write_below_the_path_keeps_no_alert_back(ensemble: RunningE
     """Not a copy of a bridge's znode, nor a book that nobody can read, or that would be too long to write again."""
     longest = json.dumps({"told": {"x" * 1_048_000: 2}}).encode()
     with ensemble.client() as client:
-        client.create(f"{ELECTION}/{CANDIDATE}0000000000", makepath=True)
+        client.create(f"{ELECTION}/{CANDIDATE_PREFIX}0000000000", makepath=True)
         bridge = Bridge(ensemble.hosts)
 
         def said(state: str, times: int) -> bool:

@@ -18,7 +18,7 @@ from tests.support import students
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.lens import Lens, running
 from tests.support.students import Student
-from zkbridge.tracing.verdict import REST
+from zkbridge.tracing.verdict import SETTLE_MS
 
 pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 
@@ -68,7 +68,7 @@ def test_there_are_several_ways_to_watch_the_one_just_ahead(
     leader.close()
     lens.says(middle, "right", "leads")
     last.client.exists("/elsewhere")
-    time.sleep(REST / 1000)  # the time after which it would be blamed
+    time.sleep(SETTLE_MS / 1000)  # the time after which it would be blamed
     last.client.exists("/elsewhere")
     lens.says(last, "right", f"Watches its predecessor, {middle.own}")
     middle.close()
