@@ -87,13 +87,13 @@ from zkbridge.znodes.search_query import SearchCommand
 from zkbridge.znodes.subtree_reader import SubtreeReadCommands
 from zkbridge.znodes.write_outcome import WriteOutcomeCommand
 from zkbridge.znodes.znode_topic import PreviewLoader, RedactionMarker
-from zkbridge.zookeeper.auth import Identity
+from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.discovery import Discovery, LeaderCheck
-from zkbridge.zookeeper.filter import Filter
+from zkbridge.zookeeper.filter import SessionFilter
 from zkbridge.zookeeper.learner import Leader, Learner, Refusal
 from zkbridge.zookeeper.probes import ServerProbes
-from zkbridge.zookeeper.requests import CONFIG
+from zkbridge.zookeeper.requests import CONFIG_PATH
 from zkbridge.zookeeper.server_metrics import MetricsReader
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 from zkbridge.zookeeper.tls import TlsContext
@@ -186,7 +186,7 @@ class Bridge:
         lab: LabDescription | None,
         preview: int = DEFAULT_PREVIEW_BYTES,
         tls: TlsContext | None = None,
-        identity: Identity | None = None,
+        identity: ClusterCredentials | None = None,
         hidden: PathFilter = NO_FILTER,
         admin_port: int = 0,
         monitoring: Monitoring | None = None,
@@ -205,8 +205,8 @@ class Bridge:
         self._tree, self._log = Tree(), ChangeLog()
         self._hidden = hidden
         self._visibility = Visibility(hidden, self._tree)
-        self._session = Session(hosts, clock, tls=tls, identity=identity, hidden=hidden)
-        self._may_read = (identity or Identity(Cluster(""))).reader()
+        self._session = Session(hosts, clock, tls=tls, credentials=identity, hidden=hidden)
+        self._may_read = (identity or ClusterCredentials(Cluster(""))).make_read_check()
         if self._lab is not None:
             self._may_read = lambda acl: True  # by the super user
         self._learner = self._learner_for(learner, tls)
@@ -233,7 +233,7 @@ class Bridge:
             on_probe_session=self._on_probe_session,
         )
         if lab is None:
-            self._session.admits = self._discovery.admits
+            self._session.admission_check = self._discovery.admits
         self._leader_check = LeaderCheck(
             lambda: self._cluster_state.doubted, self._on_pulse, tls, self._on_probe_session
         )
@@ -246,7 +246,7 @@ class Bridge:
             confirm=self._discovery.confirm if lab is None else None,
         )
         self._metrics_reader = MetricsReader(lambda: self._server_probes.answering, clock, tls=tls)
-        self._filter = Filter(hidden, hosts)
+        self._filter = SessionFilter(hidden, hosts)
         self._resumes = lab is not None
         """Whether the leader is asked for what happened between two runs. A lab's bridge may read everything."""
         self._sought = asyncio.Event()
@@ -307,7 +307,7 @@ class Bridge:
             self._cluster_state.value,
             self._dispatcher.dispatch,
             clock,
-            lambda: Session(self._session.hosts, clock, tls=tls, identity=identity),
+            lambda: Session(self._session.hosts, clock, tls=tls, credentials=identity),
             self._members,
             self._on_scenarios,
             self._write,
@@ -344,7 +344,12 @@ class Bridge:
         return hearing(tls=tls if kind == "tls" else None) if kind else None
 
     def _register_commands(
-        self, lab: LabDescription | None, preview: int, tls: TlsContext | None, identity: Identity | None, allowed: bool
+        self,
+        lab: LabDescription | None,
+        preview: int,
+        tls: TlsContext | None,
+        identity: ClusterCredentials | None,
+        allowed: bool,
     ) -> None:
         asker = CommandClient(
             self._session,
@@ -653,7 +658,7 @@ class Bridge:
 
     def _on_heard(self, heard: Sequence[Transaction | TransactionGap]) -> None:
         """The leader told these. Whoever wants to know of transactions gets them here."""
-        seen = [self._filter.heard(one) for one in heard]
+        seen = [self._filter.filter_transaction(one) for one in heard]
         with self._safely():
             self._recorder.on_transactions(seen, self._session.hosts.chroot, self._mirror.may_read)
         with self._safely():
@@ -744,7 +749,7 @@ class Bridge:
             raise Refusal(
                 "learner-unreachable",
                 "The leader's quorum port is unknown.",
-                f"Give Zooscope read access to {CONFIG}.",
+                f"Give Zooscope read access to {CONFIG_PATH}.",
             )
         # In a lab, the names of servers are known to the servers only.
         return Leader(leader.host if self._lab is not None else spec.host, spec.quorum)

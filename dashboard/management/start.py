@@ -40,8 +40,8 @@ from zkbridge.protocol.clusters import (
     is_valid_url,
 )
 from zkbridge.zookeeper import secret_files
-from zkbridge.zookeeper.auth import Identity
-from zkbridge.zookeeper.secret_files import BadSetting
+from zkbridge.zookeeper.auth import ClusterCredentials
+from zkbridge.zookeeper.secret_files import SettingError
 from zkbridge.zookeeper.tls import TlsContext
 
 DEFAULT_HOST = "127.0.0.1"
@@ -250,15 +250,15 @@ def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]
 
 
 def monitoring(cluster: Cluster, alerts: str = "") -> Monitoring:
-    """The settings for a bridge's plots and alerts, which are kept below the folder ``alerts``. Raise `BadSetting` if
+    """The settings for a bridge's plots and alerts, which are kept below the folder ``alerts``. Raise `SettingError` if
     the webhook's address is not valid."""
     rules = DEFAULT_RULES if cluster.alerts is None else cluster.alerts
     webhook = cluster.webhook
     url = webhook.url if webhook is not None else ""
     if webhook is not None and webhook.url_env:
-        url = secret_files.variable("webhook.url_env", webhook.url_env, os.environ)
+        url = secret_files.read_secret_variable("webhook.url_env", webhook.url_env, os.environ)
         if not is_valid_url(url):
-            raise BadSetting("webhook.url_env", f"{webhook.url_env} must be an http:// or https:// URL.")
+            raise SettingError("webhook.url_env", f"{webhook.url_env} must be an http:// or https:// URL.")
     addresses = _addresses(cluster.notifications) if cluster.notifications is not None else ()
     book = str(_own(cluster, alerts)) if alerts else ""
     return Monitoring(cluster.name, rules, cluster.history_dir, book, url, addresses, cluster.election_path)
@@ -281,21 +281,21 @@ def _own(cluster: Cluster, alerts: str) -> Path:
 
 
 def _addresses(wanted: Notifications) -> tuple[apprise.Address, ...]:
-    """Where notices are sent. Raise `BadSetting` where that cannot be read."""
+    """Where notices are sent. Raise `SettingError` where that cannot be read."""
     if wanted.urls_env:
-        lines = secret_files.variable("notifications.urls_env", wanted.urls_env, os.environ).split()
+        lines = secret_files.read_secret_variable("notifications.urls_env", wanted.urls_env, os.environ).split()
     else:
-        lines = secret_files.content("notifications.urls_file", wanted.urls_file).splitlines()
+        lines = secret_files.read_text_file("notifications.urls_file", wanted.urls_file).splitlines()
     return tuple(apprise.Address.read(line) for line in lines if line.strip() and not line.startswith("#"))
 
 
 def attempt(cluster: Cluster) -> None:
-    """Raise `BadSetting` if the folder for plots cannot be written."""
+    """Raise `SettingError` if the folder for plots cannot be written."""
     try:
         if cluster.history_dir:
             time_series_store.check_writable(cluster.history_dir, cluster.name)
     except time_series_store.StorageError as unusable:
-        raise BadSetting("history_dir", f"{unusable}.") from None
+        raise SettingError("history_dir", f"{unusable}.") from None
 
 
 def examine(cluster: Cluster, file: str) -> None:
@@ -304,20 +304,20 @@ def examine(cluster: Cluster, file: str) -> None:
         connect_string.parse_connect_string(cluster.zookeeper)
         if cluster.tls is not None:
             TlsContext(cluster.tls)
-        Identity(cluster).check()
+        ClusterCredentials(cluster).validate()
         seen = monitoring(cluster)
         if cluster.notifications is not None:
             try:
                 apprise.check(seen.notices)
             except apprise.BadAddresses as bad:
                 key = "urls_env" if cluster.notifications.urls_env else "urls_file"
-                raise BadSetting(f"notifications.{key}", str(bad)) from None
+                raise SettingError(f"notifications.{key}", str(bad)) from None
         attempt(cluster)
         clusters.resolve_redis_url(cluster, file)
     except connect_string.ConnectStringError as bad:
         if not file:
             raise
         raise ConfigError(f"{format_location(file, cluster.name, 'zookeeper')}: {bad}") from None
-    except BadSetting as bad:
+    except SettingError as bad:
         part, _, key = bad.key.rpartition(".")
-        raise ConfigError(f"{format_location(file, cluster.name, key, part)}: {bad.words}") from None
+        raise ConfigError(f"{format_location(file, cluster.name, key, part)}: {bad.reason}") from None

@@ -19,8 +19,8 @@ from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.topics import parse_topic as parse_topic
-from zkbridge.zookeeper.connection import Done
-from zkbridge.zookeeper.requests import Sent
+from zkbridge.zookeeper.connection import ReplyCallback
+from zkbridge.zookeeper.requests import ZooKeeperRequest
 from zkbridge.zookeeper.session import Session
 
 RULES = {"stale": Rule("stale", for_seconds=0, clear_for=0)}
@@ -189,10 +189,10 @@ class Clocked(Session):
         return self.up
 
     @property
-    def heard(self) -> float:
+    def last_received_at(self) -> float:
         return self.last
 
-    def send(self, request: Sent, done: Done) -> None:
+    def send(self, request: ZooKeeperRequest, done: ReplyCallback) -> None:
         done(None, 0)
 
 
@@ -253,13 +253,13 @@ async def test_without_a_quorum_the_last_one_goes_on(session: Clocked, tree: Tre
     election = await elected(session, tree)
     session.up = False
     assert not election.sends, "another server may still take this session"
-    session.in_vain = session.now
+    session.failed_round_started_at = session.now
     assert election.sends
-    session.id, session.up, session.in_vain, session.last = 9, True, 0, session.now
+    session.id, session.up, session.failed_round_started_at, session.last = 9, True, 0, session.now
     assert not election.sends, "its session has expired, so another one may be elected"
     election._mirror.live = False  # type: ignore[misc]
     election.look()
-    session.up, session.in_vain = False, session.now
+    session.up, session.failed_round_started_at = False, session.now
     assert not election.sends, "nor after the quorum was lost again before the tree was read"
 
 
@@ -269,7 +269,7 @@ async def test_after_a_pause_it_sends_nothing_before_it_has_asked(
 ) -> None:
     election = await elected(session, tree)
     if not connected:
-        session.up, session.in_vain = False, session.now
+        session.up, session.failed_round_started_at = False, session.now
     assert election.sends
     session.now += 20_000
     session.last = session.now  # what had arrived before the pause is read only now
@@ -277,6 +277,6 @@ async def test_after_a_pause_it_sends_nothing_before_it_has_asked(
     election.look()
     assert not election.sends
     session.now += 200
-    session.in_vain = session.now * (not connected)
+    session.failed_round_started_at = session.now * (not connected)
     await look(election)
     assert election.sends

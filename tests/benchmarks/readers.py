@@ -48,7 +48,7 @@ class Bare:
         self.paths: list[str] = []
         self.done = asyncio.get_running_loop().create_future()
 
-    def opened(self) -> None:
+    def on_connected(self) -> None:
         self.lists = ["/"]
         self.fill()
 
@@ -79,12 +79,12 @@ class Bare:
         return answered
 
     def event(self, event: WatchEvent) -> None: ...
-    def closed(self, reason: str) -> None: ...
-    def troubled(self) -> None: ...
+    def on_disconnected(self, reason: str) -> None: ...
+    def on_problem_changed(self) -> None: ...
 
 
 async def bare(hosts: str) -> None:
-    session = Session(parse_connect_string(hosts), lambda: time.time() * 1000, timeout=20.0)
+    session = Session(parse_connect_string(hosts), lambda: time.time() * 1000, timeout_seconds=20.0)
     session.listener = reader = Bare(session)
     began = time.monotonic()
     running = asyncio.create_task(session.run())

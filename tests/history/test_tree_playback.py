@@ -22,7 +22,7 @@ from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.protocol.patch import apply_patch
 from zkbridge.protocol.topics import format_topic
 from zkbridge.protocol.tree_playback import ReadTree, RecordedTree
-from zkbridge.zookeeper.command_client import Answer
+from zkbridge.zookeeper.command_client import Reply
 from zkbridge.zookeeper.requests import NO_NODE
 from zkbridge.zookeeper.session import ZooKeeperError
 
@@ -55,11 +55,11 @@ class Shared(Past):
         class Asker:
             session = SimpleNamespace(hosts=SimpleNamespace(absolute=lambda path: path))
 
-            async def read(_, *wanted: Any) -> list[Answer | ZooKeeperError]:  # noqa: N805
+            async def read(_, *wanted: Any) -> list[Reply | ZooKeeperError]:  # noqa: N805
                 return [
                     ZooKeeperError(NO_NODE)
                     if one.path in self.gone
-                    else Answer((self.acls.get(one.path, list(OPEN_ACL)), stat(one.path)), 0)
+                    else Reply((self.acls.get(one.path, list(OPEN_ACL)), stat(one.path)), 0)
                     for one in wanted
                 ]
 

@@ -11,8 +11,8 @@ import msgspec
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import STAT, Znode, name_of, pack, parent_of
-from zkbridge.zookeeper.connection import LOST, Done
-from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, AddWatch, MultiRead, ReadStat, Sent, Sync
+from zkbridge.zookeeper.connection import CONNECTION_LOST, ReplyCallback
+from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, AddWatch, ExistsRequest, MultiRead, Sync, ZooKeeperRequest
 from zkbridge.zookeeper.session import Session
 
 
@@ -24,7 +24,7 @@ class Ensemble(Session):
         self.states: dict[str, Znode] = {"/": Znode()}
         self.closed: set[str] = set()
         """Znodes that the session may not read."""
-        self.sent: list[tuple[Sent, Done]] = []
+        self.sent: list[tuple[ZooKeeperRequest, ReplyCallback]] = []
         self.up = False
         self.seen = self.named = 1
 
@@ -36,23 +36,23 @@ class Ensemble(Session):
     def zxid(self) -> int:
         return self.named
 
-    def send(self, request: Sent, done: Done) -> None:
+    def send(self, request: ZooKeeperRequest, done: ReplyCallback) -> None:
         self.sent.append((request, done))
 
     def open(self) -> None:
         self.epoch, self.up = self.epoch + 1, True
         assert self.listener is not None
-        self.listener.opened()
+        self.listener.on_connected()
 
     def lose(self) -> None:
         self.up = False
         sent, self.sent = self.sent, []
         for _, done in sent:
-            done(None, LOST)
+            done(None, CONNECTION_LOST)
         assert self.listener is not None
-        self.listener.closed("test")
+        self.listener.on_disconnected("test")
 
-    def value(self, request: Sent) -> Any:
+    def value(self, request: ZooKeeperRequest) -> Any:
         """The current answer of the ensemble to a request."""
         self.named = self.seen
         if isinstance(request, AddWatch | Sync):
@@ -74,7 +74,7 @@ class Ensemble(Session):
         while self.sent and most:
             request, done = self.sent.pop(0)
             most -= 1
-            error = self.refusal(request.path) if isinstance(request, ReadStat) else 0
+            error = self.refusal(request.path) if isinstance(request, ExistsRequest) else 0
             done(None if error else self.value(request), error)
 
     def put(self, path: str, znode: Znode | None) -> WatchEvent:

@@ -229,10 +229,10 @@ async def test_what_waits_for_long_is_not_called_live() -> None:
     session.tell(session.put("/a", Znode(czxid=2)))
     await flushed(session)
     now += LATE
-    mirror.troubled()
+    mirror.on_problem_changed()
     assert facts[-1].state == "live"
     now += 1
-    mirror.troubled()
+    mirror.on_problem_changed()
     assert (facts[-1].state, facts[-1].since) == ("catching-up", 1_000.0)
     session.answer()
     assert facts[-1].state == "live" and "/a" in tree
@@ -245,7 +245,7 @@ def test_the_window_is_as_small_as_the_way_to_the_server_allows() -> None:
 @pytest.mark.parametrize("distance", [0.0, 0.1])
 async def test_no_more_than_a_window_of_requests_is_in_flight(distance: float) -> None:
     session, tree, _, _ = mirrored()
-    session.distance = distance
+    session.round_trip_seconds = distance
     heavy = Znode(czxid=2, mzxid=2, data_length=900_000)
     session.states |= {f"/{n:02}": heavy for n in range(30)}
     session.states["/"] = Znode(num_children=30)

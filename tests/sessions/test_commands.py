@@ -32,7 +32,12 @@ from zkbridge.sessions import commands as ensemble_state
 from zkbridge.sessions.commands import SessionExpiryCommands, parse_session_id
 from zkbridge.sessions.registry import WatchCounts, preview_fingerprint
 from zkbridge.sessions.watches_query import MAX_ENTRIES, MAX_ITEMS_PER_ENTRY, WatchCommands
-from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, Unsure
+from zkbridge.zookeeper.close_session import (
+    CloseResult,
+    CloseUnconfirmedError,
+    NoSuchSessionError,
+    SessionNotClosedError,
+)
 from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.watches import Round, ServerWatches
 
@@ -57,7 +62,7 @@ class CommandClient:
 
     async def check_size(self, length: int) -> None: ...
 
-    def need_live(self, *, reading: bool = False) -> None:
+    def require_connection(self, *, reading: bool = False) -> None:
         if not self.live:
             raise CommandError("no-quorum", "The ensemble takes no changes now.")
 
@@ -101,15 +106,17 @@ class Bench:
         """What the mirror had not seen yet."""
         left = list(outcomes)
 
-        async def end(session: int, host: str, port: int, lasts: int, clock: Any, before: Any, *more: Any) -> Closed:
+        async def end(
+            session: int, host: str, port: int, lasts: int, clock: Any, before: Any, *more: Any
+        ) -> CloseResult:
             self.tried.append((session, f"{host}:{port}", lasts))
             outcome = left.pop(0) if left else None
-            if isinstance(outcome, NotEnded):
+            if isinstance(outcome, SessionNotClosedError):
                 raise outcome
             await before([])
             if isinstance(outcome, Exception):
                 raise outcome
-            return Closed(f"{host}:{port}", 12.0)
+            return CloseResult(f"{host}:{port}", 12.0)
 
         async def caught_up() -> None:
             self.came()
@@ -117,7 +124,7 @@ class Bench:
         def members() -> tuple[Member, ...]:
             return tuple(Member(str(number), host, number) for number, host in enumerate("abc", 1))
 
-        monkeypatch.setattr(ensemble_state, "end", end)
+        monkeypatch.setattr(ensemble_state, "close_other_session", end)
         self.expiring = SessionExpiryCommands(
             self.asker, self.cluster_state, self.tree, self.note, caught_up, members, hidden=hidden
         )  # type: ignore[arg-type]
@@ -148,10 +155,10 @@ async def test_it_is_written_down_then_done_where_the_bridge_is(monkeypatch: pyt
 
 
 async def test_the_server_that_the_client_is_on_comes_last(monkeypatch: pytest.MonkeyPatch) -> None:
-    bench = Bench(monkeypatch, *(NotEnded("it cannot be reached") for _ in range(3)))
+    bench = Bench(monkeypatch, *(SessionNotClosedError("it cannot be reached") for _ in range(3)))
     await bench.refused(B)  # made by server 2, on which the bridge is
     assert [server for _, server, _ in bench.tried][-1] == "b:2"
-    bench = Bench(monkeypatch, *(NotEnded("it cannot be reached") for _ in range(3)))
+    bench = Bench(monkeypatch, *(SessionNotClosedError("it cannot be reached") for _ in range(3)))
     bench.cluster_state.on = "1"
     await bench.refused(B)
     assert [server for _, server, _ in bench.tried] == ["b:2", "c:3", "a:1"]
@@ -220,35 +227,37 @@ async def test_what_is_no_id(monkeypatch: pytest.MonkeyPatch, ident: str) -> Non
 
 
 async def test_a_server_that_closed_nothing_is_followed_by_another(monkeypatch: pytest.MonkeyPatch) -> None:
-    bench = Bench(monkeypatch, NotEnded("it cannot be reached"))
+    bench = Bench(monkeypatch, SessionNotClosedError("it cannot be reached"))
     assert (await bench.expire(A)).server == "c:3"
-    bench = Bench(monkeypatch, *(NotEnded("it cannot be reached") for _ in range(3)))
+    bench = Bench(monkeypatch, *(SessionNotClosedError("it cannot be reached") for _ in range(3)))
     problem = await bench.refused(A)
     assert problem.code == "not-live" and problem.message.count("cannot be reached") == 3 and len(bench.tried) == 3
 
 
 async def test_after_a_close_no_other_server_is_tried(monkeypatch: pytest.MonkeyPatch) -> None:
-    bench = Bench(monkeypatch, Unsure("the connection was lost"))
+    bench = Bench(monkeypatch, CloseUnconfirmedError("the connection was lost"))
     assert (await bench.refused(A)).code == "unknown" and len(bench.tried) == 1
 
 
-@pytest.mark.parametrize(("at_home", "code"), [(Gone(), "no-such-session"), (NotEnded("unreachable"), "not-live")])
+@pytest.mark.parametrize(
+    ("at_home", "code"), [(NoSuchSessionError(), "no-such-session"), (SessionNotClosedError("unreachable"), "not-live")]
+)
 async def test_session_has_ended_only_if_its_own_server_confirms_it(
-    monkeypatch: pytest.MonkeyPatch, at_home: NotEnded, code: str
+    monkeypatch: pytest.MonkeyPatch, at_home: SessionNotClosedError, code: str
 ) -> None:
-    bench = Bench(monkeypatch, Gone(), at_home)
+    bench = Bench(monkeypatch, NoSuchSessionError(), at_home)
     assert (await bench.refused(A)).code == code
     assert [server for _, server, _ in bench.tried] == ["b:2", "a:1"]
 
 
 async def test_local_session_is_closed_on_its_own_server(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert (await Bench(monkeypatch, Gone()).expire(A)).server == "a:1"
+    assert (await Bench(monkeypatch, NoSuchSessionError()).expire(A)).server == "a:1"
 
 
 async def test_a_session_that_is_seen_to_go_has_ended_though_nobody_acknowledged_it(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    bench = Bench(monkeypatch, Unsure("the connection was lost"))
+    bench = Bench(monkeypatch, CloseUnconfirmedError("the connection was lost"))
 
     def go() -> None:
         bench.cluster_state.there.remove(A)

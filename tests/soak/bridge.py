@@ -32,7 +32,7 @@ from zkbridge.model import connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.learner import Heard
-from zkbridge.zookeeper.session import Listener
+from zkbridge.zookeeper.session import SessionListener
 
 
 class Dump(msgspec.Struct):
@@ -57,10 +57,12 @@ class Dump(msgspec.Struct):
 class Deaf:
     """Passes events to the mirror, but loses every ``every``-th event."""
 
-    def __init__(self, listener: Listener, every: int) -> None:
+    def __init__(self, listener: SessionListener, every: int) -> None:
         self.dropped = 0
         self._listener, self._every, self._heard = listener, every, 0
-        self.opened, self.closed, self.troubled = listener.opened, listener.closed, listener.troubled
+        self.on_connected = listener.on_connected
+        self.on_disconnected = listener.on_disconnected
+        self.on_problem_changed = listener.on_problem_changed
 
     def event(self, event: WatchEvent) -> None:
         self._heard += 1

@@ -43,7 +43,7 @@ class Mirroring:
         **coming: Any,
     ) -> None:
         self.tree, self.log = Tree(), ChangeLog()
-        self.session = Session(parse_connect_string(hosts), clock, timeout=session, **coming)
+        self.session = Session(parse_connect_string(hosts), clock, timeout_seconds=session, **coming)
         self.changes: list[Change] = []
         self.facts: list[SessionStatus] = []
         self.mirror = Mirror(

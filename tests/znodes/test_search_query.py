@@ -13,7 +13,7 @@ from zkbridge.protocol.search import ReadSearch, SearchResults
 from zkbridge.runtime.command_helpers import parse_params
 from zkbridge.znodes import search_query as module
 from zkbridge.znodes.search_query import SearchCommand
-from zkbridge.zookeeper.command_client import Answer
+from zkbridge.zookeeper.command_client import Reply
 from zkbridge.zookeeper.requests import NO_AUTH, MultiRead
 
 PREVIEW = 64
@@ -33,9 +33,9 @@ class Ensemble:
         self.session = SimpleNamespace(hosts=SimpleNamespace(absolute=str))
         self.read_paths: list[str] = []
 
-    async def read(self, request: MultiRead) -> list[Answer]:
+    async def read(self, request: MultiRead) -> list[Reply]:
         self.read_paths += request.data
-        return [Answer([self._one(path, request.preview) for path in request.data], 1)]
+        return [Reply([self._one(path, request.preview) for path in request.data], 1)]
 
     def _one(self, path: str, preview: int) -> PackedZnode | int:
         return NO_AUTH if path == "/secret" else packed(path, preview)

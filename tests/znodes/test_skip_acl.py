@@ -12,9 +12,9 @@ from zkbridge.model.znode import Znode, pack
 from zkbridge.protocol.editing import AclEntry, ReadZnode
 from zkbridge.protocol.status import Status
 from zkbridge.znodes.commands import ZnodeCommands
-from zkbridge.zookeeper.command_client import Answer, CommandClient
+from zkbridge.zookeeper.command_client import CommandClient, Reply
 from zkbridge.zookeeper.errors import BAD_VERSION
-from zkbridge.zookeeper.requests import Sent
+from zkbridge.zookeeper.requests import ZooKeeperRequest
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 
@@ -23,12 +23,12 @@ class SkipAclClient(CommandClient):
 
     write_count = 0
 
-    async def read(self, *requests: Sent, **options: Any) -> list[Answer | ZooKeeperError]:
+    async def read(self, *requests: ZooKeeperRequest, **options: Any) -> list[Reply | ZooKeeperError]:
         packed = pack(Znode())
         values = [None, packed, ([AclEntry("world", "anyone", "r")], packed), packed, [("ip", "127.0.0.1")]]
-        return [Answer(value, 1) for value in values]
+        return [Reply(value, 1) for value in values]
 
-    async def change(self, request: Sent) -> Answer:
+    async def write(self, request: ZooKeeperRequest) -> Reply:
         self.write_count += 1
         await asyncio.sleep(0)
         raise ZooKeeperError(BAD_VERSION)

@@ -13,18 +13,18 @@ from kazoo.security import ACL, Id
 
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.zookeeper.requests import (
-    Make,
-    Malformed,
-    ReadAcl,
-    Remove,
+    CreateRequest,
+    DeleteRequest,
+    GetAclRequest,
+    MalformedReplyError,
+    SetAclRequest,
+    SetDataRequest,
     WhoAmI,
-    WriteAcl,
-    WriteData,
-    bits,
-    letters,
+    decode_permissions,
+    encode_acl,
+    encode_permissions,
+    encode_string,
     read_acl,
-    text,
-    write_acl,
 )
 
 texts = st.text(st.characters(exclude_categories=["Cs"]), min_size=1, max_size=12)
@@ -35,7 +35,7 @@ STAT = bytes(range(68))
 
 
 def theirs(acl: list[AclEntry]) -> list[ACL]:
-    return [ACL(bits(ace.perms), Id(ace.scheme, ace.id)) for ace in acl]
+    return [ACL(encode_permissions(ace.perms), Id(ace.scheme, ace.id)) for ace in acl]
 
 
 @given(texts, st.binary(max_size=50), acls, versions)
@@ -46,63 +46,69 @@ def test_they_are_written_as_kazoo_writes_them(path: str, data: bytes, acl: list
         ("persistent", True): 2,
         ("ephemeral", True): 3,
     }.items():
-        ours: Any = Make(path, data, acl, kind, sequential)  # type: ignore[arg-type]
+        ours: Any = CreateRequest(path, data, acl, kind, sequential)  # type: ignore[arg-type]
         both = (ours, kazoo.Create2(path, data, theirs(acl), flags))
         assert (both[0].type, both[0].serialize()) == (both[1].type, bytes(both[1].serialize()))
     for ours, other in (
-        (WriteData(path, data, version), kazoo.SetData(path, data, version)),
-        (Remove(path, version), kazoo.Delete(path, version)),
-        (ReadAcl(path), kazoo.GetACL(path)),
-        (WriteAcl(path, acl, version), kazoo.SetACL(path, theirs(acl), version)),
+        (SetDataRequest(path, data, version), kazoo.SetData(path, data, version)),
+        (DeleteRequest(path, version), kazoo.Delete(path, version)),
+        (GetAclRequest(path), kazoo.GetACL(path)),
+        (SetAclRequest(path, acl, version), kazoo.SetACL(path, theirs(acl), version)),
     ):
         assert (ours.type, ours.serialize()) == (other.type, bytes(other.serialize()))
 
 
 def test_kinds_that_kazoo_lacks() -> None:
-    record = text("/a") + struct.pack("!i", 1) + b"x" + write_acl([])
-    assert (Make("/a", b"x", [], "container").type, Make("/a", b"x", [], "ttl").type) == (19, 21)
-    assert Make("/a", b"x", [], "container").serialize() == record + struct.pack("!i", 4)
-    assert Make("/a", b"x", [], "ttl", ttl=7).serialize() == record + struct.pack("!iq", 5, 7)
-    assert Make("/a", b"x", [], "ttl", True, 7).serialize() == record + struct.pack("!iq", 6, 7)
+    record = encode_string("/a") + struct.pack("!i", 1) + b"x" + encode_acl([])
+    assert (CreateRequest("/a", b"x", [], "container").type, CreateRequest("/a", b"x", [], "ttl").type) == (19, 21)
+    assert CreateRequest("/a", b"x", [], "container").serialize() == record + struct.pack("!i", 4)
+    assert CreateRequest("/a", b"x", [], "ttl", ttl=7).serialize() == record + struct.pack("!iq", 5, 7)
+    assert CreateRequest("/a", b"x", [], "ttl", True, 7).serialize() == record + struct.pack("!iq", 6, 7)
 
 
 @given(acls, texts)
 def test_replies_are_read_as_written(acl: list[AclEntry], path: str) -> None:
-    written = write_acl(acl)
+    written = encode_acl(acl)
     assert read_acl(b"skip" + written, 4) == (acl, 4 + len(written))
-    assert ReadAcl("/a").deserialize(written + STAT, 0) == (acl, STAT)
-    assert Make("/a", b"", []).deserialize(text(path) + STAT, 0) == (path, STAT)
+    assert GetAclRequest("/a").deserialize(written + STAT, 0) == (acl, STAT)
+    assert CreateRequest("/a", b"", []).deserialize(encode_string(path) + STAT, 0) == (path, STAT)
 
 
 def test_who_the_session_is() -> None:
-    reply = struct.pack("!i", 2) + text("ip") + text("127.0.0.1") + text("digest") + text("bob")
+    reply = (
+        struct.pack("!i", 2)
+        + encode_string("ip")
+        + encode_string("127.0.0.1")
+        + encode_string("digest")
+        + encode_string("bob")
+    )
     assert WhoAmI().deserialize(reply, 0) == [("ip", "127.0.0.1"), ("digest", "bob")]
     assert WhoAmI().deserialize(struct.pack("!i", -1), 0) == []
 
 
 @given(acls, st.data())
 def test_a_reply_that_breaks_off_is_malformed(acl: list[AclEntry], data: st.DataObject) -> None:
-    whole = write_acl(acl) + STAT
-    with pytest.raises((Malformed, struct.error)):
-        ReadAcl("/a").deserialize(whole[: data.draw(st.integers(0, len(whole) - 1))], 0)
+    whole = encode_acl(acl) + STAT
+    with pytest.raises((MalformedReplyError, struct.error)):
+        GetAclRequest("/a").deserialize(whole[: data.draw(st.integers(0, len(whole) - 1))], 0)
 
 
 @given(st.binary(max_size=120))
 def test_garbage_is_malformed_and_ends(garbage: bytes) -> None:
     requests: tuple[Any, ...] = (
-        ReadAcl("/"),
-        Make("/", b"", []),
-        WriteData("/", b"", 0),
-        WriteAcl("/", [], 0),
+        GetAclRequest("/"),
+        CreateRequest("/", b"", []),
+        SetDataRequest("/", b"", 0),
+        SetAclRequest("/", [], 0),
         WhoAmI(),
     )
     for request in requests:
         try:
             request.deserialize(garbage, 0)
-        except (Malformed, struct.error):
+        except (MalformedReplyError, struct.error):
             continue
 
 
 @given(st.integers(0, 31))
 def test_permissions_are_letters(number: int) -> None:
-    assert bits(letters(number)) == number
+    assert encode_permissions(decode_permissions(number)) == number

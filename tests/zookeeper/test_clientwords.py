@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from tests.zookeeper.fakes import endless, saying, serving, silent
 from zkbridge.model.observations import Member
 from zkbridge.zookeeper import client_lists
-from zkbridge.zookeeper.admin_server import AdminServers
-from zkbridge.zookeeper.client_lists import NotSaid, ask, connections, watchers
-from zkbridge.zookeeper.cons import Cons
+from zkbridge.zookeeper.admin_server import AdminServerClient
+from zkbridge.zookeeper.client_lists import ListingError, fetch_listing, parse_cons, parse_wchp
+from zkbridge.zookeeper.cons import ConsCache
 from zkbridge.zookeeper.watches import WatchReader
 
 CONS = (
@@ -27,27 +27,27 @@ WCHP = "/e\n\t0x100001757c70000\n\t0xff00000000000001\n/nope\n\t0x100001757c7000
 
 
 def test_connections_with_a_session() -> None:
-    (one,) = connections(CONS)
+    (one,) = parse_cons(CONS)
     assert (one.session_id, one.remote_socket_address) == (0x100001757C70000, "127.0.0.1:60308")
     assert (one.session_timeout, one.last_response_time) == (6_000, 1_529_934.0)
 
 
 def test_an_answer_without_any_connection_is_none() -> None:
     for text in ("", "Zookeeper version: 3.8.0\nMode: leader\n", "<html>"):
-        with pytest.raises(NotSaid):
-            connections(text)
+        with pytest.raises(ListingError):
+            parse_cons(text)
 
 
 def test_watchers_by_path() -> None:
-    assert watchers(WCHP) == {"/e": [0x100001757C70000, -0xFFFFFFFFFFFFFF], "/nope": [0x100001757C70000]}
+    assert parse_wchp(WCHP) == {"/e": [0x100001757C70000, -0xFFFFFFFFFFFFFF], "/nope": [0x100001757C70000]}
 
 
 @given(st.text())
 def test_whatever_is_said_is_read(text: str) -> None:
-    assert all(isinstance(sessions, list) for sessions in watchers(text).values())
+    assert all(isinstance(sessions, list) for sessions in parse_wchp(text).values())
     try:
-        connections(text + CONS)
-    except NotSaid:
+        parse_cons(text + CONS)
+    except ListingError:
         pytest.fail("there was a line")
 
 
@@ -56,10 +56,10 @@ REFUSED = b"wchp is not executed because it is not in the whitelist."
 
 @pytest.mark.parametrize("handler", [silent, endless, saying(b""), saying(REFUSED)])
 async def test_what_does_not_answer_says_so(handler: object, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(client_lists, "MAX_ANSWER", 200_000)
+    monkeypatch.setattr(client_lists, "MAX_RESPONSE_BYTES", 200_000)
     async with serving(handler) as port:  # type: ignore[arg-type]
-        with pytest.raises(NotSaid, match="wchp"):
-            await ask("127.0.0.1", port, "wchp", 0.5)
+        with pytest.raises(ListingError, match="wchp"):
+            await fetch_listing("127.0.0.1", port, "wchp", 0.5)
 
 
 async def test_a_word_that_is_not_allowed_is_not_asked_again_and_again() -> None:
@@ -72,9 +72,9 @@ async def test_a_word_that_is_not_allowed_is_not_asked_again_and_again() -> None
 
     now = 0.0
     async with serving(refuses) as port:
-        cons = Cons(0.5, monotonic=lambda: now)
+        cons = ConsCache(0.5, monotonic=lambda: now)
         for now in (0.0, 1.0, 30.0, 61.0):  # noqa: B007 - the clock reads it
-            assert await cons.of(Member("1", "127.0.0.1", port)) is None
+            assert await cons.get_connections(Member("1", "127.0.0.1", port)) is None
     assert asked == 2
 
 
@@ -86,10 +86,10 @@ async def test_a_server_that_elects_is_soon_asked_again() -> None:
 
     now = 0.0
     async with serving(elects) as port:
-        cons, member = Cons(0.5, monotonic=lambda: now), Member("1", "127.0.0.1", port)
-        assert await cons.of(member) is None
+        cons, member = ConsCache(0.5, monotonic=lambda: now), Member("1", "127.0.0.1", port)
+        assert await cons.get_connections(member) is None
         now = 3.0
-        assert await cons.of(member)
+        assert await cons.get_connections(member)
 
 
 async def test_a_server_with_too_many_watches_is_not_asked_for_them() -> None:
@@ -118,9 +118,9 @@ async def test_a_connection_that_is_just_being_closed_spoils_no_list() -> None:
         await writer.drain()
 
     async with serving(page) as port:
-        admin = AdminServers()
+        admin = AdminServerClient()
         try:
-            (one,) = await admin.connections("127.0.0.1", port)
+            (one,) = await admin.get_connections("127.0.0.1", port)
         finally:
             await admin.close()
     assert one.session_id == 5 and not one.remote_socket_address

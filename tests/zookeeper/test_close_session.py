@@ -13,8 +13,14 @@ from hypothesis import strategies as st
 
 from tests.zookeeper.fakes import Handler, saying, serving, silent
 from zkbridge.zookeeper import close_session
-from zkbridge.zookeeper.close_session import Gone, NotEnded, Unsure, end, password
-from zkbridge.zookeeper.requests import text
+from zkbridge.zookeeper.close_session import (
+    CloseUnconfirmedError,
+    NoSuchSessionError,
+    SessionNotClosedError,
+    close_other_session,
+    compute_session_password,
+)
+from zkbridge.zookeeper.requests import encode_string
 
 VECTORS = {
     0x100001757C70000: "6b256e741c42bd9dc119cb14c5a52b05",
@@ -39,12 +45,12 @@ def java(session: int) -> bytes:
 
 @pytest.mark.parametrize("session", VECTORS)
 def test_a_password_is_that_of_a_real_server(session: int) -> None:
-    assert password(session).hex() == VECTORS[session]
+    assert compute_session_password(session).hex() == VECTORS[session]
 
 
 @given(st.integers(-(1 << 63), (1 << 63) - 1))
 def test_every_id_has_the_password_that_java_gives(session: int) -> None:
-    assert password(session) == java(session) and len(password(session)) == 16
+    assert compute_session_password(session) == java(session) and len(compute_session_password(session)) == 16
 
 
 class Server:
@@ -62,7 +68,7 @@ class Server:
         grant = struct.pack("!iiqi", 0, self.timeout, self.session, 16) + bytes(16) + b"\0"
         writer.write(struct.pack("!i", len(grant)) + grant)
         await writer.drain()
-        for reply in (text("/"), struct.pack("!i", 1) + text("/lock")):  # sync, getEphemerals
+        for reply in (encode_string("/"), struct.pack("!i", 1) + encode_string("/lock")):  # sync, getEphemerals
             frame = await reader.readexactly(struct.unpack("!i", await reader.readexactly(4))[0])
             writer.write(struct.pack("!i4sqi", 16 + len(reply), frame[:4], 9, 0) + reply)
         frame = await reader.readexactly(struct.unpack("!i", await reader.readexactly(4))[0])
@@ -83,15 +89,15 @@ async def allow(paths: list[str]) -> None:
     pass
 
 
-async def ended(handler: Handler, before: Callable[[list[str]], Awaitable[None]] = allow) -> close_session.Closed:
+async def ended(handler: Handler, before: Callable[[list[str]], Awaitable[None]] = allow) -> close_session.CloseResult:
     async with serving(handler) as port:
-        return await end(77, "127.0.0.1", port, 6_000, lambda: 0.0, before)
+        return await close_other_session(77, "127.0.0.1", port, 6_000, lambda: 0.0, before)
 
 
 async def test_a_session_is_closed_once_it_is_granted() -> None:
     server = Server(77, 6_000)
     closed = await ended(server)
-    assert server.asked == [(77, password(77))] and server.closed == 1 and closed.took > 0
+    assert server.asked == [(77, compute_session_password(77))] and server.closed == 1 and closed.duration_ms > 0
 
 
 @pytest.mark.parametrize(
@@ -100,7 +106,7 @@ async def test_a_session_is_closed_once_it_is_granted() -> None:
 async def test_what_was_not_asked_for_is_left_alone(session: int, lasts: int, why: str) -> None:
     server = Server(session, lasts)
     before = AsyncMock()
-    with pytest.raises(NotEnded, match=why):
+    with pytest.raises(SessionNotClosedError, match=why):
         await ended(server, before)
     assert server.closed == 0 and not before.called
 
@@ -118,30 +124,30 @@ async def test_without_a_note_nothing_is_closed() -> None:
 
 
 async def test_an_end_that_is_not_acknowledged_is_unsure(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(close_session, "CLOSE", 0.2)
-    with pytest.raises(Unsure, match="did not acknowledge"):
+    monkeypatch.setattr(close_session, "CLOSE_TIMEOUT_SECONDS", 0.2)
+    with pytest.raises(CloseUnconfirmedError, match="did not acknowledge"):
         await ended(Server(77, 6_000, "hang"))
-    with pytest.raises(Unsure, match="lost before"):
+    with pytest.raises(CloseUnconfirmedError, match="lost before"):
         await ended(Server(77, 6_000, "drop"))
 
 
 async def test_an_end_that_is_refused_is_none() -> None:
-    with pytest.raises(NotEnded, match="rejected closeSession"):
+    with pytest.raises(SessionNotClosedError, match="rejected closeSession"):
         await ended(Server(77, 6_000, "refuse"))
 
 
 async def test_a_server_that_hangs_or_lies_is_no_server(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(close_session, "REACH", 0.2)
+    monkeypatch.setattr(close_session, "STEP_TIMEOUT_SECONDS", 0.2)
     for handler in (silent, saying(b"<html>no</html>"), saying(b"")):
-        with pytest.raises(NotEnded):
+        with pytest.raises(SessionNotClosedError):
             await ended(handler)
-    with pytest.raises(NotEnded, match="unreachable"):
-        await end(77, "127.0.0.1", 1, 6_000, lambda: 0.0, allow)
+    with pytest.raises(SessionNotClosedError, match="unreachable"):
+        await close_other_session(77, "127.0.0.1", 1, 6_000, lambda: 0.0, allow)
 
 
 async def test_nobody_opens_a_session_by_ending_none() -> None:
     server = Server(5, 6_000)
-    with pytest.raises(Gone):
+    with pytest.raises(NoSuchSessionError):
         async with serving(server) as port:
-            await end(0, "127.0.0.1", port, 6_000, lambda: 0.0, allow)
+            await close_other_session(0, "127.0.0.1", port, 6_000, lambda: 0.0, allow)
     assert server.asked == []

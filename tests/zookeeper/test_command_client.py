@@ -20,7 +20,7 @@ def refusal(state: MirrorStatus, *, reading: bool) -> str:
     session = Connected(parse_connect_string("host"), lambda: 1_000.0)
     asker = CommandClient(session, lambda: Status(state, 0, "tested", 1, server="host:2181"), lambda: 1_000.0)
     try:
-        asker.need_live(reading=reading)
+        asker.require_connection(reading=reading)
     except CommandError as refused:
         return f"{refused.problem.code}: {refused.problem.message}"
     return ""

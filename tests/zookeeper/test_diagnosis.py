@@ -15,7 +15,7 @@ from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.zookeeper import diagnosis
-from zkbridge.zookeeper.auth import Identity
+from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.diagnosis import DiagnosisMemory, NoSessionGranted
 from zkbridge.zookeeper.session import Session
 
@@ -37,10 +37,10 @@ def reply_with_zxids(zxids: Iterable[int], outstanding: int) -> Handler:
     return handler
 
 
-async def connect_once(handler: Handler, identity: Identity | None = None) -> Problem:
+async def connect_once(handler: Handler, identity: ClusterCredentials | None = None) -> Problem:
     async with serving(handler) as port:
-        session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock, identity=identity)
-        await session.step()
+        session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock, credentials=identity)
+        await session.connect_once()
     assert session.problem is not None
     return session.problem
 
@@ -68,7 +68,9 @@ async def test_stall_requires_queued_requests_and_a_constant_zxid(
 ) -> None:
     monkeypatch.setattr(diagnosis, "STALL_SAMPLE_INTERVAL_SECONDS", 0)
     async with serving(reply_with_zxids(zxids, outstanding)) as port:
-        attempt = await diagnosis.examine(NoSessionGranted("localhost", "127.0.0.1", port, timed_out=True), floor=0)
+        attempt = await diagnosis.diagnose_no_session(
+            NoSessionGranted("localhost", "127.0.0.1", port, timed_out=True), min_zxid=0
+        )
     assert attempt.code == code
 
 
@@ -93,7 +95,7 @@ async def test_clickhouse_keeper_is_identified(failure: str) -> None:
 
 async def test_digest_md5_refusal_mentions_fips_mode() -> None:
     # In FIPS mode, ZooKeeperServer.processSasl replies with OK and a null token.
-    identity = Identity(Cluster("test", sasl=MD5), {"PASSWORD": "s3cret"})
+    identity = ClusterCredentials(Cluster("test", sasl=MD5), {"PASSWORD": "s3cret"})
     problem = await connect_once(asking(lambda number, token: (0, None), []), identity)
     assert problem.code == "auth-refused"
     assert "zookeeper.fips-mode=false" in problem.hint
@@ -103,10 +105,10 @@ async def test_precise_diagnosis_survives_generic_errors() -> None:
     handler = asking(lambda number, token: (-124, b""), [])
     async with serving(lambda reader, writer: handler(reader, writer)) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
-        await session.step()
+        await session.connect_once()
         handler = close_immediately
-        await session.step()
-        await session.step()
+        await session.connect_once()
+        await session.connect_once()
     assert session.problem is not None
     assert session.problem.code == "auth-refused"
     assert session.problem.message.count("closes them without a reply") == 1

@@ -72,7 +72,7 @@ class Rig:
         self.discovery = Discovery(
             lambda: self.config, lambda: hosts, self.session, self.tree, monotonic=lambda: self.now
         )
-        self.session.admits = self.discovery.admits
+        self.session.admission_check = self.discovery.admits
 
     async def step(self) -> int:
         return len(await asyncio.gather(*self.discovery.step()))
@@ -170,9 +170,9 @@ async def test_session_does_not_move_to_an_unverified_server_with_other_znodes()
     async with connected("", Installation().server(1), Installation(500).server(1)) as rig:
         rig.tree.apply({"/": Znode(), "/app": Znode(czxid=1, ctime=1_000)})
         session = Session(ConnectString(((HOST, rig.ports[1]),)), clock)
-        session.admits = rig.discovery.admits
-        rig.session.floor = 1
-        assert not await session.step()
+        session.admission_check = rig.discovery.admits
+        rig.session.min_zxid = 1
+        assert not await session.connect_once()
         assert session.problem is not None
         assert (session.problem.code, session.id) == ("separate-installations", 0)
 

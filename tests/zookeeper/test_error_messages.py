@@ -7,9 +7,9 @@ import pytest
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.calls import PROBLEM_STATUS
 from zkbridge.protocol.editing import AclEntry, CreateZnode, DeleteZnode, SetAcl, SetData
-from zkbridge.zookeeper.command_client import UNSURE
-from zkbridge.zookeeper.error_messages import Change, FoundAfterwards, explain, identity, short
-from zkbridge.zookeeper.errors import BAD_VERSION, NAMES, NOT_EMPTY
+from zkbridge.zookeeper.command_client import UNKNOWN_OUTCOME_ERRORS
+from zkbridge.zookeeper.error_messages import Change, StateAfterError, describe_identities, explain_error, shorten_path
+from zkbridge.zookeeper.errors import BAD_VERSION, ERROR_NAMES, NOT_EMPTY
 from zkbridge.zookeeper.requests import NO_AUTH, UNIMPLEMENTED
 
 CHANGES: list[Change] = [
@@ -19,14 +19,14 @@ CHANGES: list[Change] = [
     DeleteZnode("/a/b", 3),
     SetAcl("/a/b", [AclEntry("digest", "bob:secret", "r")], 3),
 ]
-KNOWN = FoundAfterwards(Znode(version=5, aversion=6, num_children=1), Znode(owner=0xAB), [("digest", "bob:secret")])
+KNOWN = StateAfterError(Znode(version=5, aversion=6, num_children=1), Znode(owner=0xAB), [("digest", "bob:secret")])
 
 
-@pytest.mark.parametrize("error", [*(code for code in NAMES if code not in UNSURE), -999])
+@pytest.mark.parametrize("error", [*(code for code in ERROR_NAMES if code not in UNKNOWN_OUTCOME_ERRORS), -999])
 @pytest.mark.parametrize("change", CHANGES)
-@pytest.mark.parametrize("now", [FoundAfterwards(), KNOWN], ids=["unknown", "known"])
-def test_every_error_is_a_problem_in_words(error: int, change: Change, now: FoundAfterwards) -> None:
-    problem = explain(error, change, change.path, now).problem
+@pytest.mark.parametrize("now", [StateAfterError(), KNOWN], ids=["unknown", "known"])
+def test_every_error_is_a_problem_in_words(error: int, change: Change, now: StateAfterError) -> None:
+    problem = explain_error(error, change, change.path, now).problem
     assert problem.code in PROBLEM_STATUS and problem.code != "unknown"
     assert problem.message.endswith(".") and problem.hint.endswith(".")
     assert "secret" not in problem.message + problem.hint
@@ -38,7 +38,9 @@ def test_every_error_is_a_problem_in_words(error: int, change: Change, now: Foun
 def test_children_are_counted(count: int, words: str) -> None:
     assert (
         words
-        in explain(NOT_EMPTY, DeleteZnode("/a", 0), "/a", FoundAfterwards(Znode(num_children=count))).problem.message
+        in explain_error(
+            NOT_EMPTY, DeleteZnode("/a", 0), "/a", StateAfterError(Znode(num_children=count))
+        ).problem.message
     )
 
 
@@ -51,27 +53,28 @@ def test_children_are_counted(count: int, words: str) -> None:
     ],
 )
 def test_a_version_that_never_was_is_not_said_to_be_past(asked: int, now: int | None, words: str) -> None:
-    found = FoundAfterwards(None if now is None else Znode(version=now, aversion=now))
+    found = StateAfterError(None if now is None else Znode(version=now, aversion=now))
     assert (
-        explain(BAD_VERSION, SetData("/a", b"", asked), "/a", found).problem.message == f"{words} Nothing was changed."
+        explain_error(BAD_VERSION, SetData("/a", b"", asked), "/a", found).problem.message
+        == f"{words} Nothing was changed."
     )
-    acl = explain(BAD_VERSION, SetAcl("/a", [], asked), "/a", found).problem.message
+    acl = explain_error(BAD_VERSION, SetAcl("/a", [], asked), "/a", found).problem.message
     assert acl == f"The ACL of {words} Nothing was changed."
 
 
 def test_who_the_bridge_is() -> None:
-    assert "ip:10.0.0.1 and digest:bob." in identity([("ip", "10.0.0.1"), ("digest", "bob:x")])
-    assert "anonymous" in identity([]) and "3.7" in identity(None)
-    denied = explain(
-        NO_AUTH, DeleteZnode("/a/b", 0), "/a/b", FoundAfterwards(identities=[("ip", "10.0.0.1")])
+    assert "ip:10.0.0.1 and digest:bob." in describe_identities([("ip", "10.0.0.1"), ("digest", "bob:x")])
+    assert "anonymous" in describe_identities([]) and "3.7" in describe_identities(None)
+    denied = explain_error(
+        NO_AUTH, DeleteZnode("/a/b", 0), "/a/b", StateAfterError(identities=[("ip", "10.0.0.1")])
     ).problem.message
     assert "The ACL of /a does not grant Zooscope the 'delete' permission" in denied and "ip:10.0.0.1" in denied
 
 
 def test_the_setting_that_ttl_znodes_need_is_named() -> None:
-    problem = explain(UNIMPLEMENTED, CreateZnode("/a", kind="ttl", ttl=1), "/a", FoundAfterwards()).problem
+    problem = explain_error(UNIMPLEMENTED, CreateZnode("/a", kind="ttl", ttl=1), "/a", StateAfterError()).problem
     assert problem.code == "unsupported" and "extendedTypesEnabled" in problem.message + problem.hint
 
 
 def test_long_paths_are_shortened() -> None:
-    assert short("/a") == "/a" and len(short("/" + "a" * 5_000)) < 120
+    assert shorten_path("/a") == "/a" and len(shorten_path("/" + "a" * 5_000)) < 120

@@ -16,23 +16,23 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import LabInfo, Member, Probe, ServerMetricsReport
 from zkbridge.model.znode import Znode, join, pack, parent_of, unpack
 from zkbridge.protocol import prefixes
-from zkbridge.zookeeper.filter import NOWHERE, Filter
+from zkbridge.zookeeper.filter import NONEXISTENT_PATH, SessionFilter
 from zkbridge.zookeeper.requests import (
+    HIDDEN_PATH,
     NO_AUTH,
     NO_NODE,
-    NOT_HERE,
-    Check,
-    Make,
+    CheckVersion,
+    CreateRequest,
+    DeleteRequest,
+    ExistsRequest,
+    GetAclRequest,
+    GetConfigRequest,
+    GetDataRequest,
     Multi,
     MultiRead,
-    ReadAcl,
-    ReadConfig,
-    ReadData,
-    ReadStat,
-    Remove,
-    Sent,
+    SetDataRequest,
     Sync,
-    WriteData,
+    ZooKeeperRequest,
 )
 
 NAMES = st.sampled_from(["a", "ab", "b", "c"])
@@ -48,7 +48,7 @@ class Server:
             while path != "/":
                 every.add(chroot + path)
                 path = parent_of(path)
-        self.tree, self.asked = Tree(), list[Sent]()
+        self.tree, self.asked = Tree(), list[ZooKeeperRequest]()
         for path in sorted(every):
             children = sum(parent_of(other) == path != other for other in every)
             self.tree.apply({path: Znode(czxid=1, num_children=children, data_length=5, data=b"data!")})
@@ -64,15 +64,15 @@ class Server:
             return [*map(self.read, request.data), *lists], 0
         if isinstance(request, Multi):
             return [0 if parent_of(op.path) in self.tree else NO_NODE for op in request.ops], 0  # type: ignore[attr-defined]
-        found = self.read(parent_of(request.path) if isinstance(request, Make) else request.path)
+        found = self.read(parent_of(request.path) if isinstance(request, CreateRequest) else request.path)
         if isinstance(found, int):
             return None, found
-        return (([], found) if isinstance(request, ReadAcl) else found), 0
+        return (([], found) if isinstance(request, GetAclRequest) else found), 0
 
-    def through(self, filtered: Filter, request: Sent) -> tuple[Any, int]:
+    def through(self, filtered: SessionFilter, request: ZooKeeperRequest) -> tuple[Any, int]:
         answers: list[tuple[Any, int]] = []
         self.asked.clear()
-        for sent, done in filtered.asked([(request, lambda value, error: answers.append((value, error)))]):
+        for sent, done in filtered.filter_requests([(request, lambda value, error: answers.append((value, error)))]):
             done(*self.answer(sent))
         (answer,) = answers
         return answer
@@ -86,7 +86,7 @@ def test_what_is_hidden_never_was_there(paths: list[str], hidden: list[str], red
     whole = Server(paths, chroot)
     every = [found for path, _ in whole.tree.walk() if (found := hosts.to_relative(path)) is not None]
     never = Server([path for path in every if path != "/" and not prefixes.is_covered(hidden, path)], chroot)
-    filtered = Filter(PathFilter(hidden, redacted), hosts)
+    filtered = SessionFilter(PathFilter(hidden, redacted), hosts)
     for path in every:
         place = hosts.to_absolute(path)
         (packed, names), _ = whole.through(filtered, MultiRead([place], [place]))
@@ -99,52 +99,55 @@ def test_what_is_hidden_never_was_there(paths: list[str], hidden: list[str], red
             msgspec.structs.replace(expected, data=b"") if prefixes.is_covered(redacted, path) else expected
         )
         assert sorted(names) == sorted(children)
-        stat, _ = whole.through(filtered, ReadStat(place))
+        stat, _ = whole.through(filtered, ExistsRequest(place))
         assert unpack(stat).num_children == expected.num_children
-        (_, stat), _ = whole.through(filtered, ReadAcl(place))
+        (_, stat), _ = whole.through(filtered, GetAclRequest(place))
         assert unpack(stat).num_children == expected.num_children
 
 
 def test_a_hidden_znode_is_asked_about_as_one_that_is_not_there() -> None:
     """So the time that an answer takes tells nothing, and nothing is done there."""
-    server, filtered = Server(["/app/hush/b", "/app/open"]), Filter(PathFilter(["/app/hush"]), ConnectString(()))
+    server, filtered = Server(["/app/hush/b", "/app/open"]), SessionFilter(PathFilter(["/app/hush"]), ConnectString(()))
     for request in (
-        ReadData("/app/hush"),
-        ReadAcl("/app/hush/b"),
-        Remove("/app/hush/b", -1),
-        WriteData("/app/hush", b"x" * 100, -1),
-        Make("/app/hush/c", b"", []),
+        GetDataRequest("/app/hush"),
+        GetAclRequest("/app/hush/b"),
+        DeleteRequest("/app/hush/b", -1),
+        SetDataRequest("/app/hush", b"x" * 100, -1),
+        CreateRequest("/app/hush/c", b"", []),
     ):
         assert server.through(filtered, request) == (None, NO_NODE)
         (asked,) = server.asked
-        assert asked.path.startswith(f"{NOWHERE}/app/hush")  # type: ignore[attr-defined]
-    together = Multi([Check("/app/open", 0), Remove("/app/hush", -1)])
+        assert asked.path.startswith(f"{NONEXISTENT_PATH}/app/hush")  # type: ignore[attr-defined]
+    together = Multi([CheckVersion("/app/open", 0), DeleteRequest("/app/hush", -1)])
     assert server.through(filtered, together) == ([0, NO_NODE], 0)
     assert server.through(filtered, Sync("/app/hush"))[1] == 0
 
 
 def test_nothing_is_made_in_its_place() -> None:
-    server, filtered = Server(["/app"]), Filter(PathFilter(["/app/hush"]), ConnectString(()))
-    make = Make("/app/hush", b"", [])
-    assert server.through(filtered, make) == (None, NOT_HERE)
-    assert server.through(filtered, Multi([make, Make("/app/hush/b", b"", [])])) == ([NOT_HERE, NO_NODE], 0)
-    assert server.through(filtered, Make("/app/hushed", b"", []))[1] == 0
+    server, filtered = Server(["/app"]), SessionFilter(PathFilter(["/app/hush"]), ConnectString(()))
+    make = CreateRequest("/app/hush", b"", [])
+    assert server.through(filtered, make) == (None, HIDDEN_PATH)
+    assert server.through(filtered, Multi([make, CreateRequest("/app/hush/b", b"", [])])) == ([HIDDEN_PATH, NO_NODE], 0)
+    assert server.through(filtered, CreateRequest("/app/hushed", b"", []))[1] == 0
 
 
 @pytest.mark.parametrize("data", [b"x" * 100, b"x", b"", None])
 def test_no_request_gets_longer_than_servers_take(data: bytes | None) -> None:
-    server, filtered = Server(["/app/hush"]), Filter(PathFilter(["/app/hush"]), ConnectString(()))
-    request = WriteData("/app/hush", data, -1)
+    server, filtered = Server(["/app/hush"]), SessionFilter(PathFilter(["/app/hush"]), ConnectString(()))
+    request = SetDataRequest("/app/hush", data, -1)
     server.through(filtered, request)
     assert len(server.asked[-1].serialize()) <= max(len(request.serialize()), 200)
 
 
 def test_redacted_data_are_read_by_nobody_but_the_bridge_itself() -> None:
-    server, filtered = Server(["/keys/one", "/zookeeper/config"]), Filter(PathFilter([], ["/"]), ConnectString(()))
-    assert server.through(filtered, ReadData("/keys/one")) == (None, NO_AUTH)
-    assert unpack(server.through(filtered, ReadStat("/keys/one"))[0]).data_length == 5
-    config = ReadConfig()
-    assert [sent for sent, _ in filtered.asked([(config, lambda value, error: None)])] == [config]
+    server, filtered = (
+        Server(["/keys/one", "/zookeeper/config"]),
+        SessionFilter(PathFilter([], ["/"]), ConnectString(())),
+    )
+    assert server.through(filtered, GetDataRequest("/keys/one")) == (None, NO_AUTH)
+    assert unpack(server.through(filtered, ExistsRequest("/keys/one"))[0]).data_length == 5
+    config = GetConfigRequest()
+    assert [sent for sent, _ in filtered.filter_requests([(config, lambda value, error: None)])] == [config]
 
 
 def test_the_outermost_prefix_counts() -> None:

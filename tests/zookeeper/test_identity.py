@@ -17,10 +17,10 @@ from tests.zookeeper.fakes import GREETING, Handler, serving
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.clusters import Cluster, Sasl
 from zkbridge.zookeeper import sasl
-from zkbridge.zookeeper.auth import MOST, Denied, Identity
+from zkbridge.zookeeper.auth import MAX_SASL_ROUNDS, AuthenticationError, ClusterCredentials
 from zkbridge.zookeeper.connection import WireConnection
-from zkbridge.zookeeper.sasl import ExchangeFailed, Kerberos
-from zkbridge.zookeeper.secret_files import BadSetting
+from zkbridge.zookeeper.sasl import KerberosExchange, SaslError
+from zkbridge.zookeeper.secret_files import SettingError
 from zkbridge.zookeeper.session import Session
 
 MD5 = Sasl("DIGEST-MD5", "ann", password_env="PASSWORD")  # noqa: S106 - names a variable
@@ -60,9 +60,11 @@ async def show(cluster: Cluster, answer: Answer) -> list[tuple[int, bytes]]:
     async with serving(asking(answer, seen)) as port:
         wire = WireConnection(clock, lambda event: None)
         await asyncio.get_running_loop().create_connection(lambda: wire, "127.0.0.1", port)
-        await wire.greet(Connect(0, 0, 6_000, 0, bytes(16), False))
+        await wire.handshake(Connect(0, 0, 6_000, 0, bytes(16), False))
         try:
-            await Identity(cluster, {"PASSWORD": "s3cret", "DIGEST": "ann:s3cret", "BARE": "ann"}).show(wire, "host")
+            await ClusterCredentials(
+                cluster, {"PASSWORD": "s3cret", "DIGEST": "ann:s3cret", "BARE": "ann"}
+            ).authenticate(wire, "host")
         finally:
             wire.abort("the test ends")
     return seen
@@ -81,7 +83,7 @@ async def test_a_digest_goes_as_it_stands() -> None:
     ],
 )
 async def test_a_digest_that_is_refused(answer: Answer, words: str) -> None:
-    with pytest.raises(Denied) as caught:
+    with pytest.raises(AuthenticationError) as caught:
         await show(Cluster("a", digest_env="DIGEST"), answer)
     assert str(caught.value) == words
 
@@ -109,7 +111,7 @@ async def test_a_digest_that_is_refused(answer: Answer, words: str) -> None:
     ],
 )
 async def test_a_sasl_exchange_that_goes_wrong(answer: Answer, words: str) -> None:
-    with pytest.raises(Denied) as caught:
+    with pytest.raises(AuthenticationError) as caught:
         await show(Cluster("a", sasl=MD5), answer)
     assert words in str(caught.value) and "s3cret" not in str(caught.value)
 
@@ -122,9 +124,9 @@ async def test_a_server_that_does_not_prove_itself_is_shown_no_more() -> None:
         seen.append((n, token))
         return 0, CHALLENGE
 
-    with pytest.raises(Denied):
+    with pytest.raises(AuthenticationError):
         await show(Cluster("a", sasl=MD5, digest_env="DIGEST"), answer)
-    assert len(seen) == MOST and not any(b"s3cret" in token for _, token in seen)
+    assert len(seen) == MAX_SASL_ROUNDS and not any(b"s3cret" in token for _, token in seen)
 
 
 @pytest.mark.parametrize(
@@ -138,18 +140,18 @@ async def test_a_server_that_does_not_prove_itself_is_shown_no_more() -> None:
     ],
 )
 async def test_what_is_missing_is_named(cluster: Cluster, words: str) -> None:
-    with pytest.raises(BadSetting) as caught:
-        Identity(cluster, {"BARE": "ann"}).check()
+    with pytest.raises(SettingError) as caught:
+        ClusterCredentials(cluster, {"BARE": "ann"}).validate()
     assert words in str(caught.value)
-    with pytest.raises(Denied, match="authentication failed because of"):
+    with pytest.raises(AuthenticationError, match="authentication failed because of"):
         await show(cluster, lambda n, token: (0, b""))
 
 
 def test_a_package_that_is_missing_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "gssapi", None)
-    with pytest.raises(BadSetting) as caught:
-        Identity(Cluster("a", sasl=Sasl("GSSAPI"))).check()
-    assert caught.value.key == "sasl.mechanism" and "pip install 'zooscope[kerberos]'." in caught.value.words
+    with pytest.raises(SettingError) as caught:
+        ClusterCredentials(Cluster("a", sasl=Sasl("GSSAPI"))).validate()
+    assert caught.value.key == "sasl.mechanism" and "pip install 'zooscope[kerberos]'." in caught.value.reason
 
 
 class FakeKerberos:
@@ -193,14 +195,14 @@ async def test_a_server_that_demands_another_identity_is_heard_out(error: int) -
     seen: list[tuple[int, bytes]] = []
     async with serving(asking(lambda n, token: (error, b"") if n == 1 else None, seen)) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
-        assert not await session.step()
+        assert not await session.connect_once()
     assert len(seen) == 1 and session.problem is not None
     assert session.problem.code == "auth-refused" and "requires authentication" in session.problem.message
 
 
 async def test_kerberos_goes_token_by_token(monkeypatch: pytest.MonkeyPatch) -> None:
     library = FakeKerberos()
-    monkeypatch.setattr(sasl, "_gssapi", lambda: library)
+    monkeypatch.setattr(sasl, "_import_gssapi", lambda: library)
     replies = [b"mutual", b"offer", None]
     seen = await show(Cluster("a", sasl=Sasl("GSSAPI", service="zk")), lambda n, token: (0, replies[n - 1]))
     assert [body[4:] for _, body in seen] == [b"ticket", b"", b"wrapped \1\0\0\0"]
@@ -208,13 +210,13 @@ async def test_kerberos_goes_token_by_token(monkeypatch: pytest.MonkeyPatch) -> 
 
 
 def test_kerberos_that_fails_and_layers_that_are_not_to_be_had() -> None:
-    exchange = Kerberos("zookeeper", "host", FakeKerberos())
-    exchange.answer(None)
-    with pytest.raises(ExchangeFailed, match="^Kerberos error: Server not found in Kerberos database$"):
-        exchange.answer(b"bad")
+    exchange = KerberosExchange("zookeeper", "host", FakeKerberos())
+    exchange.respond(None)
+    with pytest.raises(SaslError, match="^Kerberos error: Server not found in Kerberos database$"):
+        exchange.respond(b"bad")
     for offer in (b"\6\0\1\0", b"", b"\1\0\0\0\0"):
-        exchange = Kerberos("zookeeper", "host", FakeKerberos(offer))
-        exchange.answer(None)
-        exchange.answer(b"mutual")
-        with pytest.raises(ExchangeFailed, match="requires SASL integrity"):
-            exchange.answer(b"offer")
+        exchange = KerberosExchange("zookeeper", "host", FakeKerberos(offer))
+        exchange.respond(None)
+        exchange.respond(b"mutual")
+        with pytest.raises(SaslError, match="requires SASL integrity"):
+            exchange.respond(b"offer")

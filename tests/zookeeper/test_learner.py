@@ -15,7 +15,7 @@ from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.zookeeper import learner as module
 from zkbridge.zookeeper.learner import Leader, Learner
-from zkbridge.zookeeper.requests import Malformed, text, write_acl
+from zkbridge.zookeeper.requests import MalformedReplyError, encode_acl, encode_string
 from zkbridge.zookeeper.transactions import read
 
 ANN = (AclEntry("digest", "ann:x", "cdrwa"),)
@@ -31,11 +31,11 @@ def blob(data: bytes | None) -> bytes:
 
 
 def create(path: str, acl: Sequence[AclEntry] = OPEN_ACL, *, ephemeral: bool = False) -> bytes:
-    return text(path) + blob(b"one") + write_acl(acl) + struct.pack("!?i", ephemeral, 1)
+    return encode_string(path) + blob(b"one") + encode_acl(acl) + struct.pack("!?i", ephemeral, 1)
 
 
 def write(path: str, version: int, data: bytes | None = b"two") -> bytes:
-    return text(path) + blob(data) + struct.pack("!i", version)
+    return encode_string(path) + blob(data) + struct.pack("!i", version)
 
 
 def multi(*parts: tuple[int, bytes]) -> bytes:
@@ -43,7 +43,7 @@ def multi(*parts: tuple[int, bytes]) -> bytes:
 
 
 def paths(*listed: str) -> bytes:
-    return struct.pack("!i", len(listed)) + b"".join(map(text, listed))
+    return struct.pack("!i", len(listed)) + b"".join(map(encode_string, listed))
 
 
 @pytest.mark.parametrize("digest", [b"", DIGEST], ids=["before 3.6", "since 3.6"])
@@ -52,13 +52,17 @@ def paths(*listed: str) -> bytes:
     [
         (1, create("/a"), {"writes": (Write("created", "/a", 0, b"one", acl=OPEN_ACL, znode_kind="persistent"),)}),
         (5, write("/a", 4, None), {"writes": (Write("data", "/a", 4),)}),
-        (7, text("/a") + write_acl(ANN) + struct.pack("!i", 2), {"writes": (Write("acl", "/a", 2, acl=ANN),)}),
+        (
+            7,
+            encode_string("/a") + encode_acl(ANN) + struct.pack("!i", 2),
+            {"writes": (Write("acl", "/a", 2, acl=ANN),)},
+        ),
         (
             14,
-            multi((2, text("/a")), (13, b""), (5, write("/b", 1))),
+            multi((2, encode_string("/a")), (13, b""), (5, write("/b", 1))),
             {"writes": (Write("deleted", "/a"), Write("data", "/b", 1, b"two"))},
         ),
-        (14, multi((2, text("/a")), (-1, struct.pack("!i", -101))), {}),
+        (14, multi((2, encode_string("/a")), (-1, struct.pack("!i", -101))), {}),
         (-1, struct.pack("!i", -110), {}),
         (-10, struct.pack("!i", 6_000), {"opened_timeout_ms": 6_000}),
         (-11, b"", {"closes_session": True}),
@@ -73,14 +77,14 @@ def test_a_record_of_each_type(kind: int, body: bytes, expected: dict[str, Any],
     ("kind", "body"),
     [
         (99, b""),
-        (1, text("/a") + struct.pack("!i", 1 << 30)),
+        (1, encode_string("/a") + struct.pack("!i", 1 << 30)),
         (1, struct.pack("!i", 1 << 30)),
-        (5, text("/a")),
+        (5, encode_string("/a")),
         (14, struct.pack("!iii", 1, 5, 1 << 30)),
     ],
 )
 def test_what_cannot_be_read_is_refused(kind: int, body: bytes) -> None:
-    with pytest.raises(Malformed):
+    with pytest.raises(MalformedReplyError):
         read(record(9, kind, body))
 
 
@@ -93,12 +97,19 @@ def packet(kind: int, zxid: int = 0, data: bytes | None = None) -> bytes:
 
 def snapshot(zxid: int, *znodes: tuple[str, int, int]) -> bytes:
     """Znodes with the number of their ACL, 1 for all and 2 for Ann, and their owner."""
-    acls = struct.pack("!iq", 2, 1) + write_acl(OPEN_ACL) + struct.pack("!q", 2) + write_acl(ANN)
+    acls = struct.pack("!iq", 2, 1) + encode_acl(OPEN_ACL) + struct.pack("!q", 2) + encode_acl(ANN)
     body = b"".join(
-        text(path) + blob(b"one") + struct.pack("!q", acl) + struct.pack("!qqqqiiiqq", *(0,) * 7, owner, 0)
+        encode_string(path) + blob(b"one") + struct.pack("!q", acl) + struct.pack("!qqqqiiiqq", *(0,) * 7, owner, 0)
         for path, acl, owner in (("", 1, 0), *znodes)
     )
-    return packet(15, zxid) + struct.pack("!iqi", 1, 7, 6_000) + acls + body + text("/") + text("BenWasHere")
+    return (
+        packet(15, zxid)
+        + struct.pack("!iqi", 1, 7, 6_000)
+        + acls
+        + body
+        + encode_string("/")
+        + encode_string("BenWasHere")
+    )
 
 
 def leading(*turns: bytes, epoch: int = 1, asked: list[int]) -> Handler:
@@ -150,7 +161,7 @@ async def test_after_a_snapshot_it_knows_ephemerals_and_what_may_be_read() -> No
     records = [
         record(1 << 32 | 5, 5, write("/other", 1)),  # the snapshot has it
         record(1 << 32 | 6, 5, write("/ann", 1)),
-        record(1 << 32 | 7, 7, text("/ann") + write_acl(OPEN_ACL) + struct.pack("!i", 1)),
+        record(1 << 32 | 7, 7, encode_string("/ann") + encode_acl(OPEN_ACL) + struct.pack("!i", 1)),
         record(1 << 32 | 8, 5, write("/ann", 2)),
         record(1 << 32 | 9, 99, b""),
         record(1 << 32 | 10, -11, DIGEST),

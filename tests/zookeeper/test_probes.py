@@ -15,7 +15,7 @@ from tests.support.mirroring import clock
 from tests.zookeeper import hostile
 from tests.zookeeper.fakes import SRVR, Handler, endless, saying, serving, silent
 from zkbridge.model.observations import Member, Probe
-from zkbridge.zookeeper.four_letter_words import NoAnswer, refusal
+from zkbridge.zookeeper.four_letter_words import FourLetterWordError, rejection_reason
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.srvr import Srvr, parse
 
@@ -28,9 +28,13 @@ def test_srvr_is_read() -> None:
 
 
 # Hypothesis also tries texts that it finds in the code.
-@given((st.binary(max_size=300) | st.text(max_size=200).map(str.encode)).filter(lambda garbage: not refusal(garbage)))
+@given(
+    (st.binary(max_size=300) | st.text(max_size=200).map(str.encode)).filter(
+        lambda garbage: not rejection_reason(garbage)
+    )
+)
 def test_garbage_is_no_answer(garbage: bytes) -> None:
-    with pytest.raises(NoAnswer):
+    with pytest.raises(FourLetterWordError):
         parse(garbage)
 
 
@@ -82,7 +86,7 @@ class OwnSession:
 
     epoch, zxid, stands = 1, 0x100000009, True
 
-    async def answers_at(self, host: str, port: int, deadline: float) -> bool:
+    async def is_responsive_at(self, host: str, port: int, timeout_seconds: float) -> bool:
         return self.stands
 
 

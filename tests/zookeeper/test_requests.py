@@ -9,7 +9,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from zkbridge.model.znode import Znode, pack, unpack
-from zkbridge.zookeeper.requests import AddWatch, Malformed, MultiRead, ReadData, ReadStat, read_text, text
+from zkbridge.zookeeper.requests import (
+    AddWatch,
+    ExistsRequest,
+    GetDataRequest,
+    MalformedReplyError,
+    MultiRead,
+    encode_string,
+    read_string,
+)
 
 longs = st.integers(-(1 << 63), (1 << 63) - 1)
 ints = st.integers(-(1 << 31), (1 << 31) - 1)
@@ -34,7 +42,7 @@ def reply(results: list[object]) -> bytes:
             packed = pack(result)
             parts.append(struct.pack("!iBii", 4, 0, 0, len(result.data)) + packed)
         elif isinstance(result, list):
-            parts.append(struct.pack("!iBii", 8, 0, 0, len(result)) + b"".join(map(text, result)))
+            parts.append(struct.pack("!iBii", 8, 0, 0, len(result)) + b"".join(map(encode_string, result)))
         else:
             parts.append(struct.pack("!iBii", -1, 0, result, result))
     return b"".join(parts) + struct.pack("!iBi", -1, 1, -1)
@@ -62,7 +70,7 @@ def test_previews_are_cut_and_the_stat_stays(znodes: list[Znode]) -> None:
 def test_a_reply_that_breaks_off_is_malformed(results: list[object], data: st.DataObject) -> None:
     whole = reply(results)
     cut = data.draw(st.integers(0, len(whole) - 1))
-    with pytest.raises((Malformed, struct.error)):
+    with pytest.raises((MalformedReplyError, struct.error)):
         asking(results).deserialize(whole[:cut], 0)
 
 
@@ -70,28 +78,28 @@ def test_a_reply_that_breaks_off_is_malformed(results: list[object], data: st.Da
 def test_garbage_is_malformed_and_ends(garbage: bytes) -> None:
     try:
         asking([0]).deserialize(garbage, 0)
-    except (Malformed, struct.error):
+    except (MalformedReplyError, struct.error):
         return
 
 
 def test_another_number_of_results_is_malformed() -> None:
-    with pytest.raises(Malformed):
+    with pytest.raises(MalformedReplyError):
         asking([0, 0]).deserialize(reply([["a"]]), 0)
 
 
 @given(st.text(st.characters(exclude_categories=["Cs"])))
 def test_texts(value: str) -> None:
-    assert read_text(text(value), 0) == (value, len(text(value)))
+    assert read_string(encode_string(value), 0) == (value, len(encode_string(value)))
 
 
 def test_texts_that_are_no_utf8_are_replaced() -> None:
-    assert read_text(b"\0\0\0\2\xff/", 0)[0] == "�/"
+    assert read_string(b"\0\0\0\2\xff/", 0)[0] == "�/"
 
 
 def test_requests_are_written_as_zookeeper_reads_them() -> None:
     assert AddWatch("/a").serialize() == b"\0\0\0\2/a\0\0\0\1"
     assert AddWatch("/a", recursive=False).serialize() == b"\0\0\0\2/a\0\0\0\0"
-    assert ReadData("/a").serialize() == ReadStat("/a").serialize() == b"\0\0\0\2/a\0"
+    assert GetDataRequest("/a").serialize() == ExistsRequest("/a").serialize() == b"\0\0\0\2/a\0"
     header = struct.pack("!iBi", 4, 0, -1), struct.pack("!iBi", 8, 0, -1), struct.pack("!iBi", -1, 1, -1)
     asked = MultiRead(["/a"], ["/b"]).serialize()
     assert asked == header[0] + b"\0\0\0\2/a\0" + header[1] + b"\0\0\0\2/b\0" + header[2]

@@ -18,9 +18,9 @@ from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.protocol.base import Problem
 from zkbridge.zookeeper import session as session_module
-from zkbridge.zookeeper.connection import LOST, WireConnection
+from zkbridge.zookeeper.connection import CONNECTION_LOST, WireConnection
 from zkbridge.zookeeper.requests import Sync
-from zkbridge.zookeeper.session import BETWEEN, FIRST_PAUSE, Session
+from zkbridge.zookeeper.session import MIN_BACKOFF_SECONDS, NEXT_SERVER_DELAY_SECONDS, Session
 
 
 async def problem_of(hosts: str) -> Problem:
@@ -88,7 +88,7 @@ async def test_requests_without_a_connection_end_as_lost() -> None:
     session = Session(parse_connect_string("127.0.0.1:1"), clock)
     ended: list[int] = []
     session.send(Sync("/"), lambda value, error: ended.append(error))
-    assert ended == [LOST]
+    assert ended == [CONNECTION_LOST]
 
 
 async def test_a_peer_that_owes_an_answer_is_given_up_after_a_third_of_the_timeout() -> None:
@@ -97,18 +97,18 @@ async def test_a_peer_that_owes_an_answer_is_given_up_after_a_third_of_the_timeo
         ended: list[int] = []
         wire.send(Sync("/"), lambda value, error: ended.append(error))
         for _ in range(7):
-            wire.tick(0.25, 6.0)
-        assert not wire.lost.done()
-        wire.tick(0.25, 6.0)
-        assert wire.lost.done() and ended == [LOST]
+            wire.check_liveness(0.25, 6.0)
+        assert not wire.close_reason.done()
+        wire.check_liveness(0.25, 6.0)
+        assert wire.close_reason.done() and ended == [CONNECTION_LOST]
 
 
 async def test_a_peer_that_owes_nothing_may_be_silent_until_it_owes_a_pong() -> None:
     async with serving(silent) as port:
         wire = await connected(port)
         ticks = 0
-        while not wire.lost.done():
-            wire.tick(0.25, 6.0)
+        while not wire.close_reason.done():
+            wire.check_liveness(0.25, 6.0)
             ticks += 1
         assert 0.25 * ticks == 6.0 / 6 + 6.0 / 3
 
@@ -120,9 +120,9 @@ async def test_a_request_is_overdue_only_from_when_its_turn_has_come() -> None:
     for _ in range(3):
         wire.send(Sync("/"), lambda value, error: None)
     for xid in (1, 2, 3):
-        wire.tick(1.9, 6.0)
+        wire.check_liveness(1.9, 6.0)
         wire.data_received(reply(xid))
-        assert not wire.lost.done(), "a slow link, or a busy server, answers one after the other"
+        assert not wire.close_reason.done(), "a slow link, or a busy server, answers one after the other"
 
 
 async def test_a_peer_that_sends_events_and_no_answer_is_given_up_well_within_the_timeout() -> None:
@@ -130,15 +130,15 @@ async def test_a_peer_that_sends_events_and_no_answer_is_given_up_well_within_th
     wire = WireConnection(clock, lambda event: None)
     wire.connection_made(Transport())
     wire.data_received(GREETING)
-    wire.tick(1.9, 6.0)
+    wire.check_liveness(1.9, 6.0)
     wire.send(Sync("/"), lambda value, error: None)
     for _ in range(15):
         wire.data_received(fired("/a", 3))
-        wire.tick(0.25, 6.0)
-    assert not wire.lost.done()
+        wire.check_liveness(0.25, 6.0)
+    assert not wire.close_reason.done()
     wire.data_received(fired("/a", 3))
-    wire.tick(0.25, 6.0)
-    assert wire.lost.done() and "a request timed out after 4.0 s" in wire.lost.result()
+    wire.check_liveness(0.25, 6.0)
+    assert wire.close_reason.done() and "a request timed out after 4.0 s" in wire.close_reason.result()
 
 
 async def test_the_delay_is_that_of_the_last_answer_or_of_the_one_that_is_owed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -148,16 +148,16 @@ async def test_the_delay_is_that_of_the_last_answer_or_of_the_one_that_is_owed(m
     wire.data_received(GREETING)
     with monkeypatch.context() as patched:
         patched.setattr(asyncio.get_running_loop(), "time", lambda: now)
-        assert wire.delay == 0
+        assert wire.latency_seconds == 0
         wire.send(Sync("/"), lambda value, error: None)
         now += 2
-        assert wire.delay == 2
+        assert wire.latency_seconds == 2
         wire.data_received(reply(1))
         now += 5
-        assert wire.delay == 2
+        assert wire.latency_seconds == 2
         wire.send(Sync("/"), lambda value, error: None)
         wire.data_received(reply(2))
-        assert wire.delay == 0
+        assert wire.latency_seconds == 0
 
 
 async def connected(port: int) -> WireConnection:
@@ -230,7 +230,7 @@ async def test_garbage_ends_the_connection_and_its_requests(garbage: bytes) -> N
     wire.send(Sync("/"), lambda value, error: ended.append(error))
     wire.data_received(garbage)
     wire.data_received(reply(1) + fired("/x", 1))
-    assert transport.aborted and ended == [LOST] and events == []
+    assert transport.aborted and ended == [CONNECTION_LOST] and events == []
 
 
 async def test_a_stall_of_our_own_is_not_held_against_the_server() -> None:
@@ -266,20 +266,20 @@ async def test_a_peer_that_calls_every_session_expired_is_asked_once_a_round(ses
     async with serving(peer) as port:
         coming = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         coming.id = session
-        assert not await coming.step()
+        assert not await coming.connect_once()
     assert peer.asked == 1 + (session != 0)
     assert coming.id == 0 and coming.problem is not None and coming.problem.code == "session-refused"
 
 
 async def test_a_connection_that_lasted_is_followed_by_another_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    peer, rests, rest = Dropping(after=0.4), list[float](), session_module._rest
+    peer, rests, rest = Dropping(after=0.4), list[float](), session_module._sleep_with_jitter
 
     async def resting(longest: float) -> None:
         rests.append(longest)
         await rest(longest)
 
-    monkeypatch.setattr(session_module, "STEADY", 0.3)
-    monkeypatch.setattr(session_module, "_rest", resting)
+    monkeypatch.setattr(session_module, "STABLE_CONNECTION_SECONDS", 0.3)
+    monkeypatch.setattr(session_module, "_sleep_with_jitter", resting)
     async with serving(peer) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         running = asyncio.create_task(session.run())
@@ -287,7 +287,7 @@ async def test_a_connection_that_lasted_is_followed_by_another_at_once(monkeypat
             while peer.sessions < 4:  # noqa: ASYNC110
                 await asyncio.sleep(0.01)
         running.cancel()
-    assert len(rests) >= 3 and set(rests) == {FIRST_PAUSE}, "no pause has grown"
+    assert len(rests) >= 3 and set(rests) == {MIN_BACKOFF_SECONDS}, "no pause has grown"
 
 
 async def test_pauses_between_servers_differ(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -299,6 +299,6 @@ async def test_pauses_between_servers_differ(monkeypatch: pytest.MonkeyPatch) ->
     session = Session(parse_connect_string("127.0.0.1:1,127.0.0.2:1,127.0.0.3:1"), clock)
     monkeypatch.setattr(asyncio, "sleep", sleep)
     for _ in range(5):
-        assert not await session.step()
+        assert not await session.connect_once()
     assert len(slept) >= 10 and len(set(slept)) == len(slept)
-    assert all(0 < seconds <= BETWEEN for seconds in slept)
+    assert all(0 < seconds <= NEXT_SERVER_DELAY_SECONDS for seconds in slept)

@@ -23,7 +23,7 @@ from zkbridge.model.observations import Member
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Tls
 from zkbridge.zookeeper.probes import ServerProbes
-from zkbridge.zookeeper.secret_files import BadSetting
+from zkbridge.zookeeper.secret_files import SettingError
 from zkbridge.zookeeper.session import Session
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -102,7 +102,7 @@ async def test_a_server_that_is_who_it_says(authority: Authority) -> None:
     async with serving(granting, tls=authority.server("127.0.0.1", "localhost")) as port:
         for host in ("127.0.0.1", "localhost"):
             async with connecting(f"{host}:{port}", Tls(str(authority.ca))) as session:
-                assert session.connected and session.secure, session.problem
+                assert session.connected and session.uses_tls, session.problem
 
 
 @pytest.mark.parametrize("newest", [True, False])
@@ -240,9 +240,9 @@ def test_files_that_cannot_be_used(authority: Authority, change: dict[str, str],
     names = {"ca": authority.ca.name, "certificate": "bridge.pem", "key": "bridge.key", "key_password_file": "right"}
     TlsContext(Tls(**{name: str(folder / file) for name, file in names.items()}))
     files = {name: str(folder / file) if file else "" for name, file in (names | change).items()}
-    with pytest.raises(BadSetting) as caught:
+    with pytest.raises(SettingError) as caught:
         TlsContext(Tls(**files))
-    assert caught.value.key == f"tls.{key}" and caught.value.words.endswith(words), caught.value
+    assert caught.value.key == f"tls.{key}" and caught.value.reason.endswith(words), caught.value
 
 
 async def test_renewed_files_are_read_again_and_spoilt_ones_are_not(authority: Authority) -> None:

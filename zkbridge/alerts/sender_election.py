@@ -28,9 +28,18 @@ from zkbridge.protocol.alerts import Sender
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.protocol.znodes import ZnodeKind, get_sequence_number
-from zkbridge.zookeeper.connection import LOST
-from zkbridge.zookeeper.errors import INVALID_ACL, NODE_EXISTS, name_of
-from zkbridge.zookeeper.requests import NO_NODE, Check, Make, Multi, ReadData, Sync, WriteData, blamed
+from zkbridge.zookeeper.connection import CONNECTION_LOST
+from zkbridge.zookeeper.errors import INVALID_ACL, NODE_EXISTS, format_error_code
+from zkbridge.zookeeper.requests import (
+    NO_NODE,
+    CheckVersion,
+    CreateRequest,
+    GetDataRequest,
+    Multi,
+    SetDataRequest,
+    Sync,
+    find_failed_operation,
+)
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 PERIOD = 0.2
@@ -90,7 +99,7 @@ class Election:
         if not self.place or self._clock() - self._looked > ASLEEP:
             return False
         if not self._session.connected:
-            return self._session.in_vain > self._woke
+            return self._session.failed_round_started_at > self._woke
         if self._session.read_only:
             return self._heard()
         return self._heard() and self._session.id == self._owner and self._confirmed > self._woke
@@ -103,7 +112,10 @@ class Election:
 
     def _heard(self) -> bool:
         """Whether the server answered so recently that the session cannot have expired."""
-        return self._session.connected and self._clock() - self._session.heard < self._session.timeout * 2 / 3
+        return (
+            self._session.connected
+            and self._clock() - self._session.last_received_at < self._session.timeout_ms * 2 / 3
+        )
 
     async def run(self) -> None:
         """Take part, until cancelled."""
@@ -164,12 +176,12 @@ class Election:
 
     async def _sync(self) -> None:
         """Wait until the server knows all changes until now, also whether this session has ended."""
-        await self._session.ask(Sync(self._session.hosts.to_absolute(self._path)))
+        await self._session.request(Sync(self._session.hosts.to_absolute(self._path)))
 
     async def _make(self, path: Path, data: bytes, kind: ZnodeKind) -> None:
         absolute, sequential = self._session.hosts.to_absolute(path), kind == "ephemeral"
         try:
-            await self._session.ask(Make(absolute, data, self._acl, kind, sequential=sequential))
+            await self._session.request(CreateRequest(absolute, data, self._acl, kind, sequential=sequential))
         except ZooKeeperError as error:
             if error.code == INVALID_ACL and self._acl is OWN:
                 self._acl = OPEN_ACL  # this session has no identity
@@ -187,7 +199,7 @@ class Election:
         with self._refusing("read the shared alert state"):
             await self._sync()
             try:
-                znode = unpack(await self._session.ask(ReadData(self._session.hosts.to_absolute(self._book))))
+                znode = unpack(await self._session.request(GetDataRequest(self._session.hosts.to_absolute(self._book))))
             except ZooKeeperError as error:
                 if error.code != NO_NODE:
                     raise
@@ -206,10 +218,14 @@ class Election:
         """Write the book if this bridge is still elected. Returns False if it is not, or if that is not known."""
         absolute, data = self._session.hosts.to_absolute, msgspec.json.encode(book)
         there = self._tree.get(self._book) is not None
-        write = WriteData(absolute(self._book), data, -1) if there else Make(absolute(self._book), data, self._acl)
+        write = (
+            SetDataRequest(absolute(self._book), data, -1)
+            if there
+            else CreateRequest(absolute(self._book), data, self._acl)
+        )
         with self._refusing("write the shared alert state"):
-            codes = await self._session.ask(Multi([Check(absolute(self.place), -1), write]))
-            wrong = blamed(codes)
+            codes = await self._session.request(Multi([CheckVersion(absolute(self.place), -1), write]))
+            wrong = find_failed_operation(codes)
             if wrong == 1 and codes[1] not in (NO_NODE, NODE_EXISTS):
                 self._refuse("write the shared alert state", codes[1])
                 return True
@@ -223,12 +239,12 @@ class Election:
             yield
             self._refused.pop(what, None)
         except ZooKeeperError as error:
-            if error.code != LOST:
+            if error.code != CONNECTION_LOST:
                 self._refuse(what, error.code)
         except TimeoutError:
             pass
 
     def _refuse(self, what: str, code: int) -> None:
         if code != self._refused.get(what):
-            logger.warning("Cannot %s at %s: %s", what, self._path, name_of(code))
+            logger.warning("Cannot %s at %s: %s", what, self._path, format_error_code(code))
         self._refused[what] = code

@@ -34,10 +34,19 @@ from zkbridge.protocol.ensemble import (
 )
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper import errors
-from zkbridge.zookeeper.command_client import AFTER, UNSURE, Answer, CommandClient
-from zkbridge.zookeeper.error_messages import Identities, identity, may_be_super
-from zkbridge.zookeeper.four_letter_words import NoAnswer
-from zkbridge.zookeeper.requests import CONFIG, NO_AUTH, UNIMPLEMENTED, ReadAcl, ReadConfig, Reconfig, Sync, WhoAmI
+from zkbridge.zookeeper.command_client import FOLLOW_UP_TIMEOUT_SECONDS, UNKNOWN_OUTCOME_ERRORS, CommandClient, Reply
+from zkbridge.zookeeper.error_messages import Identities, describe_identities, may_be_super
+from zkbridge.zookeeper.four_letter_words import FourLetterWordError
+from zkbridge.zookeeper.requests import (
+    CONFIG_PATH,
+    NO_AUTH,
+    UNIMPLEMENTED,
+    GetAclRequest,
+    GetConfigRequest,
+    Reconfig,
+    Sync,
+    WhoAmI,
+)
 from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.srvr import ask
 from zkbridge.zookeeper.tls import TlsContext
@@ -414,12 +423,12 @@ class ReconfigCommands:
 
     async def read_configuration(self) -> DynamicConfig:
         """Read the current configuration after a sync with the leader. Raise `CommandError` if that fails."""
-        self._client.need_live()
-        _, reply = await self._client.read(Sync(CONFIG), ReadConfig())
+        self._client.require_connection()
+        _, reply = await self._client.read(Sync(CONFIG_PATH), GetConfigRequest())
         if isinstance(reply, ZooKeeperError):
             raise CommandError(
                 "unsupported",
-                f"Zooscope cannot read {CONFIG}: {errors.name_of(reply.code)}.",
+                f"Zooscope cannot read {CONFIG_PATH}: {errors.format_error_code(reply.code)}.",
                 "The znode exists since ZooKeeper 3.5, and its ACL must allow Zooscope to read it.",
             )
         return parse_config(unpack(reply.value).data.decode(errors="replace"))
@@ -448,7 +457,7 @@ class ReconfigCommands:
             raise CommandError(preview.refused.code, preview.refused.message, preview.refused.hint)
         reconfig_request = Reconfig(change.joining, change.leaving, change.before.version)
         try:
-            reply = await self._client.change(reconfig_request)
+            reply = await self._client.write(reconfig_request)
         except ZooKeeperError as zk_error:
             raise _translate_error(zk_error.code, change, await self._identities()) from None
         except CommandError as error:
@@ -467,7 +476,7 @@ class ReconfigCommands:
                 "undetermined",
                 f"The configuration is now at version {config.version_hex}, but differs from the requested one.",
             )
-        remaining_ms = query.at + MAX_SEND_DELAY_MS + 2 * self._client.session.timeout - self._client.clock()
+        remaining_ms = query.at + MAX_SEND_DELAY_MS + 2 * self._client.session.timeout_ms - self._client.clock()
         if remaining_ms > 0:
             raise CommandError(
                 "invalid-state", "The change may still take effect.", f"Try again in {remaining_ms / 1000:.0f} s."
@@ -490,7 +499,7 @@ class ReconfigCommands:
         host = spec.host if spec.client_host in _WILDCARD_HOSTS else spec.client_host
         try:
             status = await ask(host, spec.client, PROBE_TIMEOUT_SECONDS, tls=self._tls)
-        except NoAnswer as error:
+        except FourLetterWordError as error:
             return JoiningServer(reason=f"{error} at its client port {spec.client}")
         return JoiningServer(status.mode, status.zxid, f"it is {status.mode}")
 
@@ -519,7 +528,7 @@ class ReconfigCommands:
         if config.version or session in self._disabled_by_session:
             return not config.version and self._disabled_by_session[session]
         try:
-            await self._client.change(Reconfig(version=IMPOSSIBLE_VERSION))
+            await self._client.write(Reconfig(version=IMPOSSIBLE_VERSION))
         except ZooKeeperError as error:
             self._disabled_by_session = {session: error.code == errors.RECONFIG_DISABLED}
         except CommandError:
@@ -529,11 +538,13 @@ class ReconfigCommands:
     async def _check_acl(self) -> CommandError | None:
         """Return an error if the ACL of the configuration znode certainly denies writes to the bridge."""
         try:
-            acl, whoami = await self._client.read(ReadAcl(CONFIG), WhoAmI(), deadline=AFTER)
+            acl, whoami = await self._client.read(
+                GetAclRequest(CONFIG_PATH), WhoAmI(), timeout_seconds=FOLLOW_UP_TIMEOUT_SECONDS
+            )
         except CommandError:
             return None
-        identities = whoami.value if isinstance(whoami, Answer) else None
-        if not isinstance(acl, Answer) or any("w" in ace.perms for ace in acl.value[0]):
+        identities = whoami.value if isinstance(whoami, Reply) else None
+        if not isinstance(acl, Reply) or any("w" in ace.perms for ace in acl.value[0]):
             return None
         if may_be_super(identities):
             return None
@@ -541,10 +552,10 @@ class ReconfigCommands:
 
     async def _identities(self) -> Identities:
         try:
-            (whoami,) = await self._client.read(WhoAmI(), deadline=AFTER)
+            (whoami,) = await self._client.read(WhoAmI(), timeout_seconds=FOLLOW_UP_TIMEOUT_SECONDS)
         except CommandError:
             return None
-        return whoami.value if isinstance(whoami, Answer) else None
+        return whoami.value if isinstance(whoami, Reply) else None
 
     async def _reconcile(self, change: MembershipChange, unknown_outcome: CommandError) -> Reconfigured:
         """Poll the configuration to resolve a change whose reply was lost, which is common when removing the leader."""
@@ -659,7 +670,7 @@ def _translate_error(code: int, change: MembershipChange, identities: Identities
             f"The ensemble rejected this configuration. {reason}".rstrip(),
             "See the leader's log for details.",
         )
-    if code in UNSURE:
+    if code in UNKNOWN_OUTCOME_ERRORS:
         return CommandError(
             "unknown",
             "The connection was lost. The change may or may not have been applied.",
@@ -667,7 +678,7 @@ def _translate_error(code: int, change: MembershipChange, identities: Identities
         )
     return CommandError(
         "failed",
-        f"The ensemble rejected the change: {errors.name_of(code)}. Nothing was changed.",
+        f"The ensemble rejected the change: {errors.format_error_code(code)}. Nothing was changed.",
         "See the server logs for details.",
     )
 
@@ -680,8 +691,8 @@ def _disabled_error(outcome: str) -> CommandError:
 
 def _acl_denied_error(identities: Identities) -> CommandError:
     message = (
-        f"The ACL of {CONFIG} does not let Zooscope write it, so Zooscope cannot reconfigure the "
-        f"ensemble. {identity(identities)}"
+        f"The ACL of {CONFIG_PATH} does not let Zooscope write it, so Zooscope cannot reconfigure the "
+        f"ensemble. {describe_identities(identities)}"
     )
     return CommandError(
         "acl-denied",

@@ -40,8 +40,8 @@ from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes import changes_topic as changes
 from zkbridge.znodes import znode_topic
 from zkbridge.znodes.children_topic import TOMBSTONE_TTL_MS, ChildrenTopic, Window
-from zkbridge.zookeeper.command_client import Answer, CommandClient
-from zkbridge.zookeeper.requests import NO_NODE, ReadAcl
+from zkbridge.zookeeper.command_client import CommandClient, Reply
+from zkbridge.zookeeper.requests import NO_NODE, GetAclRequest
 from zkbridge.zookeeper.session import ZooKeeperError
 
 MAX_ZNODES = 20_000
@@ -123,7 +123,7 @@ class TreePlaybackCommands:
         for start in range(0, len(paths), ACL_BATCH_SIZE):
             batch = paths[start : start + ACL_BATCH_SIZE]
             replies = await self._client.read(
-                *(ReadAcl(self._client.session.hosts.to_absolute(path)) for path in batch)
+                *(GetAclRequest(self._client.session.hosts.to_absolute(path)) for path in batch)
             )
             for path, reply in zip(batch, replies, strict=True):
                 verdicts[path] = RESTRICTED if self._hidden.redacts(path) else _classify_path(histories[path], reply)
@@ -209,9 +209,9 @@ def _collect_acl_histories(initial_rows: Iterable[Row], changes: Iterable[Row]) 
     return histories
 
 
-def _classify_path(histories: Sequence[_AclHistory], reply: Answer | ZooKeeperError) -> Verdict:
+def _classify_path(histories: Sequence[_AclHistory], reply: Reply | ZooKeeperError) -> Verdict:
     """Decide whether every znode at one path was always world-readable. ``reply`` is the result of getACL now."""
-    if isinstance(reply, Answer):
+    if isinstance(reply, Reply):
         if not is_world_readable(reply.value[0]):
             return RESTRICTED
     elif reply.code != NO_NODE:
@@ -219,7 +219,7 @@ def _classify_path(histories: Sequence[_AclHistory], reply: Answer | ZooKeeperEr
     recorded = {acl for history in histories for acl in history.acls.values() if acl}
     if not all(is_world_readable(msgspec.json.decode(acl, type=list[AclEntry])) for acl in recorded):
         return RESTRICTED
-    current = unpack(reply.value[1]) if isinstance(reply, Answer) else None
+    current = unpack(reply.value[1]) if isinstance(reply, Reply) else None
     return PUBLIC if histories and all(_is_complete(history, current) for history in histories) else UNKNOWN
 
 

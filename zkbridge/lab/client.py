@@ -21,7 +21,7 @@ from zkbridge.model.observations import LabInfo, Member, ResourceUsage
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.classroom import Classroom
-from zkbridge.zookeeper.sasl import DigestMd5
+from zkbridge.zookeeper.sasl import DigestMd5Exchange
 
 # Shorter than the time that a web process waits for the bridge.
 REQUEST_TIMEOUT_SECONDS = 8.0
@@ -217,7 +217,7 @@ class BridgeLab:
         self.classroom = LabClient(lab.classroom_socket, peer_name="The classroom")
         self._classroom_socket = lab.classroom_socket
 
-    def read_quorum_login(self) -> DigestMd5 | None:
+    def read_quorum_login(self) -> DigestMd5Exchange | None:
         """Return the SASL login that the servers use with each other, or None if they do not authenticate."""
         return (
             credentials.read_quorum_login(Path(self._records_path).with_name(credentials.FILE_NAME))

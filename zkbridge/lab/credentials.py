@@ -24,7 +24,7 @@ from kazoo.client import KazooClient
 from kazoo.security import ACL, make_acl
 
 from zkbridge.protocol.editing import make_digest_id
-from zkbridge.zookeeper.sasl import DigestMd5
+from zkbridge.zookeeper.sasl import DigestMd5Exchange
 
 # The file in the run directory. It contains user:password, like the ``digest_file`` of a cluster.
 FILE_NAME = "identity"
@@ -72,9 +72,9 @@ def read(path: Path) -> str:
     return path.read_text().strip()
 
 
-def read_quorum_login(path: Path) -> DigestMd5:
+def read_quorum_login(path: Path) -> DigestMd5Exchange:
     """Return the SASL login that the lab's servers use with each other."""
-    return DigestMd5("server", read(path).partition(":")[2], "zookeeper-quorum", "zk-quorum-sasl-md5")
+    return DigestMd5Exchange("server", read(path).partition(":")[2], "zookeeper-quorum", "zk-quorum-sasl-md5")
 
 
 def set_acl(hosts: str, user: SuperUser, path: str, acl: Sequence[ACL]) -> None:

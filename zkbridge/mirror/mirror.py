@@ -47,10 +47,19 @@ from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.status import DATA_LOSS_CODES
 from zkbridge.protocol.znodes import Change
-from zkbridge.zookeeper.connection import LOST
-from zkbridge.zookeeper.diagnosis import behind
-from zkbridge.zookeeper.requests import CONFIG, NO_AUTH, NO_NODE, UNIMPLEMENTED, AddWatch, ReadConfig, ReadStat, Sync
-from zkbridge.zookeeper.session import Session, session_facts
+from zkbridge.zookeeper.connection import CONNECTION_LOST
+from zkbridge.zookeeper.diagnosis import moved_backwards_problem
+from zkbridge.zookeeper.requests import (
+    CONFIG_PATH,
+    NO_AUTH,
+    NO_NODE,
+    UNIMPLEMENTED,
+    AddWatch,
+    ExistsRequest,
+    GetConfigRequest,
+    Sync,
+)
+from zkbridge.zookeeper.session import Session, build_session_status
 
 log = logging.getLogger(__name__)
 
@@ -150,12 +159,12 @@ class Mirror:
         """What the mirror has cost the ensemble so far."""
         traffic, self_check = self._session.traffic, self.self_check
         found = self_check.checked, self_check.mismatches, self_check.last_mismatch
-        return MirrorOverhead(traffic.watches, traffic.requests, traffic.received, *found)
+        return MirrorOverhead(traffic.watches, traffic.requests, traffic.received_bytes, *found)
 
     @property
     def members(self) -> tuple[Member, ...]:
         """The servers of the ensemble that are known."""
-        return resolve_members(self.config, self._session.hosts.servers, secure=self._session.secure)
+        return resolve_members(self.config, self._session.hosts.servers, secure=self._session.uses_tls)
 
     @property
     def live(self) -> bool:
@@ -173,7 +182,7 @@ class Mirror:
         """The tree includes everything that the server knew at this time."""
         if self._following:
             return self._current if self._misses else self._clock()
-        moments = [self._clock() - self._session.delay * 1000]
+        moments = [self._clock() - self._session.latency_seconds * 1000]
         if self._gap_since is not None:
             moments.append(self._gap_since)
         for events in (self._batch.events if self._batch is not None else (), self._backlog.waiting.events):
@@ -209,7 +218,7 @@ class Mirror:
         `Session.ask`. For ``paths``, it also reads what no event reports; see `check`."""
         # A server sends the events of what it has applied before it answers a sync.
         if not self._session.read_only:
-            await self._session.ask(Sync(self._session.hosts.to_absolute("/")))
+            await self._session.request(Sync(self._session.hosts.to_absolute("/")))
         if paths:
             await self.check(paths)
         await self.handled()
@@ -251,8 +260,8 @@ class Mirror:
             return False
         self._restored = None
         if not self.live:
-            self._accepted, self._session.floor = True, 0
-        self._session.trouble(None)
+            self._accepted, self._session.min_zxid = True, 0
+        self._session.set_problem(None)
         return True
 
     async def run(self) -> None:
@@ -283,7 +292,7 @@ class Mirror:
 
     # ── the session's listener ──────────────────────────────────────────────
 
-    def opened(self) -> None:
+    def on_connected(self) -> None:
         session, root = self._session, self._session.hosts.to_absolute("/")
         self._named, self._misses = NEVER, 0
         if session.read_only:  # it has no leader
@@ -292,7 +301,7 @@ class Mirror:
             self._begin()
         session.send(AddWatch(root), self._expect(UNIMPLEMENTED))
         if session.hosts.chroot:
-            session.send(AddWatch(CONFIG, recursive=False), self._expect(NO_NODE, NO_AUTH))
+            session.send(AddWatch(CONFIG_PATH, recursive=False), self._expect(NO_NODE, NO_AUTH))
         self._read_config()
         if not session.read_only:  # a read-only server would refuse it, and answer out of order
             session.send(Sync(root), self._synced)
@@ -300,7 +309,7 @@ class Mirror:
         self._go_on(self._settle)
 
     def event(self, event: WatchEvent) -> None:
-        if event.path in ("", CONFIG):
+        if event.path in ("", CONFIG_PATH):
             self._read_config()
         if event.path and not self._following:
             event = self._unlisted.mask(event)
@@ -309,9 +318,9 @@ class Mirror:
                 self._walk.changed(affected([event]))
             self._schedule()
 
-    def closed(self, reason: str) -> None:
+    def on_disconnected(self, reason: str) -> None:
         if self._gap_since is None and not self._following:
-            self._gap_since = self._session.heard
+            self._gap_since = self._session.last_received_at
         if self._batch is not None:
             _tell_all(self._batch.then)
         self._walk = self._batch = None
@@ -324,7 +333,7 @@ class Mirror:
         self._schedule()
         self._tell()
 
-    def troubled(self) -> None:
+    def on_problem_changed(self) -> None:
         self._tell()
 
     # ── the leader ──────────────────────────────────────────────────────────
@@ -476,11 +485,11 @@ class Mirror:
         walk = self._walk
         assert walk is not None
         session, tree, now = self._session, self._tree, self._clock()
-        if session.zxid < session.floor:
-            session.drop(
+        if session.zxid < session.min_zxid:
+            session.drop_connection(
                 "its zxid is behind the state that Zooscope has already seen",
-                behind(session.server, session.zxid, session.floor),
-                hold=1.0,
+                moved_backwards_problem(session.server, session.zxid, session.min_zxid),
+                retry_delay_seconds=1.0,
             )
             return
         self._walk = None
@@ -559,7 +568,7 @@ class Mirror:
             # The server may show more than the leader has told. It notes the zxid of a reply before it reads, so only
             # that of the next reply is sure to cover what it has shown.
             root = self._session.hosts.to_absolute("/")
-            self._session.send(ReadStat(root), lambda stat, error: self._once_known(partial(self._take, batch)))
+            self._session.send(ExistsRequest(root), lambda stat, error: self._once_known(partial(self._take, batch)))
         else:
             self._take(batch)
 
@@ -633,15 +642,17 @@ class Mirror:
         harmless."""
         if error == 0 or error in but:
             return True
-        if error != LOST:
-            self._session.drop(f"it returned ZooKeeper error {error}", hold=1.0)
+        if error != CONNECTION_LOST:
+            self._session.drop_connection(f"it returned ZooKeeper error {error}", retry_delay_seconds=1.0)
         return False
 
     def _expect(self, *but: int) -> Callable[[Any, int], None]:
         def done(value: Any, error: int) -> None:
             if error == UNIMPLEMENTED and UNIMPLEMENTED in but:
                 text = f"{self._session.server} is older than ZooKeeper 3.6 and does not support persistent watches."
-                self._session.drop("it is too old", Problem("too-old", text, "Upgrade it to 3.6 or newer."), hold=5.0)
+                self._session.drop_connection(
+                    "it is too old", Problem("too-old", text, "Upgrade it to 3.6 or newer."), retry_delay_seconds=5.0
+                )
             else:
                 self._fine(error, *but)
 
@@ -652,22 +663,22 @@ class Mirror:
             if self._fine(error, NO_NODE, NO_AUTH) and not error:
                 self.config = unpack(value).data.decode(errors="replace")
 
-        self._session.send(ReadConfig(), done)
+        self._session.send(GetConfigRequest(), done)
 
     def _raise_floor(self) -> None:
         """Remember the tree's zxid, so that no server with an older state is accepted. A zxid with the counter 0 is not
         a transaction, and a follower may not know it yet."""
         if self._tree.zxid & 0xFFFFFFFF:
-            self._session.floor = self._tree.zxid
+            self._session.min_zxid = self._tree.zxid
 
     def _trouble_chroot(self, *, always: bool = False) -> None:
         problem, chroot = self._session.problem, self._session.hosts.chroot
         if "/" in self._tree:
             if always or (problem is not None and problem.code == "no-chroot"):
-                self._session.trouble(self._restored)
+                self._session.set_problem(self._restored)
         elif chroot:
             text = f"The chroot {chroot} does not exist."
-            self._session.trouble(
+            self._session.set_problem(
                 Problem(
                     "no-chroot", text, "Check the spelling, or create the znode. Zooscope detects it automatically."
                 )
@@ -682,15 +693,15 @@ class Mirror:
     def _tell(self) -> None:
         """Report the state of the session if it has changed."""
         before, walk, now, known = self._facts, self._walk, self._clock(), self.known
-        facts = session_facts(
+        facts = build_session_status(
             self._session,
             before,
-            live=self.live,
-            behind=known if walk is not None or now - known > LATE else None,
-            published=self._published != 0,
+            is_live=self.live,
+            behind_since=known if walk is not None or now - known > LATE else None,
+            has_published=self._published != 0,
             zxid=self._tree.zxid,
-            read=walk.read if walk is not None else 0,
-            transactions=self._following,
+            znodes_read=walk.read if walk is not None else 0,
+            uses_transaction_stream=self._following,
             now=now,
         )
         if facts != before:

@@ -15,7 +15,7 @@ from zkbridge.mirror.batch import Batch
 from zkbridge.mirror.walk import Plan, Walk
 from zkbridge.model.znode import PackedZnode, Znode, pack, unpack
 from zkbridge.protocol.editing import MAX_DATA_BYTES
-from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, MultiRead, ReadData, ReadStat
+from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, ExistsRequest, GetDataRequest, MultiRead
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 NEAR, FAR = 2, 8
@@ -54,7 +54,7 @@ class Reader:
         b''. Raises `session.ZooKeeperError` and TimeoutError."""
         name = self._absolute(path)
         try:
-            packed: bytes = await self._session.ask(ReadData(name))
+            packed: bytes = await self._session.request(GetDataRequest(name))
         except ZooKeeperError as refusal:
             if refusal.code == NO_NODE:
                 return None
@@ -64,7 +64,7 @@ class Reader:
             znode = unpack(packed)
             return znode, znode.data
         try:
-            return unpack(await self._session.ask(ReadStat(name)), is_unreadable=True), b""
+            return unpack(await self._session.request(ExistsRequest(name)), is_unreadable=True), b""
         except ZooKeeperError as refusal:
             if refusal.code == NO_NODE:
                 return None
@@ -81,7 +81,9 @@ class Reader:
     def walk(self, walk: Walk, progress: Callable[[], None], done: Callable[[], None]) -> None:
         """Read everything that the walk needs. ``done`` may be called at once."""
         self._reading = walk
-        while self._in_flight < window(self._session.distance) and (plan := walk.plan(self._prefix)) is not None:
+        while (
+            self._in_flight < window(self._session.round_trip_seconds) and (plan := walk.plan(self._prefix)) is not None
+        ):
             self._in_flight += 1
             self._ask_plan(walk, plan, progress, done)
         if not self._in_flight and not walk.left:
@@ -94,7 +96,7 @@ class Reader:
                 return
             for path in walk.answered(plan, value):
                 self._in_flight += 1
-                self._session.send(ReadStat(self._absolute(path)), partial(locked, path))
+                self._session.send(ExistsRequest(self._absolute(path)), partial(locked, path))
             self._in_flight -= 1
             progress()
             self.walk(walk, progress, done)
@@ -113,7 +115,8 @@ class Reader:
         """Read everything that the batch needs. ``done`` is called at the end, which may be at once."""
         self._reading = batch
         while (
-            batch.asked < window(self._session.distance) and (part := batch.part(self._get, self._prefix)) is not None
+            batch.asked < window(self._session.round_trip_seconds)
+            and (part := batch.part(self._get, self._prefix)) is not None
         ):
             self._ask_part(batch, *part, partial(self.batch, batch, done))
         if batch.whole:
@@ -125,7 +128,7 @@ class Reader:
             if not self._fine(error) or batch is not self._reading:
                 return
             for path in batch.took(data, children, value):
-                self._session.send(ReadStat(self._absolute(path)), partial(locked, path))
+                self._session.send(ExistsRequest(self._absolute(path)), partial(locked, path))
             batch.truncate(data, self._preview)
             go_on()
 

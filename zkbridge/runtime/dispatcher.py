@@ -17,7 +17,7 @@ from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.calls import COMMANDS, DEFAULT_TIMEOUT_SECONDS, Command, ParamsT, ResultT
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.runtime.command_helpers import parse_params
-from zkbridge.zookeeper.command_client import ASKER
+from zkbridge.zookeeper.command_client import CURRENT_USER
 
 # The bridge times out this much earlier than the web process, so that its response still arrives.
 TIMEOUT_MARGIN_SECONDS = 1.0
@@ -49,7 +49,7 @@ class Dispatcher:
         command = COMMANDS.get(call.method)
         timeout_seconds = (command.timeout_seconds if command else DEFAULT_TIMEOUT_SECONDS) - TIMEOUT_MARGIN_SECONDS
         username = _sanitize(call.by)
-        ASKER.set(username)
+        CURRENT_USER.set(username)
         try:
             async with asyncio.timeout(timeout_seconds):
                 return Result(call.id, msgspec.to_builtins(await self.execute(call.method, call.params, username)))

@@ -32,9 +32,15 @@ from zkbridge.sessions.registry import (
     too_large_to_close,
 )
 from zkbridge.znodes.subtree_reader import CatchUp
-from zkbridge.zookeeper.auth import Identity
-from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, Unsure, end
-from zkbridge.zookeeper.command_client import PREPARE, CommandClient
+from zkbridge.zookeeper.auth import ClusterCredentials
+from zkbridge.zookeeper.close_session import (
+    CloseResult,
+    CloseUnconfirmedError,
+    NoSuchSessionError,
+    SessionNotClosedError,
+    close_other_session,
+)
+from zkbridge.zookeeper.command_client import READ_TIMEOUT_SECONDS, CommandClient
 from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -64,7 +70,7 @@ class SessionExpiryCommands:
         *,
         hidden: PathFilter = NO_FILTER,
         tls: TlsContext | None = None,
-        identity: Identity | None = None,
+        identity: ClusterCredentials | None = None,
     ) -> None:
         self._client = client
         self._registry = registry
@@ -93,7 +99,7 @@ class SessionExpiryCommands:
                 "The session was not expired because it may own znodes that are hidden on this cluster.",
                 "Expire it from a cluster entry that hides no znodes. See docs/operations/clusters.md.",
             )
-        self._client.need_live()
+        self._client.require_connection()
         await self._sync_mirror("so the session was not expired")  # Include ephemeral znodes that it has just created.
         preview = self._registry.expiry_preview(format_hex(session))
         self._validate_expiry(request, session, preview)
@@ -106,12 +112,12 @@ class SessionExpiryCommands:
             closed = await self._close_session(session, details.server, details.timeout, request.by)
         finally:
             self._expiring.discard(session)
-        return ExpiredSession(format_hex(session), closed.server, closed.took, ephemeral_count, details.name)
+        return ExpiredSession(format_hex(session), closed.server, closed.duration_ms, ephemeral_count, details.name)
 
     async def verdict(self, request: ResolveExpiryOutcome) -> WriteOutcome:
         """Determine the outcome of an expiry that was not acknowledged."""
         session = parse_session_id(request.id)
-        self._client.need_live()
+        self._client.require_connection()
         await self._sync_mirror("so the result is not known yet")
         exists = self._exists(session)
         coverage = self._registry.coverage
@@ -151,7 +157,7 @@ class SessionExpiryCommands:
 
     async def _sync_mirror(self, consequence: str) -> None:
         try:
-            async with asyncio.timeout(PREPARE):
+            async with asyncio.timeout(READ_TIMEOUT_SECONDS):
                 await self._catch_up()
         except (ZooKeeperError, TimeoutError):
             message = f"The ensemble is not responding, {consequence}."
@@ -200,7 +206,7 @@ class SessionExpiryCommands:
         except CommandError as error:
             raise (refusal if error.problem.code == "too-large" else error) from None
 
-    async def _close_session(self, session: int, server_id: str, timeout_ms: int, user: str) -> Closed:
+    async def _close_session(self, session: int, server_id: str, timeout_ms: int, user: str) -> CloseResult:
         async def before_close(ephemeral_paths: list[str]) -> None:
             # Unlike the mirror, the server's list includes unreadable znodes and those outside the chroot.
             await self._check_close_size(close_session_bytes(ephemeral_paths))
@@ -222,18 +228,18 @@ class SessionExpiryCommands:
             if is_unknown_somewhere and (host, port) not in unchecked_home_servers:
                 continue
             try:
-                return await end(
+                return await close_other_session(
                     session, host, port, timeout_ms, self._client.clock, before_close, self._tls, self._identity
                 )
-            except Gone:
+            except NoSuchSessionError:
                 # A global session has ended. A local one (localSessionsEnabled) is known only to its own server.
                 is_unknown_somewhere = True
                 unchecked_home_servers = [server for server in unchecked_home_servers if server != (host, port)]
-            except NotEnded as error:
+            except SessionNotClosedError as error:
                 problems.append(f"{format_address(host, port)}: {error}")
-            except Unsure as error:
+            except CloseUnconfirmedError as error:
                 if await self._wait_until_gone(session, had_ephemerals):
-                    return Closed(format_address(host, port), round(self._client.clock() - started_ms, 1))
+                    return CloseResult(format_address(host, port), round(self._client.clock() - started_ms, 1))
                 raise CommandError(
                     "unknown",
                     f"{format_address(host, port)}: {error}. The session may or may not have been expired.",

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple, TypeVar
 
 from zkbridge.protocol.znodes import ZnodeKind
-from zkbridge.zookeeper.requests import Malformed, read_text
+from zkbridge.zookeeper.requests import MalformedReplyError, read_string
 
 # The prefix of a frame that is retained. Clients split their setWatches requests at this size.
 MAX_RETAINED_BYTES = 1 << 17
@@ -206,7 +206,7 @@ def parse_watch_event(body: bytes) -> tuple[int, str]:
 
     def read() -> tuple[int, str]:
         (event_type,) = _INT.unpack_from(body)
-        return event_type, read_text(body, 8)[0]
+        return event_type, read_string(body, 8)[0]
 
     return _translate_errors(read)
 
@@ -214,7 +214,7 @@ def parse_watch_event(body: bytes) -> tuple[int, str]:
 def parse_affected_paths(request: Request, body: bytes) -> list[tuple[Request, str]]:
     """Return each create or delete operation of a successful request, with the path that it affected."""
     if request.opcode in CREATE_OPCODES:
-        return [(request, _translate_errors(lambda: read_text(body, 0)[0]))]
+        return [(request, _translate_errors(lambda: read_string(body, 0)[0]))]
     if request.opcode in DELETE_OPCODES:
         return [(request, request.path)]
     return _translate_errors(lambda: _parse_multi_results(request.operations, body)) if request.opcode == MULTI else []
@@ -239,7 +239,7 @@ def count_predecessors(sequence_number: int, body: bytes) -> int:
 def _translate_errors(read: Callable[[], T]) -> T:
     try:
         return read()
-    except (struct.error, IndexError, Malformed):
+    except (struct.error, IndexError, MalformedReplyError):
         raise UntraceableError("sent a frame that cannot be parsed") from None
 
 
@@ -247,15 +247,15 @@ def _parse_request_body(opcode: int, frame: Frame) -> Request:
     body = frame.body
     if opcode in CREATE_OPCODES:
         return _create_request(
-            opcode, read_text(body, 8)[0], _INT.unpack_from(frame.tail, _TAIL_BYTES - CREATE_OPCODES[opcode])[0]
+            opcode, read_string(body, 8)[0], _INT.unpack_from(frame.tail, _TAIL_BYTES - CREATE_OPCODES[opcode])[0]
         )
     if opcode in DELETE_OPCODES:
-        return Request(opcode, read_text(body, 8)[0])
+        return Request(opcode, read_string(body, 8)[0])
     if opcode in (EXISTS, GET_DATA) or opcode in GET_CHILDREN_OPCODES:
-        path, offset = read_text(body, 8)
+        path, offset = read_string(body, 8)
         return Request(opcode, path, watch=bool(body[offset]))
     if opcode in (ADD_WATCH, REMOVE_WATCHES):
-        path, offset = read_text(body, 8)
+        path, offset = read_string(body, 8)
         return Request(opcode, path, watch_mode=_INT.unpack_from(body, offset)[0])
     if opcode in (PING, CLOSE_SESSION) or opcode in _IGNORED_OPCODES:
         return Request(opcode)
@@ -280,7 +280,7 @@ def _parse_watch_lists(body: bytes, offset: int, count: int) -> Iterator[tuple[s
         offset += 4
         paths = []
         for _ in range(length):
-            path, offset = read_text(body, offset)
+            path, offset = read_string(body, offset)
             paths.append(path)
         yield tuple(paths)
 
@@ -291,7 +291,7 @@ def _parse_multi(body: bytes, offset: int) -> Iterator[Request]:
         offset += _MULTI_HEADER.size
         if done:
             return
-        path, offset = read_text(body, offset)
+        path, offset = read_string(body, offset)
         if opcode in CREATE_OPCODES:
             offset = _skip_acl(body, _skip_data(body, offset))
             yield _create_request(opcode, path, _INT.unpack_from(body, offset)[0])
@@ -317,7 +317,7 @@ def _skip_acl(body: bytes, offset: int) -> int:
     (count,) = _INT.unpack_from(body, offset)
     offset += 4
     for _ in range(count):
-        offset = read_text(body, read_text(body, offset + 4)[1])[1]
+        offset = read_string(body, read_string(body, offset + 4)[1])[1]
     return offset
 
 
@@ -333,7 +333,7 @@ def _parse_multi_results(operations: tuple[Request, ...], body: bytes) -> list[t
         if done or opcode == -1:  # One operation failed, so none was applied.
             return []
         if operation.opcode in CREATE_OPCODES:
-            path, offset = read_text(body, offset)
+            path, offset = read_string(body, offset)
             offset += _STAT_BYTES if opcode != CREATE else 0
             results.append((operation, path))
         elif operation.opcode in DELETE_OPCODES:

@@ -26,9 +26,20 @@ from zkbridge.protocol.editing import (
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes.commands import validate_acl
-from zkbridge.zookeeper.command_client import AFTER, Answer, CommandClient
-from zkbridge.zookeeper.error_messages import Change, FoundAfterwards, explain
-from zkbridge.zookeeper.requests import NO_AUTH, Check, Make, Multi, Remove, Sent, WhoAmI, WriteAcl, WriteData, blamed
+from zkbridge.zookeeper.command_client import FOLLOW_UP_TIMEOUT_SECONDS, CommandClient, Reply
+from zkbridge.zookeeper.error_messages import Change, StateAfterError, explain_error
+from zkbridge.zookeeper.requests import (
+    NO_AUTH,
+    CheckVersion,
+    CreateRequest,
+    DeleteRequest,
+    Multi,
+    SetAclRequest,
+    SetDataRequest,
+    WhoAmI,
+    ZooKeeperRequest,
+    find_failed_operation,
+)
 from zkbridge.zookeeper.session import ZooKeeperError
 
 MAX_BATCH_OPS = 1_000
@@ -49,7 +60,7 @@ class BatchWriteCommands:
 
     async def check(self, batch: ApplyBatch) -> BatchResult:
         """Raise `CommandError` if the batch is invalid or too large for the servers. Nothing is written."""
-        await self._client.need_room(Multi(build_requests(batch, self._client.session.hosts.to_absolute)))
+        await self._client.check_request_size(Multi(build_requests(batch, self._client.session.hosts.to_absolute)))
         return BatchResult(0)
 
     async def apply(self, batch: ApplyBatch) -> BatchResult:
@@ -60,9 +71,9 @@ class BatchWriteCommands:
         requests = build_requests(batch, self._client.session.hosts.to_absolute)
         return await (self._apply_atomically if batch.atomic else self._apply_individually)(batch.ops, requests)
 
-    async def _apply_atomically(self, ops: Sequence[Operation], requests: Sequence[Sent]) -> BatchResult:
+    async def _apply_atomically(self, ops: Sequence[Operation], requests: Sequence[ZooKeeperRequest]) -> BatchResult:
         try:
-            reply = await self._client.change(Multi(requests))
+            reply = await self._client.write(Multi(requests))
         except ZooKeeperError as error:
             return BatchResult(0, failed=await self._describe_failures(ops, {0: error.code}))
         except CommandError as error:
@@ -71,23 +82,23 @@ class BatchWriteCommands:
             if error.problem.code == "too-large":
                 return BatchResult(0, failed=[OperationFailure(0, error.problem)])
             raise
-        failed_index = blamed(reply.value)
+        failed_index = find_failed_operation(reply.value)
         if failed_index is None:
             return BatchResult(len(ops), zxid=format_hex(reply.zxid))
         return BatchResult(0, failed=await self._describe_failures(ops, {failed_index: reply.value[failed_index]}))
 
-    async def _apply_individually(self, ops: Sequence[Operation], requests: Sequence[Sent]) -> BatchResult:
+    async def _apply_individually(self, ops: Sequence[Operation], requests: Sequence[ZooKeeperRequest]) -> BatchResult:
         """Pipeline the requests. ZooKeeper processes the requests of a session in order."""
         # A request that has to wait for its size check would be overtaken by later ones, so fill the caches first.
         for request in requests:
             with suppress(CommandError):
-                await self._client.need_room(request)
-        results = await asyncio.gather(*map(self._client.change, requests), return_exceptions=True)
+                await self._client.check_request_size(request)
+        results = await asyncio.gather(*map(self._client.write, requests), return_exceptions=True)
         done = lost = zxid = 0
         rejected: list[OperationFailure] = []
         error_codes: ErrorCodesByIndex = {}
         for index, result in enumerate(results):
-            if isinstance(result, Answer):
+            if isinstance(result, Reply):
                 done += 1
                 zxid = max(zxid, result.zxid)
             elif isinstance(result, ZooKeeperError):
@@ -107,7 +118,7 @@ class BatchWriteCommands:
         They match its authenticated identity or, if it has none, its IP address.
         """
         (whoami,) = await self._client.read(WhoAmI())
-        identities = whoami.value if isinstance(whoami, Answer) else []
+        identities = whoami.value if isinstance(whoami, Reply) else []
         if any(scheme != "ip" for scheme, _ in identities):
             return [AclEntry("auth", "", "ca")]
         return [AclEntry(scheme, name, "ca") for scheme, name in identities]
@@ -115,15 +126,17 @@ class BatchWriteCommands:
     async def _describe_failures(
         self, ops: Sequence[Operation], error_codes: ErrorCodesByIndex
     ) -> list[OperationFailure]:
-        context = FoundAfterwards()
+        context = StateAfterError()
         if NO_AUTH in error_codes.values():
             try:
-                (whoami,) = await self._client.read(WhoAmI(), deadline=AFTER)
-                context = FoundAfterwards(identities=whoami.value if isinstance(whoami, Answer) else None)
+                (whoami,) = await self._client.read(WhoAmI(), timeout_seconds=FOLLOW_UP_TIMEOUT_SECONDS)
+                context = StateAfterError(identities=whoami.value if isinstance(whoami, Reply) else None)
             except CommandError:
                 pass  # The identities only improve the error message.
         return [
-            OperationFailure(index, explain(code, _as_single_change(ops[index]), ops[index].path, context).problem)
+            OperationFailure(
+                index, explain_error(code, _as_single_change(ops[index]), ops[index].path, context).problem
+            )
             for index, code in error_codes.items()
         ]
 
@@ -132,14 +145,14 @@ def with_own_access(op: Operation, own_entries: Sequence[AclEntry]) -> Operation
     return msgspec.structs.replace(op, acl=[*(op.acl or OPEN_ACL), *own_entries])
 
 
-def build_requests(batch: ApplyBatch, absolute: Callable[[str], str]) -> list[Sent]:
+def build_requests(batch: ApplyBatch, absolute: Callable[[str], str]) -> list[ZooKeeperRequest]:
     """Build the ZooKeeper requests for a batch. Raise `CommandError` if it is invalid or too large."""
     if not 0 < len(batch.ops) <= MAX_BATCH_OPS:
         raise CommandError(
             "bad-request", f"A batch must have 1 to {MAX_BATCH_OPS:,} operations, not {len(batch.ops):,}."
         )
     unsupported_op = "acl" if batch.atomic else "check"
-    requests: list[Sent] = []
+    requests: list[ZooKeeperRequest] = []
     size_bytes = 0
     for op in batch.ops:
         validate_path(op.path, new=op.do == "create")
@@ -153,16 +166,16 @@ def build_requests(batch: ApplyBatch, absolute: Callable[[str], str]) -> list[Se
     return requests
 
 
-def _build_request(op: Operation, path: str) -> Sent:
+def _build_request(op: Operation, path: str) -> ZooKeeperRequest:
     if op.do == "create":
-        return Make(path, op.data, op.acl or OPEN_ACL, op.kind, False, op.ttl)
+        return CreateRequest(path, op.data, op.acl or OPEN_ACL, op.kind, False, op.ttl)
     if op.do == "set":
-        return WriteData(path, op.data, op.version)
+        return SetDataRequest(path, op.data, op.version)
     if op.do == "delete":
-        return Remove(path, op.version)
+        return DeleteRequest(path, op.version)
     if op.do == "acl":
-        return WriteAcl(path, op.acl, op.version)
-    return Check(path, op.version)
+        return SetAclRequest(path, op.acl, op.version)
+    return CheckVersion(path, op.version)
 
 
 def _as_single_change(op: Operation) -> Change:

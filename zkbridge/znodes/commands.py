@@ -31,26 +31,40 @@ from zkbridge.protocol.znodes import Stat, get_sequence_number
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper import errors
-from zkbridge.zookeeper.command_client import AFTER, PREPARE, SMALL_REQUEST, Answer, CommandClient
-from zkbridge.zookeeper.error_messages import Change, FoundAfterwards, Identities, denied, explain, may_be_super, short
+from zkbridge.zookeeper.command_client import (
+    ALWAYS_ACCEPTED_BYTES,
+    FOLLOW_UP_TIMEOUT_SECONDS,
+    READ_TIMEOUT_SECONDS,
+    CommandClient,
+    Reply,
+)
+from zkbridge.zookeeper.error_messages import (
+    Change,
+    Identities,
+    StateAfterError,
+    acl_denied_error,
+    explain_error,
+    may_be_super,
+    shorten_path,
+)
 from zkbridge.zookeeper.requests import (
-    KINDS,
     NO_AUTH,
     NO_NODE,
-    PERMS,
+    PERMISSION_BITS,
+    SUPPORTED_CREATE_MODES,
+    CreateRequest,
+    DeleteRequest,
+    ExistsRequest,
+    GetAclRequest,
+    GetDataRequest,
     GetEphemerals,
-    Make,
     Multi,
-    ReadAcl,
-    ReadData,
-    ReadStat,
-    Remove,
-    Sent,
+    SetAclRequest,
+    SetDataRequest,
     Sync,
     WhoAmI,
-    WriteAcl,
-    WriteData,
-    blamed,
+    ZooKeeperRequest,
+    find_failed_operation,
 )
 from zkbridge.zookeeper.session import ZooKeeperError
 
@@ -95,17 +109,18 @@ class ZnodeCommands:
 
     async def _check_ephemeral_capacity(self, request: CreateZnode) -> None:
         """Keep the bridge's own session safe to close. It closes without a check when the bridge exits or crashes."""
-        self._client.need_live()
+        self._client.require_connection()
         (reply,) = await self._client.read(GetEphemerals())
-        if not isinstance(reply, Answer):
+        if not isinstance(reply, Reply):
             raise CommandError(
-                "failed", f"The server did not list Zooscope's ephemeral znodes: {errors.name_of(reply.code)}."
+                "failed",
+                f"The server did not list Zooscope's ephemeral znodes: {errors.format_error_code(reply.code)}.",
             )
         new_path = self._absolute(request.path) + ("0" * 10 if request.sequential else "")
-        if close_session_bytes([*reply.value, new_path]) > SMALL_REQUEST:
+        if close_session_bytes([*reply.value, new_path]) > ALWAYS_ACCEPTED_BYTES:
             raise CommandError(
                 "too-large",
-                f"The paths of the ephemeral znodes in Zooscope's session would exceed {SMALL_REQUEST:,} bytes. They "
+                f"The paths of the ephemeral znodes in Zooscope's session would exceed {ALWAYS_ACCEPTED_BYTES:,} bytes. They "
                 "are all deleted in one transaction, which must stay small enough for every server.",
                 "Delete some of them first, or create a persistent znode.",
             )
@@ -119,20 +134,20 @@ class ZnodeCommands:
         path, packed = reply.value
         return WriteResult(self._relative(path) or path, to_stat(unpack(packed)), format_hex(reply.zxid))
 
-    def _create_request(self, path: Path, request: CreateZnode) -> Make:
+    def _create_request(self, path: Path, request: CreateZnode) -> CreateRequest:
         acl = request.acl or OPEN_ACL
         if path != request.path:  # A missing parent.
-            return Make(self._absolute(path), b"", acl)
-        return Make(self._absolute(path), request.data, acl, request.kind, request.sequential, request.ttl)
+            return CreateRequest(self._absolute(path), b"", acl)
+        return CreateRequest(self._absolute(path), request.data, acl, request.kind, request.sequential, request.ttl)
 
     async def _find_missing_parents(self, request: CreateZnode) -> list[Path]:
         """Return the ancestors that must be created, topmost first."""
-        self._client.need_live()
+        self._client.require_connection()
         ancestors = list(islice(_ancestors(request.path), MAX_CREATED_PARENTS + 1))
-        stats = await self._synced_read("/", *(ReadStat(self._absolute(path)) for path in ancestors))
-        exists = [isinstance(stat, Answer) or stat.code == NO_AUTH for stat in stats]
+        stats = await self._synced_read("/", *(ExistsRequest(self._absolute(path)) for path in ancestors))
+        exists = [isinstance(stat, Reply) or stat.code == NO_AUTH for stat in stats]
         if not any(exists):
-            message = f"More than {MAX_CREATED_PARENTS} parents of {short(request.path)} do not exist."
+            message = f"More than {MAX_CREATED_PARENTS} parents of {shorten_path(request.path)} do not exist."
             raise CommandError(
                 "bad-request",
                 message,
@@ -140,21 +155,21 @@ class ZnodeCommands:
             )
         missing = ancestors[: exists.index(True)][::-1]
         if missing and request.highest and not f"{missing[0]}/".startswith(f"{request.highest}/"):
-            message = f"{short(missing[0])} does not exist, and you do not have permission to create it."
+            message = f"{shorten_path(missing[0])} does not exist, and you do not have permission to create it."
             raise CommandError("not-permitted", message, "Ask an administrator to create it.")
         return missing
 
     async def _create_with_parents(
-        self, request: CreateZnode, missing: list[Path], create_request: Make
+        self, request: CreateZnode, missing: list[Path], create_request: CreateRequest
     ) -> WriteResult:
         """Create a znode and its missing parents in one transaction."""
         paths = [*missing, request.path]
         reply = await self._write(
             Multi([*(self._create_request(path, request) for path in missing), create_request]), request
         )
-        failed_index = blamed(reply.value)
+        failed_index = find_failed_operation(reply.value)
         if failed_index is not None:
-            raise explain(
+            raise explain_error(
                 reply.value[failed_index], request, paths[failed_index], await self._read_error_context(request)
             )
         # The parent is new, so the sequence number is 0.
@@ -163,21 +178,23 @@ class ZnodeCommands:
 
     async def _try_read_stat(self, path: Path) -> Stat | None:
         try:
-            (stat,) = await self._client.read(ReadStat(self._absolute(path)), deadline=AFTER)
+            (stat,) = await self._client.read(
+                ExistsRequest(self._absolute(path)), timeout_seconds=FOLLOW_UP_TIMEOUT_SECONDS
+            )
         except CommandError:
             return None
-        return to_stat(unpack(stat.value)) if isinstance(stat, Answer) else None
+        return to_stat(unpack(stat.value)) if isinstance(stat, Reply) else None
 
     async def set(self, request: SetData) -> WriteResult:
         validate_path(request.path)
-        reply = await self._write(WriteData(self._absolute(request.path), request.data, request.version), request)
+        reply = await self._write(SetDataRequest(self._absolute(request.path), request.data, request.version), request)
         return WriteResult(request.path, to_stat(unpack(reply.value)), format_hex(reply.zxid))
 
     async def delete(self, request: DeleteZnode) -> WriteResult:
         validate_path(request.path)
         if request.path == "/":
             raise CommandError("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
-        reply = await self._write(Remove(self._absolute(request.path), request.version), request)
+        reply = await self._write(DeleteRequest(self._absolute(request.path), request.version), request)
         return WriteResult(request.path, zxid=format_hex(reply.zxid))
 
     async def set_acl(self, request: SetAcl) -> WriteResult:
@@ -185,27 +202,29 @@ class ZnodeCommands:
         validate_acl(request.acl)
         if not request.acl:
             raise CommandError("bad-acl", "An empty ACL would lock out all clients.", "Add at least one entry.")
-        reply = await self._write(WriteAcl(self._absolute(request.path), request.acl, request.aversion), request)
+        reply = await self._write(SetAclRequest(self._absolute(request.path), request.acl, request.aversion), request)
         return WriteResult(request.path, to_stat(unpack(reply.value)), format_hex(reply.zxid))
 
-    async def _write(self, request: Sent, change: Change) -> Answer:
+    async def _write(self, request: ZooKeeperRequest, change: Change) -> Reply:
         try:
-            return await self._client.change(request)
+            return await self._client.write(request)
         except ZooKeeperError as error:
-            raise explain(error.code, change, change.path, await self._read_error_context(change)) from None
+            raise explain_error(error.code, change, change.path, await self._read_error_context(change)) from None
 
-    async def _read_error_context(self, change: Change) -> FoundAfterwards:
+    async def _read_error_context(self, change: Change) -> StateAfterError:
         """Read the current state to improve an error message. This is best effort and never raises."""
         paths = (change.path.rstrip("/") or "/", parent_of(change.path))
-        stats = [ReadStat(self._absolute(path)) for path in paths]
+        stats = [ExistsRequest(self._absolute(path)) for path in paths]
         try:
-            stat, parent_stat, whoami = await self._client.read(*stats, WhoAmI(), deadline=AFTER)
+            stat, parent_stat, whoami = await self._client.read(
+                *stats, WhoAmI(), timeout_seconds=FOLLOW_UP_TIMEOUT_SECONDS
+            )
         except CommandError:
-            return FoundAfterwards()
-        return FoundAfterwards(
-            unpack(stat.value) if isinstance(stat, Answer) else None,
-            unpack(parent_stat.value) if isinstance(parent_stat, Answer) else None,
-            whoami.value if isinstance(whoami, Answer) else None,
+            return StateAfterError()
+        return StateAfterError(
+            unpack(stat.value) if isinstance(stat, Reply) else None,
+            unpack(parent_stat.value) if isinstance(parent_stat, Reply) else None,
+            whoami.value if isinstance(whoami, Reply) else None,
         )
 
     # Reads
@@ -215,21 +234,25 @@ class ZnodeCommands:
         validate_path(path)
         absolute_path = self._absolute(path)
         data, acl, stat, whoami = await self._synced_read(
-            absolute_path, ReadData(absolute_path), ReadAcl(absolute_path), ReadStat(absolute_path), WhoAmI()
+            absolute_path,
+            GetDataRequest(absolute_path),
+            GetAclRequest(absolute_path),
+            ExistsRequest(absolute_path),
+            WhoAmI(),
         )
         zxid = format_hex(self._client.session.zxid)
         znode = _znode_from_replies(data, stat)
         if znode is None:
             return ZnodeContents(path, False, zxid=zxid)
         redacted = self._hidden.redacts(path)
-        entries = acl.value[0] if isinstance(acl, Answer) else None
-        identities = whoami.value if isinstance(whoami, Answer) else None
+        entries = acl.value[0] if isinstance(acl, Reply) else None
+        identities = whoami.value if isinstance(whoami, Reply) else None
         acl_denied = entries is not None and not may_change_acl(entries, identities)
         write_denied = entries is not None and not may_have_permission("w", entries, identities)
-        if write_denied and await self._skips_acls(WriteData(absolute_path, b"", _wrong_version(znode.version))):
+        if write_denied and await self._skips_acls(SetDataRequest(absolute_path, b"", _wrong_version(znode.version))):
             acl_denied = write_denied = False
         elif acl_denied and await self._skips_acls(
-            WriteAcl(absolute_path, entries or (), _wrong_version(znode.aversion))
+            SetAclRequest(absolute_path, entries or (), _wrong_version(znode.aversion))
         ):
             acl_denied = False
         return ZnodeContents(
@@ -243,12 +266,12 @@ class ZnodeCommands:
             entries,
             zxid,
             redacted,
-            denied("admin", path, identities).problem if acl_denied else None,
-            denied("write", path, identities).problem if write_denied else None,
+            acl_denied_error("admin", path, identities).problem if acl_denied else None,
+            acl_denied_error("write", path, identities).problem if write_denied else None,
             identities,
         )
 
-    async def _skips_acls(self, probe: Sent) -> bool:
+    async def _skips_acls(self, probe: ZooKeeperRequest) -> bool:
         """Return whether the servers ignore ACLs (``skipACL=yes``), which no read reveals. Tested once per connection.
 
         Args:
@@ -259,9 +282,9 @@ class ZnodeCommands:
         if self._allow_changes and epoch not in self._skips_acls_by_epoch:
             try:
                 # Any viewer can trigger the probe, so concurrent reads share one.
-                async with asyncio.timeout(PREPARE), self._skip_acl_lock:
+                async with asyncio.timeout(READ_TIMEOUT_SECONDS), self._skip_acl_lock:
                     if epoch not in self._skips_acls_by_epoch:
-                        await self._client.change(probe)
+                        await self._client.write(probe)
             except ZooKeeperError as error:
                 if error.code in (NO_AUTH, errors.BAD_VERSION):
                     self._skips_acls_by_epoch = {epoch: error.code == errors.BAD_VERSION}
@@ -272,13 +295,13 @@ class ZnodeCommands:
     async def mark(self, request: CaptureBaseline) -> WriteBaseline:
         """Record the state before a write, so that `write_outcome` can determine the outcome if the reply is lost."""
         validate_path(request.path, sequential=request.sequential)
-        self._client.need_live()
+        self._client.require_connection()
         paths = ([] if request.sequential else [request.path]) + list(
             islice(_ancestors(request.path), MAX_CREATED_PARENTS + 1)
         )
         znodes = [
-            unpack(reply.value) if isinstance(reply, Answer) else None
-            for reply in await self._synced_read("/", *(ReadStat(self._absolute(path)) for path in paths))
+            unpack(reply.value) if isinstance(reply, Reply) else None
+            for reply in await self._synced_read("/", *(ExistsRequest(self._absolute(path)) for path in paths))
         ]
         target = None if request.sequential else znodes[0]
         ancestors = [(path, znode) for path, znode in zip(paths, znodes, strict=True) if znode and path != request.path]
@@ -287,14 +310,14 @@ class ZnodeCommands:
         return WriteBaseline(
             format_hex(session.zxid),
             format_hex(session.id),
-            session.timeout,
+            session.timeout_ms,
             self._client.clock(),
             to_stat(target) if target else None,
             path,
             to_stat(parent) if parent else None,
         )
 
-    async def _synced_read(self, sync_path: str, *requests: Sent) -> list[Answer | ZooKeeperError]:
+    async def _synced_read(self, sync_path: str, *requests: ZooKeeperRequest) -> list[Reply | ZooKeeperError]:
         """Send reads after a sync with the leader. A read-only server has no leader, so the sync is skipped."""
         if self._client.session.read_only:
             return await self._client.read(*requests)
@@ -341,7 +364,7 @@ def _network_may_match(network: str, identities: Identities) -> bool:
         return True
 
 
-def _znode_from_replies(data: Answer | ZooKeeperError, stat: Answer | ZooKeeperError) -> Znode | None:
+def _znode_from_replies(data: Reply | ZooKeeperError, stat: Reply | ZooKeeperError) -> Znode | None:
     """Build a znode from the replies to getData and exists.
 
     Returns:
@@ -350,15 +373,15 @@ def _znode_from_replies(data: Answer | ZooKeeperError, stat: Answer | ZooKeeperE
     Raises:
         Refused: The server returned any other error.
     """
-    if isinstance(data, Answer):
+    if isinstance(data, Reply):
         return unpack(data.value)
-    if data.code == NO_AUTH and isinstance(stat, Answer):
+    if data.code == NO_AUTH and isinstance(stat, Reply):
         return unpack(stat.value, is_unreadable=True)
     if isinstance(stat, ZooKeeperError) and stat.code == data.code == NO_AUTH:  # since ZooKeeper 3.8.4
         return Znode(is_unreadable=True)
     if data.code in (NO_AUTH, NO_NODE):
         return None
-    raise CommandError("failed", f"The verification read failed: {errors.name_of(data.code)}.")
+    raise CommandError("failed", f"The verification read failed: {errors.format_error_code(data.code)}.")
 
 
 def _ancestors(path: Path) -> Iterator[Path]:
@@ -370,7 +393,7 @@ def _ancestors(path: Path) -> Iterator[Path]:
 
 def validate_acl(acl: list[AclEntry]) -> None:
     for ace in acl:
-        if not ace.scheme or set(ace.perms) - PERMS.keys():
+        if not ace.scheme or set(ace.perms) - PERMISSION_BITS.keys():
             raise CommandError(
                 "bad-acl",
                 f"Invalid ACL entry: scheme {ace.scheme[:40]!r}, permissions {ace.perms[:20]!r}.",
@@ -381,7 +404,7 @@ def validate_acl(acl: list[AclEntry]) -> None:
 def _validate_create(request: CreateZnode) -> None:
     validate_path(request.path, sequential=request.sequential, new=True)
     validate_acl(request.acl)
-    if (request.kind, request.sequential) not in KINDS:
+    if (request.kind, request.sequential) not in SUPPORTED_CREATE_MODES:
         raise CommandError(
             "unsupported",
             "ZooKeeper cannot create sequential containers.",

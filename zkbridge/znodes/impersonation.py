@@ -29,10 +29,10 @@ from zkbridge.protocol.editing import (
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes.commands import ZnodeCommands
-from zkbridge.zookeeper.auth import Digest
-from zkbridge.zookeeper.command_client import Answer, CommandClient
+from zkbridge.zookeeper.auth import DigestCredentials
+from zkbridge.zookeeper.command_client import CommandClient, Reply
 from zkbridge.zookeeper.error_messages import Identities, may_be_super
-from zkbridge.zookeeper.requests import MultiRead, ReadAcl, WhoAmI
+from zkbridge.zookeeper.requests import GetAclRequest, MultiRead, WhoAmI
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -55,20 +55,20 @@ class ImpersonationCommand:
 
     async def use(self, request: UseIdentity) -> IdentityReadResult:
         validate_path(request.path)
-        self._client.need_live(reading=True)
+        self._client.require_connection(reading=True)
         bridge_view = await ZnodeCommands(self._client, self._hidden).read({"path": request.path})
         async with self._session_slots, self._open_session(f"{request.user}:{request.password}") as client:
             identity_view = await ZnodeCommands(client, self._hidden).read({"path": request.path})
             path = client.session.hosts.to_absolute(request.path)
             children_reply, whoami = await client.read(MultiRead(children=[path]), WhoAmI())
-            names = children_reply.value[0] if isinstance(children_reply, Answer) else None
+            names = children_reply.value[0] if isinstance(children_reply, Reply) else None
             names = sorted(names) if isinstance(names, list) else None
             listed_names = (names or [])[:MAX_LISTED_CHILDREN]
-            acls = await client.read(*(ReadAcl(join(path, name)) for name in listed_names))
-        identities = whoami.value if isinstance(whoami, Answer) else None
+            acls = await client.read(*(GetAclRequest(join(path, name)) for name in listed_names))
+        identities = whoami.value if isinstance(whoami, Reply) else None
         digest = make_digest_id(request.user, request.password)
 
-        def is_unreadable(acl: Answer | ZooKeeperError) -> bool:
+        def is_unreadable(acl: Reply | ZooKeeperError) -> bool:
             return isinstance(acl, ZooKeeperError) or "r" not in "".join(
                 granted_permissions(acl.value[0], digest, identities)
             )
@@ -106,12 +106,12 @@ class ImpersonationCommand:
         session = Session(
             bridge_client.session.hosts,
             bridge_client.clock,
-            identity=Digest(credentials),
+            credentials=DigestCredentials(credentials),
             tls=self._tls,
             hidden=self._hidden,
         )
         session.listener = listener = _ConnectListener()
-        connect_task = asyncio.create_task(session.step())
+        connect_task = asyncio.create_task(session.connect_once())
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
                 await listener.ready.wait()
@@ -120,7 +120,7 @@ class ImpersonationCommand:
                 raise CommandError(
                     "acl-denied", f"No server accepted these credentials. {reason}", "Check the username and password."
                 )
-            yield bridge_client.on(session)
+            yield bridge_client.with_session(session)
         except TimeoutError:
             raise CommandError(
                 "not-live", "Timed out opening a session for this identity.", "Try again in a few seconds."
@@ -137,15 +137,15 @@ class _ConnectListener:
     def __init__(self) -> None:
         self.ready = asyncio.Event()
 
-    def opened(self) -> None:
+    def on_connected(self) -> None:
         self.ready.set()
 
-    def troubled(self) -> None:
+    def on_problem_changed(self) -> None:
         self.ready.set()
 
     def event(self, event: WatchEvent) -> None: ...
 
-    def closed(self, reason: str) -> None: ...
+    def on_disconnected(self, reason: str) -> None: ...
 
 
 def granted_permissions(acl: Sequence[AclEntry], digest: str, identities: Identities) -> tuple[str, str]:

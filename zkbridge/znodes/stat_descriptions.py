@@ -10,7 +10,7 @@ from zkbridge.model.observations import format_hex
 from zkbridge.model.text import format_count
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.znodes import ReportedZnodeKind, StatField, get_sequence_number
-from zkbridge.zookeeper.requests import CONFIG
+from zkbridge.zookeeper.requests import CONFIG_PATH
 
 _TTL_MASK = (1 << 40) - 1
 
@@ -42,10 +42,10 @@ def _describe_builtin(path: str, znode: Znode) -> dict[str, str]:
     if znode.ctime == 0:
         overrides["ctime"] = "ZooKeeper records no creation time for its built-in znodes."
         overrides["mtime"] = "Time of the last data change." if znode.mtime else "The data has never been modified."
-    if path == CONFIG and znode.version == -1:
+    if path == CONFIG_PATH and znode.version == -1:
         overrides["mzxid"] = "The version of the ensemble's configuration."
         overrides["version"] = "Always -1: servers do not count writes to the configuration."
-    if path == CONFIG and znode.aversion == -1:
+    if path == CONFIG_PATH and znode.aversion == -1:
         overrides["aversion"] = "ZooKeeper sets it to -1 when it creates this znode."
     return overrides
 

@@ -34,8 +34,8 @@ from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes.subtree_order import SubtreeOrder
 from zkbridge.zookeeper import errors
-from zkbridge.zookeeper.command_client import Answer, CommandClient
-from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, MultiRead, ReadAcl, ReadStat
+from zkbridge.zookeeper.command_client import CommandClient, Reply
+from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, ExistsRequest, GetAclRequest, MultiRead
 from zkbridge.zookeeper.session import ZooKeeperError
 
 YIELD_EVERY_ZNODES = 5_000
@@ -127,7 +127,7 @@ class SubtreeReadCommands:
         validate_path(request.path)
         if not 0 < request.limit <= MAX_PAGE_NAMES:
             raise CommandError("bad-request", f"The limit must be from 1 to {MAX_PAGE_NAMES:,}.")
-        self._client.need_live(reading=True)
+        self._client.require_connection(reading=True)
         if not request.after:
             await self.catch_up(request.path)
         zxid = format_hex(self._tree.zxid)
@@ -147,7 +147,7 @@ class SubtreeReadCommands:
     async def page(self, request: ReadSubtreePage) -> SubtreePage:
         """Read the next page of znodes, omitting those that are deleted during the read."""
         _validate_page_request(request)
-        self._client.need_live(reading=True)
+        self._client.require_connection(reading=True)
         if not request.after:
             await self.catch_up(request.path)
         zxid = format_hex(self._tree.zxid)
@@ -164,7 +164,7 @@ class SubtreeReadCommands:
 
     async def catch_up(self, *paths: str) -> None:
         """Wait until the mirror is current and has reread ``paths``. Raise `CommandError` on failure."""
-        self._client.need_live(reading=True)
+        self._client.require_connection(reading=True)
         server = self._client.session.server
         try:
             async with asyncio.timeout(CATCH_UP_TIMEOUT_SECONDS):
@@ -178,7 +178,7 @@ class SubtreeReadCommands:
         except ZooKeeperError as error:
             raise CommandError(
                 "not-live",
-                f"The read from {server} failed: {errors.name_of(error.code)}.",
+                f"The read from {server} failed: {errors.format_error_code(error.code)}.",
                 "Try again when Zooscope has reconnected.",
             ) from None
 
@@ -239,9 +239,9 @@ class SubtreeReadCommands:
 
     async def _refresh_unreadable(self, items: Sequence[PageItem]) -> None:
         """Mark znodes as unreadable and refresh their Stat. Since 3.8.4, servers deny access to the Stat too."""
-        replies = await self._client.read(*(ReadStat(self._absolute(item.path)) for item in items))
+        replies = await self._client.read(*(ExistsRequest(self._absolute(item.path)) for item in items))
         for item, reply in zip(items, replies, strict=True):
-            if isinstance(reply, Answer):
+            if isinstance(reply, Reply):
                 item.znode = unpack(reply.value, is_unreadable=True)
                 item.acl = None
             elif reply.code == NO_AUTH:
@@ -254,9 +254,9 @@ class SubtreeReadCommands:
         """Read the ACLs, and return the items whose ACL has changed since their readability was checked."""
         changed: list[PageItem] = []
         unreadable: list[PageItem] = []
-        replies = await self._client.read(*(ReadAcl(self._absolute(item.path)) for item in items))
+        replies = await self._client.read(*(GetAclRequest(self._absolute(item.path)) for item in items))
         for item, reply in zip(items, replies, strict=True):
-            if isinstance(reply, Answer):
+            if isinstance(reply, Reply):
                 item.acl, packed = reply.value
                 previous = item.znode
                 current = unpack(packed, is_unreadable=previous.is_unreadable)
@@ -362,6 +362,6 @@ def _split_by_path_length(items: Sequence[PageItem]) -> Iterator[Sequence[PageIt
 def _read_failed(error: ZooKeeperError) -> CommandError:
     return CommandError(
         "failed",
-        f"The verification read failed: {errors.name_of(error.code)}.",
+        f"The verification read failed: {errors.format_error_code(error.code)}.",
         "Check the server logs.",
     )

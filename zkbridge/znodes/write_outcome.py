@@ -29,10 +29,18 @@ from zkbridge.protocol.editing import (
 from zkbridge.protocol.znodes import Stat
 from zkbridge.runtime.command_helpers import parse_params, validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
-from zkbridge.zookeeper.command_client import Answer, CommandClient
-from zkbridge.zookeeper.error_messages import Change, short
-from zkbridge.zookeeper.errors import name_of
-from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, ReadAcl, ReadData, ReadStat, Sent, Sync
+from zkbridge.zookeeper.command_client import CommandClient, Reply
+from zkbridge.zookeeper.error_messages import Change, shorten_path
+from zkbridge.zookeeper.errors import format_error_code
+from zkbridge.zookeeper.requests import (
+    NO_AUTH,
+    NO_NODE,
+    ExistsRequest,
+    GetAclRequest,
+    GetDataRequest,
+    Sync,
+    ZooKeeperRequest,
+)
 from zkbridge.zookeeper.session import ZooKeeperError
 
 MAX_SEQUENTIAL_CANDIDATES = 200
@@ -70,7 +78,7 @@ def determine_outcome(change: Change, mark: WriteBaseline, current: CurrentState
         )
     if isinstance(change, DeleteZnode):
         return _delete_outcome(change, mark, current)
-    label = short(change.path)
+    label = shorten_path(change.path)
     znode = current.znode
     if znode is None or mark.stat is None or not _is_same_znode(znode, mark.stat):
         if znode is None and mark.stat is None and count_siblings_created(change.path, mark, current) == 0:
@@ -114,7 +122,7 @@ def count_siblings_created(path: Path, mark: WriteBaseline, current: CurrentStat
 
 def _set_data_outcome(change: SetData, mark: WriteBaseline, znode: Znode) -> WriteOutcome:
     assert mark.stat is not None
-    label = short(change.path)
+    label = shorten_path(change.path)
     version_before = mark.stat.version
     expected = version_before if change.version == -1 else change.version
     if znode.mzxid <= int(mark.zxid, 16):
@@ -137,7 +145,7 @@ def _set_data_outcome(change: SetData, mark: WriteBaseline, znode: Znode) -> Wri
 
 
 def _set_acl_outcome(change: SetAcl, before: Stat, znode: Znode, acl: list[AclEntry] | None) -> WriteOutcome:
-    label = short(change.path)
+    label = shorten_path(change.path)
     expected = before.aversion if change.aversion == -1 else change.aversion
     changes = version_distance(znode.aversion, expected)
     if version_distance(before.aversion, expected) > 0 or changes <= 0:
@@ -161,7 +169,7 @@ def _set_acl_outcome(change: SetAcl, before: Stat, znode: Znode, acl: list[AclEn
 
 
 def _delete_outcome(change: DeleteZnode, mark: WriteBaseline, current: CurrentState) -> WriteOutcome:
-    label = short(change.path)
+    label = shorten_path(change.path)
     before = mark.stat
     znode = current.znode
     created_count = count_siblings_created(change.path, mark, current)
@@ -187,7 +195,7 @@ def _delete_outcome(change: DeleteZnode, mark: WriteBaseline, current: CurrentSt
 
 
 def _create_outcome(change: CreateZnode, mark: WriteBaseline, current: CurrentState) -> WriteOutcome:
-    label = short(change.path)
+    label = shorten_path(change.path)
     znode = current.znode
     if znode is None:
         if count_siblings_created(change.path, mark, current) == 0:
@@ -216,11 +224,11 @@ def _create_outcome(change: CreateZnode, mark: WriteBaseline, current: CurrentSt
 
 
 def _sequential_create_outcome(change: CreateZnode, mark: WriteBaseline, current: CurrentState) -> WriteOutcome:
-    label = f"{short(change.path)}…"
+    label = f"{shorten_path(change.path)}…"
     paths = candidate_paths(change, mark, current.parent)
     if paths is None:
         if current.parent is None and count_siblings_created(change.path, mark, current) == 0:
-            return _not_applied(f"The parent {short(parent_of(change.path))} does not exist.")
+            return _not_applied(f"The parent {shorten_path(parent_of(change.path))} does not exist.")
         return _undetermined(f"Too many siblings of {label} changed after the request to identify it.")
     zxid = int(mark.zxid, 16)
     owner = _expected_owner(change, mark)
@@ -240,10 +248,10 @@ def _sequential_create_outcome(change: CreateZnode, mark: WriteBaseline, current
         else:
             (possible_matches if znode.version or znode.is_unreadable else matches).append(path)
     if len(matches) == 1 and not possible_matches:
-        return _applied(f"The request created {short(matches[0])}.")
+        return _applied(f"The request created {shorten_path(matches[0])}.")
     if all_matches := matches + possible_matches:
         return _undetermined(
-            f"The request may have created {short(all_matches[0])}. {len(all_matches)} znodes match it."
+            f"The request may have created {shorten_path(all_matches[0])}. {len(all_matches)} znodes match it."
         )
     if mismatch_count == len(paths):
         return _not_applied(
@@ -321,7 +329,7 @@ class WriteOutcomeCommand:
     async def verdict(self, request: ResolveOutcome) -> WriteOutcome:
         change: Change = parse_params(request.params, PARAMS_TYPE_BY_METHOD[request.method])
         validate_path(change.path, sequential=isinstance(change, CreateZnode) and change.sequential)
-        self._client.need_live()
+        self._client.require_connection()
         outcome = determine_outcome(change, request.mark, await self._read_current_state(change, request.mark))
         if outcome.verdict != "applied":
             self._require_settled(request.mark)
@@ -348,7 +356,7 @@ class WriteOutcomeCommand:
     async def _read_current_state(self, change: Change, mark: WriteBaseline) -> CurrentState:
         parent = self._absolute(parent_of(change.path))
         ancestor = self._absolute(mark.above or "/")
-        requests: list[Sent] = [ReadStat(parent), ReadStat(ancestor)]
+        requests: list[ZooKeeperRequest] = [ExistsRequest(parent), ExistsRequest(ancestor)]
         if isinstance(change, CreateZnode) and change.sequential:
             stats = [_parse_stat(reply) for reply in await self._synced_read(*requests)]
             return CurrentState(
@@ -357,17 +365,17 @@ class WriteOutcomeCommand:
                 sequential_znodes=await self._read_candidates(change, mark, stats[0]),
             )
         absolute_path = self._absolute(change.path)
-        requests.append(ReadStat(absolute_path))
+        requests.append(ExistsRequest(absolute_path))
         if isinstance(change, CreateZnode | SetData):
-            requests.append(ReadData(absolute_path))
+            requests.append(GetDataRequest(absolute_path))
         elif isinstance(change, SetAcl):
-            requests.append(ReadAcl(absolute_path))
+            requests.append(GetAclRequest(absolute_path))
         replies = await self._synced_read(*requests)
         parent_stat, ancestor_stat, znode = (_parse_stat(reply) for reply in replies[:3])
         acl: list[AclEntry] | None = None
         if isinstance(change, CreateZnode | SetData):
             znode = _parse_data(replies[3], znode)
-        elif isinstance(change, SetAcl) and isinstance(replies[3], Answer):
+        elif isinstance(change, SetAcl) and isinstance(replies[3], Reply):
             acl, packed = replies[3].value
             znode = unpack(packed)
         return CurrentState(znode, acl, parent_stat, ancestor_stat)
@@ -377,11 +385,11 @@ class WriteOutcomeCommand:
     ) -> dict[Path, Znode | None]:
         """Read the znode at each candidate path, including its data if the length matches."""
         paths = candidate_paths(change, mark, parent) or []
-        stats = await self._synced_read(*(ReadStat(self._absolute(path)) for path in paths))
+        stats = await self._synced_read(*(ExistsRequest(self._absolute(path)) for path in paths))
         znodes = dict(zip(paths, map(_parse_stat, stats), strict=True))
         same_size_paths = [path for path, znode in znodes.items() if znode and znode.data_length == len(change.data)]
         if len(same_size_paths) <= MAX_CANDIDATE_DATA_READS:
-            data = await self._synced_read(*(ReadData(self._absolute(path)) for path in same_size_paths))
+            data = await self._synced_read(*(GetDataRequest(self._absolute(path)) for path in same_size_paths))
             znodes |= {
                 path: _parse_data(reply, znodes[path]) for path, reply in zip(same_size_paths, data, strict=True)
             }
@@ -389,30 +397,32 @@ class WriteOutcomeCommand:
             znodes |= {path: _as_unreadable(znodes[path]) for path in same_size_paths}
         return znodes
 
-    async def _synced_read(self, *requests: Sent) -> list[Any]:
+    async def _synced_read(self, *requests: ZooKeeperRequest) -> list[Any]:
         return (await self._client.read(Sync(self._absolute("/")), *requests))[1:]
 
 
-def _parse_stat(reply: Answer | ZooKeeperError) -> Znode | None:
+def _parse_stat(reply: Reply | ZooKeeperError) -> Znode | None:
     """Parse an exists reply. Return None for a missing znode, and raise `CommandError` for other errors."""
     return unpack(_require_success(reply).value) if _exists(reply) else None
 
 
-def _parse_data(reply: Answer | ZooKeeperError, stat: Znode | None) -> Znode | None:
+def _parse_data(reply: Reply | ZooKeeperError, stat: Znode | None) -> Znode | None:
     """Parse the reply to a getData request, falling back to ``stat`` if the ACL denies the read."""
     if isinstance(reply, ZooKeeperError) and reply.code == NO_AUTH:
         return _as_unreadable(stat)
     return unpack(_require_success(reply).value) if _exists(reply) else None
 
 
-def _exists(reply: Answer | ZooKeeperError) -> bool:
+def _exists(reply: Reply | ZooKeeperError) -> bool:
     return not (isinstance(reply, ZooKeeperError) and reply.code == NO_NODE)
 
 
-def _require_success(reply: Answer | ZooKeeperError) -> Answer:
+def _require_success(reply: Reply | ZooKeeperError) -> Reply:
     """Raise `CommandError` for an error reply, which is no evidence for either outcome."""
     if isinstance(reply, ZooKeeperError):
-        raise CommandError("invalid-state", f"The verification read failed: {name_of(reply.code)}.", "Try again.")
+        raise CommandError(
+            "invalid-state", f"The verification read failed: {format_error_code(reply.code)}.", "Try again."
+        )
     return reply
 
 

@@ -1,4 +1,4 @@
-"""Logs the bridge in to a server, on each new connection and before anything else is sent."""
+"""Authenticate each new connection before any other request is sent on it."""
 
 from __future__ import annotations
 
@@ -8,16 +8,22 @@ from collections.abc import Callable, Iterable, Mapping
 
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.editing import AclEntry, make_digest_id
-from zkbridge.zookeeper.connection import LOST, Lost, WireConnection
-from zkbridge.zookeeper.requests import AUTH_FAILED, NEEDS_SASL, Authenticate, ReadStat, SaslToken, Sent
-from zkbridge.zookeeper.sasl import Exchange, ExchangeFailed, begin
-from zkbridge.zookeeper.secret_files import BadSetting, secret, variable
+from zkbridge.zookeeper.connection import CONNECTION_LOST, ConnectionLostError, WireConnection
+from zkbridge.zookeeper.requests import (
+    AUTH_FAILED,
+    SASL_REQUIRED,
+    Authenticate,
+    ExistsRequest,
+    SaslToken,
+    ZooKeeperRequest,
+)
+from zkbridge.zookeeper.sasl import SaslError, SaslExchange, start_exchange
+from zkbridge.zookeeper.secret_files import SettingError, read_secret_file, read_secret_variable
 
-PATIENCE = 4.0
-"""Seconds for the login. The session lasts longer without a ping, and it is enough for a question to Kerberos."""
+# Long enough for a request to the Kerberos KDC, and short enough that the session survives without a ping.
+LOGIN_TIMEOUT_SECONDS = 4.0
 
-MOST = 10
-"""Messages that one login can have."""
+MAX_SASL_ROUNDS = 10
 
 # In FIPS mode a server creates no SASL server for DIGEST-MD5 (ZOOKEEPER-5043), and replies as if it had no SASL at all.
 DIGEST_MD5_HINT = (
@@ -29,136 +35,155 @@ DIGEST_MD5_HINT = (
 LOGIN_TIMEOUT_HINT = "The credentials were not rejected. Check that the server responds and, for Kerberos, the KDC."
 
 
-class Denied(Exception):
-    """Raised if the server refused the login, or if the bridge could not log in. The text continues 'host:port: '.
-    ``hint`` replaces the general advice to add credentials."""
+class AuthenticationError(Exception):
+    """The server rejected the credentials, or the login could not be completed.
+
+    The message is shown after 'host:port: '. ``hint`` replaces the general advice to add credentials.
+    """
 
     def __init__(self, message: str, hint: str = "") -> None:
         super().__init__(message)
         self.hint = hint
 
 
-class Identity:
-    """``user:password`` for ZooKeeper's scheme 'digest', a SASL login, or both, from the settings of a cluster. Secrets
-    are read again for each connection, and never kept."""
+class ClusterCredentials:
+    """The digest and SASL credentials in a cluster's settings. Secrets are reread for each connection, not stored."""
 
     def __init__(self, cluster: Cluster, environ: Mapping[str, str] = os.environ) -> None:
-        self._cluster, self._environ = cluster, environ
+        self._cluster = cluster
+        self._environ = environ
 
-    def check(self) -> None:
-        """Raise `BadSetting` if a file, a variable or a package is missing."""
-        self._digest()
+    def validate(self) -> None:
+        """Raise `SettingError` if a required file, environment variable or package is missing."""
+        self._read_digest()
         if self._cluster.sasl is not None:
-            begin(self._cluster.sasl, self._password(), "check.invalid")
+            start_exchange(self._cluster.sasl, self._read_sasl_password(), "check.invalid")
 
-    def reader(self) -> Callable[[Iterable[AclEntry]], bool]:
-        """A function that says whether an ACL certainly lets this identity read. ZooKeeper also knows identities that
-        cannot be told from here, such as addresses and names in certificates."""
-        holders = {("world", "anyone")}
-        user, _, password = self._digest().partition(":")
+    def make_read_check(self) -> Callable[[Iterable[AclEntry]], bool]:
+        """Return a predicate for whether an ACL is certain to grant these credentials read access.
+
+        It can return a false negative, because some identities, such as IP addresses and certificate names, are known
+        only to the server.
+        """
+        identities = {("world", "anyone")}
+        user, _, password = self._read_digest().partition(":")
         if user:
-            holders.add(("digest", make_digest_id(user, password)))
+            identities.add(("digest", make_digest_id(user, password)))
         if self._cluster.sasl is not None and self._cluster.sasl.mechanism == "DIGEST-MD5":
-            holders.add(("sasl", self._cluster.sasl.user))
-        return lambda acl: any("r" in ace.perms and (ace.scheme, ace.id) in holders for ace in acl)
+            identities.add(("sasl", self._cluster.sasl.user))
+        return lambda acl: any("r" in entry.perms and (entry.scheme, entry.id) in identities for entry in acl)
 
-    async def show(self, wire: WireConnection, host: str) -> None:
-        """Log in. Raise `Denied`. ``host``: the server's name in the connect string."""
+    async def authenticate(self, connection: WireConnection, host: str) -> None:
+        """Log in to the server that the connect string calls ``host``.
+
+        Raises:
+            AuthenticationError: If the login fails.
+        """
         try:
-            async with asyncio.timeout(PATIENCE):
+            async with asyncio.timeout(LOGIN_TIMEOUT_SECONDS):
                 if self._cluster.sasl is not None:
-                    await self._exchange(wire, begin(self._cluster.sasl, self._password(), host))
-                digest = self._digest()
+                    await self._authenticate_sasl(
+                        connection, start_exchange(self._cluster.sasl, self._read_sasl_password(), host)
+                    )
+                digest = self._read_digest()
                 if digest:
-                    await _send(wire, Authenticate("digest", digest), "Zooscope's digest credentials")
-        except BadSetting as bad:
-            raise Denied(f"authentication failed because of {bad}".rstrip(".")) from None
+                    await _send_credentials(connection, Authenticate("digest", digest), "Zooscope's digest credentials")
+        except SettingError as error:
+            raise AuthenticationError(f"authentication failed because of {error}".rstrip(".")) from None
         except TimeoutError:
-            raise Denied(f"authentication timed out after {PATIENCE:g} s", LOGIN_TIMEOUT_HINT) from None
+            raise AuthenticationError(
+                f"authentication timed out after {LOGIN_TIMEOUT_SECONDS:g} s", LOGIN_TIMEOUT_HINT
+            ) from None
 
-    async def _exchange(self, wire: WireConnection, exchange: Exchange) -> None:
+    async def _authenticate_sasl(self, connection: WireConnection, exchange: SaslExchange) -> None:
         credentials = f"Zooscope's credentials (SASL {exchange.mechanism})"
         hint = DIGEST_MD5_HINT if exchange.mechanism == "DIGEST-MD5" else ""
         challenge: bytes | None = None
-        for _ in range(MOST):
+        for _ in range(MAX_SASL_ROUNDS):
             try:
-                token = await asyncio.to_thread(exchange.answer, challenge)  # Kerberos may ask its server
-            except ExchangeFailed as spoilt:
-                raise Denied(f"SASL {exchange.mechanism}: {spoilt}") from None
+                token = await asyncio.to_thread(exchange.respond, challenge)  # Kerberos may block on the KDC.
+            except SaslError as error:
+                raise AuthenticationError(f"SASL {exchange.mechanism}: {error}") from None
             if token is None:
                 return
-            challenge = await _send(wire, SaslToken(token), credentials, hint)
-            if not challenge and exchange.owed:
+            challenge = await _send_credentials(connection, SaslToken(token), credentials, hint)
+            if not challenge and exchange.expects_challenge:
                 message = (
                     f"the server does not support SASL {exchange.mechanism}, or it rejected Zooscope's credentials"
                 )
-                raise Denied(message, hint)
-        raise Denied(f"the SASL {exchange.mechanism} exchange did not complete")
+                raise AuthenticationError(message, hint)
+        raise AuthenticationError(f"the SASL {exchange.mechanism} exchange did not complete")
 
-    def _digest(self) -> str:
-        found = ""
+    def _read_digest(self) -> str:
+        digest = ""
         if self._cluster.digest_file:
-            found = secret("digest_file", self._cluster.digest_file)
+            digest = read_secret_file("digest_file", self._cluster.digest_file)
         elif self._cluster.digest_env:
-            found = variable("digest_env", self._cluster.digest_env, self._environ)
-        if found and ":" not in found:
+            digest = read_secret_variable("digest_env", self._cluster.digest_env, self._environ)
+        if digest and ":" not in digest:
             key = "digest_file" if self._cluster.digest_file else "digest_env"
-            raise BadSetting(key, "its content must be user:password.")
-        return found
+            raise SettingError(key, "its content must be user:password.")
+        return digest
 
-    def _password(self) -> str:
+    def _read_sasl_password(self) -> str:
         settings = self._cluster.sasl
         if settings is not None and settings.password_file:
-            return secret("sasl.password_file", settings.password_file)
+            return read_secret_file("sasl.password_file", settings.password_file)
         if settings is not None and settings.password_env:
-            return variable("sasl.password_env", settings.password_env, self._environ)
+            return read_secret_variable("sasl.password_env", settings.password_env, self._environ)
         return ""
 
 
-class Digest:
-    """``user:password`` that a person has typed."""
+class DigestCredentials:
+    """A ``user:password`` pair that a user has entered."""
 
     def __init__(self, digest: str) -> None:
         self._digest = digest
 
-    async def show(self, wire: WireConnection, host: str) -> None:
-        """See `Identity.show`."""
+    async def authenticate(self, connection: WireConnection, host: str) -> None:
+        """Log in, like `ClusterCredentials.authenticate`."""
         try:
-            async with asyncio.timeout(PATIENCE):
-                await _send(wire, Authenticate("digest", self._digest), "this user and password")
+            async with asyncio.timeout(LOGIN_TIMEOUT_SECONDS):
+                await _send_credentials(connection, Authenticate("digest", self._digest), "this user and password")
         except TimeoutError:
-            raise Denied(f"authentication timed out after {PATIENCE:g} s") from None
+            raise AuthenticationError(f"authentication timed out after {LOGIN_TIMEOUT_SECONDS:g} s") from None
 
 
-async def admitted(wire: WireConnection) -> None:
-    """Raise `Denied` if the server requires another identity, and `Lost` if it closes the connection.
+async def check_admitted(connection: WireConnection) -> None:
+    """Check that the server accepts requests on this connection.
 
-    The server says this in its answer to the first request, and then closes the connection. If more had been sent, the
-    answer could be lost.
+    A server that requires authentication rejects the first request and then closes the connection. That reply could be
+    lost if more requests had been sent, so this sends only one.
+
+    Raises:
+        AuthenticationError: If the server requires authentication.
+        ConnectionLostError: If the server closes the connection.
     """
-    _, error = await _ask(wire, ReadStat("/"))
-    if error == LOST:
-        raise Lost("the server opened a session and then closed the connection")
-    if error in (NEEDS_SASL, AUTH_FAILED):
-        raise Denied("the server requires authentication, but no credentials are configured")
+    _, error = await _request(connection, ExistsRequest("/"))
+    if error == CONNECTION_LOST:
+        raise ConnectionLostError("the server opened a session and then closed the connection")
+    if error in (SASL_REQUIRED, AUTH_FAILED):
+        raise AuthenticationError("the server requires authentication, but no credentials are configured")
 
 
-async def _send(wire: WireConnection, request: Sent, credentials: str, hint: str = "") -> bytes:
-    """Send and await; raise `Denied` where the server refuses ``credentials``, or hangs up on them."""
-    value, error = await _ask(wire, request)
-    if error == LOST:
-        raise Denied(f"the server closed the connection after receiving {credentials}", hint)
+async def _send_credentials(
+    connection: WireConnection, request: ZooKeeperRequest, credentials: str, hint: str = ""
+) -> bytes:
+    """Send an authentication request and return the server's token. ``credentials`` describes it in errors."""
+    value, error = await _request(connection, request)
+    if error == CONNECTION_LOST:
+        raise AuthenticationError(f"the server closed the connection after receiving {credentials}", hint)
     if error:
-        raise Denied(f"the server rejected {credentials}", hint)
+        raise AuthenticationError(f"the server rejected {credentials}", hint)
     return value if isinstance(value, bytes) else b""
 
 
-async def _ask(wire: WireConnection, request: Sent) -> tuple[object, int]:
-    ended: asyncio.Future[tuple[object, int]] = asyncio.get_running_loop().create_future()
+async def _request(connection: WireConnection, request: ZooKeeperRequest) -> tuple[object, int]:
+    reply: asyncio.Future[tuple[object, int]] = asyncio.get_running_loop().create_future()
 
-    def done(value: object, error: int) -> None:
-        if not ended.done():
-            ended.set_result((value, error))
+    def on_reply(value: object, error: int) -> None:
+        if not reply.done():
+            reply.set_result((value, error))
 
-    wire.send(request, done)
-    return await ended
+    connection.send(request, on_reply)
+    return await reply

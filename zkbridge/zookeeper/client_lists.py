@@ -1,81 +1,90 @@
-"""Lists of sessions and watches from four-letter words. The answers are not trusted."""
+"""Fetch and parse the untrusted lists of connections (``cons``) and watches (``wchp``)."""
 
 from __future__ import annotations
 
 import re
 
 from zkbridge.model.observations import parse_hex
-from zkbridge.zookeeper.admin_server import Connection
-from zkbridge.zookeeper.four_letter_words import NoAnswer, not_allowed, refusal, send
+from zkbridge.zookeeper.admin_server import ConnectionInfo
+from zkbridge.zookeeper.four_letter_words import (
+    FourLetterWordError,
+    format_not_whitelisted,
+    rejection_reason,
+    send_word,
+)
 from zkbridge.zookeeper.tls import TlsContext
 
-MAX_ANSWER = 4 * 1024 * 1024
+MAX_RESPONSE_BYTES = 4 * 1024 * 1024
+MAX_LINES = 100_000
 
-MOST = 100_000
-"""Lines of an answer that are read."""
-
-_CONNECTION = re.compile(r"^ ?/?(\[?[\w.:%-]{2,80}\]?:\d{1,5})\[\d+\]\((.{0,600})\)$")
+_CONS_LINE = re.compile(r"^ ?/?(\[?[\w.:%-]{2,80}\]?:\d{1,5})\[\d+\]\((.{0,600})\)$")
 
 
-class NotSaid(Exception):
-    """Raised if the server did not give the list. The text says why. ``allowed`` is false if the server does not allow
-    this word, or if its answer is not valid."""
+class ListingError(Exception):
+    """The server did not return the list.
 
-    def __init__(self, why: str, *, allowed: bool = True) -> None:
-        super().__init__(why)
-        self.allowed = allowed
+    ``is_supported`` is false if the word is not whitelisted or the response is invalid, so a prompt retry is pointless.
+    """
+
+    def __init__(self, reason: str, *, is_supported: bool = True) -> None:
+        super().__init__(reason)
+        self.is_supported = is_supported
 
 
-async def ask(host: str, port: int, word: str, deadline: float, tls: TlsContext | None = None) -> str:
-    """The answer of the server to ``word``, at most 4 MB. Raise `NotSaid`."""
+async def fetch_listing(host: str, port: int, word: str, timeout_seconds: float, tls: TlsContext | None = None) -> str:
+    """Send a four-letter word and return the response.
+
+    Raises:
+        ListingError: If the server does not answer or rejects the word.
+    """
     try:
-        answer = await send(host, port, word.encode(), deadline, MAX_ANSWER, tls=tls)
-    except NoAnswer as error:
-        raise NotSaid(f"'{word}' failed: {error}") from None
-    refused = refusal(answer)
-    if refused == "not allowed":
-        raise NotSaid(not_allowed(word), allowed=False)
-    if refused:
-        raise NotSaid("the server is not serving requests because it has no leader")
-    text = answer.decode(errors="replace")
+        response = await send_word(host, port, word.encode(), timeout_seconds, MAX_RESPONSE_BYTES, tls=tls)
+    except FourLetterWordError as error:
+        raise ListingError(f"'{word}' failed: {error}") from None
+    rejection = rejection_reason(response)
+    if rejection == "not allowed":
+        raise ListingError(format_not_whitelisted(word), is_supported=False)
+    if rejection:
+        raise ListingError("the server is not serving requests because it has no leader")
+    text = response.decode(errors="replace")
     if not text.strip():
-        raise NotSaid(f"empty response to '{word}'")
+        raise ListingError(f"empty response to '{word}'")
     return text
 
 
-def connections(text: str) -> list[Connection]:
-    """The client connections with a session, from the answer to ``cons``. Wrong lines are ignored. Raise `NotSaid` if
-    there is no valid line, because our own connection must be there."""
-    found, lines = [], 0
-    for line in text.splitlines()[:MOST]:
-        matched = _CONNECTION.match(line)
-        if matched is None:
-            continue
-        lines += 1
-        fields = dict(pair.split("=", 1) for pair in matched[2].split(",") if "=" in pair)
-        session = parse_hex(fields.get("sid", ""))
-        if session:
-            heard, received = float(_number(fields.get("lresp", ""))), fields.get("recved")
-            requests = None if received is None else _number(received)
-            found.append(Connection(session, matched[1], _number(fields.get("to", "")), heard, requests))
-    if not lines:
-        raise NotSaid("invalid response to 'cons'", allowed=False)
-    return found
+def parse_cons(text: str) -> list[ConnectionInfo]:
+    """Return the connections that have a session, skipping malformed lines.
+
+    Raises:
+        ListingError: If no line is valid. A real response lists at least the connection that requested it.
+    """
+    matches = [match for line in text.splitlines()[:MAX_LINES] if (match := _CONS_LINE.match(line))]
+    if not matches:
+        raise ListingError("invalid response to 'cons'", is_supported=False)
+    connections = []
+    for match in matches:
+        fields = dict(pair.split("=", 1) for pair in match[2].split(",") if "=" in pair)
+        if session := parse_hex(fields.get("sid", "")):
+            timeout_ms = _parse_int(fields.get("to", ""))
+            last_response_ms = float(_parse_int(fields.get("lresp", "")))
+            requests = _parse_int(fields["recved"]) if "recved" in fields else None
+            connections.append(ConnectionInfo(session, match[1], timeout_ms, last_response_ms, requests))
+    return connections
 
 
-def watchers(text: str) -> dict[str, list[int]]:
-    """The sessions that watch each znode, from the answer to ``wchp``."""
-    found: dict[str, list[int]] = {}
+def parse_wchp(text: str) -> dict[str, list[int]]:
+    """Return the watching sessions by znode path."""
+    watchers: dict[str, list[int]] = {}
     path = ""
-    for line in text.split("\n")[:MOST]:
+    for line in text.split("\n")[:MAX_LINES]:
         if line.startswith("\t"):
             session = parse_hex(line.strip())
             if path and session:
-                found.setdefault(path, []).append(session)
+                watchers.setdefault(path, []).append(session)
         elif line.startswith("/"):
             path = line.rstrip("\r")
-    return found
+    return watchers
 
 
-def _number(text: str) -> int:
+def _parse_int(text: str) -> int:
     return int(text) if re.fullmatch(r"\d{1,15}", text) else 0

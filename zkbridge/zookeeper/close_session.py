@@ -1,7 +1,7 @@
-"""Ends a session of another client: opens a connection to it with its id and password, and closes it.
+"""Close another client's session by attaching to it with its id and password.
 
-ZooKeeper computes the password of a session from its id alone (`SessionTrackerImpl`, `ZooKeeperServer.generatePasswd`),
-so everybody who can reach a server can do this.
+ZooKeeper derives a session's password from its id alone (`ZooKeeperServer.generatePasswd`), so any client that can
+reach a server can do this.
 """
 
 from __future__ import annotations
@@ -17,122 +17,131 @@ from kazoo.protocol.serialization import Connect
 
 from zkbridge.model.observations import WatchEvent, format_address
 from zkbridge.protocol.base import Ms
-from zkbridge.zookeeper.auth import Denied, Identity, admitted
-from zkbridge.zookeeper.connection import LOST, Lost, WireConnection
-from zkbridge.zookeeper.errors import name_of
+from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials, check_admitted
+from zkbridge.zookeeper.connection import CONNECTION_LOST, ConnectionLostError, WireConnection
+from zkbridge.zookeeper.errors import format_error_code
 from zkbridge.zookeeper.requests import CloseSession, GetEphemerals, Sync
 from zkbridge.zookeeper.tls import TlsContext
 
-REACH = 1.5
-"""Seconds for each step: to reach a server, to attach to the session, to log in, and to list its ephemeral znodes."""
+# For each of: connecting, attaching to the session, logging in, and listing ephemeral znodes.
+STEP_TIMEOUT_SECONDS = 1.5
+CLOSE_TIMEOUT_SECONDS = 3.0
 
-CLOSE = 3.0
-"""Seconds that the server has to confirm that the session is closed."""
+_PASSWORD_SALT = 0xB3415C00
+_UINT64_MASK = (1 << 64) - 1
 
-_SALT = 0xB3415C00
-_LONG = (1 << 64) - 1
-_SEED = (1 << 48) - 1
-_STEP, _ADD = 0x5DEECE66D, 0xB
-
-
-class NotEnded(Exception):
-    """Raised if the session was certainly not closed. The text says why, and continues 'host:port: '."""
+# The parameters of java.util.Random.
+_SEED_MASK = (1 << 48) - 1
+_MULTIPLIER = 0x5DEECE66D
+_INCREMENT = 0xB
 
 
-class Gone(NotEnded):
-    """Raised if there is no such session, or if the password is wrong."""
+class SessionNotClosedError(Exception):
+    """The session was definitely not closed. The message is shown after 'host:port: '."""
 
 
-class Unsure(Exception):
-    """Raised if the close was sent but not confirmed. The session may have ended, or may still end."""
+class NoSuchSessionError(SessionNotClosedError):
+    """The session does not exist, or the password is wrong."""
 
 
-class Closed(msgspec.Struct, frozen=True):
-    """``took``: ms from the first contact to the confirmation."""
+class CloseUnconfirmedError(Exception):
+    """The request was sent but not confirmed, so the session may or may not be closed."""
+
+
+class CloseResult(msgspec.Struct, frozen=True):
+    """The server that closed the session, and the time from connecting to its confirmation."""
 
     server: str
-    took: float
+    duration_ms: float
 
 
-def password(session: int) -> bytes:
-    """The 16 bytes that ``java.util.Random(session ^ 0xB3415C00).nextBytes`` gives."""
-    seed = (session ^ _SALT ^ _STEP) & _SEED
-    given = bytearray()
-    while len(given) < 16:
-        seed = (seed * _STEP + _ADD) & _SEED
-        given += (seed >> 16).to_bytes(4, "little")
-    return bytes(given)
+def compute_session_password(session: int) -> bytes:
+    """Return the 16 bytes that ``java.util.Random(session ^ 0xB3415C00).nextBytes`` produces."""
+    seed = (session ^ _PASSWORD_SALT ^ _MULTIPLIER) & _SEED_MASK
+    password = bytearray()
+    while len(password) < 16:
+        seed = (seed * _MULTIPLIER + _INCREMENT) & _SEED_MASK
+        password += (seed >> 16).to_bytes(4, "little")
+    return bytes(password)
 
 
-async def end(
+async def close_other_session(
     session: int,
     host: str,
     port: int,
-    lasts: int,
+    timeout_ms: int,
     clock: Callable[[], Ms],
-    before: Callable[[list[str]], Awaitable[None]],
+    before_close: Callable[[list[str]], Awaitable[None]],
     tls: TlsContext | None = None,
-    identity: Identity | None = None,
-) -> Closed:
-    """End ``session`` on one server. Raise `NotEnded`, `Gone` or `Unsure`.
+    credentials: ClusterCredentials | None = None,
+) -> CloseResult:
+    """Close ``session`` through one server.
 
-    ``lasts`` is the session's timeout in ms, which would otherwise change. ``before`` receives the full paths of the
-    session's ephemeral znodes just before the session is closed. If it raises, nothing is closed.
+    Args:
+        timeout_ms: The session's current timeout. Attaching with a different value would change it.
+        before_close: Receives the absolute paths of the session's ephemeral znodes. It can raise to cancel the close.
+
+    Raises:
+        SessionNotClosedError: If the session was not closed.
+        CloseUnconfirmedError: If the outcome is unknown.
     """
     if session == 0:
-        raise Gone("0 is not a valid session ID")  # with it a server would open a new one
-    wire = WireConnection(clock, _ignore)
-    began = time.monotonic()
+        raise NoSuchSessionError("0 is not a valid session ID")  # The server would open a new session.
+    connection = WireConnection(clock, _ignore_event)
+    started_at = time.monotonic()
     try:
-        await _reach(wire, host, port, tls)
-        await _attach(wire, session, lasts)
-        if identity is not None:
-            await _show(wire, host, identity)
-        await before(await _list_ephemerals(wire))
-        await _close(wire)
+        await _connect(connection, host, port, tls)
+        await _attach(connection, session, timeout_ms)
+        if credentials is not None:
+            await _authenticate(connection, host, credentials)
+        await before_close(await _list_ephemerals(connection))
+        await _close(connection)
     finally:
-        wire.abort("the connection is no longer needed")
-    return Closed(format_address(host, port), round((time.monotonic() - began) * 1000, 1))
+        connection.abort("the connection is no longer needed")
+    return CloseResult(format_address(host, port), round((time.monotonic() - started_at) * 1000, 1))
 
 
-async def _reach(wire: WireConnection, host: str, port: int, tls: TlsContext | None) -> None:
-    secure: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": host}
+async def _connect(connection: WireConnection, host: str, port: int, tls: TlsContext | None) -> None:
+    tls_options: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": host}
     try:
-        async with asyncio.timeout(REACH):
-            await asyncio.get_running_loop().create_connection(lambda: wire, host, port, **secure)
+        async with asyncio.timeout(STEP_TIMEOUT_SECONDS):
+            await asyncio.get_running_loop().create_connection(lambda: connection, host, port, **tls_options)
     except TimeoutError:
-        raise NotEnded(f"timed out after {REACH:g} s") from None
+        raise SessionNotClosedError(f"timed out after {STEP_TIMEOUT_SECONDS:g} s") from None
     except (OSError, UnicodeError) as error:
-        told = tls.judge(error) if tls is not None else None
-        raise NotEnded(told[1] if told else f"unreachable ({type(error).__name__})") from None
+        tls_error = tls.explain_error(error) if tls is not None else None
+        raise SessionNotClosedError(tls_error[1] if tls_error else f"unreachable ({type(error).__name__})") from None
 
 
-async def _attach(wire: WireConnection, session: int, lasts: int) -> None:
+async def _attach(connection: WireConnection, session: int, timeout_ms: int) -> None:
     try:
-        async with asyncio.timeout(REACH):
-            granted = await wire.greet(Connect(0, 0, lasts or 10_000, session, password(session), False))
-    except (Lost, TimeoutError):
-        raise NotEnded("the server did not accept the session: it may have no quorum, or require TLS") from None
-    if granted.timeout <= 0:
-        raise Gone("the session has already ended")
-    if granted.session & _LONG != session & _LONG:
-        # Not the one that was asked for: it is left as it is.
-        raise NotEnded("the server returned a different session, which Zooscope did not close")
+        async with asyncio.timeout(STEP_TIMEOUT_SECONDS):
+            granted = await connection.handshake(
+                Connect(0, 0, timeout_ms or 10_000, session, compute_session_password(session), False)
+            )
+    except (ConnectionLostError, TimeoutError):
+        raise SessionNotClosedError(
+            "the server did not accept the session: it may have no quorum, or require TLS"
+        ) from None
+    if granted.timeout_ms <= 0:
+        raise NoSuchSessionError("the session has already ended")
+    if granted.session & _UINT64_MASK != session & _UINT64_MASK:
+        raise SessionNotClosedError("the server returned a different session, which Zooscope did not close")
 
 
-async def _show(wire: WireConnection, host: str, identity: Identity) -> None:
-    """Servers that demand an identity close nothing for those without one."""
+async def _authenticate(connection: WireConnection, host: str, credentials: ClusterCredentials) -> None:
+    """Log in. A server that requires authentication ignores closeSession from an anonymous connection."""
     try:
-        async with asyncio.timeout(REACH):
-            await identity.show(wire, host)
-            await admitted(wire)
-    except Denied as denied:
-        raise NotEnded(str(denied)) from None
-    except (Lost, TimeoutError):
-        raise NotEnded("the server closed the connection before the session could be closed") from None
+        async with asyncio.timeout(STEP_TIMEOUT_SECONDS):
+            await credentials.authenticate(connection, host)
+            await check_admitted(connection)
+    except AuthenticationError as denied:
+        raise SessionNotClosedError(str(denied)) from None
+    except (ConnectionLostError, TimeoutError):
+        raise SessionNotClosedError("the server closed the connection before the session could be closed") from None
 
 
-async def _list_ephemerals(wire: WireConnection) -> list[str]:
+async def _list_ephemerals(connection: WireConnection) -> list[str]:
     reply: asyncio.Future[tuple[Any, int]] = asyncio.get_running_loop().create_future()
 
     def on_reply(value: Any, error: int) -> None:
@@ -140,36 +149,38 @@ async def _list_ephemerals(wire: WireConnection) -> list[str]:
             reply.set_result((value, error))
 
     # Without the sync, a lagging follower would omit the newest znodes.
-    wire.send_all([(Sync("/"), lambda value, error: None), (GetEphemerals(), on_reply)])
+    connection.send_all([(Sync("/"), lambda value, error: None), (GetEphemerals(), on_reply)])
     try:
-        async with asyncio.timeout(REACH):
+        async with asyncio.timeout(STEP_TIMEOUT_SECONDS):
             paths, error = await reply
     except TimeoutError:
-        raise NotEnded(f"listing the session's ephemeral znodes timed out after {REACH:g} s") from None
+        raise SessionNotClosedError(
+            f"listing the session's ephemeral znodes timed out after {STEP_TIMEOUT_SECONDS:g} s"
+        ) from None
     if error:
-        raise NotEnded(f"listing the session's ephemeral znodes failed ({name_of(error)})")
+        raise SessionNotClosedError(f"listing the session's ephemeral znodes failed ({format_error_code(error)})")
     return list(paths)
 
 
-async def _close(wire: WireConnection) -> None:
-    ended: asyncio.Future[int] = asyncio.get_running_loop().create_future()
+async def _close(connection: WireConnection) -> None:
+    reply: asyncio.Future[int] = asyncio.get_running_loop().create_future()
 
-    def done(value: Any, error: int) -> None:
-        if not ended.done():
-            ended.set_result(error)
+    def on_reply(value: Any, error: int) -> None:
+        if not reply.done():
+            reply.set_result(error)
 
-    wire.send(CloseSession(), done)
+    connection.send(CloseSession(), on_reply)
     error: int | None = None
     with contextlib.suppress(TimeoutError):
-        async with asyncio.timeout(CLOSE):
-            error = await ended
+        async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
+            error = await reply
     if error is None:
-        raise Unsure(f"the server did not acknowledge closeSession within {CLOSE:g} s")
-    if error == LOST:
-        raise Unsure("the connection was lost before the server acknowledged closeSession")
+        raise CloseUnconfirmedError(f"the server did not acknowledge closeSession within {CLOSE_TIMEOUT_SECONDS:g} s")
+    if error == CONNECTION_LOST:
+        raise CloseUnconfirmedError("the connection was lost before the server acknowledged closeSession")
     if error:
-        raise NotEnded(f"the server rejected closeSession ({name_of(error)})")
+        raise SessionNotClosedError(f"the server rejected closeSession ({format_error_code(error)})")
 
 
-def _ignore(event: WatchEvent) -> None:
-    """Watches of the session went with its own connection; nobody here wants their events."""
+def _ignore_event(event: WatchEvent) -> None:
+    """Ignore an event. The session's watches belong to its original connection."""

@@ -1,8 +1,6 @@
-"""Sends requests of people to the ensemble, over the bridge's session. A read may be repeated, but a change is sent
-only once.
+"""Send users' requests over the bridge's session. Reads may be retried, but a write is sent at most once.
 
-Each step has a deadline. Together, the deadlines are shorter than a web process waits. So if something goes wrong, it
-is always known whether the change had been sent.
+The timeouts of all steps add up to less than the web process's timeout, so it always learns whether a write was sent.
 """
 
 from __future__ import annotations
@@ -19,110 +17,132 @@ from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.status import SERVED_STATES, Status
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, OPERATION_TIMEOUT, REQUEST_TIMEOUT
-from zkbridge.zookeeper.limits import takes
-from zkbridge.zookeeper.requests import BEFORE, USUAL_REQUEST, Make, Multi, Sent, WhoAmI, WriteAcl, WriteData
+from zkbridge.zookeeper.limits import accepts_request_size
+from zkbridge.zookeeper.requests import (
+    DEFAULT_MAX_REQUEST_BYTES,
+    REQUEST_HEADER_BYTES,
+    CreateRequest,
+    Multi,
+    SetAclRequest,
+    SetDataRequest,
+    WhoAmI,
+    ZooKeeperRequest,
+)
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 from zkbridge.zookeeper.tls import TlsContext
 
-PREPARE, CHANGE, AFTER = 2.5, 4.5, 1.0
-"""Seconds for the reads before a change, for the change, and for the reads that explain why it failed."""
+READ_TIMEOUT_SECONDS = 2.5
+WRITE_TIMEOUT_SECONDS = 4.5
+FOLLOW_UP_TIMEOUT_SECONDS = 1.0  # For the reads that explain why a write failed.
+SIZE_PROBE_TIMEOUT_SECONDS = 1.5
 
-MEASURE = 1.5
-"""Seconds in which a server must say whether it accepts a request of a certain length."""
+# The mirror sends requests of this size, so every server must accept them.
+ALWAYS_ACCEPTED_BYTES = 65_536
 
-SMALL_REQUEST = 65_536
-"""Bytes that every server accepts, because the mirror sends requests of this size."""
-
+# The size assumed for an expanded "auth" ACL entry on ZooKeeper 3.6, which does not report identities.
 ASSUMED_AUTH_ENTRY_BYTES = 1_024
-"""The size assumed for an expanded ``auth`` ACL entry on ZooKeeper 3.6, which does not report identities."""
 
 QUOTA_ROOT = "/zookeeper/quota"
 
 Address = tuple[str, int]
 
-TAKES = SERVED_STATES - {"read-only"}
-"""States in which the ensemble accepts changes."""
+WRITABLE_STATES = SERVED_STATES - {"read-only"}
 
-ASKER = ContextVar("ASKER", default="")
-"""The person for whom the current task works; '' for nobody."""
+# The user on whose behalf the current task runs, or "".
+CURRENT_USER = ContextVar("CURRENT_USER", default="")
 
-UNSURE = frozenset({CONNECTION_LOSS, OPERATION_TIMEOUT, REQUEST_TIMEOUT})
-"""Errors after which the change may have happened, or may still happen."""
+# After these errors, the write may have been applied, or may still be.
+UNKNOWN_OUTCOME_ERRORS = frozenset({CONNECTION_LOSS, OPERATION_TIMEOUT, REQUEST_TIMEOUT})
 
 
-class Answer:
-    """The ``value`` of a reply, and the ``zxid`` in its header. For a change, this is its own transaction."""
+class Reply:
+    """The value of a reply and the zxid in its header. For a write, that is the zxid of its transaction."""
 
     __slots__ = ("value", "zxid")
 
     def __init__(self, value: Any, zxid: int) -> None:
-        self.value, self.zxid = value, zxid
+        self.value = value
+        self.zxid = zxid
 
 
 class CommandClient:
-    """``standing`` gives the status that pages show. ``servers`` gives the servers that are not in the connect string.
-    ``tls`` says how to connect to them. ``changed(who, zxid)`` is told of each change for a person."""
+    """Run reads and writes with timeouts, and translate failures into `CommandError`.
+
+    Args:
+        get_status: Returns the connection status that the UI shows.
+        servers: Returns the addresses of servers beyond those in the connect string.
+        tls: The TLS settings for connecting to them.
+        on_write: Called with the user and the zxid after each write on behalf of a user.
+    """
 
     def __init__(
         self,
         session: Session,
-        standing: Callable[[], Status],
+        get_status: Callable[[], Status],
         clock: Callable[[], Ms],
         servers: Callable[[], Iterable[Address]] = tuple,
         tls: TlsContext | None = None,
-        changed: Callable[[str, int], None] = lambda who, zxid: None,
+        on_write: Callable[[str, int], None] = lambda user, zxid: None,
     ) -> None:
-        self.session, self.clock, self._changed = session, clock, changed
-        self._standing, self._servers, self._tls = standing, servers, tls
-        self._measured: tuple[int, frozenset[Address]] = (0, frozenset())
-        self._taken = SMALL_REQUEST
-        """Bytes of a request that all servers were found to take, in the epoch and by the servers that were asked."""
+        self.session = session
+        self.clock = clock
+        self._on_write = on_write
+        self._get_status = get_status
+        self._servers = servers
+        self._tls = tls
+        # The request size that all servers have accepted. It is valid only for the epoch and servers in the key.
+        self._accepted_bytes = ALWAYS_ACCEPTED_BYTES
+        self._size_probe_key: tuple[int, frozenset[Address]] = (0, frozenset())
         self._auth_entry_bytes = 0
         self._auth_entry_epoch: int | None = None
 
-    def on(self, session: Session) -> CommandClient:
-        """A client that reads on another session with the same ensemble."""
-        return CommandClient(session, self._standing, self.clock)
+    def with_session(self, session: Session) -> CommandClient:
+        """Return a client for reading through another session with the same ensemble."""
+        return CommandClient(session, self._get_status, self.clock)
 
-    def need_live(self, *, reading: bool = False) -> None:
-        """Raise `CommandError` if the ensemble does not accept changes now. With ``reading``, it is enough that it
-        answers."""
-        status = self._standing()
-        if self.session.connected and status.state in (SERVED_STATES if reading else TAKES):
+    def require_connection(self, *, reading: bool = False) -> None:
+        """Raise `CommandError` unless the ensemble accepts writes, or with ``reading``, serves reads."""
+        status = self._get_status()
+        if self.session.connected and status.state in (SERVED_STATES if reading else WRITABLE_STATES):
             return
-        where = status.server or "the ensemble"
-        why = f" {status.problem.message}" if status.problem is not None else ""
-        what = "nothing could be read" if reading else "nothing was done"
+        server = status.server or "the ensemble"
+        cause = f" {status.problem.message}" if status.problem is not None else ""
+        outcome = "nothing could be read" if reading else "nothing was done"
         if status.state == "no-quorum":
-            does = "cannot serve reads" if reading else "cannot accept writes"
+            limitation = "cannot serve reads" if reading else "cannot accept writes"
             raise CommandError(
                 "no-quorum",
-                f"The ensemble {does} now, so {what}.{why}",
+                f"The ensemble {limitation} now, so {outcome}.{cause}",
                 status.problem.hint if status.problem is not None else "",
             )
         if status.state == "read-only":
-            text = f"Zooscope is connected to {where}, which has no quorum and is read-only, so nothing was done."
+            text = f"Zooscope is connected to {server}, which has no quorum and is read-only, so nothing was done."
             raise CommandError("read-only", text, "Try again when the ensemble has a quorum.")
         raise CommandError(
             "not-live",
-            f"Zooscope is not connected to {where}, so {what}.{why}",
+            f"Zooscope is not connected to {server}, so {outcome}.{cause}",
             "Try again when Zooscope has reconnected.",
         )
 
-    async def read(self, *requests: Sent, deadline: float = PREPARE) -> list[Answer | ZooKeeperError]:
-        """Send all requests at once. The replies are in the same order, and each is an answer or an error. Raise
-        `CommandError` if there is no answer."""
-        self.need_live(reading=True)
+    async def read(
+        self, *requests: ZooKeeperRequest, timeout_seconds: float = READ_TIMEOUT_SECONDS
+    ) -> list[Reply | ZooKeeperError]:
+        """Send the requests together, and return a reply or an error for each, in order.
+
+        Raises:
+            CommandError: If there is no connection, or it is lost or times out.
+        """
+        self.require_connection(reading=True)
         try:
-            async with asyncio.timeout(deadline):
+            async with asyncio.timeout(timeout_seconds):
                 replies = await self._send_all(requests)
         except TimeoutError:
             raise CommandError(
                 "not-live",
-                f"{self.session.server} did not respond within {deadline:g} s: nothing was done.",
+                f"{self.session.server} did not respond within {timeout_seconds:g} s: nothing was done.",
                 "Try again when Zooscope has reconnected.",
             ) from None
-        if any(isinstance(reply, ZooKeeperError) and reply.code in UNSURE for reply in replies):
+        if any(isinstance(reply, ZooKeeperError) and reply.code in UNKNOWN_OUTCOME_ERRORS for reply in replies):
             raise CommandError(
                 "not-live",
                 f"The connection to {self.session.server} was lost: nothing was done.",
@@ -130,113 +150,129 @@ class CommandClient:
             )
         return replies
 
-    async def change(self, request: Sent) -> Answer:
-        """Send a change, once. Raise `ZooKeeperError` if the ensemble refused it, and `CommandError` if nothing was sent or
-        the result is not known."""
+    async def write(self, request: ZooKeeperRequest) -> Reply:
+        """Send a write exactly once.
+
+        Raises:
+            ZooKeeperError: If the ensemble rejected it.
+            CommandError: If it was not sent, or its outcome is unknown.
+        """
         _reject_quota_write(request)
-        await self.need_room(request)
-        self.need_live()
+        await self.check_request_size(request)
+        self.require_connection()
         server = self.session.server
         try:
-            async with asyncio.timeout(CHANGE):
-                answer = await self._send(request)
+            async with asyncio.timeout(WRITE_TIMEOUT_SECONDS):
+                reply = await self._send(request)
         except TimeoutError:
             raise CommandError(
                 "unknown",
-                f"{server} did not respond within {CHANGE:g} s: the change may or may not have happened.",
+                f"{server} did not respond within {WRITE_TIMEOUT_SECONDS:g} s: the change may or may not have happened.",
                 "Check the current state before you try again.",
             ) from None
-        except ZooKeeperError as refusal:
-            if refusal.code not in UNSURE:
+        except ZooKeeperError as error:
+            if error.code not in UNKNOWN_OUTCOME_ERRORS:
                 raise
             raise CommandError(
                 "unknown",
                 f"The connection to {server} was lost before it responded: the change may or may not have happened.",
                 "Check the current state before you try again.",
             ) from None
-        if who := ASKER.get():
-            self._changed(who, answer.zxid)
-        return answer
+        if user := CURRENT_USER.get():
+            self._on_write(user, reply.zxid)
+        return reply
 
-    async def need_room(self, request: Sent) -> None:
-        """Raise `CommandError` if the request, or the transaction it expands to, is too large for one of the servers."""
-        await self.check_size(BEFORE + len(request.serialize()) + await self._auth_expansion_bytes(request))
+    async def check_request_size(self, request: ZooKeeperRequest) -> None:
+        """Raise `CommandError` if the request, or the transaction it expands to, is too large for any server."""
+        await self.check_size(
+            REQUEST_HEADER_BYTES + len(request.serialize()) + await self._auth_expansion_bytes(request)
+        )
 
-    async def _auth_expansion_bytes(self, request: Sent) -> int:
-        acls = (operation.acl for operation in _operations(request) if isinstance(operation, Make | WriteAcl))
+    async def _auth_expansion_bytes(self, request: ZooKeeperRequest) -> int:
+        acls = (
+            operation.acl for operation in _operations(request) if isinstance(operation, CreateRequest | SetAclRequest)
+        )
         auth_entries = sum(entry.scheme == "auth" for acl in acls for entry in acl)
         if not auth_entries:
             return 0
         if self._auth_entry_epoch != self.session.epoch:
-            self.need_live()
+            self.require_connection()
             epoch = self.session.epoch
             (reply,) = await self.read(WhoAmI())
             self._auth_entry_bytes = (
-                expanded_auth_bytes(reply.value) if isinstance(reply, Answer) else ASSUMED_AUTH_ENTRY_BYTES
+                expanded_auth_bytes(reply.value) if isinstance(reply, Reply) else ASSUMED_AUTH_ENTRY_BYTES
             )
             self._auth_entry_epoch = epoch
         return auth_entries * self._auth_entry_bytes
 
     async def check_size(self, length: int) -> None:
-        """Raise `CommandError` if ``length`` bytes exceed ``jute.maxbuffer`` on any server, since each gets every change."""
-        if length <= SMALL_REQUEST:
+        """Raise `CommandError` if ``length`` exceeds ``jute.maxbuffer`` on any server. Each receives every write."""
+        if length <= ALWAYS_ACCEPTED_BYTES:
             return
         servers = frozenset({*self.session.hosts.servers, *self._servers()})
-        asked = (self.session.epoch, servers)
-        if self._measured == asked and length <= self._taken:
+        probe_key = (self.session.epoch, servers)
+        if self._size_probe_key == probe_key and length <= self._accepted_bytes:
             return
-        self.need_live()
-        for enough in dict.fromkeys((max(length, USUAL_REQUEST), length)):
-            told = await asyncio.gather(*(takes(*server, enough, MEASURE, self._tls) for server in servers))
-            if False not in told and (True in told or enough <= USUAL_REQUEST):
-                self._measured, self._taken = asked, enough
+        self.require_connection()
+        for size in dict.fromkeys((max(length, DEFAULT_MAX_REQUEST_BYTES), length)):
+            results = await asyncio.gather(
+                *(accepts_request_size(*server, size, SIZE_PROBE_TIMEOUT_SECONDS, self._tls) for server in servers)
+            )
+            if False not in results and (True in results or size <= DEFAULT_MAX_REQUEST_BYTES):
+                self._size_probe_key = probe_key
+                self._accepted_bytes = size
                 return
-        raise too_large(
-            length, [format_address(*server) for server, taken in zip(servers, told, strict=True) if taken is False]
+        raise request_too_large_error(
+            length,
+            [
+                format_address(*server)
+                for server, is_accepted in zip(servers, results, strict=True)
+                if is_accepted is False
+            ],
         )
 
-    async def _send_all(self, requests: Sequence[Sent]) -> list[Answer | ZooKeeperError]:
+    async def _send_all(self, requests: Sequence[ZooKeeperRequest]) -> list[Reply | ZooKeeperError]:
         if not requests:
             return []
         # By position, because a MultiRead that is retried in parts ends after subsequent requests.
-        replies: dict[int, Answer | ZooKeeperError] = {}
-        whole: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        replies: dict[int, Reply | ZooKeeperError] = {}
+        finished: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
-        def done(index: int, value: Any, error: int) -> None:
-            replies[index] = ZooKeeperError(error) if error else Answer(value, self.session.zxid)
-            if len(replies) == len(requests) and not whole.done():
-                whole.set_result(None)
+        def on_reply(index: int, value: Any, error: int) -> None:
+            replies[index] = ZooKeeperError(error) if error else Reply(value, self.session.zxid)
+            if len(replies) == len(requests) and not finished.done():
+                finished.set_result(None)
 
-        self.session.send_all([(request, partial(done, index)) for index, request in enumerate(requests)])
-        await whole
+        self.session.send_all([(request, partial(on_reply, index)) for index, request in enumerate(requests)])
+        await finished
         return [replies[index] for index in range(len(requests))]
 
-    def _send(self, request: Sent) -> asyncio.Future[Answer]:
-        ended: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
+    def _send(self, request: ZooKeeperRequest) -> asyncio.Future[Reply]:
+        future: asyncio.Future[Reply] = asyncio.get_running_loop().create_future()
 
-        def done(value: Any, error: int) -> None:
-            if ended.done():
+        def on_reply(value: Any, error: int) -> None:
+            if future.done():
                 return
             if error:
-                ended.set_exception(ZooKeeperError(error))
+                future.set_exception(ZooKeeperError(error))
             else:
-                ended.set_result(Answer(value, self.session.zxid))
+                future.set_result(Reply(value, self.session.zxid))
 
-        self.session.send(request, done)
-        return ended
+        self.session.send(request, on_reply)
+        return future
 
 
-def _operations(request: Sent) -> Sequence[Sent]:
+def _operations(request: ZooKeeperRequest) -> Sequence[ZooKeeperRequest]:
     return request.ops if isinstance(request, Multi) else (request,)
 
 
-def _reject_quota_write(request: Sent) -> None:
+def _reject_quota_write(request: ZooKeeperRequest) -> None:
     """Servers parse quota znodes while they apply transactions, and malformed ones stop them (CVE-2026-100300).
 
     The web process protects /zookeeper too, but it sees paths without the chroot.
     """
     for operation in _operations(request):
-        if isinstance(operation, Make | WriteData) and prefixes.covers(QUOTA_ROOT, operation.path):
+        if isinstance(operation, CreateRequest | SetDataRequest) and prefixes.covers(QUOTA_ROOT, operation.path):
             raise CommandError(
                 "protected",
                 f"Zooscope does not write under {QUOTA_ROOT}, because malformed quota data can stop the servers.",
@@ -244,15 +280,15 @@ def _reject_quota_write(request: Sent) -> None:
             )
 
 
-def too_large(length: int, refusing: Sequence[str]) -> CommandError:
-    """``refusing``: the servers that do not accept this length; empty if no server has answered."""
-    why = (
-        f"{' and '.join(sorted(refusing))} would reject it"
-        if refusing
+def request_too_large_error(length: int, rejecting_servers: Sequence[str]) -> CommandError:
+    """Build the error for an oversized request. ``rejecting_servers`` is empty if no server answered."""
+    cause = (
+        f"{' and '.join(sorted(rejecting_servers))} would reject it"
+        if rejecting_servers
         else "no server confirmed that it accepts this size"
     )
     return CommandError(
         "too-large",
-        f"The request would be {length:,} bytes, and {why} (jute.maxbuffer). It was not sent.",
+        f"The request would be {length:,} bytes, and {cause} (jute.maxbuffer). It was not sent.",
         "Split the data over several znodes, or raise jute.maxbuffer on every server and client.",
     )

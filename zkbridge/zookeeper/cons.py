@@ -7,38 +7,39 @@ from collections.abc import Callable
 
 from zkbridge.model.observations import Member
 from zkbridge.zookeeper import client_lists
-from zkbridge.zookeeper.admin_server import Connection
-from zkbridge.zookeeper.client_lists import NotSaid
+from zkbridge.zookeeper.admin_server import ConnectionInfo
+from zkbridge.zookeeper.client_lists import ListingError
 from zkbridge.zookeeper.tls import TlsContext
 
-EVERY = 2.5
-"""Seconds for which an answer is kept, because the server must write a line for each connection."""
+# The command is expensive for a server with many connections.
+CACHE_SECONDS = 2.5
 
-AGAIN = 60.0
-"""Seconds until a server is asked again that does not allow the word, or whose answer was not valid."""
+UNSUPPORTED_RETRY_SECONDS = 60.0
 
 
-class Cons:
-    """Asks each server from time to time, and rarely if it does not allow the word."""
+class ConsCache:
+    """Cache each server's response to ``cons``, and back off if it does not support the word."""
 
     def __init__(
-        self, deadline: float, tls: TlsContext | None = None, monotonic: Callable[[], float] = time.monotonic
+        self, timeout_seconds: float, tls: TlsContext | None = None, monotonic: Callable[[], float] = time.monotonic
     ) -> None:
-        self._deadline, self._tls, self._monotonic = deadline, tls, monotonic
-        self._kept: dict[tuple[str, int], tuple[float, list[Connection] | None]] = {}
+        self._timeout_seconds = timeout_seconds
+        self._tls = tls
+        self._monotonic = monotonic
+        self._cache: dict[tuple[str, int], tuple[float, list[ConnectionInfo] | None]] = {}
 
-    async def of(self, member: Member) -> list[Connection] | None:
-        """The server's client connections with a session; None if it does not list them."""
+    async def get_connections(self, member: Member) -> list[ConnectionInfo] | None:
+        """Return the server's client connections that have a session, or None if it does not list them."""
         server = (member.host, member.port)
-        until, kept = self._kept.get(server, (0.0, None))
-        if self._monotonic() < until:
-            return kept
+        expires_at, cached = self._cache.get(server, (0.0, None))
+        if self._monotonic() < expires_at:
+            return cached
         try:
-            text = await client_lists.ask(member.host, member.port, "cons", self._deadline, self._tls)
-            found = client_lists.connections(text)
-        except NotSaid as error:
-            wait = EVERY if error.allowed else AGAIN
-            self._kept[server] = (self._monotonic() + wait, None)
+            text = await client_lists.fetch_listing(member.host, member.port, "cons", self._timeout_seconds, self._tls)
+            connections = client_lists.parse_cons(text)
+        except ListingError as error:
+            retry_seconds = CACHE_SECONDS if error.is_supported else UNSUPPORTED_RETRY_SECONDS
+            self._cache[server] = (self._monotonic() + retry_seconds, None)
             return None
-        self._kept[server] = (self._monotonic() + EVERY, found)
-        return found
+        self._cache[server] = (self._monotonic() + CACHE_SECONDS, connections)
+        return connections

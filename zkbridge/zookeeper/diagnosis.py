@@ -1,4 +1,4 @@
-"""Diagnoses why there is no session, from what the servers were observed to do."""
+"""Diagnose why there is no session, based on how the servers behave."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from zkbridge.model.text import format_count
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.status import ACCEPT_HINT, SEPARATE_INSTALLATIONS_HINT
 from zkbridge.zookeeper import tls
-from zkbridge.zookeeper.four_letter_words import KEEPER_BANNER, ZOOKEEPER_BANNER, NoAnswer
+from zkbridge.zookeeper.four_letter_words import KEEPER_BANNER, ZOOKEEPER_BANNER, FourLetterWordError
 from zkbridge.zookeeper.srvr import Srvr, ask
 from zkbridge.zookeeper.tls import TlsContext
 
-Code = Literal[
+DiagnosisCode = Literal[
     "auth-refused",
     "clickhouse-keeper",
     "too-old",
@@ -38,7 +38,8 @@ Code = Literal[
     "does-not-resolve",
 ]
 
-HINTS: dict[Code | tls.Code, str] = {
+# The advice for each code, in order of priority.
+HINTS: dict[DiagnosisCode | tls.TlsErrorCode, str] = {
     "auth-refused": "Configure credentials that the ensemble accepts: digest_file, sasl, or a client certificate.",
     "certificate-expired": "Renew the server's certificate, or correct the clock of this machine.",
     "certificate-host": "Use the host name from the server's certificate in the connect string, or get a certificate "
@@ -76,10 +77,8 @@ HINTS: dict[Code | tls.Code, str] = {
     "nothing-listening": "Check that the server is running and that the port is correct. Zooscope keeps retrying.",
     "does-not-resolve": "Check the spelling of the host name, and DNS. Zooscope keeps retrying.",
 }
-"""What to do for each code. The most important codes come first."""
 
-DEADLINE = 1.0
-"""Seconds for each question to a server."""
+PROBE_TIMEOUT_SECONDS = 1.0
 
 STALL_SAMPLE_INTERVAL_SECONDS = 0.5
 
@@ -94,29 +93,27 @@ GENERIC_CODES = frozenset({"tls-failed", "session-refused", "connection-closed",
 # Causes that usually last until an operator acts. The remaining codes describe states that change by themselves.
 PRECISE_CODES = frozenset(HINTS) - GENERIC_CODES - {"no-quorum", "nothing-listening", "does-not-resolve"}
 
-_ORDER = list(HINTS)
+_CODES_BY_PRIORITY = list(HINTS)
 
 
 class Attempt(msgspec.Struct, frozen=True):
-    """The result of one attempt at one server. ``words`` continue 'At host:port …'."""
+    """A failed attempt to connect to one server. ``message`` is shown after 'host:port: '."""
 
     host: str
     port: int
-    code: Code | tls.Code
-    words: str
-    hint: str = ""
-    """Replaces the general hint for ``code``."""
+    code: DiagnosisCode | tls.TlsErrorCode
+    message: str
+    hint: str = ""  # Replaces the general hint for the code.
 
 
 class NoSessionGranted(msgspec.Struct, frozen=True):
-    """A server that could be reached and opened no session. ``cause``: why the connection broke, if it did."""
+    """A server that was reachable but did not open a session. ``cause`` is the transport's exception, if any."""
 
     host: str
     address: str
     port: int
     cause: BaseException | None = None
-    timed_out: bool = False
-    """Whether the server left a request unanswered, as opposed to closing the connection."""
+    timed_out: bool = False  # The server left a request unanswered rather than closing the connection.
 
 
 class DiagnosisMemory:
@@ -141,108 +138,110 @@ class DiagnosisMemory:
         self._precise = None
 
 
-def problem(attempts: Sequence[Attempt]) -> Problem | None:
-    """One problem for a whole round of attempts: the most important code, and what happened at each server."""
+def summarize_attempts(attempts: Sequence[Attempt]) -> Problem | None:
+    """Combine a round of attempts into one problem, with the highest-priority code and each server's message."""
     if not attempts:
         return None
-    primary = min(attempts, key=lambda attempt: _ORDER.index(attempt.code))
-    by_words: dict[str, list[str]] = {}
+    primary = min(attempts, key=lambda attempt: _CODES_BY_PRIORITY.index(attempt.code))
+    servers_by_message: dict[str, list[str]] = {}
     for attempt in attempts:
-        where = by_words.setdefault(attempt.words, [])
+        servers = servers_by_message.setdefault(attempt.message, [])
         name = attempt.host if attempt.code == "does-not-resolve" else format_address(attempt.host, attempt.port)
-        if name not in where:
-            where.append(name)
-    parts = [f"{_list(names)}: {words}" for words, names in by_words.items()]
+        if name not in servers:
+            servers.append(name)
+    parts = [f"{_format_names(names)}: {message}" for message, names in servers_by_message.items()]
     return Problem(primary.code, "; ".join(parts) + ".", primary.hint or HINTS[primary.code])
 
 
-def refused(host: str, port: int, error: BaseException) -> Attempt:
-    """The attempt for an error while connecting."""
+def diagnose_connect_error(host: str, port: int, error: BaseException) -> Attempt:
     if isinstance(error, ConnectionRefusedError):
         return Attempt(host, port, "nothing-listening", "nothing is listening there (connection refused)")
     if isinstance(error, TimeoutError):
         return Attempt(host, port, "no-answer", "connection timed out")
-    words = getattr(error, "strerror", None) or str(error) or type(error).__name__
-    return Attempt(host, port, "no-answer", f"unreachable ({words.lower()})")
+    message = getattr(error, "strerror", None) or str(error) or type(error).__name__
+    return Attempt(host, port, "no-answer", f"unreachable ({message.lower()})")
 
 
-def behind(server: str, zxid: int, floor: int) -> Problem:
-    """The problem of a server that knows less than was already shown: ``zxid`` instead of ``floor``."""
-    text = f"{server} is at zxid {format_hex(zxid)}, but Zooscope has already shown {format_hex(floor)}."
+def moved_backwards_problem(server: str, zxid: int, min_zxid: int) -> Problem:
+    """Return the problem for a server whose ``zxid`` is lower than one that has already been shown."""
+    text = f"{server} is at zxid {format_hex(zxid)}, but Zooscope has already shown {format_hex(min_zxid)}."
     return Problem("moved-backwards", text, HINTS["moved-backwards"])
 
 
-def unresolved(host: str, port: int) -> Attempt:
+def diagnose_unresolved_host(host: str, port: int) -> Attempt:
     return Attempt(host, port, "does-not-resolve", "the host name cannot be resolved")
 
 
-async def examine(failure: NoSessionGranted, floor: int, tls_context: TlsContext | None = None) -> Attempt:
-    """Find out why a server accepts connections but opens no session.
+async def diagnose_no_session(
+    failure: NoSessionGranted, min_zxid: int, tls_context: TlsContext | None = None
+) -> Attempt:
+    """Find out why a server accepts connections but does not open a session.
 
     Args:
-        floor: The highest zxid that was shown. Servers refuse a client that has seen more than they have.
+        min_zxid: The highest zxid shown so far. Servers reject a client that has seen a higher zxid than their own.
     """
-    if tls_context is not None and (tls_attempt := await _without_tls(failure, tls_context)) is not None:
+    if tls_context is not None and (tls_attempt := await _diagnose_tls(failure, tls_context)) is not None:
         return tls_attempt
     try:
-        answer = await ask(failure.address, failure.port, DEADLINE, tls=tls_context, name=failure.host)
-    except NoAnswer as error:
+        srvr = await ask(failure.address, failure.port, PROBE_TIMEOUT_SECONDS, tls=tls_context, name=failure.host)
+    except FourLetterWordError as error:
         return await _diagnose_missing_reply(failure, error, tls_context)
 
     attempt = partial(Attempt, failure.host, failure.port)
-    if answer.mode == "looking":
+    if srvr.mode == "looking":
         return attempt("no-quorum", "the server is up but has no quorum")
-    if answer.mode == "read-only":
+    if srvr.mode == "read-only":
         message = "the server has no quorum and cannot open read-only sessions (localSessionsEnabled is off)"
         return attempt("no-quorum", message)
-    if answer.too_old:
-        return attempt("too-old", f"this is ZooKeeper {answer.version}, which is older than 3.6")
+    if srvr.too_old:
+        return attempt("too-old", f"this is ZooKeeper {srvr.version}, which is older than 3.6")
     # A server that is merely behind closes the connection at once; only a stalled one lets the request time out.
-    if failure.timed_out and (queued := await _count_stalled_requests(failure, answer, tls_context)):
+    if failure.timed_out and (queued := await _count_stalled_requests(failure, srvr, tls_context)):
         message = f"the server has {format_count(queued, 'outstanding request')} and its zxid is not advancing"
-        return attempt("stalled", message, STANDALONE_STALLED_HINT if answer.mode == "standalone" else "")
-    if answer.zxid is not None and answer.zxid < floor:
-        zxids = f"the server is at zxid {format_hex(answer.zxid)}"
-        if answer.mode in ("leader", "standalone"):
+        return attempt("stalled", message, STANDALONE_STALLED_HINT if srvr.mode == "standalone" else "")
+    if srvr.zxid is not None and srvr.zxid < min_zxid:
+        zxids = f"the server is at zxid {format_hex(srvr.zxid)}"
+        if srvr.mode in ("leader", "standalone"):
             return attempt(
-                "moved-backwards", f"the ensemble has lost transactions: {zxids}, but was at {format_hex(floor)}"
+                "moved-backwards", f"the ensemble has lost transactions: {zxids}, but was at {format_hex(min_zxid)}"
             )
-        return attempt("session-refused", f"{zxids}, behind the {format_hex(floor)} that Zooscope has already seen")
-    name = f"ZooKeeper {answer.version}".strip()
+        return attempt("session-refused", f"{zxids}, behind the {format_hex(min_zxid)} that Zooscope has already seen")
+    name = f"ZooKeeper {srvr.version}".strip()
     return attempt("session-refused", f"{name} responds but does not open a session")
 
 
 async def detect_keeper(host: str, address: str, port: int, tls_context: TlsContext | None) -> Problem | None:
     """Return the problem to report if the server is ClickHouse Keeper.
 
-    Keeper grants a session and fails only on requests that it does not implement, so `examine` never sees it.
+    Keeper grants a session and fails only on requests that it does not implement, so `diagnose_no_session` never sees
+    it.
     """
     try:
-        await ask(address, port, DEADLINE, tls=tls_context, name=host)
-    except NoAnswer as error:
-        if error.answer.startswith(KEEPER_BANNER):
-            return problem([Attempt(host, port, "clickhouse-keeper", str(error))])
+        await ask(address, port, PROBE_TIMEOUT_SECONDS, tls=tls_context, name=host)
+    except FourLetterWordError as error:
+        if error.response.startswith(KEEPER_BANNER):
+            return summarize_attempts([Attempt(host, port, "clickhouse-keeper", str(error))])
     return None
 
 
 async def _diagnose_missing_reply(
-    failure: NoSessionGranted, error: NoAnswer, tls_context: TlsContext | None
+    failure: NoSessionGranted, error: FourLetterWordError, tls_context: TlsContext | None
 ) -> Attempt:
     """Explain why ``srvr`` got no valid reply."""
     attempt = partial(Attempt, failure.host, failure.port)
-    if error.answer.startswith(KEEPER_BANNER):
+    if error.response.startswith(KEEPER_BANNER):
         return attempt("clickhouse-keeper", str(error))
-    if error.answer.startswith(ZOOKEEPER_BANNER):
+    if error.response.startswith(ZOOKEEPER_BANNER):
         return attempt("no-answer", "incomplete response to srvr")
-    if error.answer:
+    if error.response:
         return attempt("not-zookeeper", "the service on this port is not ZooKeeper")
-    if not error.closed and not error.late:
-        return refused(failure.host, failure.port, ConnectionRefusedError())
+    if not error.was_closed and not error.timed_out:
+        return diagnose_connect_error(failure.host, failure.port, ConnectionRefusedError())
     if tls_context is None and await _speaks_tls(failure.address, failure.port):
         return attempt("tls-port", "this port uses TLS, but Zooscope connected without it")
     if await _speaks_http(failure.address, failure.port):
         return attempt("not-zookeeper", "the service on this port is a web server, not ZooKeeper")
-    if error.closed:
+    if error.was_closed:
         return attempt("connection-closed", "the server accepts connections and closes them without a reply")
     return attempt("no-answer", f"the server accepts connections but does not respond ({error})")
 
@@ -253,42 +252,48 @@ async def _count_stalled_requests(failure: NoSessionGranted, first: Srvr, tls_co
         return 0
     await asyncio.sleep(STALL_SAMPLE_INTERVAL_SECONDS)
     try:
-        second = await ask(failure.address, failure.port, DEADLINE, tls=tls_context, name=failure.host)
-    except NoAnswer:
+        second = await ask(failure.address, failure.port, PROBE_TIMEOUT_SECONDS, tls=tls_context, name=failure.host)
+    except FourLetterWordError:
         return 0
     return (second.outstanding or 0) if second.zxid == first.zxid else 0
 
 
-async def _without_tls(mute: NoSessionGranted, tls_context: TlsContext) -> Attempt | None:
-    """Why there is no TLS with a server; None where that is not what it failed for."""
-    if mute.cause is None:
+async def _diagnose_tls(failure: NoSessionGranted, tls_context: TlsContext) -> Attempt | None:
+    """Explain why the TLS connection failed, or return None if TLS was not the cause."""
+    if failure.cause is None:
         return None
-    told = tls_context.judge(mute.cause) or tls_context.judge(await _refusal(mute, tls_context))
-    if told is not None:
-        return Attempt(mute.host, mute.port, *told)
-    with contextlib.suppress(NoAnswer):
-        await ask(mute.address, mute.port, DEADLINE)
-        words = "this port does not use TLS, but Zooscope connected with TLS"
-        return Attempt(mute.host, mute.port, "plain-port", words)
-    if await _speaks_http(mute.address, mute.port):
-        return Attempt(mute.host, mute.port, "not-zookeeper", "the service on this port is a web server, not ZooKeeper")
-    if isinstance(mute.cause, ssl.SSLError) and mute.cause.reason == "WRONG_VERSION_NUMBER":
-        return Attempt(mute.host, mute.port, "not-zookeeper", "the service on this port is not ZooKeeper")
-    if isinstance(mute.cause, (ssl.SSLError, ConnectionError)):
+    tls_error = tls_context.explain_error(failure.cause) or tls_context.explain_error(
+        await _read_tls_alert(failure, tls_context)
+    )
+    if tls_error is not None:
+        return Attempt(failure.host, failure.port, *tls_error)
+    with contextlib.suppress(FourLetterWordError):
+        await ask(failure.address, failure.port, PROBE_TIMEOUT_SECONDS)
+        message = "this port does not use TLS, but Zooscope connected with TLS"
+        return Attempt(failure.host, failure.port, "plain-port", message)
+    if await _speaks_http(failure.address, failure.port):
         return Attempt(
-            mute.host, mute.port, "tls-failed", "the server closed the TLS connection without giving a reason"
+            failure.host, failure.port, "not-zookeeper", "the service on this port is a web server, not ZooKeeper"
+        )
+    if isinstance(failure.cause, ssl.SSLError) and failure.cause.reason == "WRONG_VERSION_NUMBER":
+        return Attempt(failure.host, failure.port, "not-zookeeper", "the service on this port is not ZooKeeper")
+    if isinstance(failure.cause, (ssl.SSLError, ConnectionError)):
+        return Attempt(
+            failure.host, failure.port, "tls-failed", "the server closed the TLS connection without giving a reason"
         )
     return None
 
 
-async def _refusal(mute: NoSessionGranted, tls_context: TlsContext) -> Exception | None:
-    """What a server says that lets nobody in, where nothing is said to it: with TLS 1.3 its reason comes after the
-    handshake, and is lost to whoever has spoken meanwhile."""
+async def _read_tls_alert(failure: NoSessionGranted, tls_context: TlsContext) -> Exception | None:
+    """Connect without sending anything, and return the resulting error.
+
+    With TLS 1.3, the server's alert arrives after the handshake, and is lost if the client has already sent data.
+    """
     writer: asyncio.StreamWriter | None = None
     try:
-        async with asyncio.timeout(DEADLINE):
+        async with asyncio.timeout(PROBE_TIMEOUT_SECONDS):
             reader, writer = await asyncio.open_connection(
-                mute.address, mute.port, ssl=tls_context.context, server_hostname=mute.host
+                failure.address, failure.port, ssl=tls_context.context, server_hostname=failure.host
             )
             await reader.read(1)
     except (OSError, TimeoutError) as error:
@@ -304,7 +309,7 @@ async def _speaks_tls(address: str, port: int) -> bool:
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
     try:
-        async with asyncio.timeout(DEADLINE):
+        async with asyncio.timeout(PROBE_TIMEOUT_SECONDS):
             _, writer = await asyncio.open_connection(address, port, ssl=context)
             writer.transport.abort()
             return True
@@ -316,13 +321,13 @@ async def _speaks_tls(address: str, port: int) -> bool:
 
 async def _speaks_http(address: str, port: int) -> bool:
     try:
-        await ask(address, port, DEADLINE, word=b"HEAD / HTTP/1.0\r\n\r\n")
-    except NoAnswer as error:
-        return error.answer.startswith(b"HTTP/")
+        await ask(address, port, PROBE_TIMEOUT_SECONDS, word=b"HEAD / HTTP/1.0\r\n\r\n")
+    except FourLetterWordError as error:
+        return error.response.startswith(b"HTTP/")
     return False
 
 
-def _list(names: Sequence[str]) -> str:
+def _format_names(names: Sequence[str]) -> str:
     if len(names) > 4:
         return f"{', '.join(names[:3])} and {len(names) - 3} more"
     return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))

@@ -21,7 +21,7 @@ from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.members import lists_every_server, resolve_members
 from zkbridge.model.observations import Member, format_address
 from zkbridge.zookeeper import installation
-from zkbridge.zookeeper.auth import Identity
+from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.connection import WireConnection
 from zkbridge.zookeeper.probe_session import NoSession, SessionTimeout, connect, sample_session
 from zkbridge.zookeeper.session import Session
@@ -87,7 +87,7 @@ class Discovery:
         session: Session,
         tree: installation.ShownTree,
         tls: TlsContext | None = None,
-        identity: Identity | None = None,
+        identity: ClusterCredentials | None = None,
         monotonic: Callable[[], float] = time.monotonic,
         on_probe_session: Callable[[], None] = lambda: None,
     ) -> None:
@@ -195,7 +195,7 @@ class Discovery:
             Lost: If the connection breaks during the check.
         """
         # Without a floor, nothing has been shown yet, or a user has accepted a different state.
-        if resumed or not self._session.floor or await self._is_same_installation(wire, address, ip):
+        if resumed or not self._session.min_zxid or await self._is_same_installation(wire, address, ip):
             self._own = (address, ip)
             return True
         return False

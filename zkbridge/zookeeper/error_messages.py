@@ -1,4 +1,4 @@
-"""Explains errors of ZooKeeper to people: what was refused, where, and what to do. Pure."""
+"""Translate ZooKeeper errors into messages that say what was rejected and what to do next."""
 
 from __future__ import annotations
 
@@ -25,110 +25,115 @@ from zkbridge.zookeeper.errors import (
     SESSION_MOVED,
     THROTTLED_OP,
 )
-from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, NOT_HERE, UNIMPLEMENTED
+from zkbridge.zookeeper.requests import HIDDEN_PATH, NO_AUTH, NO_NODE, UNIMPLEMENTED
 
 Change = CreateZnode | SetData | DeleteZnode | SetAcl
 
+# The (scheme, name) identities of a session, or None if the servers do not report them.
 Identities = Sequence[tuple[str, str]] | None
-"""The identities of a session, each with scheme and name. None if the servers do not report them."""
 
-NEEDS = {CreateZnode: "create", SetData: "write", DeleteZnode: "delete", SetAcl: "admin"}
-"""The ACL permission that each change needs. To create or delete a znode, the parent must give it."""
+# The create and delete permissions are checked on the parent.
+REQUIRED_PERMISSIONS = {CreateZnode: "create", SetData: "write", DeleteZnode: "delete", SetAcl: "admin"}
 
-ZOO_CFG = "Or set extendedTypesEnabled=true in zoo.cfg (-Dzookeeper.extendedTypesEnabled=true) of every server."
+ENABLE_TTL_HINT = "Or set extendedTypesEnabled=true in zoo.cfg (-Dzookeeper.extendedTypesEnabled=true) of every server."
 
 
-class FoundAfterwards(msgspec.Struct, frozen=True):
-    """What was read after the error; None if it could not be read."""
+class StateAfterError(msgspec.Struct, frozen=True):
+    """The state that was read after a failed write. A field is None if it could not be read."""
 
     znode: Znode | None = None
     parent: Znode | None = None
     identities: Identities = None
-    """The identities of the bridge's session."""
 
 
-def explain(error: int, change: Change, path: str, now: FoundAfterwards) -> CommandError:
-    """``path`` is the path that ZooKeeper complains about. It can be a parent that was to be created too."""
+def explain_error(error: int, change: Change, path: str, state: StateAfterError) -> CommandError:
+    """Explain an error about ``path``, which can be a missing ancestor that was to be created along the way."""
     parent = parent_of(path)
-    where = short(path)
+    display_path = shorten_path(path)
     if error == NO_AUTH:
-        return _denied(change, path, now.identities)
+        return _change_denied_error(change, path, state.identities)
     if error == BAD_VERSION:
-        return _wrong_version(change, where, now.znode)
+        return _version_conflict_error(change, display_path, state.znode)
     if error == NODE_EXISTS:
         if path != change.path:
-            return CommandError("exists", f"Another client just created {where}. Nothing was changed.", "Try again.")
-        return CommandError("exists", f"{where} already exists.", "Choose another name, or edit the existing znode.")
+            return CommandError(
+                "exists", f"Another client just created {display_path}. Nothing was changed.", "Try again."
+            )
+        return CommandError(
+            "exists", f"{display_path} already exists.", "Choose another name, or edit the existing znode."
+        )
     if error == NO_NODE:
         if isinstance(change, CreateZnode):
             return CommandError(
                 "no-znode",
-                f"The parent {short(parent)} does not exist.",
+                f"The parent {shorten_path(parent)} does not exist.",
                 "Check the path, or create the missing parents too.",
             )
-        return CommandError("no-znode", f"{where} does not exist.", "It may have been deleted. Check the tree.")
+        return CommandError("no-znode", f"{display_path} does not exist.", "It may have been deleted. Check the tree.")
     if error == NOT_EMPTY:
-        count = now.znode.num_children if now.znode is not None else 0
-        has = f"{count:,} {'child' if count == 1 else 'children'}" if count else "children"
+        count = state.znode.num_children if state.znode is not None else 0
+        children = f"{count:,} {'child' if count == 1 else 'children'}" if count else "children"
         return CommandError(
             "not-empty",
-            f"{where} has {has}, and ZooKeeper deletes only znodes without children.",
+            f"{display_path} has {children}, and ZooKeeper deletes only znodes without children.",
             "Delete its children first, or delete the whole subtree.",
         )
     if error == NO_CHILDREN_FOR_EPHEMERALS:
-        owner = f" of session {format_hex(now.parent.owner)}" if now.parent is not None else ""
+        owner = f" of session {format_hex(state.parent.owner)}" if state.parent is not None else ""
         return CommandError(
             "ephemeral-parent",
-            f"{short(parent)} is an ephemeral znode{owner}, and ephemeral znodes cannot have children.",
+            f"{shorten_path(parent)} is an ephemeral znode{owner}, and ephemeral znodes cannot have children.",
             "Choose a parent that is not ephemeral.",
         )
     if error == INVALID_ACL:
         return CommandError(
             "bad-acl",
-            f"ZooKeeper rejected the ACL for {where} as invalid.",
+            f"ZooKeeper rejected the ACL for {display_path} as invalid.",
             "Each entry needs a scheme that the servers support (world, auth, digest, ip, x509, sasl) and a "
             "valid id for that scheme. 'auth' requires an authenticated session.",
         )
-    if error == NOT_HERE:
-        return CommandError("not-permitted", f"{where} cannot be created through Zooscope.", "Choose another path.")
+    if error == HIDDEN_PATH:
+        return CommandError(
+            "not-permitted", f"{display_path} cannot be created through Zooscope.", "Choose another path."
+        )
     if error == UNIMPLEMENTED and isinstance(change, CreateZnode):
-        return _unsupported(change)
-    return _refused(error, where)
+        return _unsupported_kind_error(change)
+    return _generic_error(error, display_path)
 
 
-def _wrong_version(change: Change, where: str, now: Znode | None) -> CommandError:
+def _version_conflict_error(change: Change, display_path: str, current: Znode | None) -> CommandError:
     if isinstance(change, SetAcl):
-        versions = _versions(change.aversion, None if now is None else now.aversion)
+        versions = _describe_version_mismatch(change.aversion, None if current is None else current.aversion)
         return CommandError(
             "wrong-version",
-            f"The ACL of {where} {versions}. Nothing was changed.",
+            f"The ACL of {display_path} {versions}. Nothing was changed.",
             "Check the current ACL, then try again.",
         )
     version = -1 if isinstance(change, CreateZnode) else change.version
-    versions = _versions(version, None if now is None else now.version)
+    versions = _describe_version_mismatch(version, None if current is None else current.version)
     return CommandError(
-        "wrong-version", f"{where} {versions}. Nothing was changed.", "Check the current data, then try again."
+        "wrong-version", f"{display_path} {versions}. Nothing was changed.", "Check the current data, then try again."
     )
 
 
-def _versions(asked: int, now: int | None) -> str:
-    """It may never have been at the version that somebody named."""
-    if now is None:
-        return f"is not at version {asked}"
-    if version_distance(now, asked) < 0:
-        return f"is not at version {asked}: it is at version {now}"
-    return f"is no longer at version {asked}: it is at version {now}"
+def _describe_version_mismatch(expected: int, current: int | None) -> str:
+    """Describe a version conflict. The znode may never have been at the expected version."""
+    if current is None:
+        return f"is not at version {expected}"
+    if version_distance(current, expected) < 0:
+        return f"is not at version {expected}: it is at version {current}"
+    return f"is no longer at version {expected}: it is at version {current}"
 
 
-def _denied(change: Change, path: str, identities: Identities) -> CommandError:
-    missing = NEEDS[type(change)]
-    holder = parent_of(path) if isinstance(change, CreateZnode | DeleteZnode) else path
-    return denied(missing, holder, identities)
+def _change_denied_error(change: Change, path: str, identities: Identities) -> CommandError:
+    permission = REQUIRED_PERMISSIONS[type(change)]
+    acl_path = parent_of(path) if isinstance(change, CreateZnode | DeleteZnode) else path
+    return acl_denied_error(permission, acl_path, identities)
 
 
-def denied(missing: str, path: str, identities: Identities) -> CommandError:
-    """Says that the ACL of ``path`` does not give the bridge the permission ``missing``."""
-    text = f"The ACL of {short(path)} does not grant Zooscope the '{missing}' permission. {identity(identities)}"
+def acl_denied_error(permission: str, path: str, identities: Identities) -> CommandError:
+    """Return the error for an ACL that does not grant the bridge ``permission``."""
+    text = f"The ACL of {shorten_path(path)} does not grant Zooscope the '{permission}' permission. {describe_identities(identities)}"
     hint = (
         "Use a client that has this permission, or configure credentials for Zooscope (see "
         "docs/operations/clusters.md)."
@@ -137,22 +142,22 @@ def denied(missing: str, path: str, identities: Identities) -> CommandError:
 
 
 def may_be_super(identities: Identities) -> bool:
-    """Whether the bridge may be ZooKeeper's super user, who ignores all ACLs."""
+    """Return whether the bridge may be ZooKeeper's superuser, which bypasses all ACLs."""
     return identities is None or any("super" in identity for identity in identities)
 
 
-def identity(identities: Identities) -> str:
-    """A sentence with the identities of the bridge. Of digests only the user is shown."""
+def describe_identities(identities: Identities) -> str:
+    """Return a sentence that lists the bridge's identities. For a digest, only the user name is shown."""
     if identities is None:
         return "ZooKeeper versions before 3.7 do not report Zooscope's identity."
-    known = [f"{scheme}:{name.partition(':')[0] if scheme == 'digest' else name}" for scheme, name in identities]
-    return f"Zooscope is authenticated as {' and '.join(known[:8]) or 'anonymous'}."
+    names = [f"{scheme}:{name.partition(':')[0] if scheme == 'digest' else name}" for scheme, name in identities]
+    return f"Zooscope is authenticated as {' and '.join(names[:8]) or 'anonymous'}."
 
 
-def _unsupported(change: CreateZnode) -> CommandError:
+def _unsupported_kind_error(change: CreateZnode) -> CommandError:
     if change.kind == "ttl":
         text = "TTL znodes are disabled on this ensemble (zookeeper.extendedTypesEnabled)."
-        return CommandError("unsupported", text, f"Choose another type. {ZOO_CFG}")
+        return CommandError("unsupported", text, f"Choose another type. {ENABLE_TTL_HINT}")
     return CommandError(
         "unsupported",
         f"The server does not support znodes of type '{change.kind}'.",
@@ -160,8 +165,8 @@ def _unsupported(change: CreateZnode) -> CommandError:
     )
 
 
-def _refused(error: int, where: str) -> CommandError:
-    name = errors.name_of(error)
+def _generic_error(error: int, display_path: str) -> CommandError:
+    name = errors.format_error_code(error)
     if error in (SESSION_EXPIRED, SESSION_MOVED):
         return CommandError(
             "not-live",
@@ -177,7 +182,7 @@ def _refused(error: int, where: str) -> CommandError:
     if error == QUOTA_EXCEEDED:
         return CommandError(
             "invalid-state",
-            f"A quota on an ancestor of {where} is exceeded ({name}). Nothing was changed.",
+            f"A quota on an ancestor of {display_path} is exceeded ({name}). Nothing was changed.",
             "Delete znodes under the quota path, or raise the quota.",
         )
     if error == THROTTLED_OP:
@@ -193,16 +198,16 @@ def _refused(error: int, where: str) -> CommandError:
     if error == BAD_ARGUMENTS:
         return CommandError(
             "bad-request",
-            f"The server rejected the arguments for {where} ({name}).",
+            f"The server rejected the arguments for {display_path} ({name}).",
             "Check the path, type and TTL.",
         )
     return CommandError(
         "failed",
-        f"ZooKeeper rejected the change to {where}: {name}. Nothing was changed.",
+        f"ZooKeeper rejected the change to {display_path}: {name}. Nothing was changed.",
         "Check the server logs.",
     )
 
 
-def short(path: str) -> str:
-    """A path for a sentence. A long one is cut in the middle."""
+def shorten_path(path: str) -> str:
+    """Truncate a long path in the middle."""
     return path if len(path) <= 120 else f"{path[:60]}…{path[-50:]}"

@@ -1,16 +1,29 @@
-"""ZooKeeper's errors by name. Pure."""
+"""ZooKeeper's error codes, named as in ``KeeperException.Code``."""
 
 from __future__ import annotations
 
-from zkbridge.zookeeper.requests import AUTH_FAILED, NEEDS_SASL, NO_AUTH, NO_NODE, UNIMPLEMENTED
+from zkbridge.zookeeper.requests import AUTH_FAILED, NO_AUTH, NO_NODE, SASL_REQUIRED, UNIMPLEMENTED
 
-CONNECTION_LOSS, OPERATION_TIMEOUT, BAD_ARGUMENTS = -4, -7, -8
-NEW_CONFIG_NO_QUORUM, RECONFIG_IN_PROGRESS, RECONFIG_DISABLED = -13, -14, -123
-BAD_VERSION, NO_CHILDREN_FOR_EPHEMERALS, NODE_EXISTS, NOT_EMPTY = -103, -108, -110, -111
-SESSION_EXPIRED, INVALID_ACL, SESSION_MOVED, NOT_READ_ONLY = -112, -114, -118, -119
-EPHEMERAL_ON_LOCAL_SESSION, REQUEST_TIMEOUT, QUOTA_EXCEEDED, THROTTLED_OP = -120, -122, -125, -127
+CONNECTION_LOSS = -4
+OPERATION_TIMEOUT = -7
+BAD_ARGUMENTS = -8
+NEW_CONFIG_NO_QUORUM = -13
+RECONFIG_IN_PROGRESS = -14
+BAD_VERSION = -103
+NO_CHILDREN_FOR_EPHEMERALS = -108
+NODE_EXISTS = -110
+NOT_EMPTY = -111
+SESSION_EXPIRED = -112
+INVALID_ACL = -114
+SESSION_MOVED = -118
+NOT_READ_ONLY = -119
+EPHEMERAL_ON_LOCAL_SESSION = -120
+REQUEST_TIMEOUT = -122
+RECONFIG_DISABLED = -123
+QUOTA_EXCEEDED = -125
+THROTTLED_OP = -127
 
-NAMES: dict[int, str] = {
+ERROR_NAMES: dict[int, str] = {
     -1: "SystemError",
     -2: "RuntimeInconsistency",
     -3: "DataInconsistency",
@@ -37,12 +50,11 @@ NAMES: dict[int, str] = {
     EPHEMERAL_ON_LOCAL_SESSION: "EphemeralOnLocalSession",
     REQUEST_TIMEOUT: "RequestTimeout",
     RECONFIG_DISABLED: "ReconfigDisabled",
-    NEEDS_SASL: "SessionClosedRequireSaslAuth",
+    SASL_REQUIRED: "SessionClosedRequireSaslAuth",
     QUOTA_EXCEEDED: "QuotaExceeded",
     THROTTLED_OP: "ThrottledOp",
 }
-"""The names in ZooKeeper's `KeeperException.Code`."""
 
 
-def name_of(error: int) -> str:
-    return f"{NAMES[error]} ({error})" if error in NAMES else str(error)
+def format_error_code(error: int) -> str:
+    return f"{ERROR_NAMES[error]} ({error})" if error in ERROR_NAMES else str(error)

@@ -1,10 +1,9 @@
-"""Keeps hidden znodes out of the bridge. It is between the session and everybody who uses it. Pure.
+"""Keep hidden znodes out of the bridge by filtering the session's requests and replies.
 
-A request about a hidden znode is sent with a path where there is no znode. So it ends like any request about a missing
-znode, and takes as long. Replies about other znodes have neither the names nor the number of hidden children, and no
-redacted data.
+A request for a hidden znode is redirected to a path that cannot exist, so it has the same result and timing as any
+request for a missing znode. Replies for other znodes omit the names and number of hidden children, and redacted data.
 
-Some traces remain: changes of hidden znodes raise the ``cversion`` and ``pzxid`` of their parent, and the ensemble's
+Some traces remain: changes to hidden znodes increase their parent's ``cversion`` and ``pzxid``, and the ensemble's
 zxid.
 """
 
@@ -21,142 +20,155 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.znode import STAT, PackedZnode, join, parent_of, with_fewer_children
 from zkbridge.protocol.base import Path
-from zkbridge.zookeeper.connection import Done
+from zkbridge.zookeeper.connection import ReplyCallback
 from zkbridge.zookeeper.requests import (
+    HIDDEN_PATH,
     NO_AUTH,
     NO_NODE,
-    NOT_HERE,
     AddWatch,
-    Make,
+    CreateRequest,
+    ExistsRequest,
+    GetAclRequest,
+    GetDataRequest,
     Multi,
     MultiRead,
-    ReadAcl,
-    ReadData,
-    ReadStat,
-    Sent,
+    SetDataRequest,
     Sync,
-    WriteData,
+    ZooKeeperRequest,
 )
 from zkbridge.zookeeper.transactions import unread
 
 Value = TypeVar("Value")
 
-NOWHERE = "/zookeeper/config/none"
-"""A path where there is no znode, and where nobody can create one."""
+# No znode exists at this path, and clients cannot create one.
+NONEXISTENT_PATH = "/zookeeper/config/none"
 
 
-class Filter:
-    """All paths here are full paths in the ensemble."""
+class SessionFilter:
+    """Apply a `PathFilter` to requests, replies and transactions. All paths are absolute."""
 
     def __init__(self, hidden: PathFilter, hosts: ConnectString) -> None:
-        self._hidden = _Prefixes(map(hosts.to_absolute, hidden.hidden))
-        self._redacted = _Prefixes(map(hosts.to_absolute, hidden.redacted))
-        self._hosts, self._veils = hosts, bool(hidden or hosts.chroot)
-        self._below: dict[Path, list[Path]] = {}
-        """Hidden children, by their parent; and which of them are there, as far as was asked last."""
+        self._hidden = _SubtreeSet(map(hosts.to_absolute, hidden.hidden))
+        self._redacted = _SubtreeSet(map(hosts.to_absolute, hidden.redacted))
+        self._hosts = hosts
+        self._is_active = bool(hidden or hosts.chroot)
+        self._hidden_by_parent: dict[Path, list[Path]] = {}
         for path in self._hidden.paths:
-            self._below.setdefault(parent_of(path), []).append(path)
-        self._there: set[Path] = set()
+            self._hidden_by_parent.setdefault(parent_of(path), []).append(path)
+        # The hidden roots that existed when they were last checked.
+        self._existing_hidden: set[Path] = set()
 
     def hides(self, path: Path) -> bool:
         return path in self._hidden
 
-    def heard(self, one: Transaction | TransactionGap) -> Transaction | TransactionGap:
-        """The same without znodes outside the chroot or hidden ones, and without redacted data."""
-        if not self._veils:
-            return one
-        if isinstance(one, TransactionGap):
+    def filter_transaction(self, item: Transaction | TransactionGap) -> Transaction | TransactionGap:
+        """Remove redacted data, hidden znodes, and znodes outside the chroot."""
+        if not self._is_active:
+            return item
+        if isinstance(item, TransactionGap):
             return msgspec.structs.replace(
-                one, custom_acls=self._among(one.custom_acls), owners=self._among(one.owners)
+                item, custom_acls=self._filter_paths(item.custom_acls), owners=self._filter_paths(item.owners)
             )
         writes = tuple(
             unread(write) if write.path in self._redacted and write.kind != "deleted" else write
-            for write in one.writes
-            if self._shows(write.path)
+            for write in item.writes
+            if self._is_visible(write.path)
         )
-        return msgspec.structs.replace(one, writes=writes)
+        return msgspec.structs.replace(item, writes=writes)
 
-    def _among(self, found: dict[Path, Value] | None) -> dict[Path, Value] | None:
-        return None if found is None else {path: one for path, one in found.items() if self._shows(path)}
+    def _filter_paths(self, by_path: dict[Path, Value] | None) -> dict[Path, Value] | None:
+        return None if by_path is None else {path: value for path, value in by_path.items() if self._is_visible(path)}
 
-    def _shows(self, path: Path) -> bool:
+    def _is_visible(self, path: Path) -> bool:
         return path not in self._hidden and self._hosts.to_relative(path) is not None
 
-    def asked(self, asked: Iterable[tuple[Sent, Done]]) -> Iterator[tuple[Sent, Done]]:
-        """The requests to send instead of these, in the same order."""
-        for request, done in asked:
+    def filter_requests(
+        self, requests: Iterable[tuple[ZooKeeperRequest, ReplyCallback]]
+    ) -> Iterator[tuple[ZooKeeperRequest, ReplyCallback]]:
+        """Yield the requests to send in place of ``requests``, in the same order."""
+        for request, callback in requests:
             if isinstance(request, AddWatch | Sync):
-                yield request, done
+                yield request, callback
                 continue
-            # How many children are hidden has to be known before the parent's Stat comes.
-            for parent in self._below.keys() & set(_paths(request)):
-                for path in self._below[parent]:
-                    yield ReadStat(path), partial(self._found, path)
-            yield self._elsewhere(request), partial(self._answered, request, done)
+            # The number of hidden children must be known before the parent's Stat arrives.
+            for parent in self._hidden_by_parent.keys() & set(_stat_paths(request)):
+                for path in self._hidden_by_parent[parent]:
+                    yield ExistsRequest(path), partial(self._on_exists_reply, path)
+            yield self._redirect_request(request), partial(self._on_reply, request, callback)
 
-    def _found(self, path: Path, value: Any, error: int) -> None:
-        (self._there.add if error in (0, NO_AUTH) else self._there.discard)(path)
+    def _on_exists_reply(self, path: Path, value: Any, error: int) -> None:
+        if error in (0, NO_AUTH):
+            self._existing_hidden.add(path)
+        else:
+            self._existing_hidden.discard(path)
 
-    def _elsewhere(self, request: Sent) -> Sent:
-        """The same, with other paths in place of hidden ones. It gets no longer: a server may take no more."""
+    def _redirect_request(self, request: ZooKeeperRequest) -> ZooKeeperRequest:
+        """Replace hidden paths. Data is trimmed to offset the longer path, so the request stays within size limits."""
         if isinstance(request, MultiRead):
-            data, children = map(self._moved, request.data), map(self._moved, request.children)
-            return msgspec.structs.replace(request, data=list(data), children=list(children))
+            data = [self._redirect_path(path) for path in request.data]
+            children = [self._redirect_path(path) for path in request.children]
+            return msgspec.structs.replace(request, data=data, children=children)
         if isinstance(request, Multi):
-            return Multi([self._elsewhere(op) for op in request.ops])
+            return Multi([self._redirect_request(op) for op in request.ops])
         path = getattr(request, "path", "")
         if path not in self._hidden:
             return request
-        less = {"data": request.data[len(NOWHERE) :]} if isinstance(request, Make | WriteData) and request.data else {}
-        return msgspec.structs.replace(request, path=self._moved(path), **less)  # type: ignore[type-var]
+        overrides = (
+            {"data": request.data[len(NONEXISTENT_PATH) :]}
+            if isinstance(request, CreateRequest | SetDataRequest) and request.data
+            else {}
+        )
+        return msgspec.structs.replace(request, path=self._redirect_path(path), **overrides)  # type: ignore[type-var]
 
-    def _moved(self, path: Path) -> Path:
-        return NOWHERE + path if path in self._hidden else path
+    def _redirect_path(self, path: Path) -> Path:
+        return NONEXISTENT_PATH + path if path in self._hidden else path
 
-    def _answered(self, request: Sent, done: Done, value: Any, error: int) -> None:
-        if isinstance(request, Make) and error == NO_NODE and request.path in self._hidden.paths:
-            error = NOT_HERE
+    def _on_reply(self, request: ZooKeeperRequest, callback: ReplyCallback, value: Any, error: int) -> None:
+        if isinstance(request, CreateRequest) and error == NO_NODE and request.path in self._hidden.paths:
+            error = HIDDEN_PATH
         elif error:
             pass
-        elif isinstance(request, ReadData) and request.path in self._redacted:
+        elif isinstance(request, GetDataRequest) and request.path in self._redacted:
             value, error = None, NO_AUTH
         elif isinstance(request, MultiRead):
-            asked = (*request.data, *request.children)
-            value = [self._shown(path, found) for path, found in zip(asked, value, strict=True)]
+            paths = (*request.data, *request.children)
+            value = [self._filter_result(path, result) for path, result in zip(paths, value, strict=True)]
         elif isinstance(request, Multi):
-            value = [self._code(op, code) for op, code in zip(request.ops, value, strict=True)]
-        elif isinstance(request, ReadAcl):
-            value = value[0], self._shown(request.path, value[1])
+            value = [self._filter_code(op, code) for op, code in zip(request.ops, value, strict=True)]
+        elif isinstance(request, GetAclRequest):
+            value = value[0], self._filter_result(request.path, value[1])
         elif isinstance(value, bytes):
-            value = self._shown(getattr(request, "path", ""), value)
-        done(value, error)
+            value = self._filter_result(getattr(request, "path", ""), value)
+        callback(value, error)
 
-    def _shown(self, path: Path, found: PackedZnode | list[str] | int) -> PackedZnode | list[str] | int:
-        """A znode or the names of its children, without what is hidden; an error's code as it is."""
-        hidden = self._below.get(path)
-        if isinstance(found, list):
-            return [name for name in found if join(path, name) not in hidden] if hidden else found
-        if isinstance(found, int):
-            return found
+    def _filter_result(self, path: Path, result: PackedZnode | list[str] | int) -> PackedZnode | list[str] | int:
+        """Remove hidden children and redacted data from a znode or a listing. Error codes are passed through."""
+        hidden = self._hidden_by_parent.get(path)
+        if isinstance(result, list):
+            return [name for name in result if join(path, name) not in hidden] if hidden else result
+        if isinstance(result, int):
+            return result
         if hidden:
-            found = with_fewer_children(found, len(self._there.intersection(hidden)))
-        return found[-STAT.size :] if path in self._redacted else found
+            result = with_fewer_children(result, len(self._existing_hidden.intersection(hidden)))
+        return result[-STAT.size :] if path in self._redacted else result
 
-    def _code(self, op: Sent, code: int) -> int:
-        return NOT_HERE if code == NO_NODE and isinstance(op, Make) and op.path in self._hidden.paths else code
+    def _filter_code(self, op: ZooKeeperRequest, code: int) -> int:
+        return (
+            HIDDEN_PATH if code == NO_NODE and isinstance(op, CreateRequest) and op.path in self._hidden.paths else code
+        )
 
 
-class _Prefixes:
-    """Has paths, and all that lies below them. A million znodes are looked up in it."""
+class _SubtreeSet:
+    """A set of paths and all their descendants, with a membership test that is fast enough for a million znodes."""
 
     def __init__(self, paths: Iterable[Path]) -> None:
         self.paths = frozenset(paths)
-        self._beginnings = tuple(join(path, "") for path in self.paths)
+        self._prefixes = tuple(join(path, "") for path in self.paths)
 
     def __contains__(self, path: Path) -> bool:
-        return path in self.paths or path.startswith(self._beginnings)
+        return path in self.paths or path.startswith(self._prefixes)
 
 
-def _paths(request: Sent) -> Sequence[Path]:
-    """Those whose Stat the reply has."""
+def _stat_paths(request: ZooKeeperRequest) -> Sequence[Path]:
+    """Return the paths whose Stat is included in the reply."""
     return request.data if isinstance(request, MultiRead) else (getattr(request, "path", ""),)

@@ -1,4 +1,4 @@
-"""Sends four-letter words to servers. `srvr`, `mntr` and `client_lists` read the answers."""
+"""Send four-letter words. The modules `srvr`, `mntr` and `client_lists` parse the responses."""
 
 from __future__ import annotations
 
@@ -12,76 +12,101 @@ from zkbridge.zookeeper.tls import TlsContext
 ZOOKEEPER_BANNER = b"Zookeeper version"
 KEEPER_BANNER = b"ClickHouse Keeper version"
 
-_PAGE = re.compile(rb"\s*(<|HTTP/\d)", re.IGNORECASE)
-_CLOSED = (ConnectionResetError, BrokenPipeError)
+_WEB_PAGE = re.compile(rb"\s*(<|HTTP/\d)", re.IGNORECASE)
+_RESET_ERRORS = (ConnectionResetError, BrokenPipeError)
 
 
-class NoAnswer(Exception):
-    """Raised if a server did not answer correctly. The text says why. ``answer`` has what came instead. ``closed``: the
-    server accepted a connection and closed it without an answer, as it does when ``maxClientCnxns`` is reached.
-    ``late``: no answer came in time, or the network let nothing through, so the server may serve others."""
+class FourLetterWordError(Exception):
+    """A server did not return a valid response.
 
-    def __init__(self, reason: str, answer: bytes = b"", closed: bool = False, late: bool = False) -> None:
+    Attributes:
+        response: The bytes that it sent instead.
+        was_closed: It accepted the connection and closed it without a response, as it does at ``maxClientCnxns``.
+        timed_out: It was too slow or unreachable, so it may still be serving other clients.
+    """
+
+    def __init__(self, reason: str, response: bytes = b"", was_closed: bool = False, timed_out: bool = False) -> None:
         super().__init__(reason)
-        self.answer, self.closed, self.late = answer, closed, late
+        self.response = response
+        self.was_closed = was_closed
+        self.timed_out = timed_out
 
 
-async def send(
-    host: str, port: int, word: bytes, deadline: float, most: int, *, tls: TlsContext | None = None, name: str = ""
+async def send_word(
+    host: str,
+    port: int,
+    word: bytes,
+    timeout_seconds: float,
+    max_bytes: int,
+    *,
+    tls: TlsContext | None = None,
+    server_hostname: str = "",
 ) -> bytes:
-    """The answer of a server to ``word``, at most ``most`` bytes within ``deadline`` seconds. Raise `NoAnswer`. With
-    ``tls``, its certificate must be for ``name``, or for ``host`` if there is no ``name``."""
-    answer = bytearray()
+    """Send ``word`` and return the response.
+
+    Args:
+        server_hostname: The name that the TLS certificate must match. Defaults to ``host``.
+
+    Raises:
+        FourLetterWordError: If the response is missing, too large or too slow.
+    """
+    response = bytearray()
     writer: asyncio.StreamWriter | None = None
-    options: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": name or host}
+    options: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": server_hostname or host}
     try:
-        async with asyncio.timeout(deadline):
+        async with asyncio.timeout(timeout_seconds):
             reader, writer = await asyncio.open_connection(host, port, **options)
             writer.write(word)
             while chunk := await reader.read(65_536):
-                answer += chunk[: most - len(answer)]
-                if len(answer) >= most:
-                    raise NoAnswer(f"{stranger(answer)} larger than {most // 1024:,} KiB", bytes(answer))
+                response += chunk[: max_bytes - len(response)]
+                if len(response) >= max_bytes:
+                    raise FourLetterWordError(
+                        f"{describe_foreign_response(response)} larger than {max_bytes // 1024:,} KiB", bytes(response)
+                    )
     except TimeoutError:
-        raise NoAnswer(f"no response within {deadline:g} s", bytes(answer), late=True) from None
+        raise FourLetterWordError(
+            f"no response within {timeout_seconds:g} s", bytes(response), timed_out=True
+        ) from None
     except OSError as error:
-        told = tls.judge(error) if tls is not None else None
-        closed = isinstance(error, _CLOSED) and not answer
-        late = not closed and not isinstance(error, ConnectionRefusedError)
-        raise NoAnswer(told[1] if told else _words(error), bytes(answer), closed, late) from None
+        tls_error = tls.explain_error(error) if tls is not None else None
+        was_closed = isinstance(error, _RESET_ERRORS) and not response
+        timed_out = not was_closed and not isinstance(error, ConnectionRefusedError)
+        raise FourLetterWordError(
+            tls_error[1] if tls_error else _describe_os_error(error), bytes(response), was_closed, timed_out
+        ) from None
     except ValueError:
-        # A label of it is empty or too long: no resolver is asked for such a name.
-        raise NoAnswer("invalid host name") from None
+        # IDNA encoding fails if a label is empty or too long.
+        raise FourLetterWordError("invalid host name") from None
     finally:
         if writer is not None:
             writer.transport.abort()
-    if not answer:
-        raise NoAnswer("connection closed without a response", closed=True)
-    return bytes(answer)
+    if not response:
+        raise FourLetterWordError("connection closed without a response", was_closed=True)
+    return bytes(response)
 
 
-def stranger(answer: bytes | bytearray) -> str:
-    """Describes an answer that is not from ZooKeeper."""
-    if answer.startswith(KEEPER_BANNER):
+def describe_foreign_response(response: bytes | bytearray) -> str:
+    """Describe a response that does not come from ZooKeeper."""
+    if response.startswith(KEEPER_BANNER):
         return "this is ClickHouse Keeper, not ZooKeeper"
-    kind = "a web page" if _PAGE.match(answer[:64]) else "an unrecognized response"
+    kind = "a web page" if _WEB_PAGE.match(response[:64]) else "an unrecognized response"
     return f"the service on this port is not ZooKeeper: it returned {kind}"
 
 
-def _words(error: OSError) -> str:
+def _describe_os_error(error: OSError) -> str:
     if isinstance(error, ConnectionRefusedError):
         return "connection refused"
-    if isinstance(error, _CLOSED):
+    if isinstance(error, _RESET_ERRORS):
         return "connection reset"
     return (error.strerror or str(error) or type(error).__name__).lower()
 
 
-def refusal(answer: bytes) -> Literal["", "not serving", "not allowed"]:
-    """Why a server did not do what a word says; '' if it did."""
-    if b"not currently serving requests" in answer[:200]:
+def rejection_reason(response: bytes) -> Literal["", "not serving", "not allowed"]:
+    """Return why the server rejected a word, or '' if it did not."""
+    if b"not currently serving requests" in response[:200]:
         return "not serving"
-    return "not allowed" if b"not executed because it is not in the whitelist" in answer[:200] else ""
+    return "not allowed" if b"not executed because it is not in the whitelist" in response[:200] else ""
 
 
-def not_allowed(word: str) -> str:
+def format_not_whitelisted(word: str) -> str:
     return f"{word} is not in 4lw.commands.whitelist"

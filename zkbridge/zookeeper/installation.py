@@ -17,7 +17,7 @@ from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.znode import Znode, join, unpack
 from zkbridge.zookeeper.connection import WireConnection
 from zkbridge.zookeeper.probe_session import COMMIT_DELAY_SECONDS, NoSession, SessionSample, request
-from zkbridge.zookeeper.requests import ReadConfig, ReadStat, Sync
+from zkbridge.zookeeper.requests import ExistsRequest, GetConfigRequest, Sync
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 SYNC_TIMEOUT_SECONDS = 2.0
@@ -39,7 +39,7 @@ async def synced_zxid(session: Session) -> int:
     if not session.connected or session.read_only:
         raise NoSession("Zooscope has no session to compare with")
     try:
-        await session.ask(Sync(session.hosts.to_absolute("/")), SYNC_TIMEOUT_SECONDS)
+        await session.request(Sync(session.hosts.to_absolute("/")), SYNC_TIMEOUT_SECONDS)
     except (ZooKeeperError, TimeoutError):
         raise NoSession("Zooscope's session did not sync") from None
     return session.zxid
@@ -67,7 +67,7 @@ async def shares_zxids(session: Session, zxid_before: int, sample: SessionSample
 
 async def has_same_members(wire: WireConnection, config: str) -> bool:
     """Return whether the server's configuration shares a member with ``config``, or both are standalone."""
-    packed = await request(wire, ReadConfig())
+    packed = await request(wire, GetConfigRequest())
     if packed is None:
         return True
     ours = _quorum_addresses(config)
@@ -80,14 +80,14 @@ async def has_same_znodes(wire: WireConnection, hosts: ConnectString, tree: Show
     paths = ["/", *(join("/", name) for name in islice(tree.names("/"), MAX_ANCHOR_CANDIDATES))]
     znodes = {path: znode for path in paths if (znode := tree.get(path)) and znode.czxid and not znode.session}
     for path in heapq.nsmallest(MAX_ANCHORS, znodes, key=lambda path: znodes[path].czxid):
-        packed = await request(wire, ReadStat(hosts.to_absolute(path)))
+        packed = await request(wire, ExistsRequest(hosts.to_absolute(path)))
         if packed is not None and _creation(unpack(packed)) == _creation(znodes[path]):
             return True
     if znodes:
         return False
     # An empty tree has only the counters of its root.
     root = tree.get("/")
-    packed = await request(wire, ReadStat(hosts.to_absolute("/")))
+    packed = await request(wire, ExistsRequest(hosts.to_absolute("/")))
     if root is None or packed is None:
         return root is None and packed is None
     return unpack(packed).pzxid == root.pzxid

@@ -25,8 +25,8 @@ from zkbridge.model.transactions import AclState, Transaction, TransactionGap
 from zkbridge.model.znode import CONTAINER_OWNER, TTL_MASK
 from zkbridge.protocol.base import Path, Problem
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry
-from zkbridge.zookeeper.requests import Malformed, read_acl
-from zkbridge.zookeeper.sasl import DigestMd5, ExchangeFailed
+from zkbridge.zookeeper.requests import MalformedReplyError, read_acl
+from zkbridge.zookeeper.sasl import DigestMd5Exchange, SaslError
 from zkbridge.zookeeper.tls import TlsContext
 from zkbridge.zookeeper.transactions import HEADER, Znodes, read, zxid_of
 
@@ -125,7 +125,7 @@ class Learner:
         *,
         troubled: Callable[[Problem | None], None] = lambda problem: None,
         tls: TlsContext | None = None,
-        login: Callable[[], DigestMd5 | None] = lambda: None,
+        login: Callable[[], DigestMd5Exchange | None] = lambda: None,
         replays: float = 60.0,
     ) -> None:
         self._leader, self._tell, self._troubled = leader, tell, troubled
@@ -234,7 +234,7 @@ class Learner:
             return False  # it is not known that somebody else leads
 
     def _unreachable(self, leader: Leader, error: Exception) -> Refusal:
-        judged = self._tls.judge(error) if self._tls is not None else None
+        judged = self._tls.explain_error(error) if self._tls is not None else None
         if judged is not None:
             return Refusal(judged[0], f"Cannot connect to the leader's quorum port {leader}: {judged[1]}.")
         if isinstance(error, ssl.SSLError):
@@ -329,7 +329,7 @@ class Learner:
                 continue
             try:
                 told.append(self.znodes.take(read(record)))
-            except Malformed as error:
+            except MalformedReplyError as error:
                 logger.warning("Cannot parse transaction %#x: %s", zxid, error)
                 told.append(TransactionGap(self.last, zxid))
             self._before, self.last, self._header = self.last, zxid, record[:HEADER]
@@ -357,7 +357,7 @@ class _Connection(asyncio.Protocol):
     """One connection to a leader. It splits what arrives into records. Each ``_read_…`` reads one and returns the
     offset after it, or raises `_Short`."""
 
-    def __init__(self, learner: Learner, after: int, login: DigestMd5 | None) -> None:
+    def __init__(self, learner: Learner, after: int, login: DigestMd5Exchange | None) -> None:
         self.lost: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self.at = time.monotonic()
         """When something arrived last."""
@@ -400,7 +400,7 @@ class _Connection(asyncio.Protocol):
                 offset = self._read(buffer, offset)
         except _Short:
             pass
-        except (Malformed, struct.error, ExchangeFailed) as error:
+        except (MalformedReplyError, struct.error, SaslError) as error:
             self._learner.overrun()
             self._drop(Refusal("learner-failed", f"The leader sent invalid data: {error}."))
         del buffer[:offset]
@@ -434,14 +434,14 @@ class _Connection(asyncio.Protocol):
 
     def _answer(self, challenge: bytes | None) -> None:
         assert self._login is not None and self._transport is not None
-        token = self._login.answer(challenge)
+        token = self._login.respond(challenge)
         if token is not None:
             self._transport.write(_LOGIN.pack(_MAGIC, _GOING_ON, len(token)) + token)
 
     def _read_login(self, buffer: bytearray, offset: int) -> int:
         magic, status, length = _unpack(_LOGIN, buffer, offset)
         if magic != _MAGIC or length > LARGEST:
-            raise Malformed("a malformed quorum authentication reply")
+            raise MalformedReplyError("a malformed quorum authentication reply")
         end = _end(buffer, offset + _LOGIN.size, length)
         if status not in (_GOING_ON, _ADMITTED):
             self._drop(Refusal("learner-refused", "The leader rejected Zooscope's quorum authentication password."))
@@ -455,7 +455,7 @@ class _Connection(asyncio.Protocol):
     def _read_packet(self, buffer: bytearray, offset: int) -> int:
         kind, zxid, length = _unpack(_PACKET, buffer, offset)
         if length > LARGEST:
-            raise Malformed(f"a packet of {length} bytes")
+            raise MalformedReplyError(f"a packet of {length} bytes")
         start = offset + _PACKET.size
         end = _end(buffer, start, length)
         (identities,) = _unpack(_INT, buffer, end)
@@ -611,7 +611,7 @@ class _Connection(asyncio.Protocol):
     def _read_signature(self, buffer: bytearray, offset: int) -> int:
         end = _end(buffer, offset, len(_SIGNATURE))
         if buffer[offset:end] != _SIGNATURE:
-            raise Malformed("a snapshot without its signature")
+            raise MalformedReplyError("a snapshot without its signature")
         self._read = self._read_packet
         return end
 
@@ -638,4 +638,4 @@ def _skip(buffer: bytearray, offset: int) -> int:
 
 def _check(length: int) -> None:
     if not -1 <= length <= LARGEST:
-        raise Malformed(f"a record of {length} bytes")
+        raise MalformedReplyError(f"a record of {length} bytes")

@@ -1,9 +1,8 @@
-"""Finds out whether a server accepts a request of a certain length, which depends on its ``jute.maxbuffer``.
+"""Probe whether a server's ``jute.maxbuffer`` allows a request of a given size.
 
-No four-letter word gives this value. AdminServer gives it only together with all other properties of Java, which can
-include passwords. So the server gets a harmless request of this length: it asks for a session that does not exist, with
-a password as long as necessary. Either the server answers that there is no such session, or it finds the request too
-long and closes the connection.
+No four-letter word reports the value, and AdminServer reports it only among all Java system properties, which can
+include passwords. The probe therefore sends a harmless request of that size: it tries to resume a nonexistent session
+with a padded password. The server either replies that the session has expired or closes the connection.
 """
 
 from __future__ import annotations
@@ -15,44 +14,46 @@ from typing import Any
 from kazoo.protocol.serialization import Connect
 
 from zkbridge.model.observations import WatchEvent
-from zkbridge.zookeeper.connection import Lost, WireConnection
+from zkbridge.zookeeper.connection import ConnectionLostError, WireConnection
 from zkbridge.zookeeper.tls import TlsContext
 
-NO_SESSION = 1
-"""An id that no server gives to a session."""
+UNUSED_SESSION_ID = 1  # Servers never issue this id.
 
-SHORTEST = len(Connect(0, 0, 0, NO_SESSION, b"", False).serialize())
+MIN_CONNECT_BYTES = len(Connect(0, 0, 0, UNUSED_SESSION_ID, b"", False).serialize())
 
 
-async def takes(host: str, port: int, length: int, deadline: float, tls: TlsContext | None = None) -> bool | None:
-    """Whether a server accepts a request with ``length`` bytes. None if it does not answer short requests either, or
-    not within ``deadline`` seconds."""
+async def accepts_request_size(
+    host: str, port: int, length: int, timeout_seconds: float, tls: TlsContext | None = None
+) -> bool | None:
+    """Return whether a server accepts a request of ``length`` bytes, or None if it does not answer at all."""
     try:
-        async with asyncio.timeout(deadline):
-            if await _answers(host, port, length, tls):
+        async with asyncio.timeout(timeout_seconds):
+            if await _responds_to_size(host, port, length, tls):
                 return True
-            # A server without a quorum drops every connection, whatever is asked.
-            return False if await _answers(host, port, SHORTEST, tls) else None
-    except (OSError, UnicodeError):  # TimeoutError is one of the first
+            # A server without a quorum drops every connection, regardless of the request size.
+            return False if await _responds_to_size(host, port, MIN_CONNECT_BYTES, tls) else None
+    except (OSError, UnicodeError):  # OSError includes TimeoutError.
         return None
 
 
-async def _answers(host: str, port: int, length: int, tls: TlsContext | None) -> bool:
-    wire = WireConnection(_now, _ignore)
-    secure: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": host}
-    await asyncio.get_running_loop().create_connection(lambda: wire, host, port, **secure)
+async def _responds_to_size(host: str, port: int, length: int, tls: TlsContext | None) -> bool:
+    connection = WireConnection(_now_ms, _ignore_event)
+    tls_options: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": host}
+    await asyncio.get_running_loop().create_connection(lambda: connection, host, port, **tls_options)
     try:
-        await wire.greet(Connect(0, 0, 0, NO_SESSION, bytes(max(0, length - SHORTEST)), False))
-    except Lost:
+        await connection.handshake(
+            Connect(0, 0, 0, UNUSED_SESSION_ID, bytes(max(0, length - MIN_CONNECT_BYTES)), False)
+        )
+    except ConnectionLostError:
         return False
     finally:
-        wire.abort("the connection is no longer needed")
+        connection.abort("the connection is no longer needed")
     return True
 
 
-def _now() -> float:
+def _now_ms() -> float:
     return time.time() * 1000
 
 
-def _ignore(event: WatchEvent) -> None:
-    """It watches nothing."""
+def _ignore_event(event: WatchEvent) -> None:
+    """Ignore an event. The probe sets no watches."""

@@ -1,4 +1,4 @@
-"""Keeps MultiRead requests within the limits of the server.
+"""Keep MultiRead requests within the server's limits.
 
 Since 3.8.8 and 3.9.7, a server rejects a MultiRead with BADARGUMENTS if it has more operations than
 ``zookeeper.multiRead.maxOps`` or a larger reply than ``zookeeper.multiRead.maxResponseBytes``. Clients cannot query
@@ -11,14 +11,22 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
-from zkbridge.zookeeper.connection import Done
+from zkbridge.zookeeper.connection import ReplyCallback
 from zkbridge.zookeeper.errors import BAD_ARGUMENTS
-from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, MultiRead, ReadChildren, ReadData, Result, Sent
+from zkbridge.zookeeper.requests import (
+    NO_AUTH,
+    NO_NODE,
+    GetChildrenRequest,
+    GetDataRequest,
+    MultiRead,
+    MultiReadResult,
+    ZooKeeperRequest,
+)
 
 # The default of zookeeper.multiRead.maxOps.
 MAX_OPERATIONS = 1_000
 
-Requests = Sequence[tuple[Sent, Done]]
+Requests = Sequence[tuple[ZooKeeperRequest, ReplyCallback]]
 
 
 class MultiReadSplitter:
@@ -35,47 +43,51 @@ class MultiReadSplitter:
 
     def send_all(self, requests: Requests) -> None:
         """Send ``requests`` in order. Anything but a MultiRead is passed through."""
-        outgoing: list[tuple[Sent, Done]] = []
-        for request, done in requests:
+        outgoing: list[tuple[ZooKeeperRequest, ReplyCallback]] = []
+        for request, callback in requests:
             if isinstance(request, MultiRead):
-                outgoing += self._split(request, done, self._max_operations)
+                outgoing += self._split(request, callback, self._max_operations)
             else:
-                outgoing.append((request, done))
+                outgoing.append((request, callback))
         self._send_all(outgoing)
 
-    def _split(self, request: MultiRead, done: Done, part_size: int) -> Requests:
+    def _split(self, request: MultiRead, callback: ReplyCallback, part_size: int) -> Requests:
         size = _count_operations(request)
         if size <= part_size:
-            return [(request, partial(self._on_reply, request, done))]
+            return [(request, partial(self._on_reply, request, callback))]
         parts = [_slice(request, start, start + part_size) for start in range(0, size, part_size)]
-        reply = _CombinedReply(len(parts), done)
+        reply = _CombinedReply(len(parts), callback)
         return [(part, partial(self._on_reply, part, partial(reply.add, index))) for index, part in enumerate(parts)]
 
-    def _on_reply(self, request: MultiRead, done: Done, results: Any, error: int) -> None:
+    def _on_reply(self, request: MultiRead, callback: ReplyCallback, results: Any, error: int) -> None:
         size = _count_operations(request)
         if error != BAD_ARGUMENTS or size == 0:
             if not error:
                 self._largest_accepted = max(self._largest_accepted, size)
-            done(results, error)
+            callback(results, error)
         elif size == 1:
             # Plain reads are not subject to maxResponseBytes.
-            read = ReadData(request.data[0], request.preview) if request.data else ReadChildren(request.children[0])
-            self._send_all([(read, partial(_on_plain_reply, done))])
+            read = (
+                GetDataRequest(request.data[0], request.preview)
+                if request.data
+                else GetChildrenRequest(request.children[0])
+            )
+            self._send_all([(read, partial(_on_plain_reply, callback))])
         else:
             half = (size + 1) // 2
             # If the server has accepted this many operations before, only this reply was too large.
             if size > self._largest_accepted:
                 self._max_operations = min(self._max_operations, max(half, self._largest_accepted))
-            self._send_all(self._split(request, done, min(half, self._max_operations)))
+            self._send_all(self._split(request, callback, min(half, self._max_operations)))
 
 
 class _CombinedReply:
-    """Call ``done`` when all parts have replied: with their results in order, or with an error if any part failed."""
+    """Invoke ``callback`` once all parts have replied: with their results in order, or with the first error."""
 
-    def __init__(self, part_count: int, done: Done) -> None:
+    def __init__(self, part_count: int, callback: ReplyCallback) -> None:
         self._part_count = part_count
-        self._done = done
-        self._results: dict[int, list[Result]] = {}
+        self._callback = callback
+        self._results: dict[int, list[MultiReadResult]] = {}
         self._error = 0
 
     def add(self, index: int, results: Any, error: int) -> None:
@@ -84,17 +96,17 @@ class _CombinedReply:
         if len(self._results) < self._part_count:
             return
         if self._error:
-            self._done(None, self._error)
+            self._callback(None, self._error)
         else:
-            self._done([result for part in range(self._part_count) for result in self._results[part]], 0)
+            self._callback([result for part in range(self._part_count) for result in self._results[part]], 0)
 
 
-def _on_plain_reply(done: Done, result: Any, error: int) -> None:
+def _on_plain_reply(callback: ReplyCallback, result: Any, error: int) -> None:
     if error in (NO_NODE, NO_AUTH):
         # A MultiRead succeeds and reports these errors as the result of the operation.
-        done([error], 0)
+        callback([error], 0)
     else:
-        done(None if error else [result], error)
+        callback(None if error else [result], error)
 
 
 def _count_operations(request: MultiRead) -> int:

@@ -11,9 +11,9 @@ from typing import Any
 import msgspec
 from kazoo.protocol.serialization import Connect
 
-from zkbridge.zookeeper.auth import Denied, Identity
-from zkbridge.zookeeper.connection import LOST, Lost, WireConnection
-from zkbridge.zookeeper.requests import CloseSession, Sent, Sync
+from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials
+from zkbridge.zookeeper.connection import CONNECTION_LOST, ConnectionLostError, WireConnection
+from zkbridge.zookeeper.requests import CloseSession, Sync, ZooKeeperRequest
 from zkbridge.zookeeper.tls import TlsContext
 
 # Short, so that the session expires soon if its close request is lost.
@@ -58,7 +58,7 @@ async def connect(
         yield wire
     except TimeoutError:
         raise SessionTimeout(f"no session within {timeout_seconds:g} s") from None
-    except (Lost, Denied, OSError, UnicodeError) as error:
+    except (ConnectionLostError, AuthenticationError, OSError, UnicodeError) as error:
         raise NoSession(str(error) or type(error).__name__) from None
     finally:
         if transport is not None:
@@ -66,7 +66,12 @@ async def connect(
 
 
 async def sample_session(
-    wire: WireConnection, host: str, timeout_seconds: float, *, identity: Identity | None = None, min_zxid: int = 0
+    wire: WireConnection,
+    host: str,
+    timeout_seconds: float,
+    *,
+    identity: ClusterCredentials | None = None,
+    min_zxid: int = 0,
 ) -> SessionSample:
     """Open a session, sync with the leader, and close the session. This costs the ensemble two transactions.
 
@@ -74,11 +79,11 @@ async def sample_session(
     is behind ``min_zxid`` gets a moment to catch up.
     """
     async with asyncio.timeout(timeout_seconds):
-        granted = await wire.greet(Connect(0, 0, SESSION_TIMEOUT_MS, 0, bytes(16), False))
-        if granted.timeout <= 0 or granted.session == 0:
+        granted = await wire.handshake(Connect(0, 0, SESSION_TIMEOUT_MS, 0, bytes(16), False))
+        if granted.timeout_ms <= 0 or granted.session == 0:
             raise NoSession("the server did not open a session")
         if identity is not None:
-            await identity.show(wire, host)
+            await identity.authenticate(wire, host)
         await request(wire, Sync("/"))
         if 0 < wire.zxid < min_zxid:
             await asyncio.sleep(COMMIT_DELAY_SECONDS)
@@ -88,7 +93,7 @@ async def sample_session(
     return SessionSample(granted.session >> 56 & 0xFF, first_zxid, wire.zxid)
 
 
-async def request(wire: WireConnection, message: Sent) -> Any:
+async def request(wire: WireConnection, message: ZooKeeperRequest) -> Any:
     """Send a request and return its result, or None if the server answers with an error.
 
     Raises:
@@ -102,13 +107,13 @@ async def request(wire: WireConnection, message: Sent) -> Any:
 
     wire.send(message, on_reply)
     value, error = await reply
-    if error == LOST:
-        raise Lost("the connection was lost")
+    if error == CONNECTION_LOST:
+        raise ConnectionLostError("the connection was lost")
     return value
 
 
 async def close_session(wire: WireConnection) -> None:
     """Try to close the session. If that fails, it expires automatically."""
-    with contextlib.suppress(TimeoutError, Lost):
+    with contextlib.suppress(TimeoutError, ConnectionLostError):
         async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
             await request(wire, CloseSession())

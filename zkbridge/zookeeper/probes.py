@@ -13,9 +13,9 @@ import msgspec
 
 from zkbridge.model.observations import ClientConnection, Member, Probe
 from zkbridge.protocol.base import Ms
-from zkbridge.zookeeper.admin_server import AdminServers, Connection, NotTold
-from zkbridge.zookeeper.cons import Cons
-from zkbridge.zookeeper.four_letter_words import NoAnswer
+from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError, ConnectionInfo
+from zkbridge.zookeeper.cons import ConsCache
+from zkbridge.zookeeper.four_letter_words import FourLetterWordError
 from zkbridge.zookeeper.srvr import Srvr, ask
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -65,7 +65,7 @@ class Own(Protocol):
     def epoch(self) -> int: ...
     @property
     def zxid(self) -> int: ...
-    async def answers_at(self, host: str, port: int, deadline: float) -> bool: ...
+    async def is_responsive_at(self, host: str, port: int, timeout_seconds: float) -> bool: ...
 
 
 class ServerProbes:
@@ -85,8 +85,8 @@ class ServerProbes:
         self._members, self._clock, self._hurry = members, clock, hurry
         self._tls, self._own = tls, own
         self._confirm = confirm
-        self._admin = AdminServers(DEADLINE)
-        self._cons = Cons(DEADLINE, tls)
+        self._admin = AdminServerClient(DEADLINE)
+        self._cons = ConsCache(DEADLINE, tls)
         self._skews: dict[str, float] = {}
         self._said: dict[str, tuple[int, Srvr]] = {}
         """By member: the epoch of the own session when it was asked last, and what it said."""
@@ -145,7 +145,7 @@ class ServerProbes:
         epoch = self._own.epoch if self._own is not None else 0
         try:
             told = await ask(member.host, member.port, DEADLINE, tls=self._tls)
-        except NoAnswer as silence:
+        except FourLetterWordError as silence:
             if self._confirm is not None:
                 await self._confirm(member, None)
             return await self._elsewhere(member, silence)
@@ -158,10 +158,10 @@ class ServerProbes:
         self._said[member.id] = (epoch, told)
         return await self._told(member, told, _MUTE if told.mode == "mute" else "")
 
-    async def _elsewhere(self, member: Member, silence: NoAnswer) -> Probe:
+    async def _elsewhere(self, member: Member, silence: FourLetterWordError) -> Probe:
         """What is known of a server that left ``srvr`` unanswered: from AdminServer, or because the own session is on
         it."""
-        reason = _FULL if silence.closed else f"srvr failed: {silence}"
+        reason = _FULL if silence.was_closed else f"srvr failed: {silence}"
         stats, own = await asyncio.gather(self._stats(member), self._serves_us(member))
         if stats is not None:
             return await self._told(member, stats, reason)
@@ -171,9 +171,9 @@ class ServerProbes:
             said = said if epoch == own.epoch else Srvr("mute")
             return Probe(member, self._clock(), said.mode, reason, said.version, own.zxid)
         self._skews.pop(member.id, None)
-        if silence.closed:
+        if silence.was_closed:
             return await self._probe_closing(member)
-        return Probe(member, self._clock(), reason=str(silence), timed_out=silence.late)
+        return Probe(member, self._clock(), reason=str(silence), timed_out=silence.timed_out)
 
     async def _probe_closing(self, member: Member) -> Probe:
         """Tell a server at its connection limit from a proxy without a backend, by connecting and sending nothing.
@@ -207,13 +207,13 @@ class ServerProbes:
             return None
         try:
             async with asyncio.timeout(DEADLINE):
-                return await self._admin.srvr(member.host, member.admin_port)
-        except (NotTold, TimeoutError):
+                return await self._admin.get_srvr(member.host, member.admin_port)
+        except (AdminServerError, TimeoutError):
             return None
 
     async def _serves_us(self, member: Member) -> Own | None:
         own = self._own
-        return own if own is not None and await own.answers_at(member.host, member.port, DEADLINE) else None
+        return own if own is not None and await own.is_responsive_at(member.host, member.port, DEADLINE) else None
 
     async def _told(self, member: Member, told: Srvr, reason: str) -> Probe:
         """With who is connected: asked after ``srvr``, which counts whoever asks beside it."""
@@ -224,9 +224,9 @@ class ServerProbes:
             sessions = tuple(_seen(connection, skew) for connection in connections)
             if not missing and told.mode in ("leader", "standalone") and member.admin_port is not None:
                 try:
-                    raw = await self._admin.expiries(member.host, member.admin_port)
+                    raw = await self._admin.get_expiries(member.host, member.admin_port)
                     expiries = {session: at + skew for session, at in raw.items()}
-                except NotTold as error:
+                except AdminServerError as error:
                     missing = _COUNTDOWNS.format(error)
         return Probe(
             member,
@@ -246,20 +246,20 @@ class ServerProbes:
             told.most,
         )
 
-    async def _connections(self, member: Member) -> tuple[list[Connection] | None, str]:
+    async def _connections(self, member: Member) -> tuple[list[ConnectionInfo] | None, str]:
         """Client connections, None where they are not told; and what AdminServer did not tell."""
         what = _UNASKED
         if member.admin_port is not None:
             try:
-                return await self._admin.connections(member.host, member.admin_port), ""
-            except NotTold as error:
+                return await self._admin.get_connections(member.host, member.admin_port), ""
+            except AdminServerError as error:
                 what = str(error)
-        found = await self._cons.of(member)
+        found = await self._cons.get_connections(member)
         if found is not None:
             return found, _COUNTDOWNS.format(what)
         return None, _UNTOLD.format(what)
 
-    def _skew(self, member: Member, connections: list[Connection]) -> float:
+    def _skew(self, member: Member, connections: list[ConnectionInfo]) -> float:
         """What to add to a moment on the server's own clock to have it on ours.
 
         A server on this machine shares our monotonic clock. Elsewhere no answer tells the server's time, but none of
@@ -287,7 +287,7 @@ def _clients(told: Srvr, sessions: tuple[ClientConnection, ...] | None) -> int |
     return max(0, told.connections - 1) if told.connections is not None else None
 
 
-def _seen(connection: Connection, skew: float) -> ClientConnection:
+def _seen(connection: ConnectionInfo, skew: float) -> ClientConnection:
     heard = connection.last_response_time + skew if connection.last_response_time else None
     client = (connection.remote_socket_address or "").lstrip("/")[:100]
     return ClientConnection(

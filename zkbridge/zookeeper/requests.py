@@ -1,6 +1,7 @@
-"""Requests of ZooKeeper's protocol that kazoo does not have, or that the mirror reads in its own format. Pure.
+"""ZooKeeper requests that kazoo lacks, or whose replies the bridge parses into its own format.
 
-As in kazoo, a request has a ``type``, ``serialize()`` and ``deserialize(body, offset)``.
+As in kazoo, a request has a ``type``, ``serialize()`` and ``deserialize(body, offset)``. Parsing is strict: a truncated
+reply raises `MalformedReplyError`.
 """
 
 from __future__ import annotations
@@ -16,33 +17,34 @@ from zkbridge.model.znode import STAT, PackedZnode, with_null_data
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import ZnodeKind
 
-NO_NODE, NO_AUTH, UNIMPLEMENTED, AUTH_FAILED = -101, -102, -6, -115
-NEEDS_SASL = -124
-"""The server closes sessions that have not logged in as it requires."""
+UNIMPLEMENTED = -6
+NO_NODE = -101
+NO_AUTH = -102
+AUTH_FAILED = -115
+SASL_REQUIRED = -124  # The server closes the session because it has not authenticated.
 
-NOT_HERE = -10_000
-"""Not an error of ZooKeeper: a znode cannot be created where `zkbridge.zookeeper.filter` hides something."""
+# Not a ZooKeeper error: `zkbridge.zookeeper.filter` returns it for an attempt to create a hidden znode.
+HIDDEN_PATH = -10_000
 
-CONFIG = "/zookeeper/config"
-"""The znode with the members of the ensemble."""
+CONFIG_PATH = "/zookeeper/config"
 
 _INT = struct.Struct("!i")
-_HEADER = struct.Struct("!iBi")
-_ASKED = struct.Struct("!iBii")
-_DATA_HEADER = struct.Struct("!iBii")
-_END = _HEADER.pack(-1, True, -1)
-_GET_DATA, _GET_CHILDREN = 4, 8
+_MULTI_HEADER = struct.Struct("!iBi")
+_MULTI_READ_REQUEST_HEADER = struct.Struct("!iBii")
+_MULTI_READ_REPLY_HEADER = struct.Struct("!iBii")
+_MULTI_END = _MULTI_HEADER.pack(-1, True, -1)
+_GET_DATA = 4
+_GET_CHILDREN = 8
 
-Result = PackedZnode | list[str] | int
-"""The result of one operation in a `MultiRead`: a packed znode, the names of children, or the (negative) code of an
-error."""
-
-
-class Malformed(ValueError):
-    """Raised for a reply that is not valid."""
+# The result of one operation in a MultiRead: a packed znode, child names, or a negative error code.
+MultiReadResult = PackedZnode | list[str] | int
 
 
-class Sent(Protocol):
+class MalformedReplyError(ValueError):
+    """The server's reply cannot be parsed."""
+
+
+class ZooKeeperRequest(Protocol):
     """A request that a session can send."""
 
     @property
@@ -51,72 +53,74 @@ class Sent(Protocol):
     def deserialize(self, body: bytes, offset: int) -> Any: ...
 
 
-def text(value: str) -> bytes:
+def encode_string(value: str) -> bytes:
     encoded = value.encode()
     return _INT.pack(len(encoded)) + encoded
 
 
-def read_text(body: bytes, offset: int) -> tuple[str, int]:
-    """A string, and the offset after it. Invalid UTF-8 is replaced."""
+def read_string(body: bytes, offset: int) -> tuple[str, int]:
+    """Return the string at ``offset`` and the offset after it. Invalid UTF-8 is replaced."""
     (length,) = _INT.unpack_from(body, offset)
     start = offset + 4
     end = start + max(length, 0)
     if end > len(body):
-        raise Malformed("a truncated string in a reply")
+        raise MalformedReplyError("a truncated string in a reply")
     return body[start:end].decode(errors="replace"), end
 
 
 class AddWatch(msgspec.Struct, frozen=True):
-    """A watch that stays: on ``path`` only, or with ``recursive`` also on everything below. The reply is empty."""
+    """Set a persistent watch on ``path`` and, if ``recursive``, on all its descendants."""
 
     path: str
     recursive: bool = True
     type: ClassVar[int] = 106
 
     def serialize(self) -> bytes:
-        return text(self.path) + _INT.pack(1 if self.recursive else 0)
+        return encode_string(self.path) + _INT.pack(1 if self.recursive else 0)
 
     def deserialize(self, body: bytes, offset: int) -> None:
         return None
 
 
 class Sync(msgspec.Struct, frozen=True):
-    """The reply comes when this server has caught up with the leader."""
+    """Wait until the connected server has caught up with the leader."""
 
     path: str
     type: ClassVar[int] = 9
 
     def serialize(self) -> bytes:
-        return text(self.path)
+        return encode_string(self.path)
 
     def deserialize(self, body: bytes, offset: int) -> None:
         return None
 
 
-class ReadStat(msgspec.Struct, frozen=True):
-    """Only the Stat. Since ZooKeeper 3.8.4 it needs the permission to read, too (ZOOKEEPER-2590). The reply is packed,
-    without data. ``watch`` sets a watch that fires once, when the znode is changed or deleted."""
+class ExistsRequest(msgspec.Struct, frozen=True):
+    """Return the packed Stat. Since ZooKeeper 3.8.4, this requires read permission (ZOOKEEPER-2590).
+
+    ``watch`` sets a one-time watch that fires when the znode is changed or deleted.
+    """
 
     path: str
     watch: bool = False
     type: ClassVar[int] = 3
 
     def serialize(self) -> bytes:
-        return text(self.path) + (b"\1" if self.watch else b"\0")
+        return encode_string(self.path) + (b"\1" if self.watch else b"\0")
 
     def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         return _slice(body, offset, STAT.size)
 
 
-class ReadData(msgspec.Struct, frozen=True):
-    """The reply has the data and the Stat, packed. At most ``preview`` bytes of data are kept; None keeps all."""
+class GetDataRequest(msgspec.Struct, frozen=True):
+    """Return the packed znode, with its data truncated to ``preview`` bytes unless that is None."""
 
     path: str
     preview: int | None = None
     type: ClassVar[int] = 4
 
     def serialize(self) -> bytes:
-        return text(self.path) + b"\0"
+        return encode_string(self.path) + b"\0"
 
     def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         (length,) = _INT.unpack_from(body, offset)
@@ -126,48 +130,48 @@ class ReadData(msgspec.Struct, frozen=True):
         return with_null_data(packed) if length < 0 else packed
 
 
-class ReadChildren(msgspec.Struct, frozen=True):
-    """The reply has the names of the children. `Filter` does not handle this request, so callers use `MultiRead`."""
+class GetChildrenRequest(msgspec.Struct, frozen=True):
+    """Return the child names. `SessionFilter` does not handle this request, so other modules must use `MultiRead`."""
 
     path: str
     type: ClassVar[int] = _GET_CHILDREN
 
     def serialize(self) -> bytes:
-        return text(self.path) + b"\0"
+        return encode_string(self.path) + b"\0"
 
     def deserialize(self, body: bytes, offset: int) -> list[str]:
         (count,) = _INT.unpack_from(body, offset)
         return _read_names(body, offset + 4, count)[0]
 
 
-class ReadConfig(msgspec.Struct, frozen=True):
-    """`ReadData` of `CONFIG` for the bridge itself, which needs it even if the znode is hidden."""
+class GetConfigRequest(msgspec.Struct, frozen=True):
+    """Return the packed `CONFIG_PATH` znode, which the bridge needs even if it is hidden."""
 
-    type: ClassVar[int] = ReadData.type
+    type: ClassVar[int] = GetDataRequest.type
 
     def serialize(self) -> bytes:
-        return ReadData(CONFIG).serialize()
+        return GetDataRequest(CONFIG_PATH).serialize()
 
     def deserialize(self, body: bytes, offset: int) -> PackedZnode:
-        return ReadData(CONFIG).deserialize(body, offset)
+        return GetDataRequest(CONFIG_PATH).deserialize(body, offset)
 
 
 class Authenticate(msgspec.Struct, frozen=True):
-    """Adds an identity to the session. The reply is empty."""
+    """Add an identity to the session."""
 
     scheme: str
     credential: str
     type: ClassVar[int] = 100
 
     def serialize(self) -> bytes:
-        return _INT.pack(0) + text(self.scheme) + text(self.credential)
+        return _INT.pack(0) + encode_string(self.scheme) + encode_string(self.credential)
 
     def deserialize(self, body: bytes, offset: int) -> None:
         return None
 
 
 class SaslToken(msgspec.Struct, frozen=True):
-    """One step of a SASL login. The reply has the server's token, which may be empty."""
+    """Perform one step of a SASL login, and return the server's token, which may be empty."""
 
     token: bytes
     type: ClassVar[int] = 102
@@ -181,7 +185,7 @@ class SaslToken(msgspec.Struct, frozen=True):
 
 
 class CloseSession(msgspec.Struct, frozen=True):
-    """Ends the session and the connection."""
+    """Close the session and the connection."""
 
     type: ClassVar[int] = -11
 
@@ -193,8 +197,10 @@ class CloseSession(msgspec.Struct, frozen=True):
 
 
 class MultiRead(msgspec.Struct, frozen=True):
-    """Many reads in one request: first the data of ``data``, then the names of the children of ``children``. The reply
-    has one `Result` for each, in this order. At most ``preview`` bytes of data are kept."""
+    """Read the znodes in ``data``, then list those in ``children``, in a single request.
+
+    The reply has one `MultiReadResult` per path, in that order. Data is truncated to ``preview`` bytes.
+    """
 
     data: Sequence[str] = ()
     children: Sequence[str] = ()
@@ -202,85 +208,88 @@ class MultiRead(msgspec.Struct, frozen=True):
     type: ClassVar[int] = 22
 
     def serialize(self) -> bytes:
-        pack, parts = _ASKED.pack, []
+        pack = _MULTI_READ_REQUEST_HEADER.pack
+        parts = []
         for kind, paths in ((_GET_DATA, self.data), (_GET_CHILDREN, self.children)):
             for path in paths:
                 encoded = path.encode()
                 parts.append(b"%b%b\0" % (pack(kind, False, -1, len(encoded)), encoded))
-        parts.append(_END)
+        parts.append(_MULTI_END)
         return b"".join(parts)
 
-    def deserialize(self, body: bytes, offset: int) -> list[Result]:
-        results: list[Result] = []
-        add, unpack, size, preview = results.append, _DATA_HEADER.unpack_from, STAT.size, self.preview
+    def deserialize(self, body: bytes, offset: int) -> list[MultiReadResult]:
+        results: list[MultiReadResult] = []
+        # This loop runs once per znode, so attribute lookups are hoisted out of it.
+        append = results.append
+        unpack = _MULTI_READ_REPLY_HEADER.unpack_from
+        size = STAT.size
+        preview = self.preview
         end = len(body)
         while True:
             try:
-                kind, done, _, number = unpack(body, offset)
+                kind, is_last, _, number = unpack(body, offset)
             except struct.error:
-                if body[offset:] == _END:
+                if body[offset:] == _MULTI_END:
                     break
-                raise Malformed("a truncated MultiRead reply") from None
+                raise MalformedReplyError("a truncated MultiRead reply") from None
             offset += 13
-            if done:
+            if is_last:
                 break
             if kind == _GET_DATA:
                 length = number if number > 0 else 0
-                after = offset + length + size
-                if after > end:
-                    raise Malformed("a truncated znode in a reply")
+                next_offset = offset + length + size
+                if next_offset > end:
+                    raise MalformedReplyError("a truncated znode in a reply")
                 if number < 0:
-                    add(with_null_data(body[offset:after]))
+                    append(with_null_data(body[offset:next_offset]))
                 elif length <= preview:
-                    add(body[offset:after])
+                    append(body[offset:next_offset])
                 else:
-                    add(body[offset : offset + preview] + body[after - size : after])
-                offset = after
+                    append(body[offset : offset + preview] + body[next_offset - size : next_offset])
+                offset = next_offset
             elif kind == _GET_CHILDREN:
                 names, offset = _read_names(body, offset, number)
-                add(names)
+                append(names)
             elif kind == -1:
-                add(number)
+                append(number)
             else:
-                raise Malformed(f"a MultiRead reply with an operation of type {kind}")
+                raise MalformedReplyError(f"a MultiRead reply with an operation of type {kind}")
         if len(results) != len(self.data) + len(self.children):
-            raise Malformed("a MultiRead reply with the wrong number of results")
+            raise MalformedReplyError("a MultiRead reply with the wrong number of results")
         return results
 
 
 def _read_names(body: bytes, offset: int, count: int) -> tuple[list[str], int]:
-    """``count`` strings and the offset after them: `read_text` for a million."""
+    """Return ``count`` strings and the offset after them. This is `read_string`, inlined for speed."""
     names: list[str] = []
-    add, unpack, end = names.append, _INT.unpack_from, len(body)
+    append = names.append
+    unpack = _INT.unpack_from
+    end = len(body)
     for _ in range(count):
         start = offset + 4
         offset = start + unpack(body, offset)[0]
         if not start <= offset <= end:
-            raise Malformed("a truncated name in a reply")
-        add(body[start:offset].decode(errors="replace"))
+            raise MalformedReplyError("a truncated name in a reply")
+        append(body[start:offset].decode(errors="replace"))
     return names, offset
 
 
 def _slice(body: bytes, start: int, length: int) -> bytes:
     if start + length > len(body):
-        raise Malformed("a truncated reply")
+        raise MalformedReplyError("a truncated reply")
     return body[start : start + length]
 
 
-# Requests that change one znode, and those on ACLs. Pure.
-#
-# Like all of `zkbridge.zookeeper.requests` they are read strictly: a reply that breaks off is `Malformed`.
+# The default jute.maxbuffer. A server drops the connection if a request, including its header, is longer.
+DEFAULT_MAX_REQUEST_BYTES = 1_048_575
+REQUEST_HEADER_BYTES = 8
 
-USUAL_REQUEST = 1_048_575
-"""Bytes of the longest request that a server takes unless its ``jute.maxbuffer`` says otherwise (`limits.takes`); at a
-longer one it drops the connection. What stands before a request's body counts too, `BEFORE` bytes."""
-
-BEFORE = 8
-
-PERMS = {"r": 1, "w": 2, "c": 4, "d": 8, "a": 16}
+PERMISSION_BITS = {"r": 1, "w": 2, "c": 4, "d": 8, "a": 16}
 
 _LONG = struct.Struct("!q")
-_FLAGS: dict[tuple[ZnodeKind, bool], int] = {
+
+# ZooKeeper's CreateMode by (kind, is sequential). Containers cannot be sequential.
+_CREATE_MODES: dict[tuple[ZnodeKind, bool], int] = {
     ("persistent", False): 0,
     ("ephemeral", False): 1,
     ("persistent", True): 2,
@@ -289,13 +298,12 @@ _FLAGS: dict[tuple[ZnodeKind, bool], int] = {
     ("ttl", False): 5,
     ("ttl", True): 6,
 }
-"""CreateMode, by kind and whether it is sequential. There are no sequential containers."""
 
-KINDS = frozenset(_FLAGS)
+SUPPORTED_CREATE_MODES = frozenset(_CREATE_MODES)
 
 
-class Make(msgspec.Struct, frozen=True):
-    """Creates a znode. The reply has its path and its packed Stat."""
+class CreateRequest(msgspec.Struct, frozen=True):
+    """Create a znode, and return its path and packed Stat."""
 
     path: str
     data: bytes | None
@@ -309,17 +317,17 @@ class Make(msgspec.Struct, frozen=True):
         return {"container": 19, "ttl": 21}.get(self.kind, 15)
 
     def serialize(self) -> bytes:
-        flags = _INT.pack(_FLAGS[self.kind, self.sequential])
+        flags = _INT.pack(_CREATE_MODES[self.kind, self.sequential])
         ttl = _LONG.pack(self.ttl) if self.kind == "ttl" else b""
-        return text(self.path) + _blob(self.data) + write_acl(self.acl) + flags + ttl
+        return encode_string(self.path) + _encode_bytes(self.data) + encode_acl(self.acl) + flags + ttl
 
     def deserialize(self, body: bytes, offset: int) -> tuple[str, PackedZnode]:
-        path, offset = read_text(body, offset)
+        path, offset = read_string(body, offset)
         return path, read_stat(body, offset)
 
 
-class WriteData(msgspec.Struct, frozen=True):
-    """Replaces the data if their version is ``version``; -1 means any. The reply has the packed Stat."""
+class SetDataRequest(msgspec.Struct, frozen=True):
+    """Replace the data if ``version`` matches or is -1, and return the packed Stat."""
 
     path: str
     data: bytes | None
@@ -327,44 +335,44 @@ class WriteData(msgspec.Struct, frozen=True):
     type: ClassVar[int] = 5
 
     def serialize(self) -> bytes:
-        return text(self.path) + _blob(self.data) + _INT.pack(self.version)
+        return encode_string(self.path) + _encode_bytes(self.data) + _INT.pack(self.version)
 
     def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         return read_stat(body, offset)
 
 
-class Remove(msgspec.Struct, frozen=True):
-    """Deletes a znode without children, if its version is ``version``. The reply is empty."""
+class DeleteRequest(msgspec.Struct, frozen=True):
+    """Delete a childless znode if ``version`` matches or is -1."""
 
     path: str
     version: int
     type: ClassVar[int] = 2
 
     def serialize(self) -> bytes:
-        return text(self.path) + _INT.pack(self.version)
+        return encode_string(self.path) + _INT.pack(self.version)
 
     def deserialize(self, body: bytes, offset: int) -> None:
         return None
 
 
-class ReadAcl(msgspec.Struct, frozen=True):
-    """The reply has the ACL and the packed Stat."""
+class GetAclRequest(msgspec.Struct, frozen=True):
+    """Return the ACL and the packed Stat."""
 
     path: str
     type: ClassVar[int] = 6
 
     def serialize(self) -> bytes:
-        return text(self.path)
+        return encode_string(self.path)
 
     def deserialize(self, body: bytes, offset: int) -> tuple[list[AclEntry], PackedZnode]:
-        at = len(body) - STAT.size
-        if at < offset:
-            raise Malformed("a truncated reply")
-        return list(_read_whole_acl(body[offset:at])), body[at:]
+        stat_offset = len(body) - STAT.size
+        if stat_offset < offset:
+            raise MalformedReplyError("a truncated reply")
+        return list(_decode_acl(body[offset:stat_offset])), body[stat_offset:]
 
 
-class WriteAcl(msgspec.Struct, frozen=True):
-    """Replaces the ACL if its version is ``aversion``; -1 means any. The reply has the packed Stat."""
+class SetAclRequest(msgspec.Struct, frozen=True):
+    """Replace the ACL if ``aversion`` matches or is -1, and return the packed Stat."""
 
     path: str
     acl: Sequence[AclEntry]
@@ -372,15 +380,14 @@ class WriteAcl(msgspec.Struct, frozen=True):
     type: ClassVar[int] = 7
 
     def serialize(self) -> bytes:
-        return text(self.path) + write_acl(self.acl) + _INT.pack(self.aversion)
+        return encode_string(self.path) + encode_acl(self.acl) + _INT.pack(self.aversion)
 
     def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         return read_stat(body, offset)
 
 
 class WhoAmI(msgspec.Struct, frozen=True):
-    """The reply has the identities of this session, with scheme and name. Servers before 3.7 do not know this
-    request."""
+    """Return the (scheme, name) identities of this session. Requires ZooKeeper 3.7."""
 
     type: ClassVar[int] = 107
 
@@ -388,151 +395,160 @@ class WhoAmI(msgspec.Struct, frozen=True):
         return b""
 
     def deserialize(self, body: bytes, offset: int) -> list[tuple[str, str]]:
-        count, offset = _count(body, offset)
-        found: list[tuple[str, str]] = []
+        count, offset = _read_count(body, offset)
+        identities: list[tuple[str, str]] = []
         for _ in range(count):
-            scheme, offset = read_text(body, offset)
-            name, offset = read_text(body, offset)
-            found.append((scheme, name))
-        return found
+            scheme, offset = read_string(body, offset)
+            name, offset = read_string(body, offset)
+            identities.append((scheme, name))
+        return identities
 
 
 class GetEphemerals(msgspec.Struct, frozen=True):
-    """List the full paths of this session's ephemeral znodes, regardless of ACLs and chroot. Requires ZooKeeper 3.6."""
+    """Return the absolute paths of this session's ephemeral znodes, regardless of ACLs. Requires ZooKeeper 3.6."""
 
     type: ClassVar[int] = 103
 
     def serialize(self) -> bytes:
-        return text("/")
+        return encode_string("/")
 
     def deserialize(self, body: bytes, offset: int) -> list[str]:
         (count,) = _INT.unpack_from(body, offset)
         return _read_names(body, offset + _INT.size, count)[0]
 
 
-def write_acl(acl: Sequence[AclEntry]) -> bytes:
-    entries = (_INT.pack(bits(ace.perms)) + text(ace.scheme) + text(ace.id) for ace in acl)
+def encode_acl(acl: Sequence[AclEntry]) -> bytes:
+    entries = (
+        _INT.pack(encode_permissions(entry.perms)) + encode_string(entry.scheme) + encode_string(entry.id)
+        for entry in acl
+    )
     return _INT.pack(len(acl)) + b"".join(entries)
 
 
 def read_acl(body: bytes, offset: int) -> tuple[list[AclEntry], int]:
-    """An ACL and the offset after it."""
-    count, offset = _count(body, offset)
+    """Return the ACL at ``offset`` and the offset after it."""
+    count, offset = _read_count(body, offset)
     acl: list[AclEntry] = []
     for _ in range(count):
         (perms,) = _INT.unpack_from(body, offset)
-        scheme, offset = read_text(body, offset + 4)
-        name, offset = read_text(body, offset)
-        acl.append(AclEntry(scheme, name, letters(perms)))
+        scheme, offset = read_string(body, offset + 4)
+        name, offset = read_string(body, offset)
+        acl.append(AclEntry(scheme, name, decode_permissions(perms)))
     return acl, offset
 
 
 @lru_cache(256)
-def _read_whole_acl(body: bytes) -> tuple[AclEntry, ...]:
-    """Of thousands of znodes most have the same few."""
+def _decode_acl(body: bytes) -> tuple[AclEntry, ...]:
+    """Decode a complete ACL. The result is cached because most znodes share a few ACLs."""
     acl, offset = read_acl(body, 0)
     if offset != len(body):
-        raise Malformed("an ACL reply that is too long")
+        raise MalformedReplyError("an ACL reply that is too long")
     return tuple(acl)
 
 
 def read_stat(body: bytes, offset: int) -> PackedZnode:
     if offset + STAT.size > len(body):
-        raise Malformed("a truncated reply")
+        raise MalformedReplyError("a truncated reply")
     return body[offset : offset + STAT.size]
 
 
-def bits(perms: str) -> int:
-    """ZooKeeper's number for letters from 'cdrwa'."""
-    return sum(PERMS[letter] for letter in set(perms))
+def encode_permissions(perms: str) -> int:
+    """Convert letters from 'cdrwa' into ZooKeeper's bit mask."""
+    return sum(PERMISSION_BITS[letter] for letter in set(perms))
 
 
-def letters(perms: int) -> str:
-    return "".join(letter for letter in "cdrwa" if perms & PERMS[letter])
+def decode_permissions(perms: int) -> str:
+    return "".join(letter for letter in "cdrwa" if perms & PERMISSION_BITS[letter])
 
 
-def _blob(data: bytes | None) -> bytes:
+def _encode_bytes(data: bytes | None) -> bytes:
     return _INT.pack(-1) if data is None else _INT.pack(len(data)) + data
 
 
-def _count(body: bytes, offset: int) -> tuple[int, int]:
-    """How many records follow, -1 for none, and the offset after that. Each takes 8 bytes at least."""
+def _read_count(body: bytes, offset: int) -> tuple[int, int]:
+    """Return the length of a list and the offset after it. Each element must take at least 8 bytes."""
     (count,) = _INT.unpack_from(body, offset)
     if count * 8 > len(body) - offset:
-        raise Malformed("a truncated list in a reply")
+        raise MalformedReplyError("a truncated list in a reply")
     return max(count, 0), offset + 4
 
 
-# Many changes in one transaction: all of them happen, or none. Pure.
+# In a failed multi, the result codes of the operations before and after the one that failed.
+ROLLED_BACK = 0
+NOT_TRIED = -2
 
-ROLLED_BACK, NOT_TRIED = 0, -2
-"""Codes in a refused transaction, for the operations before and after the one that was wrong."""
+_CREATE = 1
+_CREATE2 = 15
+_DELETE = 2
+_SET_DATA = 5
+_CHECK = 13
+_ERROR = -1
 
-_CREATE, _CREATE2, _DELETE, _SET, _CHECK, _ERROR = 1, 15, 2, 5, 13, -1
 
-
-class Check(msgspec.Struct, frozen=True):
-    """Changes nothing, and fails if the version of the znode's data is not ``version``. Only for a `Multi`."""
+class CheckVersion(msgspec.Struct, frozen=True):
+    """Fail the enclosing `Multi` unless the znode's data has ``version``."""
 
     path: str
     version: int
     type: ClassVar[int] = _CHECK
 
     def serialize(self) -> bytes:
-        return text(self.path) + _INT.pack(self.version)
+        return encode_string(self.path) + _INT.pack(self.version)
 
     def deserialize(self, body: bytes, offset: int) -> None:
         return None
 
 
 class Multi(msgspec.Struct, frozen=True):
-    """One transaction of ``ops``: `Make`, `WriteData`, `Remove` and `Check`. The reply has a code for each. If all are
-    0, everything was done. Otherwise nothing was, and one code is the error."""
+    """Apply creates, writes, deletes and version checks atomically, and return a result code for each.
 
-    ops: Sequence[Sent]
+    If every code is 0, all operations were applied. Otherwise none was (see `find_failed_operation`).
+    """
+
+    ops: Sequence[ZooKeeperRequest]
     type: ClassVar[int] = 14
 
     def serialize(self) -> bytes:
-        return b"".join(_HEADER.pack(op.type, False, -1) + op.serialize() for op in self.ops) + _END
+        return b"".join(_MULTI_HEADER.pack(op.type, False, -1) + op.serialize() for op in self.ops) + _MULTI_END
 
     def deserialize(self, body: bytes, offset: int) -> list[int]:
         codes: list[int] = []
         while True:
-            kind, done, _ = _HEADER.unpack_from(body, offset)
-            offset += _HEADER.size
-            if done:
+            kind, is_last, _ = _MULTI_HEADER.unpack_from(body, offset)
+            offset += _MULTI_HEADER.size
+            if is_last:
                 break
             code = 0
             if kind == _ERROR:
                 (code,) = _INT.unpack_from(body, offset)
                 offset += _INT.size
-            elif kind == _CREATE:  # of a persistent znode, however it was asked for
-                _, offset = read_text(body, offset)
+            elif kind == _CREATE:  # The server uses this type for a persistent znode, even in reply to create2.
+                _, offset = read_string(body, offset)
             elif kind == _CREATE2:
-                offset = read_text(body, offset)[1] + STAT.size
-            elif kind == _SET:
+                offset = read_string(body, offset)[1] + STAT.size
+            elif kind == _SET_DATA:
                 offset += STAT.size
             elif kind not in (_DELETE, _CHECK):
-                raise Malformed(f"a Multi reply with an operation of type {kind}")
+                raise MalformedReplyError(f"a Multi reply with an operation of type {kind}")
             codes.append(code)
         if len(codes) != len(self.ops) or offset > len(body):
-            raise Malformed("a Multi reply with the wrong number of results")
+            raise MalformedReplyError("a Multi reply with the wrong number of results")
         return codes
 
 
-def blamed(codes: Sequence[int]) -> int | None:
-    """The number of the operation that made a transaction fail; None if it succeeded."""
-    return next((at for at, code in enumerate(codes) if code not in (ROLLED_BACK, NOT_TRIED)), None)
+def find_failed_operation(codes: Sequence[int]) -> int | None:
+    """Return the index of the operation that caused a multi to fail, or None if it succeeded."""
+    return next((index for index, code in enumerate(codes) if code not in (ROLLED_BACK, NOT_TRIED)), None)
 
-
-# The request that changes who belongs to the ensemble. Pure.
 
 _NULL = _INT.pack(-1)
 
 
 class Reconfig(msgspec.Struct, frozen=True):
-    """Adds or changes servers (``server.4=host:…;…``) and removes ids, if the version of the configuration is
-    ``version``; -1 means any. The reply has the text of the new configuration."""
+    """Add, change or remove servers if the configuration's ``version`` matches or is -1, and return the new text.
+
+    ``joining`` has lines such as ``server.4=host:…;…``, and ``leaving`` has server ids.
+    """
 
     joining: tuple[str, ...] = ()
     leaving: tuple[str, ...] = ()
@@ -540,15 +556,15 @@ class Reconfig(msgspec.Struct, frozen=True):
     type: ClassVar[int] = 16
 
     def serialize(self) -> bytes:
-        return _list(self.joining) + _list(self.leaving) + _NULL + _LONG.pack(self.version)
+        return _encode_list(self.joining) + _encode_list(self.leaving) + _NULL + _LONG.pack(self.version)
 
     def deserialize(self, body: bytes, offset: int) -> str:
         (length,) = _INT.unpack_from(body, offset)
         start = offset + 4
         if length < 0 or start + length > len(body):
-            raise Malformed("a truncated configuration reply")
+            raise MalformedReplyError("a truncated configuration reply")
         return body[start : start + length].decode(errors="replace")
 
 
-def _list(items: tuple[str, ...]) -> bytes:
-    return text(",".join(items)) if items else _NULL
+def _encode_list(items: tuple[str, ...]) -> bytes:
+    return encode_string(",".join(items)) if items else _NULL

@@ -1,6 +1,6 @@
-"""The client's side of a SASL exchange. The package for Kerberos is optional.
+"""The client side of a SASL exchange. Kerberos needs the optional gssapi package.
 
-No security layer is negotiated. So afterwards, the connection is protected by TLS or not at all.
+No security layer is negotiated, so only TLS protects the connection after the login.
 """
 
 from __future__ import annotations
@@ -11,39 +11,46 @@ from puresasl import QOP
 from puresasl.client import SASLClient
 
 from zkbridge.protocol.clusters import Sasl
-from zkbridge.zookeeper.secret_files import BadSetting
+from zkbridge.zookeeper.secret_files import SettingError
 
+# The host name that all ZooKeeper servers use for DIGEST-MD5.
 DIGEST_HOST = "zk-sasl-md5"
-"""The host name that all ZooKeeper servers use for DIGEST-MD5."""
 
-PLAIN_LAYER = 1
-
-
-class ExchangeFailed(Exception):
-    """Raised if the login cannot continue. The text says why."""
+NO_SECURITY_LAYER = 1
 
 
-class Exchange(Protocol):
+class SaslError(Exception):
+    """The exchange cannot continue."""
+
+
+class SaslExchange(Protocol):
     mechanism: str
 
     @property
-    def owed(self) -> bool:
+    def expects_challenge(self) -> bool:
         """Whether another message from the server is needed."""
 
-    def answer(self, challenge: bytes | None) -> bytes | None:
-        """The answer to ``challenge``, which is None at first. Returns None at the end. May block. Raise
-        `ExchangeFailed`."""
+    def respond(self, challenge: bytes | None) -> bytes | None:
+        """Return the response to ``challenge``, which is None at first, or None when finished. This may block.
+
+        Raises:
+            SaslError: If the challenge cannot be answered.
+        """
 
 
-def begin(settings: Sasl, password: str, host: str) -> Exchange:
-    """Start a login at the server on ``host``. Raise `BadSetting` if the package for the mechanism is not installed."""
+def start_exchange(settings: Sasl, password: str, host: str) -> SaslExchange:
+    """Start a login to the server on ``host``.
+
+    Raises:
+        SettingError: If the package for the mechanism is not installed.
+    """
     if settings.mechanism == "GSSAPI":
-        return Kerberos(settings.service, host)
-    return DigestMd5(settings.user, password)
+        return KerberosExchange(settings.service, host)
+    return DigestMd5Exchange(settings.user, password)
 
 
-class DigestMd5:
-    """Uses pure-sasl, as kazoo does. ``service`` and ``host`` are names that all servers share."""
+class DigestMd5Exchange:
+    """DIGEST-MD5 through pure-sasl, as in kazoo. ``service`` and ``host`` are the same for all servers."""
 
     mechanism = "DIGEST-MD5"
 
@@ -58,38 +65,38 @@ class DigestMd5:
         )
 
     @property
-    def owed(self) -> bool:
-        """At the end, the server proves that it knows the password too."""
+    def expects_challenge(self) -> bool:
+        """True until the server has proved that it also knows the password."""
         return not self._client.complete
 
-    def answer(self, challenge: bytes | None) -> bytes | None:
+    def respond(self, challenge: bytes | None) -> bytes | None:
         try:
             token: bytes | None = self._client.process(challenge)
-        except Exception as error:  # it takes a challenge apart without care
-            raise ExchangeFailed(f"Zooscope cannot answer the server's challenge ({type(error).__name__})") from None
+        except Exception as error:  # pure-sasl raises arbitrary exceptions for a malformed challenge.
+            raise SaslError(f"Zooscope cannot answer the server's challenge ({type(error).__name__})") from None
         if self._client.complete:
             self._client.dispose()
             return None
         return token or b""
 
 
-class Kerberos:
-    """Uses the package gssapi. After the login, messages are neither signed nor encrypted (RFC 4752)."""
+class KerberosExchange:
+    """GSSAPI through the gssapi package. After the login, messages are neither signed nor encrypted (RFC 4752)."""
 
     mechanism = "GSSAPI"
 
     def __init__(self, service: str, host: str, library: Any = None) -> None:
-        self._library = library or _gssapi()
+        self._library = library or _import_gssapi()
         self._name = (f"{service}@{host}", self._library.NameType.hostbased_service)
         self._context: Any = None
-        self._agreed = False
+        self._is_negotiated = False
 
     @property
-    def owed(self) -> bool:
+    def expects_challenge(self) -> bool:
         return self._context is not None and not self._context.complete
 
-    def answer(self, challenge: bytes | None) -> bytes | None:
-        if self._agreed:
+    def respond(self, challenge: bytes | None) -> bytes | None:
+        if self._is_negotiated:
             return None
         try:
             if self._context is None:
@@ -97,27 +104,25 @@ class Kerberos:
                 self._context = self._library.SecurityContext(name=name, usage="initiate")
             if not self._context.complete:
                 return self._context.step(challenge) or b""
-            return self._choose(self._context.unwrap(challenge or b"").message)
+            return self._negotiate_layer(self._context.unwrap(challenge or b"").message)
         except self._library.exceptions.GSSError as error:
-            raise ExchangeFailed(f"Kerberos error: {' '.join(str(error).split())[:300]}") from None
+            raise SaslError(f"Kerberos error: {' '.join(str(error).split())[:300]}") from None
 
-    def _choose(self, offer: bytes) -> bytes:
-        if len(offer) != 4 or not offer[0] & PLAIN_LAYER:
-            raise ExchangeFailed(
-                "the server requires SASL integrity or encryption, which ZooKeeper clients do not support"
-            )
-        self._agreed = True
-        token: bytes = self._context.wrap(bytes([PLAIN_LAYER, 0, 0, 0]), False).message
+    def _negotiate_layer(self, offer: bytes) -> bytes:
+        if len(offer) != 4 or not offer[0] & NO_SECURITY_LAYER:
+            raise SaslError("the server requires SASL integrity or encryption, which ZooKeeper clients do not support")
+        self._is_negotiated = True
+        token: bytes = self._context.wrap(bytes([NO_SECURITY_LAYER, 0, 0, 0]), False).message
         return token
 
 
-def _gssapi() -> Any:
+def _import_gssapi() -> Any:
     try:
         import gssapi
-    except (ImportError, OSError):  # without the Kerberos libraries the package itself fails
-        words = (
+    except (ImportError, OSError):  # The import also fails if the system's Kerberos libraries are missing.
+        message = (
             "GSSAPI needs the Python package gssapi, which is not installed. Install it with: "
             "pip install 'zooscope[kerberos]'."
         )
-        raise BadSetting("sasl.mechanism", words) from None
+        raise SettingError("sasl.mechanism", message) from None
     return gssapi

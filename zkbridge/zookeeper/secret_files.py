@@ -1,52 +1,55 @@
-"""Reads secrets from files and environment variables. They are only sent to servers that ask for them."""
+"""Read secrets from files and environment variables."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
 
-LARGEST = 65_536
+MAX_FILE_BYTES = 65_536
 
 
-class BadSetting(ValueError):
-    """Raised if the file or variable in the setting ``key`` ('digest_file', 'tls.ca' …) cannot be used. ``words``
-    say why, and never have a secret."""
+class SettingError(ValueError):
+    """The file or variable named by the setting ``key``, such as 'tls.ca', is unusable.
 
-    def __init__(self, key: str, words: str) -> None:
-        super().__init__(f"{key}: {words}")
-        self.key, self.words = key, words
+    ``reason`` never contains a secret.
+    """
+
+    def __init__(self, key: str, reason: str) -> None:
+        super().__init__(f"{key}: {reason}")
+        self.key = key
+        self.reason = reason
 
 
-def content(key: str, path: str) -> str:
-    """The text of a file. Raise `BadSetting`."""
+def read_text_file(key: str, path: str) -> str:
+    """Return the contents of a file, or raise `SettingError`."""
     try:
         with Path(path).open("rb") as file:
-            found = file.read(LARGEST + 1)
-        if len(found) > LARGEST:
-            raise BadSetting(key, f"{path} is larger than {LARGEST} bytes.")
-        return found.decode()
+            content = file.read(MAX_FILE_BYTES + 1)
+        if len(content) > MAX_FILE_BYTES:
+            raise SettingError(key, f"{path} is larger than {MAX_FILE_BYTES} bytes.")
+        return content.decode()
     except OSError as error:
-        raise BadSetting(key, f"{path} cannot be read: {error.strerror or error}.") from None
+        raise SettingError(key, f"{path} cannot be read: {error.strerror or error}.") from None
     except (UnicodeDecodeError, ValueError) as error:
-        if isinstance(error, BadSetting):
+        if isinstance(error, SettingError):
             raise
-        raise BadSetting(key, f"{path} is not UTF-8 text.") from None
+        raise SettingError(key, f"{path} is not UTF-8 text.") from None
 
 
-def secret(key: str, path: str) -> str:
-    """The only line of a file. Raise `BadSetting`."""
-    return _one_line(key, content(key, path), path)
+def read_secret_file(key: str, path: str) -> str:
+    """Return the single line of a file, or raise `SettingError`."""
+    return _require_single_line(key, read_text_file(key, path), path)
 
 
-def variable(key: str, name: str, environ: Mapping[str, str]) -> str:
-    """The value of an environment variable. Raise `BadSetting`."""
+def read_secret_variable(key: str, name: str, environ: Mapping[str, str]) -> str:
+    """Return the value of an environment variable, or raise `SettingError`."""
     if name not in environ:
-        raise BadSetting(key, f"the environment variable {name} is not set.")
-    return _one_line(key, environ[name], f"the environment variable {name}")
+        raise SettingError(key, f"the environment variable {name} is not set.")
+    return _require_single_line(key, environ[name], f"the environment variable {name}")
 
 
-def _one_line(key: str, text: str, where: str) -> str:
-    found = text.rstrip("\r\n")
-    if not found or "\n" in found or "\0" in found:
-        raise BadSetting(key, f"{where} must contain exactly one line, the secret.")
-    return found
+def _require_single_line(key: str, text: str, source: str) -> str:
+    line = text.rstrip("\r\n")
+    if not line or "\n" in line or "\0" in line:
+        raise SettingError(key, f"{source} must contain exactly one line, the secret.")
+    return line

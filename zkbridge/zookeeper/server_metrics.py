@@ -15,8 +15,13 @@ from zkbridge.model.observations import Member, ServerMetricsReport
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import MissingMetrics
 from zkbridge.zookeeper import mntr
-from zkbridge.zookeeper.admin_server import AdminServers, NotTold
-from zkbridge.zookeeper.four_letter_words import NoAnswer, not_allowed, refusal, send
+from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError
+from zkbridge.zookeeper.four_letter_words import (
+    FourLetterWordError,
+    format_not_whitelisted,
+    rejection_reason,
+    send_word,
+)
 from zkbridge.zookeeper.tls import TlsContext
 
 PERIOD = 5.0
@@ -61,7 +66,7 @@ class MetricsReader:
     ) -> None:
         self._serving, self._clock, self._monotonic, self._tls = serving, clock, monotonic, tls
         self._deadline = deadline
-        self._admin = AdminServers(deadline)
+        self._admin = AdminServerClient(deadline)
         self._refused: dict[str, tuple[float, MissingMetrics]] = {}
 
     async def run(self, on_details: Callable[[ServerMetricsReport], None]) -> None:
@@ -112,14 +117,14 @@ class MetricsReader:
         try:
             told, at = await self._mntr(member)
             return mntr.details(member.id, at, "mntr", told)
-        except NotTold as told:
+        except AdminServerError as told:
             lack = MissingMetrics("mntr", str(told), _WHITELIST if "whitelist" in str(told) else "")
         if member.admin_port is not None:
             try:
                 begun = self._clock()
-                answer = await self._admin.monitor(member.host, member.admin_port)
+                answer = await self._admin.get_metrics(member.host, member.admin_port)
                 return mntr.details(member.id, self._between(begun), "AdminServer", answer)
-            except NotTold:
+            except AdminServerError:
                 pass  # Its last snapshot is asked for too, and says why.
         return ServerMetricsReport(member.id, self._clock(), missing_metrics=(lack,))
 
@@ -132,27 +137,27 @@ class MetricsReader:
         if member.id in self._refused:
             at, lack = self._refused[member.id]
             if self._monotonic() - at < AGAIN:
-                raise NotTold(lack.reason)
+                raise AdminServerError(lack.reason)
         try:
-            answer = await send(member.host, member.port, b"mntr", self._deadline, MAX_ANSWER, tls=self._tls)
-            refused = refusal(answer)
+            answer = await send_word(member.host, member.port, b"mntr", self._deadline, MAX_ANSWER, tls=self._tls)
+            refused = rejection_reason(answer)
             if refused == "not serving":
                 raise _NotServing
             if refused:
-                why = not_allowed("mntr")
+                why = format_not_whitelisted("mntr")
                 self._refused[member.id] = (self._monotonic(), MissingMetrics("mntr", why))
-                raise NotTold(why)
+                raise AdminServerError(why)
             return mntr.of_mntr(answer), self._between(begun)
-        except NoAnswer as error:
-            raise NotTold(f"mntr: {error}") from None
+        except FourLetterWordError as error:
+            raise AdminServerError(f"mntr: {error}") from None
         except mntr.BadAnswer as odd:
             kind = "the response is a web page" if answer.lstrip()[:1] == b"<" else f"invalid response ({odd})"
-            raise NotTold(f"mntr: {kind}") from None
+            raise AdminServerError(f"mntr: {kind}") from None
 
     async def _snapshot(self, member: Member) -> tuple[tuple[int, Ms] | None, MissingMetrics | None]:
         if member.admin_port is None:
             return None, MissingMetrics("AdminServer", "the AdminServer port is not configured", _PORT)
         try:
-            return await self._admin.last_snapshot(member.host, member.admin_port), None
-        except NotTold as told:
+            return await self._admin.get_last_snapshot(member.host, member.admin_port), None
+        except AdminServerError as told:
             return None, MissingMetrics("AdminServer", str(told), _ADMIN.format(member.admin_port))

@@ -1,10 +1,9 @@
-"""Keeps one session with the ensemble: connects, reconnects, moves to another server, and says what is wrong.
+"""Maintain one session with the ensemble: connect, reconnect, fail over, and report why there is no connection.
 
-Each TCP connection is an *epoch*. A listener gets everything in the order in which it arrived, in the event loop, and
-must not block.
+Each TCP connection is an *epoch*. The listener is called on the event loop in arrival order, and must not block.
 
-It uses kazoo's records, but not its client. That one has two threads for callbacks, which lose the order of events and
-replies. And while requests come steadily, it never notices a dead server.
+This uses kazoo's serialization but not its client. The client runs callbacks on two threads, which loses the relative
+order of events and replies, and it does not detect a dead server while requests are sent steadily.
 """
 
 from __future__ import annotations
@@ -22,74 +21,87 @@ from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import SessionStatus, WatchEvent, format_address
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.zookeeper import diagnosis
-from zkbridge.zookeeper.auth import Denied, Digest, Identity, admitted
-from zkbridge.zookeeper.connection import LOST, Done, GrantedSession, Lost, Traffic, WireConnection
+from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials, DigestCredentials, check_admitted
+from zkbridge.zookeeper.connection import (
+    CONNECTION_LOST,
+    ConnectionLostError,
+    GrantedSession,
+    ReplyCallback,
+    Traffic,
+    WireConnection,
+)
 from zkbridge.zookeeper.diagnosis import Attempt, DiagnosisMemory, NoSessionGranted
-from zkbridge.zookeeper.filter import Filter
+from zkbridge.zookeeper.filter import SessionFilter
 from zkbridge.zookeeper.multi_read import MultiReadSplitter
 from zkbridge.zookeeper.probe_session import close_session
-from zkbridge.zookeeper.requests import CONFIG, AddWatch, CloseSession, ReadStat, Sent
+from zkbridge.zookeeper.requests import CONFIG_PATH, AddWatch, CloseSession, ExistsRequest, ZooKeeperRequest
 from zkbridge.zookeeper.srvr import anyone_writes
 from zkbridge.zookeeper.tls import TlsContext
 
 log = logging.getLogger(__name__)
 
-TICK = 0.25
-"""Seconds between two checks whether the connection is alive, by default."""
+LIVENESS_INTERVAL_SECONDS = 0.25
 
-REACH = 2.0
-"""Seconds to reach a server, and again to open the session."""
+# Applies separately to connecting and to opening the session.
+CONNECT_TIMEOUT_SECONDS = 2.0
 
-FIRST_PAUSE, LAST_PAUSE = 0.1, 1.0
-"""Seconds between two rounds through all servers. The pause doubles after each round without success."""
+# The delay between rounds over all servers. It doubles after each failed round.
+MIN_BACKOFF_SECONDS = 0.1
+MAX_BACKOFF_SECONDS = 1.0
 
-BETWEEN = 0.04
-"""Seconds between two servers of a round. All pauses are shortened at random by up to a half, so that bridges that lost
-the same server do not all reach the next one at the same moment."""
+NEXT_SERVER_DELAY_SECONDS = 0.04
 
-STEADY = 1.0
-"""Seconds that a connection must last to count as a success. A program that opens sessions and drops them at once is
-not a server."""
+# A shorter connection does not reset the backoff, because some peers grant a session and drop it immediately.
+STABLE_CONNECTION_SECONDS = 1.0
 
-DENIED = 5.0
-"""Seconds until all servers are tried again if one of them refused the bridge's credentials."""
+# The delay before the next round after a server rejected the credentials or failed the admission check.
+REJECTED_RETRY_SECONDS = 5.0
 
 NO_PASSWORD = bytes(16)
 
 
-class Expired(Exception):
-    """Raised if the ensemble has already ended the session."""
+class SessionExpiredError(Exception):
+    """The ensemble has expired the session."""
 
 
 class ZooKeeperError(Exception):
-    """A request ended with ``code``, an error of ZooKeeper. With `LOST`, the connection broke and the result is not
-    known."""
+    """A request failed with the ZooKeeper error ``code``. With `CONNECTION_LOST`, its outcome is unknown."""
 
     def __init__(self, code: int) -> None:
         super().__init__(f"ZooKeeper error {code}")
         self.code = code
 
 
-class Listener(Protocol):
-    def opened(self) -> None:
-        """There is a connection, and a new epoch has begun."""
+class SessionListener(Protocol):
+    def on_connected(self) -> None:
+        """Handle a new connection, which starts a new epoch."""
 
     def event(self, event: WatchEvent) -> None:
-        """A watch fired. The path begins at the chroot; for events outside it is ''."""
+        """Handle a watch event. Its path is relative to the chroot, or '' if it is outside the chroot."""
 
-    def closed(self, reason: str) -> None:
-        """The connection is gone. All open requests have ended with `LOST`."""
+    def on_disconnected(self, reason: str) -> None:
+        """Handle the loss of the connection. All pending requests have already failed with `CONNECTION_LOST`."""
 
-    def troubled(self) -> None:
-        """`Session.problem` has changed."""
+    def on_problem_changed(self) -> None:
+        """Handle a change of `Session.problem`."""
 
 
 class Session:
-    """Construct it, set ``listener``, and call `run`. ``timeout`` is requested in seconds, but the ensemble may choose
-    another one. ``tick``: seconds between two checks whether the connection is alive.
+    """A ZooKeeper session that reconnects automatically. Set ``listener``, then call `run`.
 
-    ``floor`` is the highest zxid that was shown. Servers that know less are not accepted, so the mirror never goes
-    back. A new bridge has no ``floor``. Nothing ``hidden`` comes through this session.
+    Args:
+        timeout_seconds: The requested session timeout. The ensemble may choose a different one.
+        hidden: The paths to filter out of all replies and events.
+
+    Attributes:
+        admission_check: Can reject a server before its connection is used (see `zkbridge.zookeeper.discovery`).
+        min_zxid: The highest zxid shown so far. Servers that are behind it are rejected, so the mirror never goes back.
+        server: The host:port of the current or most recent server.
+        timeout_ms: The negotiated session timeout.
+        round_trip_seconds: How long connecting took, which is at least one network round trip.
+        pings_enabled: Clear this to imitate a suspended client. The session then expires after its timeout.
+        problem: Why there is no connection, or what is wrong with it. The listener clears it with `set_problem`.
+        failed_round_started_at: When the latest round in which no server opened a session began, or 0 after a success.
     """
 
     def __init__(
@@ -97,363 +109,393 @@ class Session:
         hosts: ConnectString,
         clock: Callable[[], Ms],
         *,
-        timeout: float = 6.0,
-        identity: Identity | Digest | None = None,
+        timeout_seconds: float = 6.0,
+        credentials: ClusterCredentials | DigestCredentials | None = None,
         tls: TlsContext | None = None,
         hidden: PathFilter = NO_FILTER,
-        tick: float = TICK,
+        liveness_interval_seconds: float = LIVENESS_INTERVAL_SECONDS,
     ) -> None:
         self.hosts = hosts
-        self._filter = Filter(hidden, hosts) if hidden else None
-        self.listener: Listener | None = None
-        self.admits: Callable[[WireConnection, tuple[str, int], str, bool], Awaitable[bool]] | None = None
-        """Can reject a server before its connection is used. See `zkbridge.zookeeper.discovery.Discovery.admits`."""
+        self._filter = SessionFilter(hidden, hosts) if hidden else None
+        self.listener: SessionListener | None = None
+        self.admission_check: Callable[[WireConnection, tuple[str, int], str, bool], Awaitable[bool]] | None = None
         self.epoch = 0
-        self.floor = 0
+        self.min_zxid = 0
         self.server = ""
-        """host:port of the server that the session is on, or was on last."""
         self.id = 0
-        self.timeout = int(timeout * 1000)
-        """Negotiated, ms."""
+        self.timeout_ms = int(timeout_seconds * 1000)
         self.read_only = False
-        self.distance = 0.0
-        """Seconds that reaching the server took: its way there and back, at the least."""
+        self.round_trip_seconds = 0.0
         self.traffic = Traffic()
-        self.awake = asyncio.Event()
-        """While this is not set, the session sends no pings, like a client that sleeps. So the ensemble ends it after
-        its timeout."""
-        self.awake.set()
+        self.pings_enabled = asyncio.Event()
+        self.pings_enabled.set()
         self.problem: Problem | None = None
-        """Why there is no connection, or what is wrong with it. The listener clears it, with `trouble`."""
-        self.in_vain: Ms = 0
-        """When it last began to try all servers and none opened a session; 0 after one did."""
-        self._clock, self._tick = clock, tick
-        self._asked = self.timeout
-        self._identity, self._tls = identity, tls
-        self._wire: WireConnection | None = None
+        self.failed_round_started_at: Ms = 0
+        self._clock = clock
+        self._liveness_interval_seconds = liveness_interval_seconds
+        self._requested_timeout_ms = self.timeout_ms
+        self._credentials = credentials
+        self._tls = tls
+        self._connection: WireConnection | None = None
         self._splitter: MultiReadSplitter | None = None
         self._password = NO_PASSWORD
         self._last_address: tuple[str, int] | None = None
         self._diagnoses = DiagnosisMemory()
-        self._hold = 0.0
-        self._given = False
-        self._steady = False
-        self._closing = False
+        self._retry_delay_seconds = 0.0
+        self._has_drop_problem = False
+        self._was_stable = False
+        self._is_closing = False
 
     @property
     def connected(self) -> bool:
-        return self._wire is not None and not self._wire.lost.done()
+        return self._connection is not None and not self._connection.close_reason.done()
 
     @property
-    def secure(self) -> bool:
+    def uses_tls(self) -> bool:
         return self._tls is not None
 
     @property
     def zxid(self) -> int:
         """The highest zxid that the server has sent on this connection."""
-        return self._wire.zxid if self._wire is not None else 0
+        return self._connection.zxid if self._connection is not None else 0
 
     @property
-    def heard(self) -> Ms:
-        """When the server last sent something."""
-        return self._wire.heard if self._wire is not None else 0.0
+    def last_received_at(self) -> Ms:
+        return self._connection.last_received_at if self._connection is not None else 0.0
 
     @property
-    def delay(self) -> float:
-        """Seconds by which the server's messages may be late; see `WireConnection.delay`."""
-        return self._wire.delay if self._wire is not None else 0.0
+    def latency_seconds(self) -> float:
+        """How outdated the server's messages can be (see `WireConnection.latency_seconds`)."""
+        return self._connection.latency_seconds if self._connection is not None else 0.0
 
-    def send(self, request: Sent, done: Done) -> None:
-        """Send a request with full paths (`Hosts.absolute`). ``done(value, error)`` is called once, in the order of
-        replies, and with `LOST` if there is no connection. A MultiRead that has to be retried in parts ends later."""
-        self.traffic.watches += self._wire is not None and isinstance(request, AddWatch)
-        self.send_all([(request, done)])
+    def send(self, request: ZooKeeperRequest, callback: ReplyCallback) -> None:
+        """Send a request whose paths are absolute.
 
-    def send_all(self, asked: Sequence[tuple[Sent, Done]]) -> None:
-        """Send many requests together. For a watch use `send`, which counts it."""
+        ``callback`` is called once, in reply order, and with `CONNECTION_LOST` if there is no connection. A MultiRead
+        that is retried in parts completes after later requests.
+        """
+        self.traffic.watches += self._connection is not None and isinstance(request, AddWatch)
+        self.send_all([(request, callback)])
+
+    def send_all(self, requests: Sequence[tuple[ZooKeeperRequest, ReplyCallback]]) -> None:
+        """Send several requests together. Use `send` for watches, so that they are counted."""
         if self._splitter is not None:
-            self._splitter.send_all(asked if self._filter is None else list(self._filter.asked(asked)))
+            self._splitter.send_all(requests if self._filter is None else list(self._filter.filter_requests(requests)))
             return
-        for _, done in asked:
-            done(None, LOST)
+        for _, callback in requests:
+            callback(None, CONNECTION_LOST)
 
-    async def ask(self, request: Sent, deadline: float = 5.0) -> Any:
-        """Send a request and wait for the value. Raise `ZooKeeperError` or TimeoutError. Not for the mirror, because it
-        keeps no order."""
-        answer: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
+    async def request(self, request: ZooKeeperRequest, timeout_seconds: float = 5.0) -> Any:
+        """Send a request and return the reply's value. Awaiting loses the order relative to watch events.
 
-        def done(value: Any, error: int) -> None:
-            if answer.done():
+        Raises:
+            ZooKeeperError: If the request fails.
+            TimeoutError: If there is no reply in time.
+        """
+        reply: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
+
+        def callback(value: Any, error: int) -> None:
+            if reply.done():
                 return
             if error:
-                answer.set_exception(ZooKeeperError(error))
+                reply.set_exception(ZooKeeperError(error))
             else:
-                answer.set_result(value)
+                reply.set_result(value)
 
-        self.send(request, done)
-        async with asyncio.timeout(deadline):
-            return await answer
+        self.send(request, callback)
+        async with asyncio.timeout(timeout_seconds):
+            return await reply
 
-    async def answers_at(self, host: str, port: int, deadline: float) -> bool:
-        """Whether this session is on that server, and the server answers within ``deadline`` seconds."""
+    async def is_responsive_at(self, host: str, port: int, timeout_seconds: float) -> bool:
+        """Return whether this session is connected to the given server, and the server answers in time."""
         try:
-            async with asyncio.timeout(deadline):
-                # One server may have several names: its address is what counts.
-                found = await asyncio.get_running_loop().getaddrinfo(host, port, proto=6)
-                if not self.connected or self._last_address not in [(str(entry[4][0]), port) for entry in found]:
+            async with asyncio.timeout(timeout_seconds):
+                # Compare IP addresses, because a server can have several host names.
+                address_infos = await asyncio.get_running_loop().getaddrinfo(host, port, proto=6)
+                if not self.connected or self._last_address not in [
+                    (str(entry[4][0]), port) for entry in address_infos
+                ]:
                     return False
-                await self.ask(ReadStat(self.hosts.to_absolute("/")), deadline)
-        except ZooKeeperError as refused:
-            return refused.code != LOST
+                await self.request(ExistsRequest(self.hosts.to_absolute("/")), timeout_seconds)
+        except ZooKeeperError as error:
+            return error.code != CONNECTION_LOST
         except (OSError, UnicodeError, TimeoutError):
             return False
         return True
 
-    def drop(self, reason: str, problem: Problem | None = None, hold: float = 0.0) -> None:
-        """Give up this connection, and look for another server after ``hold`` seconds."""
-        self._hold = hold
+    def drop_connection(self, reason: str, problem: Problem | None = None, retry_delay_seconds: float = 0.0) -> None:
+        """Abort the connection, and try another server after ``retry_delay_seconds``."""
+        self._retry_delay_seconds = retry_delay_seconds
         if problem is not None:
-            self._given = True
-            self.trouble(problem)
-        if self._wire is not None:
-            self._wire.abort(reason)
+            self._has_drop_problem = True
+            self.set_problem(problem)
+        if self._connection is not None:
+            self._connection.abort(reason)
 
-    def trouble(self, problem: Problem | None) -> None:
+    def set_problem(self, problem: Problem | None) -> None:
         problem = self._diagnoses.update(problem)
         if problem != self.problem:
             self.problem = problem
             if self.listener is not None:
-                self.listener.troubled()
-
-    # ── running ─────────────────────────────────────────────────────────────
+                self.listener.on_problem_changed()
 
     async def run(self) -> None:
-        """Connect again and again, until `close` or cancellation."""
-        pause = FIRST_PAUSE
+        """Connect and reconnect until `close` is called or the task is canceled."""
+        backoff_seconds = MIN_BACKOFF_SECONDS
         try:
-            while not self._closing:
-                self._steady = False
+            while not self._is_closing:
+                self._was_stable = False
                 try:
-                    await self.step()
+                    await self.connect_once()
                 except Exception:
                     log.exception("Unexpected error in the ZooKeeper session loop")
-                if self._steady:
-                    pause = FIRST_PAUSE
-                hold, self._hold = self._hold, 0.0
-                await _rest(max(pause, hold))
-                pause = min(pause * 2, LAST_PAUSE)
+                if self._was_stable:
+                    backoff_seconds = MIN_BACKOFF_SECONDS
+                delay_seconds = max(backoff_seconds, self._retry_delay_seconds)
+                self._retry_delay_seconds = 0.0
+                await _sleep_with_jitter(delay_seconds)
+                backoff_seconds = min(backoff_seconds * 2, MAX_BACKOFF_SECONDS)
         finally:
-            if self._wire is not None:
-                self._wire.abort("the bridge is shutting down")
+            if self._connection is not None:
+                self._connection.abort("the bridge is shutting down")
 
-    async def step(self) -> bool:
-        """Try every server once, and stay with the first that opens a session until it is lost. Returns False if none
-        did."""
-        began = self._clock()
+    async def connect_once(self) -> bool:
+        """Try each server once, and use the first that opens a session until the connection is lost.
+
+        Returns:
+            False if no server opened a session.
+        """
+        started_at = self._clock()
         attempts: list[Attempt] = []
-        mute: list[NoSessionGranted] = []
+        failures: list[NoSessionGranted] = []
         order = self.hosts.servers
-        for host, address, port in await self._addresses(attempts):
-            if self._closing:
+        for host, address, port in await self._resolve_addresses(attempts):
+            if self._is_closing:
                 return True
-            outcome = await self._try(host, address, port)
+            outcome = await self._try_server(host, address, port)
             if outcome is None:
                 return True
             if isinstance(outcome, Attempt):
                 attempts.append(outcome)
             else:
-                mute.append(outcome)
-            await _rest(BETWEEN)
-        attempts += await asyncio.gather(*(diagnosis.examine(found, self.floor, self._tls) for found in mute))
+                failures.append(outcome)
+            await _sleep_with_jitter(NEXT_SERVER_DELAY_SECONDS)
+        attempts += await asyncio.gather(
+            *(diagnosis.diagnose_no_session(failure, self.min_zxid, self._tls) for failure in failures)
+        )
         attempts.sort(key=lambda attempt: order.index((attempt.host, attempt.port)))
-        self.in_vain = began
-        self.trouble(diagnosis.problem(attempts))
+        self.failed_round_started_at = started_at
+        self.set_problem(diagnosis.summarize_attempts(attempts))
         return False
 
     async def close(self) -> None:
-        """End the session in the ensemble. Then `run` returns."""
-        self._closing = True
-        wire = self._wire
-        if wire is not None and not wire.lost.done():
-            wire.send(CloseSession(), lambda value, error: None)
-            await asyncio.wait([wire.lost], timeout=1.0)
-            wire.abort("the session was closed")
+        """Close the session in the ensemble, which makes `run` return."""
+        self._is_closing = True
+        connection = self._connection
+        if connection is not None and not connection.close_reason.done():
+            connection.send(CloseSession(), lambda value, error: None)
+            await asyncio.wait([connection.close_reason], timeout=1.0)
+            connection.abort("the session was closed")
 
-    async def _addresses(self, attempts: list[Attempt]) -> list[tuple[str, str, int]]:
-        """Addresses of all servers, resolved anew, shuffled, the one that failed last at the end."""
+    async def _resolve_addresses(self, attempts: list[Attempt]) -> list[tuple[str, str, int]]:
+        """Resolve all servers to (host, IP address, port) in random order, with the previous server last."""
         loop = asyncio.get_running_loop()
 
         async def resolve(host: str, port: int) -> list[tuple[str, str, int]]:
             try:
-                async with asyncio.timeout(REACH):
-                    found = await loop.getaddrinfo(host, port, proto=6)
+                async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
+                    address_infos = await loop.getaddrinfo(host, port, proto=6)
             except (OSError, UnicodeError, TimeoutError):
-                attempts.append(diagnosis.unresolved(host, port))
+                attempts.append(diagnosis.diagnose_unresolved_host(host, port))
                 return []
-            return [(host, str(entry[4][0]), port) for entry in found]
+            return [(host, str(entry[4][0]), port) for entry in address_infos]
 
         lists = await asyncio.gather(*(resolve(host, port) for host, port in self.hosts.servers))
-        addresses = [address for found in lists for address in sorted(found)]
+        addresses = [address for resolved in lists for address in sorted(resolved)]
         # The first connection selects the installation. A random one would mix several in the history across restarts.
-        if self.epoch or self.admits is None:
+        if self.epoch or self.admission_check is None:
             random.shuffle(addresses)
         addresses.sort(key=lambda address: address[1:] == self._last_address)
         return addresses
 
-    async def _try(self, host: str, address: str, port: int) -> Attempt | NoSessionGranted | None:
-        """None when a connection stood, and is now lost; `NoSessionGranted` when it has to be found out why none came
-        about."""
-        wire = WireConnection(self._clock, self._relay, self.traffic)
+    async def _try_server(self, host: str, address: str, port: int) -> Attempt | NoSessionGranted | None:
+        """Connect to one server and use the connection until it is lost.
+
+        Returns:
+            None after a connection was used, an `Attempt` for a failure with a known cause, or `NoSessionGranted` for
+                one
+            that still has to be diagnosed.
+        """
+        connection = WireConnection(self._clock, self._dispatch_event, self.traffic)
         loop = asyncio.get_running_loop()
-        secure: dict[str, Any] = {}
+        tls_options: dict[str, Any] = {}
         if self._tls is not None:
-            secure = {"ssl": self._tls.context, "server_hostname": host}
+            tls_options = {"ssl": self._tls.context, "server_hostname": host}
         try:
-            async with asyncio.timeout(REACH):
-                began = loop.time()
-                await loop.create_connection(lambda: wire, address, port, **secure)
-                self.distance = loop.time() - began
+            async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
+                started_at = loop.time()
+                await loop.create_connection(lambda: connection, address, port, **tls_options)
+                self.round_trip_seconds = loop.time() - started_at
         except (OSError, TimeoutError) as error:
-            if secure and not isinstance(error, ConnectionRefusedError):
+            if tls_options and not isinstance(error, ConnectionRefusedError):
                 return NoSessionGranted(host, address, port, error)
-            return diagnosis.refused(host, port, error)
+            return diagnosis.diagnose_connect_error(host, port, error)
         try:
             try:
                 previous_id = self.id
-                granted = await self._greet(wire, host)
-                if not await self._is_admitted(wire, (host, port), address, resumed=self.id == previous_id):
-                    await close_session(wire)
-                    self._hold = DENIED
+                granted = await self._open_session(connection, host)
+                if not await self._is_admitted(connection, (host, port), address, resumed=self.id == previous_id):
+                    await close_session(connection)
+                    self._retry_delay_seconds = REJECTED_RETRY_SECONDS
                     return Attempt(
                         host, port, "separate-installations", "the server's data differs from the displayed tree"
                     )
-            except Expired:
-                return await self._try(host, address, port)
-            except Denied as denied:
-                self._hold = DENIED
+            except SessionExpiredError:
+                return await self._try_server(host, address, port)
+            except AuthenticationError as denied:
+                self._retry_delay_seconds = REJECTED_RETRY_SECONDS
                 return Attempt(host, port, "auth-refused", str(denied), denied.hint)
-            except (Lost, TimeoutError) as error:
-                return NoSessionGranted(host, address, port, wire.broken, isinstance(error, TimeoutError))
+            except (ConnectionLostError, TimeoutError) as error:
+                return NoSessionGranted(
+                    host, address, port, connection.transport_error, isinstance(error, TimeoutError)
+                )
             self._last_address = (address, port)
             self.server = format_address(host, port)
-            await self._serve(wire, granted)
-            if not self._steady and not self._closing:
+            await self._serve(connection, granted)
+            if not self._was_stable and not self._is_closing:
                 keeper = await diagnosis.detect_keeper(host, address, port, self._tls)
                 if keeper is not None:
-                    self.trouble(keeper)
+                    self.set_problem(keeper)
             return None
         finally:
-            wire.abort("Zooscope abandoned the session")
+            connection.abort("Zooscope abandoned the session")
 
-    async def _greet(self, wire: WireConnection, host: str) -> GrantedSession:
-        """Open the session, or a new one where the old one has expired, and say who comes; raise `Denied`."""
-        connect = Connect(0, self.floor, self._asked, self.id, self._password, True)
-        async with asyncio.timeout(REACH):
-            granted = await wire.greet(connect)
-        if granted.timeout <= 0:
-            error = (
-                Expired() if self.id else Lost("the server did not open a session")
-            )  # which was a new one: not again at once
-            self._forget()
+    async def _open_session(self, connection: WireConnection, host: str) -> GrantedSession:
+        """Open or resume the session, and authenticate."""
+        connect = Connect(0, self.min_zxid, self._requested_timeout_ms, self.id, self._password, True)
+        async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
+            granted = await connection.handshake(connect)
+        if granted.timeout_ms <= 0:
+            # If even a new session is refused, an immediate retry would loop.
+            error = SessionExpiredError() if self.id else ConnectionLostError("the server did not open a session")
+            self._discard_session()
             raise error
-        if self._identity is not None:
-            await self._identity.show(wire, host)
-        async with asyncio.timeout(REACH):
-            await admitted(wire)
-        self.timeout, self.read_only = granted.timeout, granted.read_only
-        self.id, self._password = granted.session, granted.password
+        if self._credentials is not None:
+            await self._credentials.authenticate(connection, host)
+        async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
+            await check_admitted(connection)
+        self.timeout_ms = granted.timeout_ms
+        self.read_only = granted.read_only
+        self.id = granted.session
+        self._password = granted.password
         return granted
 
-    async def _is_admitted(self, wire: WireConnection, server: tuple[str, int], ip: str, *, resumed: bool) -> bool:
+    async def _is_admitted(
+        self, connection: WireConnection, server: tuple[str, int], ip: str, *, resumed: bool
+    ) -> bool:
         is_admitted = False
         try:
-            async with asyncio.timeout(REACH):
-                is_admitted = self.admits is None or await self.admits(wire, server, ip, resumed)
+            async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
+                is_admitted = self.admission_check is None or await self.admission_check(
+                    connection, server, ip, resumed
+                )
         finally:
             if not is_admitted:
                 # Resuming this session later would pass as proof that the server belongs to the installation.
-                self._forget()
+                self._discard_session()
         return is_admitted
 
-    async def _serve(self, wire: WireConnection, granted: GrantedSession) -> None:
+    async def _serve(self, connection: WireConnection, granted: GrantedSession) -> None:
         loop = asyncio.get_running_loop()
-        self._wire, self._given, self.in_vain = wire, False, 0
-        self._splitter = MultiReadSplitter(wire.send_all)
+        self._connection = connection
+        self._has_drop_problem = False
+        self.failed_round_started_at = 0
+        self._splitter = MultiReadSplitter(connection.send_all)
         self.epoch += 1
         self.traffic.watches = 0
         log.info("Connected with session 0x%x to %s, epoch %d", granted.session, self.server, self.epoch)
         if self.listener is not None:
-            self.listener.opened()
-        began = looked = before = loop.time()
-        while not wire.lost.done():
-            await asyncio.wait([wire.lost], timeout=self._tick)
+            self.listener.on_connected()
+        started_at = loop.time()
+        last_tick_at = started_at
+        last_write_check_at = started_at
+        while not connection.close_reason.done():
+            await asyncio.wait([connection.close_reason], timeout=self._liveness_interval_seconds)
             now = loop.time()
-            if self.awake.is_set():
-                wire.tick(min(now - before, 2 * self._tick), self.timeout / 1000)
-            before = now
-            if self.read_only and now - looked > REACH:
-                looked = now
+            if self.pings_enabled.is_set():
+                connection.check_liveness(
+                    min(now - last_tick_at, 2 * self._liveness_interval_seconds), self.timeout_ms / 1000
+                )
+            last_tick_at = now
+            if self.read_only and now - last_write_check_at > CONNECT_TIMEOUT_SECONDS:
+                last_write_check_at = now
                 if await anyone_writes(self.hosts.servers, self._tls):
-                    wire.abort("another server accepts writes again")
-        self._steady = loop.time() - began >= STEADY
-        reason = wire.lost.result()
+                    connection.abort("another server accepts writes again")
+        self._was_stable = loop.time() - started_at >= STABLE_CONNECTION_SECONDS
+        reason = connection.close_reason.result()
         self.traffic.watches = 0
         if self.read_only:
-            self._forget()
+            self._discard_session()
         log.info("Lost the connection to %s: %s", self.server, reason)
-        if not self._closing and not self._given:
-            if self._steady:
+        if not self._is_closing and not self._has_drop_problem:
+            if self._was_stable:
                 self._diagnoses.clear()
             text = f"The connection to {self.server} was lost: {reason}."
-            self.trouble(Problem("connection-lost", text, "Zooscope is trying all servers."))
+            self.set_problem(Problem("connection-lost", text, "Zooscope is trying all servers."))
         if self.listener is not None:
-            self.listener.closed(reason)
+            self.listener.on_disconnected(reason)
 
-    def _relay(self, event: WatchEvent) -> None:
+    def _dispatch_event(self, event: WatchEvent) -> None:
         if self.listener is None:
             return
         path = self.hosts.to_relative(event.path)
         if self._filter is not None and self._filter.hides(event.path):
-            if event.path != CONFIG:
+            if event.path != CONFIG_PATH:
                 return
-            path = None  # that the ensemble has other members is no secret
+            path = None  # Membership changes are reported even if the znode is hidden.
         if path != event.path:
             event = WatchEvent(event.kind, path or "", event.at, event.zxid)
         self.listener.event(event)
 
-    def _forget(self) -> None:
-        self.id, self._password = 0, NO_PASSWORD
+    def _discard_session(self) -> None:
+        self.id = 0
+        self._password = NO_PASSWORD
 
 
-async def _rest(longest: float) -> None:
-    await asyncio.sleep(longest * random.uniform(0.5, 1.0))  # noqa: S311 - spreads bridges, guards nothing
+async def _sleep_with_jitter(max_seconds: float) -> None:
+    """Sleep for a random time, so that bridges that lost the same server do not all hit the next one together."""
+    await asyncio.sleep(max_seconds * random.uniform(0.5, 1.0))  # noqa: S311 - Not used for security.
 
 
-def session_facts(
+def build_session_status(
     session: Session,
-    before: SessionStatus,
+    previous: SessionStatus,
     *,
-    live: bool,
-    behind: Ms | None,
-    published: bool,
+    is_live: bool,
+    behind_since: Ms | None,
+    has_published: bool,
     zxid: int,
-    read: int,
-    transactions: bool,
+    znodes_read: int,
+    uses_transaction_stream: bool,
     now: Ms,
 ) -> SessionStatus:
-    """The current facts. ``behind``: since when the tree is out of date, if that is too long for 'live'. ``published``:
-    a tree has been shown. ``read``: znodes that the current walk has read. ``transactions``: the leader drives the
-    tree."""
-    state = before.state
-    if live:
-        state = "read-only" if session.read_only else "live" if behind is None else "catching-up"
-    elif published:
+    """Return the current status.
+
+    Args:
+        behind_since: When the tree fell behind, if that was too long ago to count as live.
+        has_published: Whether a complete tree has ever been shown.
+        znodes_read: The progress of the current walk.
+    """
+    state = previous.state
+    if is_live:
+        state = "read-only" if session.read_only else "live" if behind_since is None else "catching-up"
+    elif has_published:
         state = "stale"
-    since = before.since
-    if state == "catching-up" and behind is not None:
-        since = behind
-    elif state != before.state:
-        since = min(now, session.heard or now) if state == "stale" else now
+    since = previous.since
+    if state == "catching-up" and behind_since is not None:
+        since = behind_since
+    elif state != previous.state:
+        since = min(now, session.last_received_at or now) if state == "stale" else now
     return SessionStatus(
         state,
         since,
@@ -461,8 +503,8 @@ def session_facts(
         zxid,
         session.server,
         session.id,
-        session.timeout,
-        read,
+        session.timeout_ms,
+        znodes_read,
         session.problem,
-        transactions,
+        uses_transaction_stream,
     )

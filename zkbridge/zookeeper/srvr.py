@@ -9,7 +9,12 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.zookeeper.four_letter_words import NoAnswer, refusal, send, stranger
+from zkbridge.zookeeper.four_letter_words import (
+    FourLetterWordError,
+    describe_foreign_response,
+    rejection_reason,
+    send_word,
+)
 from zkbridge.zookeeper.tls import TlsContext
 
 MAX_ANSWER = 65_536
@@ -59,28 +64,28 @@ class Srvr(msgspec.Struct, frozen=True):
 async def ask(
     host: str, port: int, deadline: float = 1.0, *, word: bytes = b"srvr", tls: TlsContext | None = None, name: str = ""
 ) -> Srvr:
-    """Ask a server. Raise `NoAnswer`. Takes at most ``deadline`` seconds, and reads at most 64 KB. With ``tls``, its
+    """Ask a server. Raise `FourLetterWordError`. Takes at most ``deadline`` seconds, and reads at most 64 KB. With ``tls``, its
     certificate must be for ``name``, or for ``host`` if there is no ``name``."""
-    return parse(await send(host, port, word, deadline, MAX_ANSWER, tls=tls, name=name))
+    return parse(await send_word(host, port, word, deadline, MAX_ANSWER, tls=tls, server_hostname=name))
 
 
 async def mode_of(host: str, port: int) -> Mode:
     """What the server is now; '' if there is no answer."""
     try:
         return (await ask(host, port)).mode
-    except NoAnswer:
+    except FourLetterWordError:
         return ""
 
 
 def parse(answer: bytes) -> Srvr:
-    """Read an answer. Raise `NoAnswer` if it cannot be from ZooKeeper."""
-    refused = refusal(answer)
+    """Read an answer. Raise `FourLetterWordError` if it cannot be from ZooKeeper."""
+    refused = rejection_reason(answer)
     if refused:
         return Srvr("looking" if refused == "not serving" else "mute")
     fields = dict(_FIELD.findall(answer[:MAX_ANSWER].decode(errors="replace")))
     mode = MODES.get(fields.get("Mode", "").strip())
     if mode is None or "Zookeeper version" not in fields:
-        raise NoAnswer(stranger(answer), answer)
+        raise FourLetterWordError(describe_foreign_response(answer), answer)
     latency = fields.get("Latency min/avg/max", "").split("/")
     return Srvr(
         mode,
@@ -114,7 +119,7 @@ async def anyone_writes(servers: Sequence[tuple[str, int]], tls: TlsContext | No
     async def writes(host: str, port: int) -> bool:
         try:
             return (await ask(host, port, tls=tls)).mode in ("leader", "follower", "observer", "standalone")
-        except NoAnswer:
+        except FourLetterWordError:
             return False
 
     return any(await asyncio.gather(*(writes(host, port) for host, port in servers)))

@@ -1,4 +1,4 @@
-"""TLS to ZooKeeper's servers: the context from the files, and explanations of errors."""
+"""Build the TLS context for connections to ZooKeeper, and explain TLS errors."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Literal
 
 from zkbridge.protocol.clusters import Tls
-from zkbridge.zookeeper.secret_files import BadSetting, content, secret
+from zkbridge.zookeeper.secret_files import SettingError, read_secret_file, read_text_file
 
 log = logging.getLogger(__name__)
 
-Code = Literal[
+TlsErrorCode = Literal[
     "certificate-expired",
     "certificate-host",
     "certificate-unknown",
@@ -21,119 +21,124 @@ Code = Literal[
     "tls-failed",
 ]
 
-_EXPIRED, _NOT_YET = 10, 9
-_OTHER_HOST = (62, 64)
-_UNKNOWN = (2, 18, 19, 20, 21)
-"""OpenSSL's X509_V_ERR_…"""
+# OpenSSL's X509_V_ERR_* codes.
+_NOT_YET_VALID = 9
+_EXPIRED = 10
+_HOST_MISMATCH = (62, 64)
+_UNTRUSTED_ISSUER = (2, 18, 19, 20, 21)
 
-_ABOUT_OURS = ("CERTIFICATE", "UNKNOWN_CA", "HANDSHAKE_FAILURE", "ACCESS_DENIED", "DECRYPT_ERROR")
-"""In alerts of a server that does without the bridge, for the want of a certificate or for the one that it showed."""
+# Substrings of the alerts that a server sends if the client certificate is missing or rejected.
+_CLIENT_CERTIFICATE_ALERTS = ("CERTIFICATE", "UNKNOWN_CA", "HANDSHAKE_FAILURE", "ACCESS_DENIED", "DECRYPT_ERROR")
 
-_OF_OTHERS = ("", "WRONG_VERSION_NUMBER", "UNEXPECTED_EOF_WHILE_READING")
-"""Reasons that something gives which speaks no TLS at all."""
+# The reasons that OpenSSL reports if the peer does not speak TLS at all.
+_NON_TLS_REASONS = ("", "WRONG_VERSION_NUMBER", "UNEXPECTED_EOF_WHILE_READING")
 
 
 class TlsContext:
-    """Makes the `context` from files, and again after these have changed. The constructor raises `BadSetting` if the
-    files cannot be used. If new files cannot be used, this is logged and the old context stays."""
+    """An SSL context that is reloaded when its files change. If the new files are unusable, the old context is kept.
+
+    Raises:
+        SettingError: If the files are unusable at startup.
+    """
 
     def __init__(self, files: Tls) -> None:
         self._files = files
-        self._stamps = self._look()
-        self._context = _make(files)
+        self._file_versions = self._stat_files()
+        self._context = _create_context(files)
 
     @property
     def context(self) -> ssl.SSLContext:
-        """Checks certificate and host name, and needs TLS 1.2 or newer."""
-        stamps = self._look()
-        if stamps != self._stamps:
-            self._stamps = stamps
+        """The current context. It verifies the certificate and host name, and requires TLS 1.2 or newer."""
+        file_versions = self._stat_files()
+        if file_versions != self._file_versions:
+            self._file_versions = file_versions
             try:
-                self._context = _make(self._files)
+                self._context = _create_context(self._files)
                 log.info("Reloaded the TLS certificates")
-            except BadSetting as bad:
-                log.warning("Cannot load the new TLS certificates; keeping the previous ones. %s", bad)
+            except SettingError as error:
+                log.warning("Cannot load the new TLS certificates; keeping the previous ones. %s", error)
         return self._context
 
-    def judge(self, error: BaseException | None) -> tuple[Code, str] | None:
-        """Explains an error, in words that continue 'host:port: '; None if it has nothing to do with TLS."""
+    def explain_error(self, error: BaseException | None) -> tuple[TlsErrorCode, str] | None:
+        """Return a code and a message to show after 'host:port: ', or None if the error is unrelated to TLS."""
         if isinstance(error, ssl.SSLCertVerificationError):
-            return _of_certificate(error)
+            return _explain_certificate_error(error)
         reason = (error.reason or "") if isinstance(error, ssl.SSLError) else ""
-        if reason in _OF_OTHERS:
+        if reason in _NON_TLS_REASONS:
             return None
         if "VERSION" in reason or "PROTOCOL" in reason:
             return "tls-version", "the server does not support TLS 1.2 or newer"
-        if "ALERT" in reason and any(word in reason for word in _ABOUT_OURS):
-            said = reason.rpartition("ALERT_")[2].replace("_", " ").lower()
+        if "ALERT" in reason and any(word in reason for word in _CLIENT_CERTIFICATE_ALERTS):
+            alert = reason.rpartition("ALERT_")[2].replace("_", " ").lower()
             if self._files.certificate:
-                return "client-certificate", f"the server rejected Zooscope's client certificate ({said})"
-            return "client-certificate", f"the server requires a client certificate, but none is configured ({said})"
+                return "client-certificate", f"the server rejected Zooscope's client certificate ({alert})"
+            return "client-certificate", f"the server requires a client certificate, but none is configured ({alert})"
         return "tls-failed", f"the TLS connection failed ({reason.replace('_', ' ').lower()})"
 
-    def _look(self) -> list[tuple[int, int, int]]:
-        found = []
+    def _stat_files(self) -> list[tuple[int, int, int]]:
+        versions = []
         for path in filter(None, (getattr(self._files, name) for name in self._files.__struct_fields__)):
             try:
                 stat = Path(path).stat()
-                found.append((stat.st_mtime_ns, stat.st_ino, stat.st_size))
+                versions.append((stat.st_mtime_ns, stat.st_ino, stat.st_size))
             except OSError:
-                found.append((0, 0, 0))
-        return found
+                versions.append((0, 0, 0))
+        return versions
 
 
-def _of_certificate(error: ssl.SSLCertVerificationError) -> tuple[Code, str]:
+def _explain_certificate_error(error: ssl.SSLCertVerificationError) -> tuple[TlsErrorCode, str]:
     if error.verify_code == _EXPIRED:
         return "certificate-expired", "the server's certificate has expired"
-    if error.verify_code == _NOT_YET:
+    if error.verify_code == _NOT_YET_VALID:
         return "certificate-expired", "the server's certificate is not valid yet"
-    if error.verify_code in _OTHER_HOST:
+    if error.verify_code in _HOST_MISMATCH:
         return "certificate-host", "the server's certificate is for another host name"
-    if error.verify_code in _UNKNOWN:
+    if error.verify_code in _UNTRUSTED_ISSUER:
         return "certificate-unknown", "the server's certificate was issued by an untrusted CA"
     return "certificate-unknown", f"the server's certificate cannot be verified ({error.verify_message})"
 
 
-def _make(files: Tls) -> ssl.SSLContext:
+def _create_context(files: Tls) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     if files.ca:
         try:
-            context.load_verify_locations(cadata=content("tls.ca", files.ca))
+            context.load_verify_locations(cadata=read_text_file("tls.ca", files.ca))
         except ssl.SSLError:
-            raise BadSetting("tls.ca", f"{files.ca} contains no PEM certificate.") from None
+            raise SettingError("tls.ca", f"{files.ca} contains no PEM certificate.") from None
     else:
         context.load_default_certs(ssl.Purpose.SERVER_AUTH)
     if files.certificate:
-        _load_own(context, files)
+        _load_client_certificate(context, files)
     return context
 
 
-def _load_own(context: ssl.SSLContext, files: Tls) -> None:
-    certificates, key = content("tls.certificate", files.certificate), content("tls.key", files.key)
+def _load_client_certificate(context: ssl.SSLContext, files: Tls) -> None:
+    certificates = read_text_file("tls.certificate", files.certificate)
+    key = read_text_file("tls.key", files.key)
     if "-----BEGIN CERTIFICATE-----" not in certificates:
-        raise BadSetting("tls.certificate", f"{files.certificate} contains no PEM certificate.")
+        raise SettingError("tls.certificate", f"{files.certificate} contains no PEM certificate.")
     if "PRIVATE KEY-----" not in key:
-        raise BadSetting("tls.key", f"{files.key} contains no PEM private key.")
-    password = secret("tls.key_password_file", files.key_password_file) if files.key_password_file else ""
-    asked = False
+        raise SettingError("tls.key", f"{files.key} contains no PEM private key.")
+    password = read_secret_file("tls.key_password_file", files.key_password_file) if files.key_password_file else ""
+    is_key_encrypted = False
 
-    def opens() -> str:
-        nonlocal asked
-        asked = True
+    def get_password() -> str:
+        nonlocal is_key_encrypted
+        is_key_encrypted = True
         return password
 
     try:
-        context.load_cert_chain(files.certificate, files.key, opens)
+        context.load_cert_chain(files.certificate, files.key, get_password)
     except (ssl.SSLError, ValueError) as error:
         if getattr(error, "reason", "") == "KEY_VALUES_MISMATCH":
-            raise BadSetting("tls.key", f"{files.key} does not match the certificate.") from None
-        if asked and password:
-            raise BadSetting(
+            raise SettingError("tls.key", f"{files.key} does not match the certificate.") from None
+        if is_key_encrypted and password:
+            raise SettingError(
                 "tls.key_password_file", f"The password in {files.key_password_file} does not decrypt the key."
             ) from None
-        if asked:
-            raise BadSetting(
+        if is_key_encrypted:
+            raise SettingError(
                 "tls.key", f"{files.key} is encrypted. Set key_password_file to a file that contains its password."
             ) from None
-        raise BadSetting("tls.certificate", f"{files.certificate} and its key cannot be used.") from None
+        raise SettingError("tls.certificate", f"{files.certificate} and its key cannot be used.") from None

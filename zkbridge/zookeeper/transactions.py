@@ -14,7 +14,7 @@ from zkbridge.model.transactions import Transaction, Write
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import ZnodeKind
-from zkbridge.zookeeper.requests import Malformed, read_acl, read_text
+from zkbridge.zookeeper.requests import MalformedReplyError, read_acl, read_string
 
 _HEADER = struct.Struct("!qiqqi")
 """Session, number of the request, zxid, time, type."""
@@ -37,15 +37,15 @@ _OPEN, _CLOSE, _ERROR = -10, -11, -1
 
 
 def zxid_of(record: bytes) -> int:
-    """Raise `Malformed`."""
+    """Raise `MalformedReplyError`."""
     if len(record) < HEADER:
-        raise Malformed("a truncated transaction")
+        raise MalformedReplyError("a truncated transaction")
     zxid: int = _HEADER.unpack_from(record)[2]
     return zxid
 
 
 def read(record: bytes) -> Transaction:
-    """One transaction. Raise `Malformed`, also for types that Zooscope does not know.
+    """One transaction. Raise `MalformedReplyError`, also for types that Zooscope does not know.
 
     The end of a session has the znodes that went with it only as far as the record lists them: servers before 3.6 do
     not. A request that failed is a transaction without writes.
@@ -61,16 +61,16 @@ def read(record: bytes) -> Transaction:
             return Transaction(zxid, at, session, gone, closes_session=True, is_expiry=request == 0)
         return Transaction(zxid, at, session, tuple(_writes(kind, record, rest)))
     except (struct.error, IndexError) as error:
-        raise Malformed(f"a truncated transaction ({error})") from None
+        raise MalformedReplyError(f"a truncated transaction ({error})") from None
 
 
 def _writes(kind: int, record: bytes, at: int) -> Iterable[Write]:
     if kind in _SETS:
-        path, at = read_text(record, at)
+        path, at = read_string(record, at)
         data, at = _data(record, at)
         return (Write("data", path, _INT.unpack_from(record, at)[0], data),)
     if kind in _CREATES:
-        path, at = read_text(record, at)
+        path, at = read_string(record, at)
         data, at = _data(record, at)
         acl, at = read_acl(record, at)
         ephemeral = kind in _MAY_BE_EPHEMERAL and record[at]
@@ -78,16 +78,16 @@ def _writes(kind: int, record: bytes, at: int) -> Iterable[Write]:
         znode_kind = "ephemeral" if ephemeral else _CREATES[kind]
         return (Write("created", path, 0, data, acl=tuple(acl), znode_kind=znode_kind, ttl_ms=ttl),)
     if kind in _DELETES:
-        return (Write("deleted", read_text(record, at)[0]),)
+        return (Write("deleted", read_string(record, at)[0]),)
     if kind == _SET_ACL:
-        path, at = read_text(record, at)
+        path, at = read_string(record, at)
         acl, at = read_acl(record, at)
         return (Write("acl", path, _INT.unpack_from(record, at)[0], acl=tuple(acl)),)
     if kind == _MULTI:
         return _multi(record, at)
     if kind in (_ERROR, _CHECK):
         return ()
-    raise Malformed(f"a transaction of unknown type {kind}")
+    raise MalformedReplyError(f"a transaction of unknown type {kind}")
 
 
 def _multi(record: bytes, at: int) -> list[Write]:
@@ -99,7 +99,7 @@ def _multi(record: bytes, at: int) -> list[Write]:
         kind, length = _PART.unpack_from(record, at)
         at += _PART.size + max(length, 0)
         if at > len(record):
-            raise Malformed("a truncated operation in a transaction")
+            raise MalformedReplyError("a truncated operation in a transaction")
         failed = failed or kind == _ERROR
         writes += _writes(kind, record[at - max(length, 0) : at], 0)
     return [] if failed else writes
@@ -111,7 +111,7 @@ def _data(record: bytes, at: int) -> tuple[bytes | None, int]:
     if length < 0:
         return None, at
     if at + length > len(record):
-        raise Malformed("truncated data in a transaction")
+        raise MalformedReplyError("truncated data in a transaction")
     return record[at : at + length], at + length
 
 
@@ -124,11 +124,11 @@ def _listed(record: bytes, at: int) -> list[Path]:
         at += _INT.size
         paths: list[Path] = []
         for _ in range(count):
-            path, at = read_text(record, at)
+            path, at = read_string(record, at)
             if not path.startswith("/"):
                 return []
             paths.append(path)
-    except (struct.error, Malformed):
+    except (struct.error, MalformedReplyError):
         return []
     return paths if len(record) - at in (0, _DIGEST) else []
 

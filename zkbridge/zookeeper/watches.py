@@ -15,8 +15,8 @@ import msgspec
 from zkbridge.model.observations import Member
 from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper import client_lists
-from zkbridge.zookeeper.admin_server import AdminServers, NotTold
-from zkbridge.zookeeper.client_lists import NotSaid
+from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError
+from zkbridge.zookeeper.client_lists import ListingError
 from zkbridge.zookeeper.tls import TlsContext
 
 DEADLINE = 3.0
@@ -85,7 +85,7 @@ class WatchReader:
 
     async def _round(self) -> Round:
         at, zxid, began = self._clock(), self._zxid(), time.monotonic()
-        admin = AdminServers(DEADLINE)
+        admin = AdminServerClient(DEADLINE)
         try:
             told = await asyncio.gather(*(self._member(admin, member) for member in self._members()))
         finally:
@@ -94,34 +94,36 @@ class WatchReader:
         self._tell(self._latest)
         return self._latest
 
-    async def _member(self, admin: AdminServers, member: Member) -> ServerWatches:
+    async def _member(self, admin: AdminServerClient, member: Member) -> ServerWatches:
         problems = []
         if member.admin_port is not None:
             try:
                 return ServerWatches(member, await self._by_admin(admin, member.host, member.admin_port), "AdminServer")
-            except NotTold as error:
+            except AdminServerError as error:
                 problems.append(str(error))
         try:
             return ServerWatches(member, await self._by_word(member), "wchp")
-        except NotSaid as error:
+        except ListingError as error:
             problems.append(str(error))
         return ServerWatches(member, problem=f"{'; '.join(problems)}. {_ADMIN}, or {_WORDS}.")
 
-    async def _by_admin(self, admin: AdminServers, host: str, port: int) -> dict[str, list[int]]:
-        summary: Summary = await admin.tell(host, port, "watch_summary", Summary)
+    async def _by_admin(self, admin: AdminServerClient, host: str, port: int) -> dict[str, list[int]]:
+        summary: Summary = await admin.run_command(host, port, "watch_summary", Summary)
         if summary.num_total_watches > MOST_WATCHES:
-            raise NotTold(_too_many(summary.num_total_watches))
-        told: ByPath = await admin.tell(host, port, "watches_by_path", ByPath)
+            raise AdminServerError(_too_many(summary.num_total_watches))
+        told: ByPath = await admin.run_command(host, port, "watches_by_path", ByPath)
         return told.path_to_session_ids
 
     async def _by_word(self, member: Member) -> dict[str, list[int]]:
-        summary = await client_lists.ask(member.host, member.port, "wchs", DEADLINE, self._tls)
+        summary = await client_lists.fetch_listing(member.host, member.port, "wchs", DEADLINE, self._tls)
         count = summary.rpartition("Total watches:")[2].strip()
         if count.isascii() and count.isdigit() and int(count[:12]) > MOST_WATCHES:
-            raise NotSaid(_too_many(int(count[:12])))
+            raise ListingError(_too_many(int(count[:12])))
         if count == "0":
             return {}
-        return client_lists.watchers(await client_lists.ask(member.host, member.port, "wchp", DEADLINE, self._tls))
+        return client_lists.parse_wchp(
+            await client_lists.fetch_listing(member.host, member.port, "wchp", DEADLINE, self._tls)
+        )
 
 
 def _too_many(count: int) -> str:

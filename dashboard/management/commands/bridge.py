@@ -20,8 +20,8 @@ from zkbridge.model import connect_string
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.clusters import Cluster, ConfigError
 from zkbridge.runtime.server import CannotListen
-from zkbridge.zookeeper.auth import Identity
-from zkbridge.zookeeper.secret_files import BadSetting
+from zkbridge.zookeeper.auth import ClusterCredentials
+from zkbridge.zookeeper.secret_files import SettingError
 from zkbridge.zookeeper.tls import TlsContext
 
 
@@ -84,7 +84,7 @@ class Command(ZooscopeCommand):
             start.attempt(found)
 
             async def main() -> None:
-                identity, seen = Identity(found), start.monitoring(found, data_dir)
+                identity, seen = ClusterCredentials(found), start.monitoring(found, data_dir)
                 await Bridge(
                     where,
                     path,
@@ -108,7 +108,7 @@ class Command(ZooscopeCommand):
             connect_string.ConnectStringError,
             options.OptionError,
             ConfigError,
-            BadSetting,
+            SettingError,
             description.NoLabError,
             CannotListen,
         ) as error:

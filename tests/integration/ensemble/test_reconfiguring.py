@@ -34,7 +34,7 @@ from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.ensemble import Preview, Reconfigured, Server, ServerSpec
 from zkbridge.protocol.status import Status
-from zkbridge.zookeeper.auth import Identity
+from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.probes import ServerProbes
 
@@ -157,8 +157,8 @@ async def test_without_the_right_the_words_say_how_to_get_it(bridge: Bridge, thr
     found = await bridge.preview(roles={"1": "observer"})
     assert found.quorum_after.size == 2
     assert (await bridge.refused("ensemble.reconfig", roles={"1": "observer"})).code == "acl-denied"
-    identity = Identity(Cluster("a", digest_env="DIGEST"), {"DIGEST": "zooscope:s3cret"})
-    async with bridged(three, identity=identity) as named:
+    identity = ClusterCredentials(Cluster("a", digest_env="DIGEST"), {"DIGEST": "zooscope:s3cret"})
+    async with bridged(three, credentials=identity) as named:
         await named.ready("1", "2", "3")
         follower = next(i for i, s in named.room.value(clock()).servers.items() if s.role == "following")
         assert (await named.preview(roles={follower: "observer"})).refused is None
@@ -188,13 +188,13 @@ async def test_a_switch_that_is_off_is_named(make_ensemble: Factory, monkeypatch
     async with bridged(alone) as bridge:
         await bridge.ready("1")
         asked: list[Any] = []
-        whole = bridge.asker.change
+        whole = bridge.asker.write
 
         async def counted(request: Any) -> Any:
             asked.append(request)
             return await whole(request)
 
-        monkeypatch.setattr(bridge.asker, "change", counted)
+        monkeypatch.setattr(bridge.asker, "write", counted)
         for wanted in ({}, {"add": [spec], "force": True}):
             told = (await bridge.preview(**wanted)).refused
             assert told is not None and told.code == "unsupported" and "reconfigEnabled" in told.message, told
@@ -366,7 +366,7 @@ async def test_what_became_of_a_change_whose_answer_was_lost(bridge: Bridge, mon
     await bridge.ready("1", "2", "3")
     version = await bridge.version()
     follower = next(i for i, s in bridge.room.value(clock()).servers.items() if s.role == "following")
-    whole = bridge.asker.change
+    whole = bridge.asker.write
 
     async def lost(request: Any) -> Any:
         await whole(request)
@@ -375,12 +375,12 @@ async def test_what_became_of_a_change_whose_answer_was_lost(bridge: Bridge, mon
     async def unsent(request: Any) -> Any:
         raise CommandError("unknown", "The connection was lost.")
 
-    monkeypatch.setattr(bridge.asker, "change", lost)
+    monkeypatch.setattr(bridge.asker, "write", lost)
     done = await bridge.reconfig(version=version, roles={follower: "observer"})
     assert done.reconciled and next(s.role for s in done.members if s.id == follower) == "observer"
     wanted = {"version": version, "roles": {follower: "observer"}}
     assert (await bridge.verdict(wanted, clock())).verdict == "applied"
-    monkeypatch.setattr(bridge.asker, "change", unsent)
+    monkeypatch.setattr(bridge.asker, "write", unsent)
     await bridge.ready("1", "2", "3", observers=follower)
     back = {"version": done.version, "roles": {follower: "participant"}}
     assert (await bridge.refused("ensemble.reconfig", **back)).code == "failed", "the same session says so at once"
@@ -390,7 +390,7 @@ async def test_what_became_of_a_change_whose_answer_was_lost(bridge: Bridge, mon
     began, bridge.later = clock(), MAX_SEND_DELAY_MS + 60_000
     assert (await bridge.verdict(back, began)).verdict == "not-applied"
     bridge.later = 0
-    monkeypatch.setattr(bridge.asker, "change", whole)
+    monkeypatch.setattr(bridge.asker, "write", whole)
     await bridge.reconfig(**back)
     assert (await bridge.verdict(wanted, began)).verdict == "undetermined"
     await bridge.ready("1", "2", "3")

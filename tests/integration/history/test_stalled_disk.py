@@ -21,7 +21,7 @@ async def test_stalled_transaction_log_is_diagnosed(make_ensemble: Factory) -> N
     os.mkfifo(ensemble.home("1") / "data" / "version-2" / "log.1")
 
     session = Session(parse_connect_string(ensemble.hosts), clock)
-    assert not await session.step()
+    assert not await session.connect_once()
 
     assert session.problem is not None
     assert session.problem.code == "stalled"

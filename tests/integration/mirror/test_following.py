@@ -17,7 +17,7 @@ from zkbridge.model.observations import format_hex
 from zkbridge.model.transactions import Transaction
 from zkbridge.model.znode import Znode, displayed_kind
 from zkbridge.protocol.editing import OPEN_ACL
-from zkbridge.zookeeper.requests import Make
+from zkbridge.zookeeper.requests import CreateRequest
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
@@ -53,8 +53,8 @@ async def test_each_change_is_in_the_tree_and_once_in_the_log(ensemble: RunningE
             made, listening = await rest.enter_async_context(following(ensemble))
             count = len(logged(made))
             await made.until("there are more", lambda: len(logged(made)) > count + 500, 60)
-            await made.session.ask(Make("/container", b"", OPEN_ACL, "container"))
-            await made.session.ask(Make("/ttl", b"", OPEN_ACL, "ttl", ttl=600_000))
+            await made.session.request(CreateRequest("/container", b"", OPEN_ACL, "container"))
+            await made.session.request(CreateRequest("/ttl", b"", OPEN_ACL, "ttl", ttl=600_000))
             await asyncio.to_thread(end, ensemble, "/end")
             await made.until("the end", lambda: "/end" in made.tree)
             changes, heard = logged(made), told(listening)
@@ -96,7 +96,7 @@ async def test_watches_drive_the_tree_while_the_leader_tells_nothing(ensemble: R
             for turn in range(2):
                 async with listening.running():
                     await made.until("it follows the leader", lambda: made.mirror.facts.uses_transaction_stream)
-                    await made.session.ask(Make(f"/{turn}", b"", OPEN_ACL, "container"))
+                    await made.session.request(CreateRequest(f"/{turn}", b"", OPEN_ACL, "container"))
                     await made.equal(client)
                 await asyncio.to_thread(client.create, f"/{turn}/below")
                 await made.until("watches tell", lambda: not made.mirror.facts.uses_transaction_stream)

@@ -275,7 +275,7 @@ async def test_what_may_not_be_listed_is_found_by_who_knows_its_path(ensemble: R
             assert set(m.tree.names("/mid")) == {"open"} and m.tree.get("/mid/open/deep").data == b"for all"
             client.set("/mid/open", b"changed")
             await m.until("its events come", lambda: (m.tree.get("/mid/open") or Znode()).data == b"changed")
-            m.session.drop("a test says so")
+            m.session.drop_connection("a test says so")
             await m.live(2)
             assert "/mid/open/deep" in m.tree, "what is known of it is kept over a lost connection"
             client.set_acls("/mid", OPEN_ACL_UNSAFE)
@@ -326,7 +326,7 @@ async def test_what_is_hidden_is_neither_in_the_tree_nor_in_the_log(ensemble: Ru
             await asyncio.to_thread(change)
             await settled()
             assert m.changes == []
-            m.session.drop("a gap")
+            m.session.drop_connection("a gap")
             await asyncio.to_thread(change_again, client)
             await m.live(2)
             await settled()

@@ -40,7 +40,7 @@ async def test_a_stopped_server_is_noticed_within_the_session_timeout(make_ensem
             await m.until("stale", lambda: m.mirror.facts.state == "stale")
             noticed = time.monotonic() - begun
             await m.until("live elsewhere", lambda: m.mirror.facts.state == "live")
-            latency_targets.assert_within("SIGSTOP of the server, until STALE", noticed, m.session.timeout / 1000)
+            latency_targets.assert_within("SIGSTOP of the server, until STALE", noticed, m.session.timeout_ms / 1000)
             assert server_of(m, ensemble) != on
         finally:
             load.cancel()

@@ -69,8 +69,10 @@ def never_back(m: Mirroring) -> bool:
 async def test_a_hundred_resets_under_load_are_as_many_gaps_and_nothing_is_wrong_after(
     ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(session_module, "STEADY", 0.0)  # so that no pause between two connections grows
-    monkeypatch.setattr(session_module, "FIRST_PAUSE", 0.02)
+    monkeypatch.setattr(
+        session_module, "STABLE_CONNECTION_SECONDS", 0.0
+    )  # so that no pause between two connections grows
+    monkeypatch.setattr(session_module, "MIN_BACKOFF_SECONDS", 0.02)
     with ensemble.client() as first, ensemble.client() as second:
         async with proxied(ensemble.plan.ports[0].client) as proxy, mirroring(f"127.0.0.1:{proxy.port}") as m:
             await m.live()
@@ -134,7 +136,7 @@ async def test_a_partition_from_one_server_is_left_behind_whichever_way_it_cuts(
                     begun = time.monotonic()
                     await m.until("stale", lambda: m.mirror.facts.state == "stale")
                     latency_targets.assert_within(
-                        "a partition, until STALE", time.monotonic() - begun, m.session.timeout / 1000
+                        "a partition, until STALE", time.monotonic() - begun, m.session.timeout_ms / 1000
                     )
                     await m.live(epoch + 1)
                     assert made in m.tree and m.mirror.facts.state == "live"
@@ -155,7 +157,7 @@ async def test_a_black_hole_that_outlasts_the_session(ensemble: RunningEnsemble)
             begun = time.monotonic()
             await m.until("stale", lambda: m.mirror.facts.state == "stale")
             client.create("/meanwhile")
-            await asyncio.sleep(begun + 2 * m.session.timeout / 1000 - time.monotonic())
+            await asyncio.sleep(begun + 2 * m.session.timeout_ms / 1000 - time.monotonic())
             proxy.reset()
             proxy.requests.set()
             proxy.replies.set()
@@ -163,7 +165,7 @@ async def test_a_black_hole_that_outlasts_the_session(ensemble: RunningEnsemble)
             assert m.session.id != before
             gap, made = m.changes
             assert (gap.kind, made.kind, made.path) == ("gap", "created", "/meanwhile")
-            assert gap.gap_ms is not None and gap.gap_ms >= m.session.timeout
+            assert gap.gap_ms is not None and gap.gap_ms >= m.session.timeout_ms
             await m.equal(client)
             assert never_back(m)
 
@@ -178,7 +180,7 @@ async def test_a_slow_link_with_many_children_is_no_endless_loop(ensemble: Runni
             begun = time.monotonic()
             async with mirroring(f"127.0.0.1:{proxy.port}", session=2.0) as m:
                 await m.until("live", lambda: m.mirror.live)
-                assert time.monotonic() - begun > 2 * m.session.timeout / 1000
+                assert time.monotonic() - begun > 2 * m.session.timeout_ms / 1000
                 client.create("/later")
                 await m.until("changes come through", lambda: "/later" in m.tree)
                 assert m.session.epoch == 1 and m.mirror.facts.problem is None

@@ -13,9 +13,9 @@ from tests.zookeeper.fakes import serving
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import unpack
 from zkbridge.protocol.status import Status
-from zkbridge.zookeeper.command_client import Answer, CommandClient
+from zkbridge.zookeeper.command_client import CommandClient, Reply
 from zkbridge.zookeeper.errors import BAD_ARGUMENTS
-from zkbridge.zookeeper.requests import NO_NODE, MultiRead, ReadStat
+from zkbridge.zookeeper.requests import NO_NODE, ExistsRequest, MultiRead
 
 pytestmark = pytest.mark.ensemble
 
@@ -101,7 +101,7 @@ async def test_multi_read_is_sent_in_parts_of_1000_operations(ensemble: RunningE
     proxy = LimitingProxy(ensemble)
     async with serving(proxy) as port, mirroring(f"127.0.0.1:{port}") as mirror:
         await mirror.live()
-        results = await mirror.session.ask(MultiRead(["/missing"] * 2_500, ["/"]))
+        results = await mirror.session.request(MultiRead(["/missing"] * 2_500, ["/"]))
     assert results == [*[NO_NODE] * 2_500, ["zookeeper"]]
     assert proxy.rejections == 0
 
@@ -114,8 +114,8 @@ async def test_retried_read_keeps_its_position_and_omits_hidden_znodes(ensemble:
     async with serving(proxy) as port, mirroring(f"127.0.0.1:{port}", hidden=PathFilter(("/app/secret",))) as mirror:
         await mirror.live()
         commands = CommandClient(mirror.session, lambda: Status("live", 0, "test", 1), clock)
-        read, stat = await commands.read(MultiRead(["/app/public", "/app/secret"], ["/app"], 4), ReadStat("/app"))
-    assert isinstance(read, Answer) and isinstance(stat, Answer)
+        read, stat = await commands.read(MultiRead(["/app/public", "/app/secret"], ["/app"], 4), ExistsRequest("/app"))
+    assert isinstance(read, Reply) and isinstance(stat, Reply)
     public, secret, names = read.value
     assert (unpack(public).data, unpack(public).data_length) == (b"0123", 10)
     assert (secret, names) == (NO_NODE, ["public"])

@@ -11,8 +11,8 @@ from tests.integration.conftest import Factory
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected
 from tests.support.stack import LiveClient, Stack
 from zkbridge.zookeeper import mntr
-from zkbridge.zookeeper.four_letter_words import send
-from zkbridge.zookeeper.limits import takes
+from zkbridge.zookeeper.four_letter_words import send_word
+from zkbridge.zookeeper.limits import accepts_request_size
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
@@ -29,13 +29,13 @@ async def test_counters_count_sessions_but_not_probes(ensemble: RunningEnsemble)
     (leader,) = [member for member in ensemble.plan.members if member.id == ensemble.leader()]
 
     async def read_counters() -> tuple[int, int]:
-        reply = await send(leader.host, leader.port, b"mntr", 5 * TIMEOUT_SCALE, 1 << 20)
+        reply = await send_word(leader.host, leader.port, b"mntr", 5 * TIMEOUT_SCALE, 1 << 20)
         counters = mntr.details(leader.id, 0, "mntr", mntr.of_mntr(reply)).session_counters
         assert counters is not None and counters.is_leader
         return counters.opened, counters.closed
 
     opened_before, closed_before = await read_counters()
-    assert await takes(leader.host, leader.port, 100, 5 * TIMEOUT_SCALE)
+    assert await accepts_request_size(leader.host, leader.port, 100, 5 * TIMEOUT_SCALE)
     await asyncio.to_thread(open_and_close_sessions, leader.address, 5)
     opened, closed = await read_counters()
     assert opened - opened_before == 5

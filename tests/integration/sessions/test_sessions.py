@@ -18,7 +18,13 @@ from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
 from zkbridge.model.observations import Member, format_hex
-from zkbridge.zookeeper.close_session import Closed, Gone, NotEnded, end, password
+from zkbridge.zookeeper.close_session import (
+    CloseResult,
+    NoSuchSessionError,
+    SessionNotClosedError,
+    close_other_session,
+    compute_session_password,
+)
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.watches import WatchReader
 
@@ -65,15 +71,15 @@ def clients(ensemble: RunningEnsemble, *servers: str) -> Iterator[list[Client]]:
             client.close()
 
 
-async def ended(ensemble: RunningEnsemble, session: int, server: str) -> Closed:
+async def ended(ensemble: RunningEnsemble, session: int, server: str) -> CloseResult:
     member = ensemble.plan.members[int(server) - 1]
-    return await end(session, member.host, member.port, 6_000, clock, AsyncMock())
+    return await close_other_session(session, member.host, member.port, 6_000, clock, AsyncMock())
 
 
 def test_a_password_is_what_a_server_hands_out(ensemble: RunningEnsemble) -> None:
     with clients(ensemble, "1", "2", "3") as found:
         for client in found:
-            assert password(client.session) == client.kazoo.client_id[1]
+            assert compute_session_password(client.session) == client.kazoo.client_id[1]
         assert len({client.session >> 56 for client in found}) == 3
 
 
@@ -92,13 +98,13 @@ async def test_a_session_ends_on_another_server_and_no_other_does(ensemble: Runn
         asked = clock()
         closed = await ended(ensemble, session, "3")
         assert await asyncio.to_thread(gone.wait, 5 * TIMEOUT_SCALE)
-        assert moments[0] - asked < WITHIN * TIMEOUT_SCALE and closed.took < WITHIN * TIMEOUT_SCALE
+        assert moments[0] - asked < WITHIN * TIMEOUT_SCALE and closed.duration_ms < WITHIN * TIMEOUT_SCALE
         wait_for("its owner has a new session", lambda: one.states()[-2:] == ["LOST", "CONNECTED"])
         assert one.states() == ["CONNECTED", "SUSPENDED", "LOST", "CONNECTED"]
         assert one.session != session
         assert "LOST" not in (*beside.states(), *other.states()), "no other session ends"
         assert beside.kazoo.exists("/beside") and other.kazoo.exists("/other")
-        with pytest.raises(Gone, match="already ended"):
+        with pytest.raises(NoSuchSessionError, match="already ended"):
             await ended(ensemble, session, "2")
 
 
@@ -106,7 +112,7 @@ async def test_what_is_no_session_ends_nothing(ensemble: RunningEnsemble) -> Non
     with clients(ensemble, "1") as (one,):
         # Far from any id that the server gives next.
         for session in (one.session + (1 << 30), one.session ^ (1 << 60), 0, -1):
-            with pytest.raises(Gone):
+            with pytest.raises(NoSuchSessionError):
                 await ended(ensemble, session, "2")
         assert one.kazoo.exists("/") and "LOST" not in one.states()
 
@@ -115,12 +121,12 @@ async def test_a_refusal_just_before_leaves_the_session_alone(ensemble: RunningE
     member = ensemble.plan.members[1]
 
     async def refuse(paths: list[str]) -> None:
-        raise NotEnded("it cannot be written down")
+        raise SessionNotClosedError("it cannot be written down")
 
     with clients(ensemble, "1") as (one,):
         one.kazoo.create("/one", ephemeral=True)
-        with pytest.raises(NotEnded, match="written down"):
-            await end(one.session, member.host, member.port, 6_000, clock, refuse)
+        with pytest.raises(SessionNotClosedError, match="written down"):
+            await close_other_session(one.session, member.host, member.port, 6_000, clock, refuse)
         session = one.session
         wait_for("it goes on", lambda: one.kazoo.connected and one.kazoo.exists("/one"))
         assert one.session == session and "LOST" not in one.states()

@@ -15,8 +15,8 @@ from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.status import Status
 from zkbridge.zookeeper.command_client import CommandClient
-from zkbridge.zookeeper.limits import takes
-from zkbridge.zookeeper.requests import Make
+from zkbridge.zookeeper.limits import accepts_request_size
+from zkbridge.zookeeper.requests import CreateRequest
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
@@ -25,9 +25,9 @@ LARGE = b'\xff"' * 1_500_000
 
 async def test_a_server_tells_how_long_a_request_it_takes(ensemble: RunningEnsemble) -> None:
     port = ensemble.plan.ports[0].client
-    assert await takes("127.0.0.1", port, 1_048_575, 10 * TIMEOUT_SCALE) is True
-    assert await takes("127.0.0.1", port, 1_048_576, 10 * TIMEOUT_SCALE) is False
-    assert await takes("127.0.0.1", 1, 100, 10 * TIMEOUT_SCALE) is None
+    assert await accepts_request_size("127.0.0.1", port, 1_048_575, 10 * TIMEOUT_SCALE) is True
+    assert await accepts_request_size("127.0.0.1", port, 1_048_576, 10 * TIMEOUT_SCALE) is False
+    assert await accepts_request_size("127.0.0.1", 1, 100, 10 * TIMEOUT_SCALE) is None
 
 
 async def test_what_one_server_would_not_take_is_not_sent_to_any(
@@ -37,16 +37,16 @@ async def test_what_one_server_would_not_take_is_not_sent_to_any(
     others = [("127.0.0.1", ensemble.plan.ports[0].client)]
     async with mirroring(make_ensemble(1).hosts) as found:
         await found.live()
-        create = Make("/large", LARGE, OPEN_ACL)
+        create = CreateRequest("/large", LARGE, OPEN_ACL)
         for servers in ([], others):
             asker = CommandClient(
                 found.session, lambda: Status("live", 0, "tested", 1), clock, lambda servers=servers: servers
             )
             if not servers:
-                await asker.need_room(create)
+                await asker.check_request_size(create)
                 continue
             with pytest.raises(CommandError, match=f"127.0.0.1:{others[0][1]} would reject it"):
-                await asker.change(create)
+                await asker.write(create)
         assert found.session.epoch == 1
 
 

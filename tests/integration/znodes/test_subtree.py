@@ -20,8 +20,8 @@ from zkbridge.protocol.status import Status
 from zkbridge.znodes.batch_writes import BatchWriteCommands
 from zkbridge.znodes.subtree_reader import SubtreeReadCommands
 from zkbridge.zookeeper.command_client import CommandClient
-from zkbridge.zookeeper.connection import Done
-from zkbridge.zookeeper.requests import Make, Multi, Sent, Sync
+from zkbridge.zookeeper.connection import ReplyCallback
+from zkbridge.zookeeper.requests import CreateRequest, Multi, Sync, ZooKeeperRequest
 
 pytestmark = pytest.mark.ensemble
 
@@ -164,11 +164,11 @@ async def test_data_that_changed_under_the_mirror_comes_as_it_is_now(ensemble: R
             editing = Editing(found)
             found.mirror.event = lambda event: None  # type: ignore[method-assign]
             client.set("/app", b"new")
-            await found.session.ask(Sync("/"))
+            await found.session.request(Sync("/"))
             (entry,) = entries(await editing.pages("/app"))
             assert (entry.data, entry.version) == (b"new", 1)
             client.delete("/app")
-            await found.session.ask(Sync("/"))
+            await found.session.request(Sync("/"))
             assert entries(await editing.pages("/app")) == []
 
 
@@ -272,12 +272,12 @@ async def test_a_step_whose_connection_breaks_is_lost(ensemble: RunningEnsemble,
             await found.live()
             send, sent = found.session.send, []
 
-            def send_and_break(request: Sent, done: Done) -> None:
+            def send_and_break(request: ZooKeeperRequest, done: ReplyCallback) -> None:
                 send(request, done)
-                if isinstance(request, Multi | Make):
+                if isinstance(request, Multi | CreateRequest):
                     sent.append(request)
                 if len(sent) == (1 if atomic else 100):
-                    found.session.drop("a test says so")
+                    found.session.drop_connection("a test says so")
 
             found.session.send = send_and_break  # type: ignore[method-assign]
             ops = [Operation("create", f"/app/{number}") for number in range(100)]

@@ -27,7 +27,7 @@ from zkbridge.sessions.commands import SessionExpiryCommands
 from zkbridge.znodes.batch_writes import BatchWriteCommands
 from zkbridge.znodes.commands import ZnodeCommands
 from zkbridge.zookeeper.command_client import CommandClient
-from zkbridge.zookeeper.requests import USUAL_REQUEST, Authenticate
+from zkbridge.zookeeper.requests import DEFAULT_MAX_REQUEST_BYTES, Authenticate
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
@@ -138,7 +138,7 @@ async def test_own_ephemerals_are_capped_under_concurrent_requests(ensemble: Run
 async def test_size_check_includes_expanded_auth_entries(ensemble: RunningEnsemble) -> None:
     acl = [AclEntry("auth", str(number), "cdrwa") for number in range(600)]
     async with commands_on(ensemble) as commands:
-        await commands.session.ask(Authenticate("digest", "u" * 2_000 + ":password"))
+        await commands.session.request(Authenticate("digest", "u" * 2_000 + ":password"))
         assert (await commands.refusal("znode.create", path="/a", acl=acl)).code == "too-large"
         await commands.call("znode.create", path="/a", acl=acl[:1])
         assert (await commands.refusal("znode.acl", path="/a", acl=acl, aversion=0)).code == "too-large"
@@ -182,7 +182,9 @@ async def test_server_restarts_after_the_largest_allowed_writes(
             preview = await commands.call("session.preview", id=session_id(owner))
             assert preview.close_bytes == MAX_CLOSE_SESSION_BYTES and not preview.close_bytes_is_lower_bound
             await commands.call("session.expire", id=session_id(owner))
-            await commands.call("znode.create", path="/big", data=bytes(USUAL_REQUEST - 51), sequential=True)
+            await commands.call(
+                "znode.create", path="/big", data=bytes(DEFAULT_MAX_REQUEST_BYTES - 51), sequential=True
+            )
             await commands.call("subtree.apply", ops=[Operation("create", f"/{n}", bytes(790)) for n in range(1_000)])
             await commands.call(
                 "subtree.apply", ops=[Operation("create", "/a" * n) for n in range(1, MAX_PATH_DEPTH + 1)]

@@ -24,7 +24,7 @@ from zkbridge.protocol.status import Status
 from zkbridge.znodes.commands import MAX_CREATED_PARENTS, ZnodeCommands
 from zkbridge.znodes.write_outcome import MAX_SEND_DELAY_MS, WriteOutcomeCommand
 from zkbridge.zookeeper.command_client import CommandClient
-from zkbridge.zookeeper.requests import BEFORE, USUAL_REQUEST, WriteData
+from zkbridge.zookeeper.requests import DEFAULT_MAX_REQUEST_BYTES, REQUEST_HEADER_BYTES, SetDataRequest
 
 pytestmark = pytest.mark.ensemble
 
@@ -266,7 +266,7 @@ async def test_whether_a_znode_can_be_changed_is_known_beforehand(
 
 async def test_what_is_too_large_is_not_sent_and_costs_no_connection(bridge: Bridge, client: Client) -> None:
     client.create("/a")
-    most = USUAL_REQUEST - BEFORE - len(WriteData("/a", b"", 0).serialize())
+    most = DEFAULT_MAX_REQUEST_BYTES - REQUEST_HEADER_BYTES - len(SetDataRequest("/a", b"", 0).serialize())
     problem = await bridge.refused("znode.set", "/a", data=bytes(most + 1), version=0)
     assert problem.code == "too-large" and "jute.maxbuffer" in problem.message and "1,048,576 bytes" in problem.message
     await bridge.call("znode.set", "/a", data=b"\xff" * most, version=0)
@@ -433,7 +433,7 @@ async def test_a_server_that_does_not_answer_makes_the_result_unknown_and_the_se
     far: tuple[Bridge, Proxy], client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """No connection was lost: what is asked over the same one comes after the change."""
-    monkeypatch.setattr("zkbridge.zookeeper.command_client.CHANGE", 0.2)
+    monkeypatch.setattr("zkbridge.zookeeper.command_client.WRITE_TIMEOUT_SECONDS", 0.2)
     bridge, proxy = far
     mark = await bridge.mark("/a")
     proxy.replies.clear()

@@ -10,7 +10,7 @@ from tests.support.kerberos import Realm, present, realm
 from tests.support.mirroring import mirroring
 from tests.support.secured import SecuredServer, secured
 from zkbridge.protocol.clusters import Cluster, Sasl
-from zkbridge.zookeeper.auth import Identity
+from zkbridge.zookeeper.auth import ClusterCredentials
 
 pytestmark = [
     pytest.mark.ensemble,
@@ -42,18 +42,18 @@ def cluster(server: SecuredServer) -> Cluster:
 
 async def test_the_mirror_lives_by_a_ticket(kerberos: Realm, cluster: Cluster) -> None:
     kerberos.ticket()
-    async with mirroring(cluster.zookeeper, identity=Identity(cluster)) as m:
+    async with mirroring(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as m:
         await m.live()
         assert "/zookeeper" in m.tree
         session = m.session.id
-        m.session.drop("the test wants another connection")
+        m.session.drop_connection("the test wants another connection")
         await m.live(epoch=2)
         assert m.session.id == session
 
 
 async def test_no_ticket_is_told_and_one_that_comes_is_enough(kerberos: Realm, cluster: Cluster) -> None:
     kerberos.no_ticket()
-    async with mirroring(cluster.zookeeper, identity=Identity(cluster)) as m:
+    async with mirroring(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as m:
         await m.until("a problem", lambda: m.mirror.facts.problem)
         problem = m.mirror.facts.problem
         assert problem is not None and problem.code == "auth-refused" and "Kerberos error: " in problem.message
@@ -65,7 +65,7 @@ async def test_no_ticket_is_told_and_one_that_comes_is_enough(kerberos: Realm, c
 async def test_a_service_that_the_realm_does_not_know_is_told(kerberos: Realm, cluster: Cluster) -> None:
     kerberos.ticket()
     other = Cluster("kerberos", cluster.zookeeper, sasl=Sasl("GSSAPI", service="elsewhere"))
-    async with mirroring(other.zookeeper, identity=Identity(other)) as m:
+    async with mirroring(other.zookeeper, credentials=ClusterCredentials(other)) as m:
         await m.until("a problem", lambda: m.mirror.facts.problem)
         problem = m.mirror.facts.problem
         assert problem is not None and problem.code == "auth-refused" and "elsewhere" in problem.message, problem
@@ -76,5 +76,5 @@ async def test_with_a_client_keytab_nobody_has_to_get_a_ticket(
 ) -> None:
     kerberos.no_ticket()
     monkeypatch.setenv("KRB5_CLIENT_KTNAME", str(kerberos.folder / "client.keytab"))
-    async with mirroring(cluster.zookeeper, identity=Identity(cluster)) as m:
+    async with mirroring(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as m:
         await m.live()

@@ -100,7 +100,7 @@ async def test_what_real_servers_tell_beyond_srvr(ensemble: RunningEnsemble) -> 
             # AdminServer's monitor tells the same.
             member = next(m for m in ensemble.plan.members if m.id == leading.server)
             assert member.admin_port is not None
-            answer = await metrics_reader._admin.monitor(member.host, member.admin_port)
+            answer = await metrics_reader._admin.get_metrics(member.host, member.admin_port)
             again = mntr.details(member.id, clock(), "AdminServer", answer)
             assert (again.followers, again.ephemerals, again.max_files) == (2, 1, leading.max_files)
             assert again.leading_since is not None and leading.leading_since is not None

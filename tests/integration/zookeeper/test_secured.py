@@ -17,8 +17,8 @@ from tests.support.secured import NETTY, SecuredServer, secured
 from tests.zookeeper.certificates import Authority
 from zkbridge.lab.servers import HOST
 from zkbridge.protocol.clusters import Cluster, Sasl, Tls
-from zkbridge.zookeeper.auth import Identity
-from zkbridge.zookeeper.close_session import NotEnded, Unsure, end
+from zkbridge.zookeeper.auth import ClusterCredentials
+from zkbridge.zookeeper.close_session import CloseUnconfirmedError, SessionNotClosedError, close_other_session
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -56,7 +56,10 @@ def cluster(server: SecuredServer, tmp_path: Path) -> Cluster:
 
 
 def coming(cluster: Cluster) -> dict[str, Any]:
-    return {"tls": TlsContext(cluster.tls) if cluster.tls is not None else None, "identity": Identity(cluster)}
+    return {
+        "tls": TlsContext(cluster.tls) if cluster.tls is not None else None,
+        "identity": ClusterCredentials(cluster),
+    }
 
 
 @pytest.mark.parametrize("port", ["secure", "plain"])
@@ -68,7 +71,7 @@ async def test_the_mirror_lives_with_all_that_is_demanded(server: SecuredServer,
         assert "/zookeeper" in m.tree
         # A connection that is lost is made anew, with all of it, in the same session.
         session = m.session.id
-        m.session.drop("the test wants another one")
+        m.session.drop_connection("the test wants another one")
         await m.live(epoch=2)
         assert m.session.id == session
 
@@ -159,14 +162,18 @@ async def test_another_session_is_ended_with_all_that_is_demanded(
     async with mirroring(cluster.zookeeper, **coming(cluster)) as m:
         await m.live()
         before = m.session.id
-        with pytest.raises(NotEnded):
+        with pytest.raises(SessionNotClosedError):
             # Nobody in particular: the server closes nothing for them.
-            await end(before, HOST, at, 6_000, clock, AsyncMock(), TlsContext(cluster.tls) if cluster.tls else None)
+            await close_other_session(
+                before, HOST, at, 6_000, clock, AsyncMock(), TlsContext(cluster.tls) if cluster.tls else None
+            )
         tls = TlsContext(cluster.tls) if cluster.tls else None
         for _ in range(5):
             # Its client, which is on the only server there is, may be back at any moment, and takes the session along.
-            with contextlib.suppress(Unsure, NotEnded):
-                closed = await end(before, HOST, at, 6_000, clock, AsyncMock(), tls, Identity(cluster))
+            with contextlib.suppress(CloseUnconfirmedError, SessionNotClosedError):
+                closed = await close_other_session(
+                    before, HOST, at, 6_000, clock, AsyncMock(), tls, ClusterCredentials(cluster)
+                )
                 assert closed.server == f"{HOST}:{at}"
                 break
         await m.until("another session", lambda: m.mirror.live and m.session.id != before)

@@ -61,8 +61,8 @@ from zkbridge.protocol.classroom import (
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL, AclEntry
 from zkbridge.protocol.znodes import get_sequence_number
-from zkbridge.zookeeper.auth import Identity
-from zkbridge.zookeeper.requests import NO_NODE, AddWatch, Make, MultiRead, ReadStat
+from zkbridge.zookeeper.auth import ClusterCredentials
+from zkbridge.zookeeper.requests import NO_NODE, AddWatch, CreateRequest, ExistsRequest, MultiRead
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 TIMEOUT = 4.0
@@ -136,7 +136,7 @@ class Servers:
         self.run_dir = run_dir
         lab = description.read(run_dir)
         identity = str(run_dir / IDENTITY) if lab.guarded else ""
-        self._identity = Identity(Cluster("demo", digest_file=identity)) if identity else None
+        self._identity = ClusterCredentials(Cluster("demo", digest_file=identity)) if identity else None
         self.acl: tuple[AclEntry, ...] = READ_ONLY_ACL if identity else OPEN_ACL
         self.hosts = parse_connect_string(lab.hosts)
 
@@ -147,7 +147,9 @@ class Servers:
         return self.hosts
 
     def session(self) -> Session:
-        return Session(self.hosts, clock, timeout=TIMEOUT, identity=self._identity, tick=TICK)
+        return Session(
+            self.hosts, clock, timeout_seconds=TIMEOUT, credentials=self._identity, liveness_interval_seconds=TICK
+        )
 
 
 class Candidate:
@@ -198,7 +200,7 @@ class Candidate:
     def fall_silent(self, why: DepartureReason) -> None:
         if self.session is None or self.silent is not None:
             return
-        self.session.awake.clear()
+        self.session.pings_enabled.clear()
         self.silent = clock()
         fields: dict[str, Any] = {"state": "silent", "since": self.silent} if self.path else {}
         self.set(reason=why, **fields)
@@ -207,7 +209,7 @@ class Candidate:
         if self.session is None or self.silent is None:
             return
         self.silent = None
-        self.session.awake.set()
+        self.session.pings_enabled.set()
         # This asks the server something at once. If the session is still alive, that is as good as a ping.
         self._look.set()
 
@@ -225,7 +227,7 @@ class Candidate:
 
     # what its session says
 
-    def opened(self) -> None:
+    def on_connected(self) -> None:
         if self.session is None:
             return
         if self.session.id != self._owner:
@@ -242,10 +244,10 @@ class Candidate:
         if event.kind == "deleted" and self.silent is None and self.session is not None:
             self._line.fired(event.path, self, event.at)
 
-    def closed(self, reason: str) -> None:
+    def on_disconnected(self, reason: str) -> None:
         self.watched = ""
 
-    def troubled(self) -> None:
+    def on_problem_changed(self) -> None:
         """The topic ``status`` says why no server answers."""
 
     def deleted(self, at: Ms) -> None:
@@ -260,9 +262,9 @@ class Candidate:
         tries: hundreds would keep the servers from their election."""
         while True:
             await self._line.reached.wait()
-            await session.awake.wait()
+            await session.pings_enabled.wait()
             try:
-                await session.step()
+                await session.connect_once()
             except Exception:
                 logger.exception("The session of phone %s failed", self.name)
             await asyncio.sleep(random.uniform(0, AGAIN))  # noqa: S311 - spreads phones, guards nothing
@@ -273,7 +275,7 @@ class Candidate:
         """Find its place whenever something has changed."""
         while True:
             await self._look.wait()
-            await session.awake.wait()
+            await session.pings_enabled.wait()
             self._look.clear()
             try:
                 await self._settle(session)
@@ -305,7 +307,7 @@ class Candidate:
                 return
             self.watched = ahead
             try:
-                await session.ask(ReadStat(ahead, watch=True))
+                await session.request(ExistsRequest(ahead, watch=True))
             except ZooKeeperError as error:
                 self.watched = ""
                 if error.code != NO_NODE:
@@ -320,15 +322,15 @@ class Candidate:
             acl = self._line.servers.acl
             self._unsure = True
             try:
-                path, _ = await session.ask(
-                    Make(f"{CLASSROOM_PATH}/c_", self.name.encode(), acl, "ephemeral", sequential=True)
+                path, _ = await session.request(
+                    CreateRequest(f"{CLASSROOM_PATH}/c_", self.name.encode(), acl, "ephemeral", sequential=True)
                 )
             except ZooKeeperError as error:
                 if error.code != NO_NODE:
                     raise
                 # As a container, it disappears by itself when the class is over.
                 with contextlib.suppress(ZooKeeperError):  # another phone was faster
-                    await session.ask(Make(CLASSROOM_PATH, b"", acl, "container"))
+                    await session.request(CreateRequest(CLASSROOM_PATH, b"", acl, "container"))
                 self._look.set()
                 raise
         self._unsure = False
@@ -338,7 +340,7 @@ class Candidate:
     async def _find(self, session: Session) -> str:
         """The znode of this phone, if there is one."""
         paths = [join(CLASSROOM_PATH, name) for name in await candidates(session)]
-        found = await session.ask(MultiRead(data=paths))
+        found = await session.request(MultiRead(data=paths))
         names = [unpack(one).data.decode(errors="replace") if isinstance(one, bytes) else "" for one in found]
         return dict(zip(names, paths, strict=True)).get(self.name, "")
 
@@ -352,7 +354,7 @@ async def _close(session: Session | None, tasks: Collection[asyncio.Task[None]])
 
 async def candidates(session: Session) -> list[str]:
     """The names of all candidates, lowest number first."""
-    (names,) = await session.ask(MultiRead(children=[CLASSROOM_PATH]))
+    (names,) = await session.request(MultiRead(children=[CLASSROOM_PATH]))
     if isinstance(names, int):
         raise ZooKeeperError(names)
     numbers = {name: number for name in names if (number := get_sequence_number(name)) is not None}
@@ -594,7 +596,7 @@ class Line:
             self._lost = clock()
             self._begin(self._observer.run())
 
-    def opened(self) -> None:
+    def on_connected(self) -> None:
         assert self._observer is not None
         self.reached.set()
         self._begin(self._compare(self._observer))
@@ -603,17 +605,17 @@ class Line:
         if event.kind == "deleted":
             self.gone(event.path, event.at)
 
-    def closed(self, reason: str) -> None:
+    def on_disconnected(self, reason: str) -> None:
         self.reached.clear()
         self._lost = clock()
 
-    def troubled(self) -> None:
+    def on_problem_changed(self) -> None:
         """The topic ``status`` says why no server answers."""
 
     async def _compare(self, observer: Session) -> None:
         """Find out what was deleted while there was no watch."""
         with contextlib.suppress(ZooKeeperError, TimeoutError):  # then there is a new connection soon
-            await observer.ask(AddWatch(CLASSROOM_PATH))
+            await observer.request(AddWatch(CLASSROOM_PATH))
             standing = list(self._standing)
             try:
                 there = {join(CLASSROOM_PATH, name) for name in await candidates(observer)}

@@ -7,7 +7,7 @@ import msgspec
 from zkbridge.lab.scenarios.script import PATIENCE, SOON, Line, NotSo, Question, Scenario, Script, World, count, line
 from zkbridge.model.observations import format_hex
 from zkbridge.protocol.groups import Node
-from zkbridge.zookeeper.admin_server import AdminServers, NotTold
+from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError
 
 JOIN = 3
 """Nodes that join."""
@@ -79,16 +79,16 @@ def _arrows(whole: Line) -> str:
 
 async def _watches(world: World) -> dict[str, set[str]]:
     """Path to the sessions that watch it, of all servers together."""
-    admin = AdminServers()
+    admin = AdminServerClient()
     held: dict[str, set[str]] = {}
     try:
         for member in world.around.members():
             if member.admin_port is None:
                 raise NotSo(f"The AdminServer address of server {member.id} is unknown.")
-            told = await admin.tell(member.host, member.admin_port, "watches_by_path", ByPath)
+            told = await admin.run_command(member.host, member.admin_port, "watches_by_path", ByPath)
             for path, sessions in told.path_to_session_ids.items():
                 held.setdefault(path, set()).update(map(format_hex, sessions))
-    except NotTold as error:
+    except AdminServerError as error:
         raise NotSo(f"Cannot list the servers' watches: {error}.") from None
     finally:
         await admin.close()

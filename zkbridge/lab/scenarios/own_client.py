@@ -13,7 +13,7 @@ from zkbridge.model.znode import join, name_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.tracing import TracedClient, Tracing
-from zkbridge.zookeeper.requests import Make
+from zkbridge.zookeeper.requests import CreateRequest
 
 OTHERS = 4
 
@@ -97,7 +97,7 @@ async def _join(world: World, group: Path, name: str, ending: AsyncExitStack) ->
     own = await ending.enter_async_context(AsyncExitStack())
     other = await own.enter_async_context(watcher(world))
     wanted = other.session.hosts.to_absolute(join(group, "c_"))
-    path, _ = await other.session.ask(Make(wanted, name.encode(), OPEN_ACL, "ephemeral", sequential=True))
+    path, _ = await other.session.request(CreateRequest(wanted, name.encode(), OPEN_ACL, "ephemeral", sequential=True))
     return other.session.hosts.to_relative(path) or path, own
 
 

@@ -31,7 +31,7 @@ from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic, format_topic, parse_topic
 from zkbridge.protocol.workload import Workload
 from zkbridge.protocol.znodes import Children
-from zkbridge.zookeeper.requests import NO_NODE, Sync, text
+from zkbridge.zookeeper.requests import NO_NODE, Sync, encode_string
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 LOOK = 0.02
@@ -570,7 +570,7 @@ class Watching(msgspec.Struct, frozen=True):
         return TYPES[self.kind]
 
     def serialize(self) -> bytes:
-        return text(self.path) + (b"\1" if self.watch else b"\0")
+        return encode_string(self.path) + (b"\1" if self.watch else b"\0")
 
     def deserialize(self, body: bytes, offset: int) -> bytes:
         return body[offset:]
@@ -593,23 +593,23 @@ class Watcher:
         self.heard: list[WatchEvent] = []
         self.on_event: Callable[[WatchEvent], None] = Watcher.quiet
 
-    def opened(self) -> None:
+    def on_connected(self) -> None:
         """Part of being a listener."""
 
     def event(self, event: WatchEvent) -> None:
         self.heard.append(event)
         self.on_event(event)
 
-    def closed(self, reason: str) -> None:
+    def on_disconnected(self, reason: str) -> None:
         """Part of being a listener."""
 
-    def troubled(self) -> None:
+    def on_problem_changed(self) -> None:
         """Part of being a listener."""
 
     async def watch(self, kind: Kind, path: Path) -> bool:
         """Set a watch; False if the znode does not exist. Only exists can watch a znode that does not exist yet."""
         try:
-            await self.session.ask(Watching(kind, self.session.hosts.to_absolute(path)))
+            await self.session.request(Watching(kind, self.session.hosts.to_absolute(path)))
         except ZooKeeperError as refusal:
             if refusal.code != NO_NODE:
                 raise
@@ -619,9 +619,9 @@ class Watcher:
     async def catch_up(self, path: Path) -> None:
         """Return when this client has seen everything that was done before. Events come before replies that show their
         effects. So an event that has not come by then will never come."""
-        await self.session.ask(Sync(self.session.hosts.to_absolute(path)))
+        await self.session.request(Sync(self.session.hosts.to_absolute(path)))
         with contextlib.suppress(ZooKeeperError):
-            await self.session.ask(Watching("exists", self.session.hosts.to_absolute(path), watch=False))
+            await self.session.request(Watching("exists", self.session.hosts.to_absolute(path), watch=False))
 
 
 @contextlib.asynccontextmanager

@@ -39,8 +39,19 @@ from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL
 from zkbridge.protocol.workload import StartWorkload, StopWorkload, WorkloadStarted, WorkloadStopped
 from zkbridge.runtime.dispatcher import Dispatcher
-from zkbridge.zookeeper.command_client import Answer, CommandClient
-from zkbridge.zookeeper.requests import Check, Make, Multi, MultiRead, Remove, Sent, Sync, WriteAcl, WriteData, blamed
+from zkbridge.zookeeper.command_client import CommandClient, Reply
+from zkbridge.zookeeper.requests import (
+    CheckVersion,
+    CreateRequest,
+    DeleteRequest,
+    Multi,
+    MultiRead,
+    SetAclRequest,
+    SetDataRequest,
+    Sync,
+    ZooKeeperRequest,
+    find_failed_operation,
+)
 from zkbridge.zookeeper.session import ZooKeeperError
 
 # Task creation pauses at this many unassigned tasks.
@@ -122,7 +133,7 @@ class WorkloadCommands:
         existing = dict(zip(WORKLOAD_ROOTS, (roots.tasks, roots.assign, roots.status), strict=True))
         for path, root in existing.items():
             if root is not None:  # Another client may have created it with a different ACL.
-                await self._client.change(WriteAcl(self._absolute(path), self._acl, -1))
+                await self._client.write(SetAclRequest(self._absolute(path), self._acl, -1))
         await self._commit([self._build_upsert(path, value, existing[path]) for path, value in data.items()])
         self._order_written.set()
         return WorkloadStarted(tasks, first)
@@ -185,8 +196,8 @@ class WorkloadCommands:
             count = min(count, round((time.time() - root.mtime / 1000) * order.rate) - created_count)
         if count > 0:
             data = encode_json(Task(order.work))
-            version_check = Check(self._absolute(TASKS_PATH), root.version)
-            create = Make(self._absolute(join(TASKS_PATH, TASK_PREFIX)), data, self._acl, "persistent", True)
+            version_check = CheckVersion(self._absolute(TASKS_PATH), root.version)
+            create = CreateRequest(self._absolute(join(TASKS_PATH, TASK_PREFIX)), data, self._acl, "persistent", True)
             await self._commit([version_check, *[create] * count])
         return STEP_INTERVAL_SECONDS
 
@@ -200,7 +211,7 @@ class WorkloadCommands:
         if roots.tasks is None or not roots.order.state:
             raise CommandError("invalid-state", "There is no workload.", "Start one first.")
 
-    async def _read_roots(self, *preceding_requests: Sent) -> Roots:
+    async def _read_roots(self, *preceding_requests: ZooKeeperRequest) -> Roots:
         *_, response = await self._client.read(
             *preceding_requests, MultiRead([self._absolute(path) for path in WORKLOAD_ROOTS], preview=1 << 20)
         )
@@ -237,13 +248,13 @@ class WorkloadCommands:
             if not paths:
                 await self._commit(
                     [
-                        WriteData(self._absolute(STATUS_PATH), encode_json(CompletedTasks()), -1),
-                        WriteData(self._absolute(ASSIGN_PATH), encode_json(Reassignments()), -1),
+                        SetDataRequest(self._absolute(STATUS_PATH), encode_json(CompletedTasks()), -1),
+                        SetDataRequest(self._absolute(ASSIGN_PATH), encode_json(Reassignments()), -1),
                     ]
                 )
                 return deleted
             for offset in range(0, len(paths), BATCH_SIZE):
-                batch = [Remove(self._absolute(path), -1) for path in paths[offset : offset + BATCH_SIZE]]
+                batch = [DeleteRequest(self._absolute(path), -1) for path in paths[offset : offset + BATCH_SIZE]]
                 if await self._try_commit(batch):
                     deleted += len(batch)
                 else:
@@ -254,12 +265,12 @@ class WorkloadCommands:
             "Clear it again.",
         )
 
-    async def _try_commit(self, operations: Sequence[Sent]) -> bool:
+    async def _try_commit(self, operations: Sequence[ZooKeeperRequest]) -> bool:
         """Return whether the transaction committed. It fails if one of its znodes is already deleted."""
-        response: Answer = await self._client.change(Multi(operations))
-        return blamed(response.value) is None
+        response: Reply = await self._client.write(Multi(operations))
+        return find_failed_operation(response.value) is None
 
-    async def _commit(self, operations: Sequence[Sent]) -> None:
+    async def _commit(self, operations: Sequence[ZooKeeperRequest]) -> None:
         if not await self._try_commit(operations):
             raise CommandError(
                 "invalid-state",
@@ -269,12 +280,12 @@ class WorkloadCommands:
 
     async def _write_order(self, roots: Roots, order: WorkloadSpec) -> None:
         assert roots.tasks is not None
-        await self._commit([WriteData(self._absolute(TASKS_PATH), encode_json(order), roots.tasks.version)])
+        await self._commit([SetDataRequest(self._absolute(TASKS_PATH), encode_json(order), roots.tasks.version)])
 
-    def _build_upsert(self, path: str, data: bytes, existing: Znode | None) -> Sent:
+    def _build_upsert(self, path: str, data: bytes, existing: Znode | None) -> ZooKeeperRequest:
         if existing is None:
-            return Make(self._absolute(path), data, self._acl)
-        return WriteData(self._absolute(path), data, existing.version)
+            return CreateRequest(self._absolute(path), data, self._acl)
+        return SetDataRequest(self._absolute(path), data, existing.version)
 
     def _count_created(self, roots: Roots, first: int | None = None) -> int:
         """Count the tasks created since sequence number ``first``, which defaults to that of the current order."""
