@@ -754,7 +754,7 @@ def test_a_znode_that_no_session_holds_is_no_member_and_no_session() -> None:
 
 def test_the_data_of_one_system_leave_room_for_those_of_others(monkeypatch: pytest.MonkeyPatch) -> None:
     """One stranger's data left every other system 'unknown', even after they were deleted."""
-    monkeypatch.setattr("zkbridge.applications.reading.MAX_FULL_DATA_BYTES", 10_000)
+    monkeypatch.setattr("zkbridge.applications.dependencies.MAX_FULL_DATA_BYTES", 10_000)
     tree = build(("/mine/controller", A, b"{}"), ("/db/initialize", 0, b"7"), ("/db/leader", B, b"pg1"))
     grow(tree, "/db/members/pg1", Znode(owner=B, data=b"{}", data_length=2))
     large = {f"/mine/brokers/ids/{number}": b"{" + b" " * 998 + b"}" for number in range(20)}

@@ -15,7 +15,7 @@ import pytest
 
 from tests.applications.test_declarations import A, B, json_of, replicas
 from tests.applications.test_detector import build, find, grow, grown
-from zkbridge.applications import budget, decoding, reading, service_discovery
+from zkbridge.applications import budget, decoding, dependencies, service_discovery
 from zkbridge.applications.declarations import ApplicationStatus, Declaration, ZnodeView
 from zkbridge.applications.detector import MAX_DEFERRAL_MS, MAX_DEPTH_LEVELS, ApplicationDetector, OrderedGroupDetector
 from zkbridge.applications.registry import DECLARATIONS
@@ -143,7 +143,7 @@ def test_large_solr_state_is_analyzed(encode: Callable[[bytes], bytes]) -> None:
 @pytest.mark.parametrize("limit", ["reading.MAX_TALLY_BYTES", "finder.MAX_TOTAL_TALLY_BYTES", "reading.MAX_TALLY_KEYS"])
 def test_counts_that_exceed_a_memory_limit_are_dropped(limit: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(f"zkbridge.applications.{limit}", 50)
-    brokers = list(range(reading.SMALL_COUNTS_BYTES))
+    brokers = list(range(dependencies.SMALL_COUNTS_BYTES))
     znodes = {TOPIC: json_of(partitions={"0": brokers}), f"{TOPIC}/partitions/0/state": HEALTHY_PARTITION}
     group = get_group(find(build_kafka(znodes)), "/k")
     assert (group.state, group.missing) == ("unknown", [])

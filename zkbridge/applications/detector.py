@@ -27,7 +27,7 @@ from zkbridge.applications.declarations import (
     expand_pattern,
 )
 from zkbridge.applications.decoding import MAX_DECODED_BYTES
-from zkbridge.applications.reading import (
+from zkbridge.applications.dependencies import (
     MAX_TALLY_KEYS,
     MAX_TOTAL_TALLY_BYTES,
     DependencyTracker,

@@ -14,8 +14,8 @@ from typing import IO, Any
 import pytest
 
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.lens import Lens, running
 from tests.support.stack import ROOT
+from tests.support.tracing import Lens, running
 from zkbridge.lab.java import find
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]

@@ -8,7 +8,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.integration.real.comparing import Told, agree, says, tells
+from tests.integration.real.comparison import Told, agree, says, tells
 from tests.integration.real.programs import Programs, program
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.stack import LiveClient, Stack

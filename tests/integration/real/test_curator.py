@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 from tests.benchmarks.curator import command
-from tests.integration.real.comparing import Told, agree
+from tests.integration.real.comparison import Told, agree
 from tests.integration.real.programs import Programs
 from tests.support.ensemble import RunningEnsemble, wait_for
-from tests.support.lens import running
 from tests.support.stack import LiveClient, Stack
+from tests.support.tracing import running
 
 RECIPES = {
     "latch": "Curator LeaderLatch",

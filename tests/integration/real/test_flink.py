@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 import yaml
 
-from tests.integration.real.comparing import Told, agree, says, tells
+from tests.integration.real.comparison import Told, agree, says, tells
 from tests.integration.real.programs import Programs, package
 from tests.support.ensemble import RunningEnsemble
 from tests.support.stack import LiveClient, Stack

@@ -12,7 +12,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
-from tests.integration.real.comparing import Told, agree, tells
+from tests.integration.real.comparison import Told, agree, tells
 from tests.support.ensemble import RunningEnsemble
 from tests.support.stack import LiveClient, Stack
 

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 import pytest
 import yaml
 
-from tests.integration.real.comparing import Told, agree, says, tells
+from tests.integration.real.comparison import Told, agree, says, tells
 from tests.integration.real.programs import Programs, program
 from tests.support import postgres
 from tests.support.ensemble import RunningEnsemble

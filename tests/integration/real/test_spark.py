@@ -10,7 +10,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.integration.real.comparing import Told, agree, says, tells
+from tests.integration.real.comparison import Told, agree, says, tells
 from tests.integration.real.programs import Programs, package
 from tests.support.ensemble import RunningEnsemble
 from tests.support.stack import LiveClient, Stack

@@ -16,8 +16,8 @@ import pytest
 
 from tests.support import students
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
-from tests.support.lens import Lens, running
 from tests.support.students import Student
+from tests.support.tracing import Lens, running
 from zkbridge.tracing.verdict import SETTLE_MS
 
 pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
