@@ -14,19 +14,19 @@ from zkbridge.znodes.stat_descriptions import OVERFLOWED, describe_stat
 
 @pytest.mark.parametrize("path", ["/app", "/app/workers"])
 def test_members_rule_has_no_data_for_an_unreadable_group(path: str) -> None:
-    world = Watched({"workers": Rule("members", for_seconds=0, path=path, below=3)})
-    world.tree.apply({"/app": Znode(is_unreadable=True)})
-    world.advance(2_000)
-    assert world.alerts.rules["workers"].state == "unknown"
+    cluster = Watched({"workers": Rule("members", for_seconds=0, path=path, below=3)})
+    cluster.tree.apply({"/app": Znode(is_unreadable=True)})
+    cluster.advance(2_000)
+    assert cluster.alerts.rules["workers"].state == "unknown"
 
 
 def test_session_on_an_unreachable_server_is_not_reported_as_disconnected() -> None:
-    world = SimulatedCluster(lab=False)
-    world.put("/app/worker", owner=7)
-    reachable = Probe(Member("1", "a", 2181), world.now, "leader", zxid=1 << 32, sessions=())
-    unreachable = Probe(Member("2", "b", 2181, address_certainty="guess"), world.now, timed_out=True)
-    world.cluster_state.on_probes((reachable, unreachable), world.now)
-    sessions = world.value("sessions")
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/app/worker", owner=7)
+    reachable = Probe(Member("1", "a", 2181), cluster.now, "leader", zxid=1 << 32, sessions=())
+    unreachable = Probe(Member("2", "b", 2181, address_certainty="guess"), cluster.now, timed_out=True)
+    cluster.cluster_state.on_probes((reachable, unreachable), cluster.now)
+    sessions = cluster.value("sessions")
     assert not sessions.connections
     assert sessions.sessions["0x7"].connected is None
 

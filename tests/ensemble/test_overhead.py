@@ -1,4 +1,4 @@
-"""What Zooscope costs: rates over whole seconds."""
+"""The rates of Zooscope's own load on the ensemble."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from zkbridge.model.observations import MirrorOverhead
 from zkbridge.protocol.status import Overhead
 
 
-def test_rates_are_of_the_last_second_that_is_over() -> None:
+def test_rates_cover_the_last_full_second() -> None:
     meter = OverheadMeter()
     assert not meter.update(MirrorOverhead(1, 10, 1_000, 64), 5_000.0)
     assert not meter.update(MirrorOverhead(1, 12, 1_500, 64), 5_400.0)
@@ -16,7 +16,7 @@ def test_rates_are_of_the_last_second_that_is_over() -> None:
     assert meter.value == Overhead(1, 4.0, 4_000, 128, 1, 5_900.0)
 
 
-def test_a_clock_that_was_set_back_starts_anew() -> None:
+def test_measurement_restarts_if_the_clock_is_set_back() -> None:
     meter = OverheadMeter()
     meter.update(MirrorOverhead(1, 10), 5_000.0)
     assert not meter.update(MirrorOverhead(1, 20), 1_000.0)
@@ -24,8 +24,8 @@ def test_a_clock_that_was_set_back_starts_anew() -> None:
     assert meter.value == Overhead(1, 5.0)
 
 
-def test_what_is_the_same_is_not_told_again() -> None:
+def test_unchanged_rates_are_not_reported_as_a_change() -> None:
     meter = OverheadMeter()
     for second in range(3):
-        told = meter.update(MirrorOverhead(1, 2 * second, 100 * second, 5), 1_000.0 * second)
-    assert not told
+        changed = meter.update(MirrorOverhead(1, 2 * second, 100 * second, 5), 1_000.0 * second)
+    assert not changed

@@ -1,4 +1,4 @@
-"""The arithmetic of a change of members, and what is refused before anybody is asked."""
+"""Parsing, validating and previewing membership changes."""
 
 from __future__ import annotations
 
@@ -27,53 +27,55 @@ def spec(number: int, role: Any = "participant", **fields: Any) -> ServerSpec:
     return ServerSpec(str(number), "10.0.0.1", role=role, **ports)
 
 
-def configuration(*roles: str, more: str = "") -> DynamicConfig:
-    """Servers 1, 2 … of these roles."""
+def configuration(*roles: str, extra_lines: str = "") -> DynamicConfig:
+    """Build a configuration with servers 1, 2 and so on in the given roles."""
     lines = [f"server.{n}={format_server_spec(spec(n, role))}" for n, role in enumerate(roles, 1)]
-    return parse_config("\n".join([*lines, more, "version=100000000"]))
+    return parse_config("\n".join([*lines, extra_lines, "version=100000000"]))
 
 
 def ensemble(**roles: Any) -> Ensemble:
-    """s1='leading' …"""
+    """Build an ensemble from arguments such as ``s1="leading"``."""
     servers = {
         name[1:]: Server(name[1:], "", role, 0, voter=role != "observing", zxid="0x700000005")
         for name, role in roles.items()
     }
-    leader = next((ident for ident, server in servers.items() if server.role == "leading"), "")
+    leader = next((server_id for server_id, server in servers.items() if server.role == "leading"), "")
     return Ensemble(servers, Quorum(0, 0, 0, 0, False, ""), leader)
 
 
-THREE = configuration(*["participant"] * 3)
-UP = ensemble(s1="following", s2="leading", s3="following")
+THREE_VOTERS = configuration(*["participant"] * 3)
+ALL_UP = ensemble(s1="following", s2="leading", s3="following")
 
 
-def refused(now: DynamicConfig, **wanted: Any) -> tuple[str, str]:
-    with pytest.raises(InvalidChangeError) as impossible:
-        plan_change(now, Reconfigure(**wanted))
-    assert impossible.value.problem.hint
-    return impossible.value.problem.code, impossible.value.problem.message
+def rejection(config: DynamicConfig, **fields: Any) -> tuple[str, str]:
+    with pytest.raises(InvalidChangeError) as raised:
+        plan_change(config, Reconfigure(**fields))
+    assert raised.value.problem.hint
+    return raised.value.problem.code, raised.value.problem.message
 
 
-def test_a_configuration_is_read_as_zookeeper_writes_it() -> None:
-    found = parse_config(
+def test_parse_config_accepts_zookeepers_formats() -> None:
+    config = parse_config(
         "server.1=zk-1.example:2888:3888:participant;0.0.0.0:2181\n"
         "server.2=[::1]:2888:3888:observer;[::1]:2182\nserver.10=a:1:2:participant|b:3:4:participant;2183\n"
         "server.11=old:2888:3888\nserver.x=no\nversion=10000002a"
     )
     assert (
-        found.version_hex == "0x10000002a" and list(found.specs) == ["1", "2", "10", "11"] and not found.is_hierarchical
+        config.version_hex == "0x10000002a"
+        and list(config.specs) == ["1", "2", "10", "11"]
+        and not config.is_hierarchical
     )
-    assert found.specs["1"] == ServerSpec("1", "zk-1.example", 2888, 3888, 2181, client_host="0.0.0.0")
-    assert found.specs["2"] == ServerSpec("2", "::1", 2888, 3888, 2182, "observer", "::1")
-    assert found.specs["10"].host == "a" and found.specs["11"].client == 0
-    assert found.voters == ["1", "10", "11"]
-    assert format_server_spec(found.specs["2"]) == "[::1]:2888:3888:observer;[::1]:2182"
-    assert with_role(found.texts["10"], "observer") == "a:1:2:observer|b:3:4:observer;2183"
-    assert with_role(found.texts["11"], "participant") == "old:2888:3888:participant"
+    assert config.specs["1"] == ServerSpec("1", "zk-1.example", 2888, 3888, 2181, client_host="0.0.0.0")
+    assert config.specs["2"] == ServerSpec("2", "::1", 2888, 3888, 2182, "observer", "::1")
+    assert config.specs["10"].host == "a" and config.specs["11"].client == 0
+    assert config.voters == ["1", "10", "11"]
+    assert format_server_spec(config.specs["2"]) == "[::1]:2888:3888:observer;[::1]:2182"
+    assert with_role(config.texts["10"], "observer") == "a:1:2:observer|b:3:4:observer;2183"
+    assert with_role(config.texts["11"], "participant") == "old:2888:3888:participant"
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "words"),
+    ("before", "after", "message"),
     [
         (3, 4, "4 voters, quorum of 3, fault tolerance stays at 1"),
         (4, 5, "5 voters, quorum of 3, fault tolerance rises from 1 to 2"),
@@ -84,27 +86,29 @@ def test_a_configuration_is_read_as_zookeeper_writes_it() -> None:
         (3, 3, "3 voters, quorum of 2, fault tolerance 1"),
     ],
 )
-def test_what_numbers_mean(before: int, after: int, words: str) -> None:
-    assert format_quorum_change(before, after) == words
+def test_quorum_change_is_described(before: int, after: int, message: str) -> None:
+    assert format_quorum_change(before, after) == message
 
 
 @given(st.integers(1, 60))
-def test_an_even_number_tolerates_what_the_odd_one_below_does(voters: int) -> None:
+def test_even_voter_count_adds_no_fault_tolerance(voters: int) -> None:
     assert voters - fault_tolerance(voters) >= voters // 2 + 1 > voters - fault_tolerance(voters) - 1
     assert fault_tolerance(voters) == fault_tolerance(voters - 1) or voters % 2
 
 
-def test_what_the_request_has() -> None:
-    found = plan_change(THREE, Reconfigure(THREE.version_hex, add=[spec(4)], remove=["2"], roles={"3": "observer"}))
-    assert found.joining == (
+def test_change_lists_joining_and_leaving_servers() -> None:
+    change = plan_change(
+        THREE_VOTERS, Reconfigure(THREE_VOTERS.version_hex, add=[spec(4)], remove=["2"], roles={"3": "observer"})
+    )
+    assert change.joining == (
         "server.3=10.0.0.1:3003:4003:observer;2003",
         "server.4=10.0.0.1:3004:4004:participant;2004",
     )
-    assert found.leaving == ("2",) and list(found.after) == ["1", "3", "4"] and found.voters == ["1", "4"]
+    assert change.leaving == ("2",) and list(change.after) == ["1", "3", "4"] and change.voters == ["1", "4"]
 
 
 @pytest.mark.parametrize(
-    ("wanted", "code", "words"),
+    ("fields", "code", "expected_message"),
     [
         ({"version": "0x1", "remove": ["1"]}, "wrong-version", "to 0x100000000"),
         ({"remove": ["9"]}, "no-such-server", "no server '9'"),
@@ -128,35 +132,35 @@ def test_what_the_request_has() -> None:
         ({"add": [spec(n) for n in range(4, 60)]}, "too-many", "at once"),
     ],
 )
-def test_what_cannot_be_is_refused_in_words(wanted: dict[str, Any], code: str, words: str) -> None:
-    found, text = refused(THREE, **wanted)
-    assert found == code and words in text, text
+def test_invalid_change_is_rejected_with_a_reason(fields: dict[str, Any], code: str, expected_message: str) -> None:
+    actual_code, message = rejection(THREE_VOTERS, **fields)
+    assert actual_code == code and expected_message in message, message
 
 
-def test_ensembles_that_do_not_take_it() -> None:
-    grouped = configuration(*["participant"] * 3, more="group.1=1:2:3\nweight.1=1")
-    assert refused(grouped, remove=["1"])[0] == "unsupported"
-    assert "standalone mode" in refused(parse_config(""), remove=["1"])[1]
-    assert "client port" in refused(parse_config("server.1=a:1:2\nserver.2=b:1:2"), roles={"1": "observer"})[1]
+def test_unsupported_configurations_are_rejected() -> None:
+    grouped = configuration(*["participant"] * 3, extra_lines="group.1=1:2:3\nweight.1=1")
+    assert rejection(grouped, remove=["1"])[0] == "unsupported"
+    assert "standalone mode" in rejection(parse_config(""), remove=["1"])[1]
+    assert "client port" in rejection(parse_config("server.1=a:1:2\nserver.2=b:1:2"), roles={"1": "observer"})[1]
 
 
-def test_nothing_wanted_tells_how_things_are() -> None:
-    found = preview_change(plan_change(THREE, Reconfigure()), ensemble(s1="down", s2="down", s3="looking"), {})
-    assert found.refused is None and found.before == found.after
-    assert found.quorum_before.message == "needs 2 of 3, has none"
-    assert found.answers["1"].message == "is down" and found.notes == []
+def test_empty_request_previews_the_current_state() -> None:
+    preview = preview_change(plan_change(THREE_VOTERS, Reconfigure()), ensemble(s1="down", s2="down", s3="looking"), {})
+    assert preview.refused is None and preview.before == preview.after
+    assert preview.quorum_before.message == "needs 2 of 3, has none"
+    assert preview.answers["1"].message == "is down" and preview.notes == []
 
 
-def test_who_counts_for_the_new_quorum() -> None:
-    found = preview_change(plan_change(THREE, Reconfigure(add=[spec(4)])), UP, {"4": IN_SYNC})
-    assert found.refused is None and found.quorum_after.message == "needs 3 of 4, can lose 1"
-    assert found.quorum_before.message == "needs 2 of 3, can lose 1"
-    assert found.answers["4"].message == "is a follower, in sync" and found.answers["2"].message == "is the leader"
-    assert "no more failures than 3" in found.notes[0]
+def test_synced_joining_server_counts_toward_the_new_quorum() -> None:
+    preview = preview_change(plan_change(THREE_VOTERS, Reconfigure(add=[spec(4)])), ALL_UP, {"4": IN_SYNC})
+    assert preview.refused is None and preview.quorum_after.message == "needs 3 of 4, can lose 1"
+    assert preview.quorum_before.message == "needs 2 of 3, can lose 1"
+    assert preview.answers["4"].message == "is a follower, in sync" and preview.answers["2"].message == "is the leader"
+    assert "no more failures than 3" in preview.notes[0]
 
 
 @pytest.mark.parametrize(
-    ("heard", "words"),
+    ("probe", "message"),
     [
         (JoiningServer(reason="connection refused at its client port 2004"), "does not respond: connection refused"),
         (JoiningServer("looking"), "responds but has no leader"),
@@ -164,29 +168,33 @@ def test_who_counts_for_the_new_quorum() -> None:
         (JoiningServer("follower", 6 << 32), "is a follower, but has no transaction of the current epoch"),
     ],
 )
-def test_one_that_does_not_follow_is_refused_unless_one_insists(heard: JoiningServer, words: str) -> None:
-    changed = plan_change(THREE, Reconfigure(add=[spec(4)]))
-    found = preview_change(changed, UP, {"4": heard})
-    assert found.refused is not None and found.refused.code == "invalid-state" and words in found.answers["4"].message
-    assert preview_change(changed, UP, {"4": heard}, force=True).refused is None
-    two = ensemble(s1="down", s2="leading", s3="following")
-    assert preview_change(changed, two, {"4": heard}, force=True).refused.code == "would-lose-quorum"  # type: ignore[union-attr]
-
-
-def test_an_observer_counts_only_once_it_votes() -> None:
-    now = configuration("participant", "observer")
-    found = preview_change(
-        plan_change(now, Reconfigure(roles={"2": "participant"})), ensemble(s1="leading", s2="observing"), {}
+def test_unsynced_joining_server_is_rejected_unless_forced(probe: JoiningServer, message: str) -> None:
+    change = plan_change(THREE_VOTERS, Reconfigure(add=[spec(4)]))
+    preview = preview_change(change, ALL_UP, {"4": probe})
+    assert (
+        preview.refused is not None
+        and preview.refused.code == "invalid-state"
+        and message in preview.answers["4"].message
     )
-    assert found.refused is not None and "does not count until" in found.refused.message
+    assert preview_change(change, ALL_UP, {"4": probe}, force=True).refused is None
+    two_up = ensemble(s1="down", s2="leading", s3="following")
+    assert preview_change(change, two_up, {"4": probe}, force=True).refused.code == "would-lose-quorum"  # type: ignore[union-attr]
 
 
-def test_the_leader_that_leaves_and_processes_that_stay_are_told() -> None:
-    notes = preview_change(plan_change(THREE, Reconfigure(remove=["2"])), UP, {}).notes
+def test_observer_does_not_count_before_its_promotion() -> None:
+    config = configuration("participant", "observer")
+    preview = preview_change(
+        plan_change(config, Reconfigure(roles={"2": "participant"})), ensemble(s1="leading", s2="observing"), {}
+    )
+    assert preview.refused is not None and "does not count until" in preview.refused.message
+
+
+def test_preview_warns_about_removing_or_demoting_the_leader() -> None:
+    notes = preview_change(plan_change(THREE_VOTERS, Reconfigure(remove=["2"])), ALL_UP, {}).notes
     assert "triggers a leader election" in notes[0] and "does not stop its process" in notes[1]
     assert (
         "Making it an observer"
-        in preview_change(plan_change(THREE, Reconfigure(roles={"2": "observer"})), UP, {}).notes[0]
+        in preview_change(plan_change(THREE_VOTERS, Reconfigure(roles={"2": "observer"})), ALL_UP, {}).notes[0]
     )
 
 
@@ -195,36 +203,39 @@ states = st.sampled_from(["following", "looking", "down", "unknown"])
 
 
 @given(roles, st.data())
-def test_no_quorum_is_ever_lost(kinds: list[str], data: st.DataObject) -> None:
-    """Whatever is wanted of whatever ensemble: what is not refused leaves a majority that is up, insisted or not."""
-    now = configuration(*kinds)
-    known = list(now.specs)
-    wanted = Reconfigure(
-        remove=data.draw(st.lists(st.sampled_from(known), unique=True)),
+def test_accepted_change_always_keeps_a_quorum(peer_types: list[str], data: st.DataObject) -> None:
+    """This holds even for forced changes."""
+    config = configuration(*peer_types)
+    server_ids = list(config.specs)
+    request = Reconfigure(
+        remove=data.draw(st.lists(st.sampled_from(server_ids), unique=True)),
         add=[spec(9, data.draw(st.sampled_from(["participant", "observer"])))] if data.draw(st.booleans()) else [],
-        roles=data.draw(st.dictionaries(st.sampled_from(known), st.sampled_from(["participant", "observer"]))),
+        roles=data.draw(st.dictionaries(st.sampled_from(server_ids), st.sampled_from(["participant", "observer"]))),
         force=data.draw(st.booleans()),
     )
-    up = {f"s{ident}": data.draw(states) for ident in known}
-    if now.voters:
-        up[f"s{now.voters[0]}"] = "leading"
+    roles_by_server = {f"s{server_id}": data.draw(states) for server_id in server_ids}
+    if config.voters:
+        roles_by_server[f"s{config.voters[0]}"] = "leading"
     try:
-        changed: MembershipChange = plan_change(now, wanted)
+        change: MembershipChange = plan_change(config, request)
     except InvalidChangeError:
         return
-    heard = {
-        one.id: data.draw(st.sampled_from([IN_SYNC, JoiningServer(), JoiningServer("looking")])) for one in wanted.add
+    probes = {
+        server.id: data.draw(st.sampled_from([IN_SYNC, JoiningServer(), JoiningServer("looking")]))
+        for server in request.add
     }
-    found = preview_change(changed, ensemble(**up), heard, wanted.force)
-    serve = {ident for ident in changed.voters if up.get(f"s{ident}") in ("leading", "following")}
-    serve |= {ident for ident in changed.voters if heard.get(ident) == IN_SYNC}
-    if found.refused is None and (changed.joining or changed.leaving):
-        assert 2 * len(serve) > len(changed.voters) >= 1
-    assert found.quorum_after.required * 2 > len(changed.voters)
-    assert {one.id for one in found.after} == set(found.answers)
+    preview = preview_change(change, ensemble(**roles_by_server), probes, request.force)
+    serving = {
+        server_id for server_id in change.voters if roles_by_server.get(f"s{server_id}") in ("leading", "following")
+    }
+    serving |= {server_id for server_id in change.voters if probes.get(server_id) == IN_SYNC}
+    if preview.refused is None and (change.joining or change.leaving):
+        assert 2 * len(serving) > len(change.voters) >= 1
+    assert preview.quorum_after.required * 2 > len(change.voters)
+    assert {server.id for server in preview.after} == set(preview.answers)
 
 
 @given(st.text(max_size=300))
-def test_no_text_breaks_the_reading(text: str) -> None:
-    found = parse_config(f"server.1={text}\n{text}")
-    assert set(found.specs) <= set(found.texts)
+def test_parse_config_never_raises(text: str) -> None:
+    config = parse_config(f"server.1={text}\n{text}")
+    assert set(config.specs) <= set(config.texts)

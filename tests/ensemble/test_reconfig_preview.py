@@ -1,4 +1,4 @@
-"""What a preview tells of an address that somebody names."""
+"""The reconfiguration preview must not be usable as a port scanner."""
 
 from __future__ import annotations
 
@@ -17,53 +17,57 @@ from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.session import Session
 
 
-class Members(ReconfigCommands):
-    """Of one server, with what this one says of itself left out."""
+class SingleServerCommands(ReconfigCommands):
+    """Commands for a fixed configuration with one server."""
 
     def __init__(self) -> None:
-        asker = CommandClient(
+        client = CommandClient(
             Session(parse_connect_string("host"), lambda: 0.0), lambda: Status("live", 0, "tested", 1), lambda: 0.0
         )
-        super().__init__(asker, lambda: Ensemble({}, Quorum(0, 0, 0, 0, False, ""), ""))
+        super().__init__(client, lambda: Ensemble({}, Quorum(0, 0, 0, 0, False, ""), ""))
 
     async def read_configuration(self) -> DynamicConfig:
         return parse_config("server.1=10.0.0.1:1:2:participant;3\nversion=100000000")
 
-    async def told(self, port: int) -> tuple[str, float]:
-        """What is said of whatever is at the port, without its number; and after how long."""
-        began = time.monotonic()
-        found = await self.preview(Reconfigure(add=[ServerSpec("2", "127.0.0.1", 1, 2, port)]))
-        return found.answers["2"].message.replace(str(port), "PORT"), time.monotonic() - began
+    async def preview_port(self, port: int) -> tuple[str, float]:
+        """Preview adding a server at ``port``. Return its status with the port masked, and the elapsed time."""
+        started = time.monotonic()
+        preview = await self.preview(Reconfigure(add=[ServerSpec("2", "127.0.0.1", 1, 2, port)]))
+        return preview.answers["2"].message.replace(str(port), "PORT"), time.monotonic() - started
 
 
-async def hangs_up(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def close_immediately(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     pass
 
 
-async def greets(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def send_ssh_banner(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     writer.write(b"SSH-2.0-OpenSSH_9.2p1\r\n")
 
 
-OTHERS: dict[str, Handler] = {
+NON_ZOOKEEPER_HANDLERS: dict[str, Handler] = {
     "silent": silent,
-    "hangs up": hangs_up,
-    "greets": greets,
+    "hangs up": close_immediately,
+    "greets": send_ssh_banner,
     "a web server": saying(b"HTTP/1.1 400 Bad Request\r\n\r\n"),
     "nearly ZooKeeper": saying(b"Zookeeper version: 3.8.0\nMode: of its own\n"),
 }
 
 
-async def test_a_preview_does_not_tell_open_from_closed_ports() -> None:
-    members = Members()
+async def test_preview_does_not_distinguish_open_from_closed_ports() -> None:
+    commands = SingleServerCommands()
     async with AsyncExitStack() as stack:
-        ports = {name: await stack.enter_async_context(serving(handler)) for name, handler in OTHERS.items()}
+        ports = {
+            name: await stack.enter_async_context(serving(handler)) for name, handler in NON_ZOOKEEPER_HANDLERS.items()
+        }
         ports["closed"] = free_ports(1)[0]
-        told = dict(zip(ports, await asyncio.gather(*map(members.told, ports.values())), strict=True))
-    assert len({words for words, _ in told.values()}) == 1, told
-    assert min(duration for _, duration in told.values()) >= FAILED_PROBE_DELAY_SECONDS, "the time would tell it"
+        results = dict(zip(ports, await asyncio.gather(*map(commands.preview_port, ports.values())), strict=True))
+    assert len({message for message, _ in results.values()}) == 1, results
+    assert min(duration for _, duration in results.values()) >= FAILED_PROBE_DELAY_SECONDS, (
+        "timing reveals the port state"
+    )
 
 
-async def test_a_zookeeper_server_is_told_as_it_is() -> None:
+async def test_preview_reports_the_state_of_a_zookeeper_server() -> None:
     async with serving(saying(SRVR % (b"3.8.0", b"follower"))) as port:
-        words, _ = await Members().told(port)
-    assert words == "is a follower, in sync"
+        message, _ = await SingleServerCommands().preview_port(port)
+    assert message == "is a follower, in sync"

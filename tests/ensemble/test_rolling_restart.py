@@ -1,4 +1,4 @@
-"""Which server can be restarted next, read off the answers of all servers."""
+"""The order and safety checks of a rolling restart."""
 
 from __future__ import annotations
 
@@ -9,64 +9,77 @@ from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.ensemble import RollingRestart
 
 
-def begun(world: SimulatedCluster, *, force: bool = False) -> SimulatedCluster:
-    world.probe()
-    world.cluster_state.restart_plan.start(world.ensemble, "ann", world.now, force=force)
-    return world
+def start_restart(cluster: SimulatedCluster, *, force: bool = False) -> SimulatedCluster:
+    cluster.probe()
+    cluster.cluster_state.restart_plan.start(cluster.ensemble, "ann", cluster.now, force=force)
+    return cluster
 
 
-def told(world: SimulatedCluster) -> RollingRestart:
-    found: RollingRestart = world.value("servers").restart
-    return found
+def progress(cluster: SimulatedCluster) -> RollingRestart:
+    restart: RollingRestart = cluster.value("servers").restart
+    return restart
 
 
-def test_followers_come_first_and_the_leader_last_each_once_it_is_safe() -> None:
-    world = begun(SimulatedCluster(lab=False))
-    assert (told(world).next, told(world).safe, told(world).message) == ("1", True, "Restart server 1 now.")
-    world.advance(2_000).probe(s1="")
-    assert (told(world).safe, told(world).message) == (False, "Waiting for server 1 to rejoin.")
-    world.advance(2_000).probe(s1="follower")
-    assert (told(world).servers["1"].state, told(world).next, told(world).safe) == ("restarted", "3", True)
-    world.advance(2_000).probe(s3="")
-    world.advance(2_000).probe(s3="follower")
-    assert told(world).next == "2" and "It is the leader, so this triggers an election" in told(world).message
-    world.advance(2_000).probe(s2="", s1="looking", s3="looking")
-    world.advance(2_000).probe(s2="follower", s1="leader", s3="follower", epoch=6)
-    assert (told(world).message, told(world).ended_at) == ("Servers 1, 2 and 3 were restarted.", world.now)
-    assert world.headline == "Servers 1, 2 and 3 were restarted by ann (1)."
-    assert world.advance(20_000).headline == "Servers 1, 2 and 3 were restarted by ann (1)."
+def test_followers_restart_before_the_leader() -> None:
+    cluster = start_restart(SimulatedCluster(lab=False))
+    assert (progress(cluster).next, progress(cluster).safe, progress(cluster).message) == (
+        "1",
+        True,
+        "Restart server 1 now.",
+    )
+    cluster.advance(2_000).probe(s1="")
+    assert (progress(cluster).safe, progress(cluster).message) == (False, "Waiting for server 1 to rejoin.")
+    cluster.advance(2_000).probe(s1="follower")
+    assert (progress(cluster).servers["1"].state, progress(cluster).next, progress(cluster).safe) == (
+        "restarted",
+        "3",
+        True,
+    )
+    cluster.advance(2_000).probe(s3="")
+    cluster.advance(2_000).probe(s3="follower")
+    assert (
+        progress(cluster).next == "2" and "It is the leader, so this triggers an election" in progress(cluster).message
+    )
+    cluster.advance(2_000).probe(s2="", s1="looking", s3="looking")
+    cluster.advance(2_000).probe(s2="follower", s1="leader", s3="follower", epoch=6)
+    assert (progress(cluster).message, progress(cluster).ended_at) == (
+        "Servers 1, 2 and 3 were restarted.",
+        cluster.now,
+    )
+    assert cluster.headline == "Servers 1, 2 and 3 were restarted by ann (1)."
+    assert cluster.advance(20_000).headline == "Servers 1, 2 and 3 were restarted by ann (1)."
 
 
-def test_it_waits_while_another_server_is_missing_or_behind() -> None:
-    world = begun(SimulatedCluster(lab=False))
-    world.cluster_state.restart_plan.skip("1", world.ensemble, world.now)
-    assert told(world).next == "3"
-    world.advance(2_000).probe(s1="mute")
-    assert told(world).message == "Server 1 is not serving. Restarting server 3 now would lose the quorum."
-    world.advance(2_000).probe(s1="follower")
-    assert told(world).safe
+def test_restart_waits_while_another_server_is_not_serving() -> None:
+    cluster = start_restart(SimulatedCluster(lab=False))
+    cluster.cluster_state.restart_plan.skip("1", cluster.ensemble, cluster.now)
+    assert progress(cluster).next == "3"
+    cluster.advance(2_000).probe(s1="mute")
+    assert progress(cluster).message == "Server 1 is not serving. Restarting server 3 now would lose the quorum."
+    cluster.advance(2_000).probe(s1="follower")
+    assert progress(cluster).safe
     with pytest.raises(CommandError, match="is not pending"):
-        world.cluster_state.restart_plan.skip("1", world.ensemble, world.now)
-    world.cluster_state.restart_plan.end(world.now)
-    assert told(world).ended_at == world.now
+        cluster.cluster_state.restart_plan.skip("1", cluster.ensemble, cluster.now)
+    cluster.cluster_state.restart_plan.end(cluster.now)
+    assert progress(cluster).ended_at == cluster.now
 
 
-def test_nobody_gets_an_alert_of_a_server_that_is_restarted_unless_it_stays_away() -> None:
-    world = begun(SimulatedCluster(lab=False))
-    world.advance(2_000).probe(s1="")
-    world.advance(60_000)
-    assert not world.value("alerts").firing
-    world.advance(80_000)
-    assert [alert.rule for alert in world.value("alerts").firing.values()] == ["server-down"]
+def test_alerts_are_suppressed_unless_the_server_stays_down() -> None:
+    cluster = start_restart(SimulatedCluster(lab=False))
+    cluster.advance(2_000).probe(s1="")
+    cluster.advance(60_000)
+    assert not cluster.value("alerts").firing
+    cluster.advance(80_000)
+    assert [alert.rule for alert in cluster.value("alerts").firing.values()] == ["server-down"]
 
 
-def test_a_quorum_that_needs_every_server_is_given_up_only_on_purpose() -> None:
-    world = SimulatedCluster(lab=False)
-    world.modes = {"1": "standalone"}
+def test_start_requires_all_servers_and_a_spare_voter_unless_forced() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.modes = {"1": "standalone"}
     with pytest.raises(CommandError, match="only one voter"):
-        begun(world)
-    assert told(begun(world, force=True)).message == "Restart server 1 now."
-    world = SimulatedCluster(lab=False)
-    world.modes["3"] = ""
+        start_restart(cluster)
+    assert progress(start_restart(cluster, force=True)).message == "Restart server 1 now."
+    cluster = SimulatedCluster(lab=False)
+    cluster.modes["3"] = ""
     with pytest.raises(CommandError, match="Server 3 is not serving"):
-        begun(world, force=True)
+        start_restart(cluster, force=True)

@@ -14,107 +14,107 @@ LEADER = "2"
 
 
 @pytest.fixture
-def world() -> Watched:
-    world = Watched({"churn": Rule("sessions", for_seconds=0, clear_for=0, above=100)})
-    world.probe()
-    return world
+def cluster() -> Watched:
+    cluster = Watched({"churn": Rule("sessions", for_seconds=0, clear_for=0, above=100)})
+    cluster.probe()
+    return cluster
 
 
 def poll(
-    world: Watched, servers: str = LEADER, *, closed: int, opened: int = 0, local: int = 0, start: int = 0
+    cluster: Watched, servers: str = LEADER, *, closed: int, opened: int = 0, local: int = 0, start: int = 0
 ) -> None:
     """Report the counters of ``servers``, then advance by one polling period."""
     for server in servers:
         is_leader = server == LEADER
         counters = SessionCounters(is_leader, opened, closed if is_leader else 0, 0, local)
-        world.cluster_state.on_details(
-            ServerMetricsReport(server, world.now, serving_since=start, session_counters=counters), world.now
+        cluster.cluster_state.on_details(
+            ServerMetricsReport(server, cluster.now, serving_since=start, session_counters=counters), cluster.now
         )
-    world.advance(5_000)
+    cluster.advance(5_000)
 
 
-def close_sessions(world: Watched, count: int) -> None:
-    transactions = [Transaction(number, world.now, number, closes_session=True) for number in range(1, count + 1)]
-    world.cluster_state.on_transactions(transactions, "", world.now)
-    world.advance(1_000)
+def close_sessions(cluster: Watched, count: int) -> None:
+    transactions = [Transaction(number, cluster.now, number, closes_session=True) for number in range(1, count + 1)]
+    cluster.cluster_state.on_transactions(transactions, "", cluster.now)
+    cluster.advance(1_000)
 
 
-def start_streaming(world: Watched) -> None:
-    world.cluster_state.on_session(SessionStatus("live", world.now, 1, uses_transaction_stream=True), world.now)
+def start_streaming(cluster: Watched) -> None:
+    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1, uses_transaction_stream=True), cluster.now)
 
 
-def test_rule_has_no_data_without_the_leaders_counters(world: Watched) -> None:
+def test_rule_has_no_data_without_the_leaders_counters(cluster: Watched) -> None:
     for _ in range(14):
-        poll(world, "13", closed=0)
-    assert world.value("sessions").churn is None
-    assert world.alerts.rules["churn"].state == "unknown"
+        poll(cluster, "13", closed=0)
+    assert cluster.value("sessions").churn is None
+    assert cluster.alerts.rules["churn"].state == "unknown"
 
 
-def test_counters_fire_and_resolve_the_rule(world: Watched) -> None:
-    poll(world, closed=9_000)
-    assert world.alerts.rules["churn"].state == "unknown"
-    poll(world, closed=9_250)
-    assert world.said == ["At least 250 sessions ended within a minute, more than 100."]
+def test_counters_fire_and_resolve_the_rule(cluster: Watched) -> None:
+    poll(cluster, closed=9_000)
+    assert cluster.alerts.rules["churn"].state == "unknown"
+    poll(cluster, closed=9_250)
+    assert cluster.said == ["At least 250 sessions ended within a minute, more than 100."]
     for _ in range(11):
-        poll(world, closed=9_250)
-    assert world.value("sessions").churn == SessionChurn(250, complete=True)
-    assert "sessions" in {line.kind for line in world.value("charts").lines}
-    poll(world, closed=9_250)
-    assert world.alerts.rules["churn"].state == "inactive"
+        poll(cluster, closed=9_250)
+    assert cluster.value("sessions").churn == SessionChurn(250, complete=True)
+    assert "sessions" in {line.kind for line in cluster.value("charts").lines}
+    poll(cluster, closed=9_250)
+    assert cluster.alerts.rules["churn"].state == "inactive"
 
 
-def test_counters_of_different_processes_are_not_subtracted(world: Watched) -> None:
-    poll(world, closed=10)
-    poll(world, closed=9_000, start=1_000_000)
-    assert world.value("sessions").churn == SessionChurn(0, complete=False)
+def test_counters_of_different_processes_are_not_subtracted(cluster: Watched) -> None:
+    poll(cluster, closed=10)
+    poll(cluster, closed=9_000, start=1_000_000)
+    assert cluster.value("sessions").churn == SessionChurn(0, complete=False)
 
 
-def test_alert_keeps_firing_when_the_counters_stop(world: Watched) -> None:
-    poll(world, closed=0)
-    poll(world, closed=250)
-    world.advance(90_000)
-    assert [alert.unknown for alert in world.alerts.firing.values()] == [True]
+def test_alert_keeps_firing_when_the_counters_stop(cluster: Watched) -> None:
+    poll(cluster, closed=0)
+    poll(cluster, closed=250)
+    cluster.advance(90_000)
+    assert [alert.unknown for alert in cluster.alerts.firing.values()] == [True]
 
 
-def test_transactions_fire_and_resolve_the_rule(world: Watched) -> None:
-    start_streaming(world)
-    close_sessions(world, 101)
-    assert world.alerts.rules["churn"].state == "firing"
-    world.advance(61_000)
-    assert world.alerts.rules["churn"].state == "inactive"
+def test_transactions_fire_and_resolve_the_rule(cluster: Watched) -> None:
+    start_streaming(cluster)
+    close_sessions(cluster, 101)
+    assert cluster.alerts.rules["churn"].state == "firing"
+    cluster.advance(61_000)
+    assert cluster.alerts.rules["churn"].state == "inactive"
 
 
-def test_replayed_transactions_are_not_counted(world: Watched) -> None:
-    close_sessions(world, 500)
-    start_streaming(world)
-    close_sessions(world, 1)
-    assert world.value("sessions").churn == SessionChurn(1, complete=False)
+def test_replayed_transactions_are_not_counted(cluster: Watched) -> None:
+    close_sessions(cluster, 500)
+    start_streaming(cluster)
+    close_sessions(cluster, 1)
+    assert cluster.value("sessions").churn == SessionChurn(1, complete=False)
 
 
-def test_both_sources_count_a_session_once(world: Watched) -> None:
-    start_streaming(world)
-    poll(world, closed=0)
-    close_sessions(world, 70)
-    poll(world, closed=70)
-    assert world.value("sessions").churn.ended == 70
+def test_both_sources_count_a_session_once(cluster: Watched) -> None:
+    start_streaming(cluster)
+    poll(cluster, closed=0)
+    close_sessions(cluster, 70)
+    poll(cluster, closed=70)
+    assert cluster.value("sessions").churn.ended == 70
 
 
 @pytest.mark.parametrize("source", ["counters", "transactions"])
-def test_own_probe_sessions_are_not_counted(world: Watched, source: str) -> None:
+def test_own_probe_sessions_are_not_counted(cluster: Watched, source: str) -> None:
     if source == "counters":
-        poll(world, closed=0)
+        poll(cluster, closed=0)
     else:
-        start_streaming(world)
-    world.advance(1_000)
-    world.cluster_state.session_topics.churn.add_probe_session(world.now)
+        start_streaming(cluster)
+    cluster.advance(1_000)
+    cluster.cluster_state.session_topics.churn.add_probe_session(cluster.now)
     if source == "counters":
-        poll(world, closed=3)
+        poll(cluster, closed=3)
     else:
-        close_sessions(world, 3)
-    assert world.value("sessions").churn.ended == 2
+        close_sessions(cluster, 3)
+    assert cluster.value("sessions").churn.ended == 2
 
 
-def test_local_sessions_are_estimated_from_all_servers(world: Watched) -> None:
-    poll(world, "123", closed=0, opened=0, local=1)
-    poll(world, "123", closed=0, opened=60, local=11)
-    assert world.said == ["About 150 sessions ended within a minute, more than 100."]
+def test_local_sessions_are_estimated_from_all_servers(cluster: Watched) -> None:
+    poll(cluster, "123", closed=0, opened=0, local=1)
+    poll(cluster, "123", closed=0, opened=60, local=11)
+    assert cluster.said == ["About 150 sessions ended within a minute, more than 100."]

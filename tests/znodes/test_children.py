@@ -1,4 +1,4 @@
-"""Windows on children: order, filter, limits; and that 100,000 of them are not sorted for each change."""
+"""The ``children`` topic: sorting, filtering, paging and incremental updates."""
 
 from __future__ import annotations
 
@@ -19,15 +19,15 @@ from zkbridge.protocol.znodes import Children, get_sequence_number
 from zkbridge.znodes.children_topic import ORDERS, SortedChildren, SortedChildrenCache
 
 
-def window(world: SimulatedCluster, **parameters: str | int) -> Children:
-    value = world.value(format_topic("children", **parameters))
+def children_of(cluster: SimulatedCluster, **parameters: str | int) -> Children:
+    value = cluster.value(format_topic("children", **parameters))
     assert isinstance(value, Children)
     return value
 
 
-def test_rows_say_kind_holder_and_leader() -> None:
-    world = SimulatedCluster().start_nodes(2)
-    children = window(world, path="/election")
+def test_rows_include_kind_owner_and_leader() -> None:
+    cluster = SimulatedCluster().start_nodes(2)
+    children = children_of(cluster, path="/election")
     assert (children.exists, children.total, children.offset) == (True, 2, 0)
     assert children.order == ["c_0000000000", "c_0000000001"]
     first, second = (children.rows[name] for name in children.order)
@@ -35,53 +35,53 @@ def test_rows_say_kind_holder_and_leader() -> None:
     assert (second.owner_name, second.is_leader, second.change) == ("node-2", False, "created")
 
 
-def test_orders() -> None:
-    world = SimulatedCluster(lab=False)
-    world.put("/p/b_0000000002", b"xx")
-    world.put("/p/a_0000000010", b"x")
-    world.put("/p/c", b"xxx")
-    assert window(world, path="/p").order == ["a_0000000010", "b_0000000002", "c"]
-    assert window(world, path="/p", order="number").order == ["b_0000000002", "a_0000000010", "c"]
-    assert window(world, path="/p", order="newest").order == ["c", "a_0000000010", "b_0000000002"]
-    assert window(world, path="/p", order="size").order == ["c", "b_0000000002", "a_0000000010"]
+def test_sort_orders() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/p/b_0000000002", b"xx")
+    cluster.put("/p/a_0000000010", b"x")
+    cluster.put("/p/c", b"xxx")
+    assert children_of(cluster, path="/p").order == ["a_0000000010", "b_0000000002", "c"]
+    assert children_of(cluster, path="/p", order="number").order == ["b_0000000002", "a_0000000010", "c"]
+    assert children_of(cluster, path="/p", order="newest").order == ["c", "a_0000000010", "b_0000000002"]
+    assert children_of(cluster, path="/p", order="size").order == ["c", "b_0000000002", "a_0000000010"]
 
 
-def test_a_window_and_a_filter() -> None:
-    world = SimulatedCluster(lab=False)
+def test_offset_limit_and_filter() -> None:
+    cluster = SimulatedCluster(lab=False)
     for number in range(30):
-        world.put(f"/p/n{number:02d}")
-    children = window(world, path="/p", offset=10, limit=5)
+        cluster.put(f"/p/n{number:02d}")
+    children = children_of(cluster, path="/p", offset=10, limit=5)
     assert children.order == ["n10", "n11", "n12", "n13", "n14"]
     assert (children.total, children.offset) == (30, 10)
-    some = window(world, path="/p", filter="2")
-    assert (some.total, some.order[:3]) == (12, ["n02", "n12", "n20"])
-    assert window(world, path="/p", offset=100).order == []
+    filtered = children_of(cluster, path="/p", filter="2")
+    assert (filtered.total, filtered.order[:3]) == (12, ["n02", "n12", "n20"])
+    assert children_of(cluster, path="/p", offset=100).order == []
 
 
-def test_what_is_not_there_is_said_not_to_be() -> None:
-    assert window(SimulatedCluster(), path="/nowhere") == Children("/nowhere", False, 0, 0, [], {})
+def test_missing_parent_is_reported_as_not_existing() -> None:
+    assert children_of(SimulatedCluster(), path="/nowhere") == Children("/nowhere", False, 0, 0, [], {})
 
 
-def test_a_deleted_child_is_a_ghost_for_ten_seconds() -> None:
-    world = SimulatedCluster().start_nodes(2)
+def test_deleted_child_leaves_a_tombstone_for_ten_seconds() -> None:
+    cluster = SimulatedCluster().start_nodes(2)
     topic = parse_topic("children?path=%2Felection")
-    world.expire("node-2")
-    ghosts = window(world, path="/election").deleted
-    assert [(ghost.name, ghost.kind, ghost.owner_name) for ghost in ghosts.values()] == [
+    cluster.expire("node-2")
+    tombstones = children_of(cluster, path="/election").deleted
+    assert [(tombstone.name, tombstone.kind, tombstone.owner_name) for tombstone in tombstones.values()] == [
         ("c_0000000001", "ephemeral", "node-2")
     ]
-    before = world.cluster_state.stamp(topic)
-    assert world.advance(9_500).cluster_state.stamp(topic) == before
-    assert world.advance(1_000).cluster_state.stamp(topic) > before
-    assert window(world, path="/election").deleted == {}
+    before = cluster.cluster_state.stamp(topic)
+    assert cluster.advance(9_500).cluster_state.stamp(topic) == before
+    assert cluster.advance(1_000).cluster_state.stamp(topic) > before
+    assert children_of(cluster, path="/election").deleted == {}
 
 
-def test_a_child_that_comes_back_is_no_ghost() -> None:
-    world = SimulatedCluster(lab=False)
-    world.put("/p/a")
-    world.delete("/p/a")
-    world.put("/p/a")
-    assert window(world, path="/p").deleted == {}
+def test_recreating_a_child_removes_its_tombstone() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/p/a")
+    cluster.delete("/p/a")
+    cluster.put("/p/a")
+    assert children_of(cluster, path="/p").deleted == {}
 
 
 @pytest.mark.parametrize(
@@ -100,10 +100,10 @@ def test_a_child_that_comes_back_is_no_ghost() -> None:
         "order=colour",
     ],
 )
-def test_bad_parameters_are_refused_with_a_reason(query: str) -> None:
-    with pytest.raises(InvalidTopicError) as refusal:
+def test_invalid_parameter_is_named_in_the_error(query: str) -> None:
+    with pytest.raises(InvalidTopicError) as raised:
         SimulatedCluster().value(f"children?path=%2F&{query.replace('٣', '%D9%A3')}")
-    problem = refusal.value.problem
+    problem = raised.value.problem
     assert problem.code == "bad-topic"
     assert repr(query.partition("=")[0]) in problem.message
 
@@ -113,44 +113,46 @@ def test_bad_parameters_are_refused_with_a_reason(query: str) -> None:
     st.sampled_from(["", "1", "a"]),
     st.lists(st.tuples(st.sampled_from(["put", "delete", "look"]), st.integers(0, 12)), max_size=40),
 )
-def test_a_followed_listing_equals_one_made_anew(order: str, wanted: str, steps: list[tuple[str, int]]) -> None:
+def test_incrementally_updated_list_equals_a_rebuilt_one(
+    order: str, name_filter: str, steps: list[tuple[str, int]]
+) -> None:
     tree = Tree()
     tree.apply({"/": Znode()})
-    lists = SortedChildrenCache(tree)
+    cache = SortedChildrenCache(tree)
     for zxid, (step, number) in enumerate(steps):
         name = f"a{number:010d}" if number % 2 else f"b{number}"
         if step == "put":
             tree.apply({f"/{name}": Znode(czxid=zxid, data_length=zxid * 7 % 5)})
         elif step == "delete":
             tree.apply({f"/{name}": None})
-        lists.invalidate("/", name)
-        followed = lists.get("/", order, wanted)
+        cache.invalidate("/", name)
+        incremental = cache.get("/", order, name_filter)
         if step == "look":
-            assert followed.window(0, 100) == SortedChildren(tree, "/", order, wanted).window(0, 100)
-    anew = SortedChildren(tree, "/", order, wanted)
-    assert lists.get("/", order, wanted).window(0, 100) == anew.window(0, 100)
+            assert incremental.window(0, 100) == SortedChildren(tree, "/", order, name_filter).window(0, 100)
+    rebuilt = SortedChildren(tree, "/", order, name_filter)
+    assert cache.get("/", order, name_filter).window(0, 100) == rebuilt.window(0, 100)
     if order == "number":
-        numbers = [get_sequence_number(name) for name in anew.window(0, 100)]
-        kept = [number for number in numbers if number is not None]
-        assert kept == sorted(kept)
+        numbers = [get_sequence_number(name) for name in rebuilt.window(0, 100)]
+        sequence_numbers = [number for number in numbers if number is not None]
+        assert sequence_numbers == sorted(sequence_numbers)
 
 
-def test_a_hundred_thousand_children_are_sorted_once() -> None:
+def test_large_list_is_not_resorted_for_each_change() -> None:
     tree = Tree()
     tree.apply({"/": Znode(), "/p": Znode()})
     tree.apply({f"/p/t-{number:06d}": Znode() for number in range(100_000)})
-    lists = SortedChildrenCache(tree)
-    assert lists.get("/p", "name", "").total == 100_000
-    began = time.perf_counter()
+    cache = SortedChildrenCache(tree)
+    assert cache.get("/p", "name", "").total == 100_000
+    started = time.perf_counter()
     for number in range(200):
         tree.apply({f"/p/t-{number:06d}x": Znode()})
-        lists.invalidate("/p", f"t-{number:06d}x")
-        assert lists.get("/p", "name", "").window(2 * number, 2)[1].endswith("x")
-    spent = time.perf_counter() - began
-    # Sorting anew takes about 100 ms each time.
-    assert spent < 5, f"200 changes took {spent:.1f} s"
+        cache.invalidate("/p", f"t-{number:06d}x")
+        assert cache.get("/p", "name", "").window(2 * number, 2)[1].endswith("x")
+    elapsed = time.perf_counter() - started
+    # A full sort takes about 100 ms.
+    assert elapsed < 5, f"200 changes took {elapsed:.1f} s"
 
 
-def test_the_page_of_a_file_is_tested_with_the_windows_of_today() -> None:
+def test_front_end_fixture_is_up_to_date() -> None:
     file = Path(__file__).parents[2] / "static/test/lib/windows.json"
-    assert json.loads(file.read_text()) == windows.made(), f"write it anew: {windows.__doc__}"
+    assert json.loads(file.read_text()) == windows.build_fixture(), f"regenerate the fixture: {windows.__doc__}"

@@ -1,4 +1,4 @@
-"""Data beyond what the tree keeps: asked for once, shown when it fits the znode's transaction."""
+"""Loading znode data beyond the prefix that the mirror holds."""
 
 from __future__ import annotations
 
@@ -12,13 +12,19 @@ from zkbridge.znodes.znode_topic import MAX_CACHED_PREVIEWS, MAX_PREVIEW_BYTES, 
 TOPIC = parse_topic("znode?path=%2Fa")
 
 
-class ClusterState:
+class FakeSource:
     def __init__(self) -> None:
-        self.show(1, b"0123456789")
+        self.set_data(1, b"0123456789")
 
-    def show(self, mzxid: int, data: bytes, keeps: int = 4) -> None:
+    def set_data(self, mzxid: int, data: bytes, mirrored_bytes: int = 4) -> None:
         stat = Stat("0x1", hex(mzxid), "0x1", 0, 0, 0, 0, 0, "0x0", len(data), 0)
-        self.znode = Znode("/a", True, data=b64encode(data[:keeps]).decode(), preview=min(keeps, len(data)), stat=stat)
+        self.znode = Znode(
+            "/a",
+            True,
+            data=b64encode(data[:mirrored_bytes]).decode(),
+            preview=min(mirrored_bytes, len(data)),
+            stat=stat,
+        )
 
     def value(self, topic: Topic, now: Ms) -> Message:
         return self.znode
@@ -27,58 +33,58 @@ class ClusterState:
         return 5
 
 
-def bench() -> tuple[ClusterState, PreviewLoader, list[str]]:
-    cluster_state, wanted = ClusterState(), list[str]()
-    return cluster_state, PreviewLoader(cluster_state, wanted.append), wanted
+def make_loader() -> tuple[FakeSource, PreviewLoader, list[str]]:
+    source, requested_paths = FakeSource(), list[str]()
+    return source, PreviewLoader(source, requested_paths.append), requested_paths
 
 
-def shown(previews: PreviewLoader) -> tuple[str, int]:
-    value = previews.value(TOPIC, 0)
+def published_preview(loader: PreviewLoader) -> tuple[str, int]:
+    value = loader.value(TOPIC, 0)
     assert isinstance(value, Znode)
     return value.data, value.preview
 
 
-def test_what_is_missing_is_asked_for_and_shown_once_it_is_there() -> None:
-    _, previews, wanted = bench()
-    assert shown(previews) == (b64encode(b"0123").decode(), 4) and wanted == ["/a"]
-    before = previews.stamp(TOPIC)
-    previews.store("/a", 1, b"0123456789")
-    assert previews.stamp(TOPIC) > before and previews.stamp(parse_topic("status")) == 5
-    assert shown(previews) == (b64encode(b"0123456789").decode(), 10) and wanted == ["/a"]
+def test_truncated_data_is_requested_and_published_on_arrival() -> None:
+    _, loader, requested_paths = make_loader()
+    assert published_preview(loader) == (b64encode(b"0123").decode(), 4) and requested_paths == ["/a"]
+    before = loader.stamp(TOPIC)
+    loader.store("/a", 1, b"0123456789")
+    assert loader.stamp(TOPIC) > before and loader.stamp(parse_topic("status")) == 5
+    assert published_preview(loader) == (b64encode(b"0123456789").decode(), 10) and requested_paths == ["/a"]
 
 
-def test_a_short_znode_needs_nothing() -> None:
-    cluster_state, previews, wanted = bench()
-    cluster_state.show(1, b"0123")
-    assert shown(previews)[1] == 4 and wanted == []
+def test_short_data_is_not_requested() -> None:
+    source, loader, requested_paths = make_loader()
+    source.set_data(1, b"0123")
+    assert published_preview(loader)[1] == 4 and requested_paths == []
 
 
-def test_data_of_another_transaction_is_not_shown() -> None:
-    cluster_state, previews, wanted = bench()
-    previews.store("/a", 1, b"0123456789")
-    cluster_state.show(2, b"abcdefghij")
-    assert shown(previews) == (b64encode(b"abcd").decode(), 4) and wanted == ["/a"]
+def test_outdated_cached_data_is_not_published() -> None:
+    source, loader, requested_paths = make_loader()
+    loader.store("/a", 1, b"0123456789")
+    source.set_data(2, b"abcdefghij")
+    assert published_preview(loader) == (b64encode(b"abcd").decode(), 4) and requested_paths == ["/a"]
 
 
-def test_a_read_that_is_ahead_of_the_tree_waits_for_it() -> None:
-    cluster_state, previews, wanted = bench()
-    previews.store("/a", 2, b"abcdefghij")
-    assert shown(previews)[1] == 4 and wanted == []
-    cluster_state.show(2, b"abcdefghij")
-    assert shown(previews)[1] == 10
+def test_data_newer_than_the_mirror_waits_for_the_mirror() -> None:
+    source, loader, requested_paths = make_loader()
+    loader.store("/a", 2, b"abcdefghij")
+    assert published_preview(loader)[1] == 4 and requested_paths == []
+    source.set_data(2, b"abcdefghij")
+    assert published_preview(loader)[1] == 10
 
 
-def test_both_the_data_and_the_number_of_znodes_are_bounded() -> None:
-    cluster_state, previews, wanted = bench()
-    cluster_state.show(1, b"x" * 100_000)
-    previews.store("/a", 1, b"x" * 100_000)
-    assert shown(previews)[1] == MAX_PREVIEW_BYTES
+def test_preview_size_and_cache_size_are_bounded() -> None:
+    source, loader, requested_paths = make_loader()
+    source.set_data(1, b"x" * 100_000)
+    loader.store("/a", 1, b"x" * 100_000)
+    assert published_preview(loader)[1] == MAX_PREVIEW_BYTES
     for n in range(MAX_CACHED_PREVIEWS):
-        previews.store(f"/{n}", 1, b"")
-    assert shown(previews)[1] == 4 and wanted == ["/a"]
+        loader.store(f"/{n}", 1, b"")
+    assert published_preview(loader)[1] == 4 and requested_paths == ["/a"]
 
 
-def test_what_is_gone_or_locked_is_passed_through() -> None:
-    cluster_state, previews, wanted = bench()
-    cluster_state.znode = Znode("/a", False)
-    assert previews.value(TOPIC, 0) == Znode("/a", False) and wanted == []
+def test_missing_znode_is_passed_through() -> None:
+    source, loader, requested_paths = make_loader()
+    source.znode = Znode("/a", False)
+    assert loader.value(TOPIC, 0) == Znode("/a", False) and requested_paths == []

@@ -1,4 +1,4 @@
-"""Searches find what a naive look at every znode finds, a little at a time, and stay true afterwards."""
+"""Incremental search agrees with a naive search, and its results follow changes to the tree."""
 
 from __future__ import annotations
 
@@ -30,8 +30,8 @@ NAMES = st.text("ab.-é\u20ac<0", min_size=1, max_size=4).filter(lambda name: na
 DATA = st.binary(max_size=4) | st.text("ab\nc\u20ac", max_size=6).map(str.encode)
 
 
-def build(znodes: dict[str, bytes], epoch: int = 1) -> Tree:
-    """The tree of these paths and data, with what is above them."""
+def build_tree(znodes: dict[str, bytes], epoch: int = 1) -> Tree:
+    """Build a tree from paths and their data, adding missing ancestors."""
     directories: dict[str, dict[str, bytes]] = {}
     for path, data in znodes.items():
         while path != "/":
@@ -46,41 +46,41 @@ def build(znodes: dict[str, bytes], epoch: int = 1) -> Tree:
 
 
 PATHS = st.lists(NAMES, max_size=4).map(lambda names: "/" + "/".join(names))
-TREES = st.dictionaries(PATHS, DATA, max_size=20).map(build)
+TREES = st.dictionaries(PATHS, DATA, max_size=20).map(build_tree)
 
 
-def found(tree: Tree, query: Query, steps: int) -> set[str]:
+def scan_all(tree: Tree, query: Query, step_size: int) -> set[str]:
     scan = Scan(tree, query)
     hits = []
     while not scan.done:
-        hits += scan.step(steps)
+        hits += scan.step(step_size)
     assert scan.searched == len(tree)
     paths = [hit.path for hit in hits]
     assert len(set(paths)) == len(paths)
     return set(paths)
 
 
-def naive(tree: Tree, where: SearchTarget, test: Callable[[str], object]) -> set[str]:
-    if where == "path":
-        return {path for path, _ in tree.walk() if test(path)}
-    return {path for path, znode in tree.walk() if any(test(line) for line in lines(znode.data))}
+def naive_search(tree: Tree, target: SearchTarget, predicate: Callable[[str], object]) -> set[str]:
+    if target == "path":
+        return {path for path, _ in tree.walk() if predicate(path)}
+    return {path for path, znode in tree.walk() if any(predicate(line) for line in lines(znode.data))}
 
 
 def lines(data: bytes) -> list[str]:
-    """The lines that are searched: those of data which is not empty, bytes that are no UTF-8 as what no query has."""
+    """Split data into lines. Invalid UTF-8 becomes surrogates, which no generated query contains."""
     return [line.decode(errors="surrogateescape") for line in data.split(b"\n")] if data else []
 
 
-WHERE = st.sampled_from(("path", "data"))
-STEPS = st.integers(1, 7)
+TARGETS = st.sampled_from(("path", "data"))
+STEP_SIZES = st.integers(1, 7)
 
 
-@given(TREES, WHERE, st.text("ab./\u20ac<0", min_size=1, max_size=4), STEPS)
-def test_substrings(tree: Tree, where: SearchTarget, text: str, steps: int) -> None:
-    assert found(tree, Query(text, where), steps) == naive(tree, where, lambda line: text in line)
+@given(TREES, TARGETS, st.text("ab./\u20ac<0", min_size=1, max_size=4), STEP_SIZES)
+def test_substring_search_matches_naive_search(tree: Tree, target: SearchTarget, text: str, step_size: int) -> None:
+    assert scan_all(tree, Query(text, target), step_size) == naive_search(tree, target, lambda line: text in line)
 
 
-PARTS = st.sampled_from(
+REGEX_PARTS = st.sampled_from(
     (
         "a",
         "b",
@@ -105,17 +105,17 @@ PARTS = st.sampled_from(
 
 
 @settings(max_examples=300)
-@given(TREES, WHERE, st.lists(PARTS, min_size=1, max_size=4).map("".join), STEPS)
-@example(build({"/a/b": b"x\na"}), "data", "^a$", 1)
-@example(build({"/a/b": b"", "/a": b"\n"}), "data", "^$", 2)
-def test_regular_expressions(tree: Tree, where: SearchTarget, text: str, steps: int) -> None:
+@given(TREES, TARGETS, st.lists(REGEX_PARTS, min_size=1, max_size=4).map("".join), STEP_SIZES)
+@example(build_tree({"/a/b": b"x\na"}), "data", "^a$", 1)
+@example(build_tree({"/a/b": b"", "/a": b"\n"}), "data", "^$", 2)
+def test_regex_search_matches_naive_search(tree: Tree, target: SearchTarget, text: str, step_size: int) -> None:
     try:
-        query = Query(text, where, "regex")
+        query = Query(text, target, "regex")
     except InvalidTopicError:
         with pytest.raises(re.error):
             re.compile(text)
         return
-    # In RE2 a \b is ASCII's, and no '.' or [^a] stands for bytes that are no UTF-8.
+    # In RE2, \b is ASCII-only, and neither '.' nor [^a] matches invalid UTF-8.
     pattern = re.compile(
         text.replace("\\z", "\\Z")
         .replace("\\b", "(?a:\\b)")
@@ -123,53 +123,55 @@ def test_regular_expressions(tree: Tree, where: SearchTarget, text: str, steps: 
         .replace(".", "[^\udc80-\udcff]")
         .replace("\\[^\udc80-\udcff]", "\\.")
     )
-    assert found(tree, query, steps) == naive(tree, where, pattern.search)
+    assert scan_all(tree, query, step_size) == naive_search(tree, target, pattern.search)
 
 
-def glob_fits(glob: list[str], text: str) -> bool:
-    """Whether tokens of a glob fit all of a text, by trying everything."""
+def glob_matches(glob: list[str], text: str) -> bool:
+    """Match glob tokens against the whole of ``text`` by brute force."""
     if not glob:
         return text == ""
     first, rest = glob[0], glob[1:]
     if first == "**":
-        return any(glob_fits(rest, text[n:]) for n in range(len(text) + 1))
+        return any(glob_matches(rest, text[n:]) for n in range(len(text) + 1))
     if first == "*":
-        return any(glob_fits(rest, text[n:]) for n in range(len(text) + 1) if "/" not in text[:n])
+        return any(glob_matches(rest, text[n:]) for n in range(len(text) + 1) if "/" not in text[:n])
     if text == "":
         return False
-    fits = {"?": text[0] != "/", "[ab]": text[0] in "ab", "[!a]": text[0] not in "a/", "\\?": text[0] == "?"}
-    return fits.get(first, text[0] == first) and glob_fits(rest, text[1:])
+    single_matches = {"?": text[0] != "/", "[ab]": text[0] in "ab", "[!a]": text[0] not in "a/", "\\?": text[0] == "?"}
+    return single_matches.get(first, text[0] == first) and glob_matches(rest, text[1:])
 
 
-TOKENS = st.sampled_from(("a", "b", ".", "*", "**", "?", "[ab]", "[!a]", "\u20ac", "/", "\\?"))
+GLOB_TOKENS = st.sampled_from(("a", "b", ".", "*", "**", "?", "[ab]", "[!a]", "\u20ac", "/", "\\?"))
 
 
 @settings(max_examples=300)
-@given(TREES, st.lists(TOKENS, min_size=1, max_size=5), STEPS)
-def test_globs(tree: Tree, tokens: list[str], steps: int) -> None:
+@given(TREES, st.lists(GLOB_TOKENS, min_size=1, max_size=5), STEP_SIZES)
+def test_glob_search_matches_naive_search(tree: Tree, tokens: list[str], step_size: int) -> None:
     text = "".join(tokens)
     if text.count("**") != tokens.count("**") or "***" in text or "**/" in text:
-        return  # read otherwise than token by token
-    expected = naive(
+        return  # Adjacent tokens merged into a different token.
+    expected = naive_search(
         tree,
         "path",
         lambda path: any(
-            glob_fits(tokens, path[at:])
-            for at in ([0] if text.startswith("/") else [n + 1 for n, character in enumerate(path) if character == "/"])
+            glob_matches(tokens, path[start:])
+            for start in (
+                [0] if text.startswith("/") else [n + 1 for n, character in enumerate(path) if character == "/"]
+            )
         ),
     )
-    assert found(tree, Query(text, "path", "glob"), steps) == expected
+    assert scan_all(tree, Query(text, "path", "glob"), step_size) == expected
 
 
-def test_two_stars_before_a_slash_stand_for_any_number_of_segments() -> None:
-    tree = build({"/a/b": b"", "/a/x/y/b": b"", "/a/xb": b""})
-    assert found(tree, Query("/a/**/b", "path", "glob"), 1) == {"/a/b", "/a/x/y/b"}
-    assert found(tree, Query("**/b", "path", "glob"), 1) == {"/a/b", "/a/x/y/b"}
-    assert found(build({"/a": b"x=1\ny=2"}), Query("y=*", "data", "glob"), 1) == {"/a"}
+def test_double_star_slash_matches_any_number_of_segments() -> None:
+    tree = build_tree({"/a/b": b"", "/a/x/y/b": b"", "/a/xb": b""})
+    assert scan_all(tree, Query("/a/**/b", "path", "glob"), 1) == {"/a/b", "/a/x/y/b"}
+    assert scan_all(tree, Query("**/b", "path", "glob"), 1) == {"/a/b", "/a/x/y/b"}
+    assert scan_all(build_tree({"/a": b"x=1\ny=2"}), Query("y=*", "data", "glob"), 1) == {"/a"}
 
 
 @pytest.mark.parametrize(
-    ("text", "where", "how", "words"),
+    ("text", "target", "mode", "message"),
     [
         ("(a", "path", "regex", "missing )"),
         ("a)(b", "path", "regex", "unexpected )"),
@@ -185,30 +187,30 @@ def test_two_stars_before_a_slash_stand_for_any_number_of_segments() -> None:
         ("a" * (MAX_QUERY_CHARACTERS + 1), "path", "substring", "1001 characters"),
     ],
 )
-def test_what_cannot_be_searched_for_is_said_in_words(
-    text: str, where: SearchTarget, how: SearchMode, words: str
+def test_invalid_query_is_rejected_with_a_reason(
+    text: str, target: SearchTarget, mode: SearchMode, message: str
 ) -> None:
-    with pytest.raises(InvalidTopicError) as refused:
-        Query(text, where, how)
-    assert refused.value.problem.code == "bad-query" and words in refused.value.problem.message
+    with pytest.raises(InvalidTopicError) as raised:
+        Query(text, target, mode)
+    assert raised.value.problem.code == "bad-query" and message in raised.value.problem.message
 
 
-def test_where_the_match_is() -> None:
-    (hit,) = Scan(build({"/a\u20ac/bc": b""}), Query("/b")).step(10)
+def test_match_reports_its_span_and_excerpt() -> None:
+    (hit,) = Scan(build_tree({"/a\u20ac/bc": b""}), Query("/b")).step(10)
     assert (hit.path, hit.start, hit.end, hit.text) == ("/a\u20ac/bc", 3, 5, "")
     long = b"first\n" + b"x" * 100 + "\u20acneedle\u20ac".encode() + b"y" * 300
-    (hit,) = Scan(build({"/a": long}), Query("needle", "data")).step(9)
+    (hit,) = Scan(build_tree({"/a": long}), Query("needle", "data")).step(9)
     assert hit.text[hit.start : hit.end] == "needle" and hit.text[hit.start - 1] == "\u20ac" and len(hit.text) < 160
-    (hit,) = Scan(build({"/a": b"\xff\xfeneedle\xff"}), Query("needle", "data")).step(9)
+    (hit,) = Scan(build_tree({"/a": b"\xff\xfeneedle\xff"}), Query("needle", "data")).step(9)
     assert hit.text == "\ufffd\ufffdneedle\ufffd" and hit.start == 2
-    (hit,) = Scan(build({"/a/b": b""}), Query("b*", "path", "glob")).step(9)
+    (hit,) = Scan(build_tree({"/a/b": b""}), Query("b*", "path", "glob")).step(9)
     assert hit.path[hit.start : hit.end] == "b"
 
 
-# the topics
+# Live search topics
 
 
-class Rest:
+class FakeSource:
     def stamp(self, topic: Topic) -> int:
         return 7
 
@@ -216,33 +218,34 @@ class Rest:
         return Search({})
 
 
-class Bench:
-    """Searches on a tree."""
+class SearchHarness:
+    """Runs `SearchTopics` on a tree, one step at a time."""
 
     def __init__(self, tree: Tree) -> None:
-        self.tree, self.begun = tree, 0
+        self.tree = tree
+        self.wakeups = 0
         tree.kinds = 1 << 62
-        self.searches = SearchTopics(Rest(), tree, 1_024, self.begin)
+        self.searches = SearchTopics(FakeSource(), tree, 1_024, self.on_work)
 
-    def begin(self) -> None:
-        self.begun += 1
+    def on_work(self) -> None:
+        self.wakeups += 1
 
-    def value(self, q: str, **more: str | int) -> Search:
-        value = self.searches.value(topic(q, **more), 0)
+    def value(self, q: str, **parameters: str | int) -> Search:
+        value = self.searches.value(topic(q, **parameters), 0)
         assert isinstance(value, Search)
         return value
 
-    def step(self, took: float = 0.0001) -> bool:
-        """Look at some znodes, which takes so many seconds; False where there is nothing to do."""
-        look = self.searches.next_step()
-        if look is not None:
-            look.run(iter((0.0, took)).__next__)
-            look.finish()
-        return look is not None
+    def step(self, duration_seconds: float = 0.0001) -> bool:
+        """Run one step with a simulated duration. Return False if there is no work."""
+        step = self.searches.next_step()
+        if step is not None:
+            step.run(iter((0.0, duration_seconds)).__next__)
+            step.finish()
+        return step is not None
 
-    def finish(self, took: float = 0.0001) -> None:
+    def finish(self, duration_seconds: float = 0.0001) -> None:
         for _ in range(10_000):
-            if not self.step(took):
+            if not self.step(duration_seconds):
                 if not self.searches.unverified:
                     return
                 self.searches.mark_verified(self.searches.unverified)
@@ -256,239 +259,244 @@ class Bench:
             self.searches.on_changes([Change(n, 0, kind, difference.path)])  # type: ignore[arg-type]
 
 
-def test_what_was_locked_meanwhile_is_not_found() -> None:
-    bench = Bench(wide(3))
-    bench.value("value", in_="data")
-    while bench.step():
+def test_znode_that_became_unreadable_is_not_a_hit() -> None:
+    harness = SearchHarness(flat_tree(3))
+    harness.value("value", in_="data")
+    while harness.step():
         pass
-    value = bench.value("value", in_="data")
-    assert not value.hits and not value.done, "before they were read anew nobody knows whether they may be shown"
-    bench.tree.apply({"/a/n0001": Znode(czxid=1, is_unreadable=True)})
-    bench.finish()
-    value = bench.value("value", in_="data")
-    assert shown(value) == ["/a/n0000", "/a/n0002"] and value.done
-    assert bench.searches.displayed_paths(topic("value", in_="data")) == shown(value), "these are read again and again"
-    bench.tree.apply({"/a/n0002": Znode(czxid=1, is_unreadable=True)})
-    bench.searches.on_changes([Change(9, 0, "acl", "/a/n0002")])
-    bench.finish()
-    assert shown(bench.value("value", in_="data")) == ["/a/n0000"]
+    value = harness.value("value", in_="data")
+    assert not value.hits and not value.done, "data matches are withheld until they have been reread"
+    harness.tree.apply({"/a/n0001": Znode(czxid=1, is_unreadable=True)})
+    harness.finish()
+    value = harness.value("value", in_="data")
+    assert hit_paths(value) == ["/a/n0000", "/a/n0002"] and value.done
+    assert harness.searches.displayed_paths(topic("value", in_="data")) == hit_paths(value), (
+        "displayed hits are rechecked"
+    )
+    harness.tree.apply({"/a/n0002": Znode(czxid=1, is_unreadable=True)})
+    harness.searches.on_changes([Change(9, 0, "acl", "/a/n0002")])
+    harness.finish()
+    assert hit_paths(harness.value("value", in_="data")) == ["/a/n0000"]
 
 
-def test_what_could_not_be_searched_is_told() -> None:
-    bench = Bench(wide(3))
-    bench.tree.apply(
+def test_unreadable_znodes_are_counted_as_omitted() -> None:
+    harness = SearchHarness(flat_tree(3))
+    harness.tree.apply(
         {"/a": Znode(czxid=1, num_children=4, is_unreadable=True), "/a/n0001": Znode(czxid=1, is_unreadable=True)}
     )
-    for where, left_out in (("path", 1), ("data", 2)):
-        assert bench.value("n", in_=where).omitted_count == 0
-        bench.finish()
-        assert bench.value("n", in_=where).omitted_count == left_out
+    for target, omitted_count in (("path", 1), ("data", 2)):
+        assert harness.value("n", in_=target).omitted_count == 0
+        harness.finish()
+        assert harness.value("n", in_=target).omitted_count == omitted_count
 
 
-def topic(q: str, **more: str | int) -> Topic:
-    return parse_topic(format_topic("search", q=q, **{key.removesuffix("_"): value for key, value in more.items()}))
+def topic(q: str, **parameters: str | int) -> Topic:
+    return parse_topic(
+        format_topic("search", q=q, **{key.removesuffix("_"): value for key, value in parameters.items()})
+    )
 
 
-def shown(value: Search) -> list[str]:
+def hit_paths(value: Search) -> list[str]:
     return [hit.path for hit in value.hits.values()]
 
 
-def wide(count: int = 500) -> Tree:
-    return build({f"/a/n{n:04}": b"value %d" % n for n in range(count)})
+def flat_tree(count: int = 500) -> Tree:
+    return build_tree({f"/a/n{n:04}": b"value %d" % n for n in range(count)})
 
 
-def test_a_search_goes_on_bit_by_bit_until_all_was_looked_at() -> None:
-    bench = Bench(wide())
-    assert bench.value("n00") == Search({}, 0, 502) and bench.begun == 1
-    stamps, values = [bench.searches.stamp(topic("n00"))], []
-    while bench.step():
-        stamps.append(bench.searches.stamp(topic("n00")))
-        values.append(bench.value("n00"))
-    last = bench.value("n00")
+def test_search_publishes_partial_results_until_it_is_done() -> None:
+    harness = SearchHarness(flat_tree())
+    assert harness.value("n00") == Search({}, 0, 502) and harness.wakeups == 1
+    stamps, values = [harness.searches.stamp(topic("n00"))], []
+    while harness.step():
+        stamps.append(harness.searches.stamp(topic("n00")))
+        values.append(harness.value("n00"))
+    last = harness.value("n00")
     assert last.done and not last.truncated and last.searched == last.total == 502
-    assert shown(last) == [f"/a/n00{n:02}" for n in range(100)]
+    assert hit_paths(last) == [f"/a/n00{n:02}" for n in range(100)]
     assert any(0 < len(value.hits) < 100 and not value.done for value in values)
     assert stamps == sorted(set(stamps))
-    assert bench.begun == 1
+    assert harness.wakeups == 1
 
 
-def test_no_more_hits_than_asked_for() -> None:
-    bench = Bench(wide())
-    bench.value("n", limit=3)
-    bench.finish()
-    value = bench.value("n", limit=3)
+def test_hits_are_truncated_at_the_limit() -> None:
+    harness = SearchHarness(flat_tree())
+    harness.value("n", limit=3)
+    harness.finish()
+    value = harness.value("n", limit=3)
     assert value.done and value.truncated and len(value.hits) == 3 and value.searched < value.total == 502
     for limit in ("0", "1001", "x"):
         with pytest.raises(InvalidTopicError):
-            bench.value("n", limit=limit)
+            harness.value("n", limit=limit)
 
 
-def test_data_are_searched_as_far_as_the_tree_keeps_them() -> None:
-    bench = Bench(wide())
-    bench.value("value 7", in_="data")
-    bench.finish()
-    value = bench.value("value 7", in_="data")
+def test_data_search_covers_the_mirrored_preview() -> None:
+    harness = SearchHarness(flat_tree())
+    harness.value("value 7", in_="data")
+    harness.finish()
+    value = harness.value("value 7", in_="data")
     assert value.preview == 1_024 and len(value.hits) == 11
     assert value.hits["0"].text == "value 7" and value.hits["0"].start == 0
 
 
-def test_results_stay_live() -> None:
-    bench = Bench(wide(20))
-    bench.value("n000")
-    bench.value("value 1", in_="data")
-    bench.finish()
-    bench.change("/a/n0003", None)
-    bench.change("/n000", b"")
-    bench.change("/a/other", b"value 1")
-    bench.finish()
-    value = bench.value("n000")
-    assert shown(value) == ["/a/n0000", "/a/n0001", "/a/n0002", *(f"/a/n000{n}" for n in range(4, 10)), "/n000"]
+def test_results_follow_changes_to_the_tree() -> None:
+    harness = SearchHarness(flat_tree(20))
+    harness.value("n000")
+    harness.value("value 1", in_="data")
+    harness.finish()
+    harness.change("/a/n0003", None)
+    harness.change("/n000", b"")
+    harness.change("/a/other", b"value 1")
+    harness.finish()
+    value = harness.value("n000")
+    assert hit_paths(value) == ["/a/n0000", "/a/n0001", "/a/n0002", *(f"/a/n000{n}" for n in range(4, 10)), "/n000"]
     assert "3" not in value.hits and "10" in value.hits
-    assert "/a/other" in shown(bench.value("value 1", in_="data"))
-    stamp = bench.searches.stamp(topic("n000"))
-    bench.change("/a/n0001", b"something else")
-    bench.finish()
-    assert bench.searches.stamp(topic("n000")) == stamp
-    assert "/a/n0001" not in shown(bench.value("value 1", in_="data"))
-    bench.change("/a/n0002", b"has value 1")
-    bench.finish()
-    assert bench.value("value 1", in_="data").hits[list(bench.value("value 1", in_="data").hits)[-1]].start == 4
+    assert "/a/other" in hit_paths(harness.value("value 1", in_="data"))
+    stamp = harness.searches.stamp(topic("n000"))
+    harness.change("/a/n0001", b"something else")
+    harness.finish()
+    assert harness.searches.stamp(topic("n000")) == stamp
+    assert "/a/n0001" not in hit_paths(harness.value("value 1", in_="data"))
+    harness.change("/a/n0002", b"has value 1")
+    harness.finish()
+    assert harness.value("value 1", in_="data").hits[list(harness.value("value 1", in_="data").hits)[-1]].start == 4
 
 
 @given(st.lists(st.tuples(PATHS, st.none() | DATA), max_size=12), st.integers(0, 12))
-def test_what_changes_meanwhile_is_right_in_the_end(changes: list[tuple[str, bytes | None]], pace: int) -> None:
-    bench = Bench(build({"/a/a": b"a", "/a/b": b"", "/b": b"ab"}))
-    bench.value("a")
-    bench.value("a", in_="data")
+def test_results_converge_despite_concurrent_changes(
+    changes: list[tuple[str, bytes | None]], finish_after: int
+) -> None:
+    harness = SearchHarness(build_tree({"/a/a": b"a", "/a/b": b"", "/b": b"ab"}))
+    harness.value("a")
+    harness.value("a", in_="data")
     for n, (path, data) in enumerate(changes):
         if path != "/":
-            bench.change(path, data)
-        if n == pace:
-            bench.finish()
-    bench.finish()
-    assert set(shown(bench.value("a"))) == naive(bench.tree, "path", lambda line: "a" in line)
-    assert set(shown(bench.value("a", in_="data"))) == naive(bench.tree, "data", lambda line: "a" in line)
+            harness.change(path, data)
+        if n == finish_after:
+            harness.finish()
+    harness.finish()
+    assert set(hit_paths(harness.value("a"))) == naive_search(harness.tree, "path", lambda line: "a" in line)
+    assert set(hit_paths(harness.value("a", in_="data"))) == naive_search(
+        harness.tree, "data", lambda line: "a" in line
+    )
 
 
-def test_a_tree_that_was_read_anew_is_searched_anew() -> None:
-    bench = Bench(wide(3))
-    bench.value("n")
-    bench.finish()
-    other = build({"/n1": b"", "/x": b""}, 2)
-    bench.tree.replace(FreshTree(pack(Znode()), {"/": dict(other.children("/"))}), 1, 2)
-    bench.finish()
-    assert shown(bench.value("n")) == ["/n1"]
+def test_search_restarts_after_the_tree_is_reloaded() -> None:
+    harness = SearchHarness(flat_tree(3))
+    harness.value("n")
+    harness.finish()
+    other = build_tree({"/n1": b"", "/x": b""}, 2)
+    harness.tree.replace(FreshTree(pack(Znode()), {"/": dict(other.children("/"))}), 1, 2)
+    harness.finish()
+    assert hit_paths(harness.value("n")) == ["/n1"]
 
 
-def test_before_the_tree_is_read_a_search_waits() -> None:
-    bench = Bench(Tree())
-    assert bench.value("n") == Search({}) and not bench.step()
-    bench.tree.replace(FreshTree(pack(Znode()), {"/": {"n": pack(Znode())}}), 1, 1)
-    bench.finish()
-    assert bench.value("n").done and shown(bench.value("n")) == ["/n"]
+def test_search_waits_for_the_initial_load() -> None:
+    harness = SearchHarness(Tree())
+    assert harness.value("n") == Search({}) and not harness.step()
+    harness.tree.replace(FreshTree(pack(Znode()), {"/": {"n": pack(Znode())}}), 1, 1)
+    harness.finish()
+    assert harness.value("n").done and hit_paths(harness.value("n")) == ["/n"]
 
 
-def test_one_that_nobody_looks_at_any_more_ends() -> None:
-    bench = Bench(wide())
-    bench.value("n")
-    bench.step()
-    bench.searches.release(topic("n"))
-    bench.searches.release(topic("n"))
-    assert not bench.step() and bench.searches.stamp(topic("n")) == 0
+def test_released_search_stops() -> None:
+    harness = SearchHarness(flat_tree())
+    harness.value("n")
+    harness.step()
+    harness.searches.release(topic("n"))
+    harness.searches.release(topic("n"))
+    assert not harness.step() and harness.searches.stamp(topic("n")) == 0
 
 
-def test_a_refused_one_leaves_nothing_behind() -> None:
-    bench = Bench(wide())
+def test_invalid_search_leaves_no_work() -> None:
+    harness = SearchHarness(flat_tree())
     with pytest.raises(InvalidTopicError):
-        bench.value("(", mode="regex")
-    bench.searches.release(topic("(", mode="regex"))
-    assert not bench.step()
+        harness.value("(", mode="regex")
+    harness.searches.release(topic("(", mode="regex"))
+    assert not harness.step()
 
 
-def test_whoever_has_taken_long_lets_others_go_first() -> None:
-    bench = Bench(wide())
+def test_slow_searches_yield_to_new_ones() -> None:
+    harness = SearchHarness(flat_tree())
     slow = [f"n{n:04}" for n in range(60)]
     for q in slow:
-        bench.value(q)
-        bench.step(1.0)
-    before = [bench.value(q) for q in slow]
-    bench.value("new")
-    while not bench.value("new").done:
-        assert bench.step()
-    assert [bench.value(q) for q in slow] == before
-    bench.finish()
-    assert all(shown(bench.value(q)) == [f"/a/{q}"] for q in slow)
+        harness.value(q)
+        harness.step(1.0)
+    before = [harness.value(q) for q in slow]
+    harness.value("new")
+    while not harness.value("new").done:
+        assert harness.step()
+    assert [harness.value(q) for q in slow] == before
+    harness.finish()
+    assert all(hit_paths(harness.value(q)) == [f"/a/{q}"] for q in slow)
 
 
-def test_changes_wait_their_turn_and_are_said_to_where_that_takes_long() -> None:
-    bench = Bench(wide(50))
-    bench.value("value", in_="data")
-    bench.finish(1.0)
+def test_search_is_not_done_while_changes_are_pending() -> None:
+    harness = SearchHarness(flat_tree(50))
+    harness.value("value", in_="data")
+    harness.finish(1.0)
     for n in range(50):
-        bench.change(f"/a/n{n:04}", b"other")
-    assert len(bench.value("value", in_="data").hits) == 50
-    bench.step()
-    assert not bench.value("value", in_="data").done
-    bench.finish()
-    assert bench.value("value", in_="data").done and not bench.value("value", in_="data").hits
+        harness.change(f"/a/n{n:04}", b"other")
+    assert len(harness.value("value", in_="data").hits) == 50
+    harness.step()
+    assert not harness.value("value", in_="data").done
+    harness.finish()
+    assert harness.value("value", in_="data").done and not harness.value("value", in_="data").hits
 
 
-def test_a_change_costs_the_same_however_many_searches_are_open() -> None:
-    """Compared with one search, in the same run: it used to take as much longer as there are searches."""
+def test_cost_of_a_change_is_independent_of_the_number_of_searches() -> None:
 
     def cost(searches: int) -> float:
-        bench = Bench(wide(10))
+        harness = SearchHarness(flat_tree(10))
         for n in range(searches):
-            bench.value(f"n{n}")
+            harness.value(f"n{n}")
         changes = [Change(n, 0, "created", f"/gone/{n}") for n in range(2_000)]
         times = []
         for _ in range(20):
-            began = time.thread_time()
-            bench.searches.on_changes(changes)
-            times.append(time.thread_time() - began)
+            started = time.thread_time()
+            harness.searches.on_changes(changes)
+            times.append(time.thread_time() - started)
         return min(times)
 
     assert cost(300) < 20 * cost(1)
 
 
-def test_with_too_many_changes_a_search_begins_anew() -> None:
-    bench = Bench(wide(50))
-    bench.value("n")
-    bench.finish()
+def test_search_restarts_if_it_falls_too_far_behind() -> None:
+    harness = SearchHarness(flat_tree(50))
+    harness.value("n")
+    harness.finish()
     for _ in range(3):
-        bench.searches.on_changes([Change(n, 0, "created", f"/gone/{n}") for n in range(MAX_LAG_CHANGES)])
-    bench.step()
-    assert bench.value("n").searched < 50
-    bench.finish()
-    assert len(bench.value("n").hits) == 50
+        harness.searches.on_changes([Change(n, 0, "created", f"/gone/{n}") for n in range(MAX_LAG_CHANGES)])
+    harness.step()
+    assert harness.value("n").searched < 50
+    harness.finish()
+    assert len(harness.value("n").hits) == 50
 
 
-def test_other_topics_are_passed_on() -> None:
-    bench = Bench(wide())
-    assert bench.searches.stamp(parse_topic("status")) == 7 and bench.searches.value(
-        parse_topic("status"), 0
-    ) == Search({})
+def test_other_topics_are_delegated() -> None:
+    harness = SearchHarness(flat_tree())
+    assert harness.searches.stamp(parse_topic("status")) == 7
+    assert harness.searches.value(parse_topic("status"), 0) == Search({})
 
 
 @pytest.mark.parametrize("key", ["search", "search?q=", "search?q=a&depth=1"])
-def test_a_search_for_nothing_is_refused(key: str) -> None:
+def test_invalid_search_topic_is_rejected(key: str) -> None:
     with pytest.raises(InvalidTopicError):
         parse_topic(key)
 
 
-def test_a_slow_expression_is_matched_with_few_znodes_at_a_time() -> None:
-    """On data that is as long as the tree keeps it: what cannot be done in a slice is done znode by znode."""
-    bench = Bench(build({f"/a/n{n:04}": b"xy" * 512 for n in range(40)}))
-    bench.value("(x?y?){200}z", in_="data", mode="regex")
+def test_slow_regex_is_matched_against_few_znodes_per_step() -> None:
+    harness = SearchHarness(build_tree({f"/a/n{n:04}": b"xy" * 512 for n in range(40)}))
+    harness.value("(x?y?){200}z", in_="data", mode="regex")
     for _ in range(8):
-        before = bench.value("(x?y?){200}z", in_="data", mode="regex").searched
-        bench.step(1.0)
-        assert bench.value("(x?y?){200}z", in_="data", mode="regex").searched - before <= 3
+        before = harness.value("(x?y?){200}z", in_="data", mode="regex").searched
+        harness.step(1.0)
+        assert harness.value("(x?y?){200}z", in_="data", mode="regex").searched - before <= 3
 
 
-def test_a_step_looks_at_fewer_znodes_where_data_are_long() -> None:
-    """However much is kept of each (`--preview-bytes`), and however light those before them were."""
-    tree = build({f"/a/{n:05}": b"" for n in range(5_000)} | {f"/b/{n:03}": b"x" * 65_536 for n in range(200)})
+def test_step_covers_fewer_znodes_if_their_data_is_large() -> None:
+    """This holds for any ``--preview-bytes``, and also directly after many small znodes."""
+    tree = build_tree({f"/a/{n:05}": b"" for n in range(5_000)} | {f"/b/{n:03}": b"x" * 65_536 for n in range(200)})
     scan, steps = Scan(tree, Query("y", "data")), list[int]()
     while not scan.done:
         before = scan.searched

@@ -1,4 +1,4 @@
-"""The order of a subtree: every znode once, parents first or leaves first, taken up anywhere, large ones in slices."""
+"""Ordered, resumable traversal of a subtree."""
 
 from __future__ import annotations
 
@@ -8,87 +8,91 @@ from hypothesis import strategies as st
 
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode, parent_of
-from zkbridge.znodes import subtree_order as room
+from zkbridge.znodes import subtree_order
 from zkbridge.znodes.subtree_order import SubtreeOrder, path_sort_key
 
 names = st.sampled_from(["a", "b", "aa", "a-b", "a b", "!", "é", "z"])
 paths = st.lists(names, min_size=1, max_size=4).map(lambda segments: "/" + "/".join(segments))
 
 
-def planted(paths: set[str]) -> Tree:
-    whole = {"/"}
+def build_tree(paths: set[str]) -> Tree:
+    all_paths = {"/"}
     for path in paths:
         while path != "/":
-            whole.add(path)
+            all_paths.add(path)
             path = parent_of(path)
     tree = Tree()
-    tree.apply({path: Znode(czxid=1) for path in whole})
+    tree.apply({path: Znode(czxid=1) for path in all_paths})
     return tree
 
 
-def listed(found: object) -> list[str]:
-    return [path for path in found if path is not None]  # type: ignore[attr-defined]
+def without_pauses(items: object) -> list[str]:
+    return [path for path in items if path is not None]  # type: ignore[attr-defined]
 
 
-def truth(tree: Tree, top: str) -> list[str]:
-    return sorted((path for path, _ in tree.walk(top)), key=path_sort_key)
+def sorted_paths(tree: Tree, root: str) -> list[str]:
+    return sorted((path for path, _ in tree.walk(root)), key=path_sort_key)
 
 
 @given(st.sets(paths, max_size=30), st.just("") | names, st.integers(1, 4))
-def test_children_are_named_in_order_and_taken_up_after_any_name(wanted: set[str], after: str, slice_: int) -> None:
-    tree = planted(wanted)
+def test_child_names_are_sorted_and_resume_after_any_name(leaf_paths: set[str], after: str, run_size: int) -> None:
+    tree = build_tree(leaf_paths)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(room, "CACHE_THRESHOLD_CHILDREN", 1)
-        patch.setattr(room, "SORT_RUN_SIZE", slice_)
-        found = listed(SubtreeOrder(tree).child_names("/", after))
-    assert found == sorted(name for name in tree.children("/") if name > after)
+        patch.setattr(subtree_order, "CACHE_THRESHOLD_CHILDREN", 1)
+        patch.setattr(subtree_order, "SORT_RUN_SIZE", run_size)
+        child_names = without_pauses(SubtreeOrder(tree).child_names("/", after))
+    assert child_names == sorted(name for name in tree.children("/") if name > after)
 
 
 @given(st.sets(paths, max_size=30), paths | st.just("/"))
-def test_down_is_sorted_and_up_is_its_reverse(wanted: set[str], top: str) -> None:
-    tree = planted(wanted | {top})
+def test_parents_first_is_sorted_and_children_first_is_its_reverse(leaf_paths: set[str], root: str) -> None:
+    tree = build_tree(leaf_paths | {root})
     order = SubtreeOrder(tree)
-    assert listed(order.parents_first(top)) == truth(tree, top)
-    assert listed(order.children_first(top)) == truth(tree, top)[::-1]
+    assert without_pauses(order.parents_first(root)) == sorted_paths(tree, root)
+    assert without_pauses(order.children_first(root)) == sorted_paths(tree, root)[::-1]
 
 
 @given(st.sets(paths, max_size=30), paths | st.just("/"), st.data())
-def test_it_is_taken_up_after_any_place_even_one_that_is_gone(wanted: set[str], top: str, data: st.DataObject) -> None:
-    tree = planted(wanted | {top})
-    after = data.draw(st.lists(names, max_size=3).map(lambda more: "/".join(["", *path_sort_key(top), *more]) or "/"))
+def test_traversal_resumes_after_any_path_even_a_missing_one(
+    leaf_paths: set[str], root: str, data: st.DataObject
+) -> None:
+    tree = build_tree(leaf_paths | {root})
+    after = data.draw(
+        st.lists(names, max_size=3).map(lambda segments: "/".join(["", *path_sort_key(root), *segments]) or "/")
+    )
     order = SubtreeOrder(tree)
-    every = truth(tree, top)
-    assert listed(order.parents_first(top, after)) == [
-        path for path in every if path_sort_key(path) > path_sort_key(after)
+    expected = sorted_paths(tree, root)
+    assert without_pauses(order.parents_first(root, after)) == [
+        path for path in expected if path_sort_key(path) > path_sort_key(after)
     ]
-    before = [path for path in every if path_sort_key(path) < path_sort_key(after)]
-    assert listed(order.children_first(top, after)) == before[::-1]
+    before = [path for path in expected if path_sort_key(path) < path_sort_key(after)]
+    assert without_pauses(order.children_first(root, after)) == before[::-1]
 
 
-def test_a_large_directory_is_sorted_in_slices_and_kept(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(room, "CACHE_THRESHOLD_CHILDREN", 10)
-    monkeypatch.setattr(room, "SORT_RUN_SIZE", 7)
-    tree = planted({f"/a/{(number * 37) % 100:02}" for number in range(100)})
+def test_large_parent_is_sorted_in_runs_and_cached(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(subtree_order, "CACHE_THRESHOLD_CHILDREN", 10)
+    monkeypatch.setattr(subtree_order, "SORT_RUN_SIZE", 7)
+    tree = build_tree({f"/a/{(number * 37) % 100:02}" for number in range(100)})
     order = SubtreeOrder(tree)
-    pieces = list(order.parents_first("/a"))
-    assert pieces.count(None) == 15
-    assert listed(pieces) == truth(tree, "/a")
-    assert listed(order.parents_first("/a", "/a/41")) == [f"/a/{number}" for number in range(42, 100)]
-    assert listed(order.children_first("/a", "/a/03")) == ["/a/02", "/a/01", "/a/00", "/a"]
+    items = list(order.parents_first("/a"))
+    assert items.count(None) == 15
+    assert without_pauses(items) == sorted_paths(tree, "/a")
+    assert without_pauses(order.parents_first("/a", "/a/41")) == [f"/a/{number}" for number in range(42, 100)]
+    assert without_pauses(order.children_first("/a", "/a/03")) == ["/a/02", "/a/01", "/a/00", "/a"]
     assert None not in list(order.parents_first("/a", "/a/50")), "the next page sorted it again"
     tree.apply({"/a": Znode(czxid=1, pzxid=9), "/a/500": Znode(czxid=9)})
-    pieces = list(order.parents_first("/a", "/a/50"))
-    assert None in pieces and listed(pieces)[0] == "/a/500"
+    items = list(order.parents_first("/a", "/a/50"))
+    assert None in items and without_pauses(items)[0] == "/a/500"
 
 
-def test_what_comes_meanwhile_is_taken_if_its_place_is_still_to_come() -> None:
-    tree = planted({"/a/b", "/a/d"})
+def test_znode_created_ahead_of_the_cursor_is_visited() -> None:
+    tree = build_tree({"/a/b", "/a/d"})
     walk = SubtreeOrder(tree).parents_first("/a")
     assert [next(walk), next(walk)] == ["/a", "/a/b"]
     tree.apply({"/a/d/x": Znode(czxid=2), "/a/b": None})
-    assert listed(walk) == ["/a/d", "/a/d/x"]
+    assert without_pauses(walk) == ["/a/d", "/a/d/x"]
 
 
-def test_a_subtree_that_is_not_there_has_no_znodes() -> None:
-    order = SubtreeOrder(planted({"/a/c"}))
-    assert listed(order.parents_first("/a/b")) == listed(order.children_first("/a/b")) == []
+def test_missing_subtree_yields_nothing() -> None:
+    order = SubtreeOrder(build_tree({"/a/c"}))
+    assert without_pauses(order.parents_first("/a/b")) == without_pauses(order.children_first("/a/b")) == []

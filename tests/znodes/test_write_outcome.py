@@ -1,6 +1,7 @@
-"""Verdicts: each case by name, and against a model of ZooKeeper in which others act before, meanwhile and after.
+"""The outcome of a write whose reply was lost, checked against a model of ZooKeeper with concurrent writers.
 
-'not-applied' is never said of what took effect, and 'applied' never of what did not, unless somebody else did the same.
+An applied write is never reported as 'not-applied'. A write that was not applied is reported as 'applied' only if
+another client made an identical one.
 """
 
 from __future__ import annotations
@@ -18,20 +19,19 @@ from zkbridge.protocol.editing import OPEN_ACL, AclEntry, CreateZnode, DeleteZno
 from zkbridge.znodes.write_outcome import CurrentState, candidate_paths, determine_outcome
 from zkbridge.zookeeper.error_messages import Change
 
-OURS, THEIRS = 0x10, 0x20
-"""Sessions."""
+OUR_SESSION = 0x10
+OTHER_SESSION = 0x20
+READ_ONLY_ACL = [AclEntry("world", "anyone", "r")]
 
-READERS = [AclEntry("world", "anyone", "r")]
 
-
-class Ensemble:
-    """One parent, /p, and what is in it, by ZooKeeper's rules."""
+class ZooKeeperModel:
+    """A minimal model of ZooKeeper that starts with the znode /p."""
 
     def __init__(self) -> None:
         self.zxid = 1
-        self.znodes: dict[str, Znode] = {"/": Znode(created := 0, created), "/p": Znode(1, 1)}
+        self.znodes: dict[str, Znode] = {"/": Znode(0, 0), "/p": Znode(1, 1)}
         self.acls: dict[str, list[AclEntry]] = {}
-        self.made = {"/": 1, "/p": 0}
+        self.created_counts = {"/": 1, "/p": 0}
 
     def stat(self, path: str) -> Znode | None:
         znode = self.znodes.get(path)
@@ -39,24 +39,27 @@ class Ensemble:
             return None
         children = sum(parent_of(other) == path and other != "/" for other in self.znodes)
         return msgspec.structs.replace(
-            znode, num_children=children, cversion=2 * self.made.get(path, 0) - children, data_length=len(znode.data)
+            znode,
+            num_children=children,
+            cversion=2 * self.created_counts.get(path, 0) - children,
+            data_length=len(znode.data),
         )
 
-    def do(self, change: Change, session: int = THEIRS) -> bool:
-        """Apply it if the rules allow; False for an error."""
+    def apply(self, change: Change, session: int = OTHER_SESSION) -> bool:
+        """Apply a write, or return False if ZooKeeper would reject it."""
         if isinstance(change, CreateZnode):
             return self._create(change, session)
         znode = self.stat(change.path)
         if znode is None:
             return False
-        seen = change.aversion if isinstance(change, SetAcl) else change.version
-        has = znode.aversion if isinstance(change, SetAcl) else znode.version
-        if seen not in (-1, has) or isinstance(change, DeleteZnode) and znode.num_children:
+        expected_version = change.aversion if isinstance(change, SetAcl) else change.version
+        current_version = znode.aversion if isinstance(change, SetAcl) else znode.version
+        if expected_version not in (-1, current_version) or isinstance(change, DeleteZnode) and znode.num_children:
             return False
         self.zxid += 1
         if isinstance(change, DeleteZnode):
             del self.znodes[change.path]
-            self.made.pop(change.path, None)
+            self.created_counts.pop(change.path, None)
         elif isinstance(change, SetData):
             self.znodes[change.path] = msgspec.structs.replace(
                 znode, mzxid=self.zxid, version=znode.version + 1, data=change.data
@@ -68,44 +71,50 @@ class Ensemble:
 
     def _create(self, change: CreateZnode, session: int) -> bool:
         parent = parent_of(change.path)
-        path = change.path + (f"{self.made.get(parent, 0):010d}" if change.sequential else "")
+        path = change.path + (f"{self.created_counts.get(parent, 0):010d}" if change.sequential else "")
         if parent not in self.znodes or path in self.znodes:
             return False
         self.zxid += 1
         owner = session if change.kind == "ephemeral" else 0
         self.znodes[path] = Znode(self.zxid, self.zxid, owner=owner, data=change.data)
         self.acls[path] = change.acl or list(OPEN_ACL)
-        self.made[parent] += 1
-        self.made[path] = 0
+        self.created_counts[parent] += 1
+        self.created_counts[path] = 0
         return True
 
-    def mark(self, change: Change) -> WriteBaseline:
+    def baseline(self, change: Change) -> WriteBaseline:
         sequential = isinstance(change, CreateZnode) and change.sequential
-        own = None if sequential else self.stat(change.path)
-        above = parent_of(change.path)
-        if above not in self.znodes:
-            above = "/"
-        parent = self.stat(above)
+        target = None if sequential else self.stat(change.path)
+        ancestor = parent_of(change.path)
+        if ancestor not in self.znodes:
+            ancestor = "/"
+        parent = self.stat(ancestor)
         assert parent is not None
         return WriteBaseline(
-            format_hex(self.zxid), format_hex(OURS), 6_000, 0.0, to_stat(own) if own else None, above, to_stat(parent)
+            format_hex(self.zxid),
+            format_hex(OUR_SESSION),
+            6_000,
+            0.0,
+            to_stat(target) if target else None,
+            ancestor,
+            to_stat(parent),
         )
 
-    def evidence(self, change: Change, mark: WriteBaseline) -> CurrentState:
-        parent, above = self.stat(parent_of(change.path)), self.stat(mark.above)
+    def current_state(self, change: Change, baseline: WriteBaseline) -> CurrentState:
+        parent, ancestor = self.stat(parent_of(change.path)), self.stat(baseline.above)
         if isinstance(change, CreateZnode) and change.sequential:
-            paths = candidate_paths(change, mark, parent) or []
+            paths = candidate_paths(change, baseline, parent) or []
             return CurrentState(
-                parent=parent, ancestor=above, sequential_znodes={path: self.stat(path) for path in paths}
+                parent=parent, ancestor=ancestor, sequential_znodes={path: self.stat(path) for path in paths}
             )
-        return CurrentState(self.stat(change.path), self.acls.get(change.path), parent, above)
+        return CurrentState(self.stat(change.path), self.acls.get(change.path), parent, ancestor)
 
 
 X = "/p/x"
 data = st.sampled_from([b"", b"a", b"b"])
 versions = st.integers(-1, 3)
 kinds = st.sampled_from(["persistent", "ephemeral", "container"])
-acls = st.sampled_from([READERS, [AclEntry("world", "anyone", "cdrwa")], [AclEntry("auth", "", "r")]])
+acls = st.sampled_from([READ_ONLY_ACL, [AclEntry("world", "anyone", "cdrwa")], [AclEntry("auth", "", "r")]])
 
 
 def changes(paths: tuple[str, ...] = (X,)) -> st.SearchStrategy[Change]:
@@ -119,113 +128,115 @@ def changes(paths: tuple[str, ...] = (X,)) -> st.SearchStrategy[Change]:
     )
 
 
-others = st.lists(changes(("/p", X, "/p/y", "/p/s0000000001")), max_size=5)
+other_writes = st.lists(changes(("/p", X, "/p/y", "/p/s0000000001")), max_size=5)
 
 
-def same(ours: Change, theirs: Change) -> bool:
-    """Whether what they do may look as if we had done it."""
+def is_indistinguishable(ours: Change, theirs: Change) -> bool:
+    """Return whether another client's write could be mistaken for ours."""
     if isinstance(ours, CreateZnode | SetData):
         return type(ours) is type(theirs) and theirs.data == ours.data  # type: ignore[union-attr]
     return type(ours) is type(theirs)
 
 
-@given(changes(), others, others, st.booleans(), others)
+@given(changes(), other_writes, other_writes, st.booleans(), other_writes)
 @example(CreateZnode(X), [], [], True, [DeleteZnode(X, -1), CreateZnode(X, kind="ephemeral")])
-def test_no_verdict_is_wrong(
-    ours: Change, before: list[Change], meanwhile: list[Change], delivered: bool, after: list[Change]
+def test_verdict_is_never_wrong(
+    ours: Change, before: list[Change], concurrent: list[Change], delivered: bool, after: list[Change]
 ) -> None:
-    ensemble = Ensemble()
+    model = ZooKeeperModel()
     for theirs in before:
-        ensemble.do(theirs)
-    mark = ensemble.mark(ours)
-    for theirs in meanwhile:
-        ensemble.do(theirs)
-    applied = delivered and ensemble.do(ours, OURS)
+        model.apply(theirs)
+    baseline = model.baseline(ours)
+    for theirs in concurrent:
+        model.apply(theirs)
+    applied = delivered and model.apply(ours, OUR_SESSION)
     for theirs in after:
-        ensemble.do(theirs)
-    verdict = determine_outcome(ours, mark, ensemble.evidence(ours, mark))
+        model.apply(theirs)
+    verdict = determine_outcome(ours, baseline, model.current_state(ours, baseline))
     if verdict.verdict == "not-applied":
         assert not applied, verdict
-    elif verdict.verdict == "applied" and not any(same(ours, theirs) for theirs in (*meanwhile, *after)):
+    elif verdict.verdict == "applied" and not any(
+        is_indistinguishable(ours, theirs) for theirs in (*concurrent, *after)
+    ):
         assert applied, verdict
     assert verdict.words.endswith(".")
 
 
-@given(changes(), others, st.booleans())
-def test_where_nobody_else_does_anything_it_is_always_told(ours: Change, before: list[Change], delivered: bool) -> None:
-    """But for what cannot be compared, and an ephemeral's end."""
-    ensemble = Ensemble()
+@given(changes(), other_writes, st.booleans())
+def test_verdict_is_determined_without_concurrent_writers(ours: Change, before: list[Change], delivered: bool) -> None:
+    """The exceptions are 'auth' ACLs, which cannot be compared, and deletes of ephemeral znodes."""
+    model = ZooKeeperModel()
     for theirs in before:
-        ensemble.do(theirs)
-    mark = ensemble.mark(ours)
-    had = ensemble.stat(ours.path)
-    applied = delivered and ensemble.do(ours, OURS)
-    verdict = determine_outcome(ours, mark, ensemble.evidence(ours, mark))
+        model.apply(theirs)
+    baseline = model.baseline(ours)
+    znode_before = model.stat(ours.path)
+    applied = delivered and model.apply(ours, OUR_SESSION)
+    verdict = determine_outcome(ours, baseline, model.current_state(ours, baseline))
     incomparable = isinstance(ours, SetAcl) and any(ace.scheme == "auth" for ace in ours.acl)
-    if applied and (incomparable or isinstance(ours, DeleteZnode) and had is not None and had.owner):
+    if applied and (incomparable or isinstance(ours, DeleteZnode) and znode_before is not None and znode_before.owner):
         assert verdict.verdict == "undetermined"
     else:
         assert verdict.verdict == ("applied" if applied else "not-applied"), verdict
 
 
-def story(ours: Change, *steps: Any, before: tuple[Change, ...] = ()) -> str:
-    """The verdict after ``steps``, of which 'ours' is the lost change."""
-    ensemble = Ensemble()
+def verdict_after(ours: Change, *steps: Any, before: tuple[Change, ...] = ()) -> str:
+    """Return the verdict after ``steps``, in which the string 'ours' stands for the write in question."""
+    model = ZooKeeperModel()
     for step in before:
-        assert ensemble.do(step)
-    mark = ensemble.mark(ours)
+        assert model.apply(step)
+    baseline = model.baseline(ours)
     for step in steps:
-        assert ensemble.do(ours, OURS) if step == "ours" else ensemble.do(step)
-    return determine_outcome(ours, mark, ensemble.evidence(ours, mark)).verdict
+        assert model.apply(ours, OUR_SESSION) if step == "ours" else model.apply(step)
+    return determine_outcome(ours, baseline, model.current_state(ours, baseline)).verdict
 
 
-MADE = CreateZnode(X, b"a")
+CREATE = CreateZnode(X, b"a")
 SET = SetData(X, b"b", 0)
-NUMBERED = CreateZnode("/p/s", b"a", "ephemeral", True)
+CREATE_SEQUENTIAL = CreateZnode("/p/s", b"a", "ephemeral", True)
 
 
 @pytest.mark.parametrize(
     ("ours", "before", "steps", "verdict"),
     [
-        (SET, (MADE,), ("ours",), "applied"),
-        (SET, (MADE,), (), "not-applied"),
-        (SET, (MADE,), (SetData(X, b"c", 0),), "not-applied"),
-        (SET, (MADE,), ("ours", SetData(X, b"c", -1)), "undetermined"),
-        (SET, (MADE,), ("ours", DeleteZnode(X, -1)), "undetermined"),
-        (SET, (MADE,), (DeleteZnode(X, -1), MADE), "undetermined"),
-        (SET, (MADE, SetData(X, b"b", 0)), (), "not-applied"),
+        (SET, (CREATE,), ("ours",), "applied"),
+        (SET, (CREATE,), (), "not-applied"),
+        (SET, (CREATE,), (SetData(X, b"c", 0),), "not-applied"),
+        (SET, (CREATE,), ("ours", SetData(X, b"c", -1)), "undetermined"),
+        (SET, (CREATE,), ("ours", DeleteZnode(X, -1)), "undetermined"),
+        (SET, (CREATE,), (DeleteZnode(X, -1), CREATE), "undetermined"),
+        (SET, (CREATE, SetData(X, b"b", 0)), (), "not-applied"),
         (SET, (), (), "not-applied"),
-        (SetData(X, b"b", -1), (MADE,), ("ours",), "applied"),
-        (SetData(X, b"b", -1), (MADE,), (SetData(X, b"c", -1), "ours"), "undetermined"),
-        (DeleteZnode(X, 0), (MADE,), ("ours",), "applied"),
-        (DeleteZnode(X, 0), (MADE,), (), "not-applied"),
-        (DeleteZnode(X, 0), (MADE,), ("ours", MADE), "applied"),
-        (DeleteZnode(X, 0), (MADE, SetData(X, b"c", 0)), (DeleteZnode(X, -1),), "not-applied"),
+        (SetData(X, b"b", -1), (CREATE,), ("ours",), "applied"),
+        (SetData(X, b"b", -1), (CREATE,), (SetData(X, b"c", -1), "ours"), "undetermined"),
+        (DeleteZnode(X, 0), (CREATE,), ("ours",), "applied"),
+        (DeleteZnode(X, 0), (CREATE,), (), "not-applied"),
+        (DeleteZnode(X, 0), (CREATE,), ("ours", CREATE), "applied"),
+        (DeleteZnode(X, 0), (CREATE, SetData(X, b"c", 0)), (DeleteZnode(X, -1),), "not-applied"),
         (DeleteZnode(X, 0), (CreateZnode(X, b"", "ephemeral"),), ("ours",), "undetermined"),
         (DeleteZnode(X, 0), (), (), "not-applied"),
-        (DeleteZnode(X, 0), (MADE, SetData(X, b"c", 0)), (DeleteZnode(X, -1), MADE, "ours"), "undetermined"),
-        (SetData(X, b"b", 2), (MADE,), (SetData(X, b"c", 0), SetData(X, b"b", 1)), "not-applied"),
+        (DeleteZnode(X, 0), (CREATE, SetData(X, b"c", 0)), (DeleteZnode(X, -1), CREATE, "ours"), "undetermined"),
+        (SetData(X, b"b", 2), (CREATE,), (SetData(X, b"c", 0), SetData(X, b"b", 1)), "not-applied"),
         (
-            MADE,
+            CREATE,
             (DeleteZnode("/p", -1),),
             (CreateZnode("/p"), "ours", DeleteZnode(X, 0), DeleteZnode("/p", -1)),
             "undetermined",
         ),
-        (MADE, (), ("ours",), "applied"),
-        (MADE, (), (), "not-applied"),
-        (MADE, (MADE,), (), "not-applied"),
-        (MADE, (), (CreateZnode(X, b"c"),), "not-applied"),
-        (MADE, (), (CreateZnode(X, b"a", "ephemeral"),), "not-applied"),
-        (MADE, (), ("ours", SetData(X, b"c", 0)), "undetermined"),
-        (MADE, (), ("ours", DeleteZnode(X, 0)), "undetermined"),
-        (MADE, (), (CreateZnode("/p/y"),), "undetermined"),
+        (CREATE, (), ("ours",), "applied"),
+        (CREATE, (), (), "not-applied"),
+        (CREATE, (CREATE,), (), "not-applied"),
+        (CREATE, (), (CreateZnode(X, b"c"),), "not-applied"),
+        (CREATE, (), (CreateZnode(X, b"a", "ephemeral"),), "not-applied"),
+        (CREATE, (), ("ours", SetData(X, b"c", 0)), "undetermined"),
+        (CREATE, (), ("ours", DeleteZnode(X, 0)), "undetermined"),
+        (CREATE, (), (CreateZnode("/p/y"),), "undetermined"),
         (CreateZnode(X, b"a", "ephemeral"), (), (CreateZnode(X, b"a", "ephemeral"),), "not-applied"),
         (CreateZnode(X, b"a", "ephemeral"), (), ("ours",), "applied"),
-        (NUMBERED, (), ("ours",), "applied"),
-        (NUMBERED, (), (), "not-applied"),
-        (NUMBERED, (), (NUMBERED, "ours", NUMBERED), "applied"),
-        (NUMBERED, (), (NUMBERED,), "not-applied"),
-        (NUMBERED, (), (CreateZnode("/p/y"),), "undetermined"),
+        (CREATE_SEQUENTIAL, (), ("ours",), "applied"),
+        (CREATE_SEQUENTIAL, (), (), "not-applied"),
+        (CREATE_SEQUENTIAL, (), (CREATE_SEQUENTIAL, "ours", CREATE_SEQUENTIAL), "applied"),
+        (CREATE_SEQUENTIAL, (), (CREATE_SEQUENTIAL,), "not-applied"),
+        (CREATE_SEQUENTIAL, (), (CreateZnode("/p/y"),), "undetermined"),
         (
             CreateZnode("/p/s", b"a", "persistent", True),
             (),
@@ -238,41 +249,48 @@ NUMBERED = CreateZnode("/p/s", b"a", "ephemeral", True)
             ("ours", CreateZnode("/p/s", b"b", "persistent", True)),
             "applied",
         ),
-        (NUMBERED, (DeleteZnode("/p", -1),), (), "not-applied"),
-        (MADE, (DeleteZnode("/p", -1),), (), "not-applied"),
-        (MADE, (DeleteZnode("/p", -1),), (CreateZnode("/p"), "ours"), "applied"),
-        (SetAcl(X, READERS, 0), (MADE,), ("ours",), "applied"),
-        (SetAcl(X, READERS, 0), (MADE,), (), "not-applied"),
-        (SetAcl(X, READERS, 0), (MADE,), (SetAcl(X, [*OPEN_ACL], 0),), "not-applied"),
-        (SetAcl(X, READERS, 0), (MADE,), ("ours", SetAcl(X, [*OPEN_ACL], 1)), "undetermined"),
-        (SetAcl(X, READERS, -1), (MADE, SetAcl(X, READERS, 0)), ("ours",), "applied"),
-        (SetAcl(X, [AclEntry("auth", "", "r")], 0), (MADE,), ("ours",), "undetermined"),
+        (CREATE_SEQUENTIAL, (DeleteZnode("/p", -1),), (), "not-applied"),
+        (CREATE, (DeleteZnode("/p", -1),), (), "not-applied"),
+        (CREATE, (DeleteZnode("/p", -1),), (CreateZnode("/p"), "ours"), "applied"),
+        (SetAcl(X, READ_ONLY_ACL, 0), (CREATE,), ("ours",), "applied"),
+        (SetAcl(X, READ_ONLY_ACL, 0), (CREATE,), (), "not-applied"),
+        (SetAcl(X, READ_ONLY_ACL, 0), (CREATE,), (SetAcl(X, [*OPEN_ACL], 0),), "not-applied"),
+        (SetAcl(X, READ_ONLY_ACL, 0), (CREATE,), ("ours", SetAcl(X, [*OPEN_ACL], 1)), "undetermined"),
+        (SetAcl(X, READ_ONLY_ACL, -1), (CREATE, SetAcl(X, READ_ONLY_ACL, 0)), ("ours",), "applied"),
+        (SetAcl(X, [AclEntry("auth", "", "r")], 0), (CREATE,), ("ours",), "undetermined"),
     ],
 )
-def test_each_case(ours: Change, before: tuple[Change, ...], steps: tuple[Any, ...], verdict: str) -> None:
-    assert story(ours, *steps, before=before) == verdict
+def test_verdict_for_specific_histories(
+    ours: Change, before: tuple[Change, ...], steps: tuple[Any, ...], verdict: str
+) -> None:
+    assert verdict_after(ours, *steps, before=before) == verdict
 
 
-def test_what_may_not_be_read_is_not_compared() -> None:
-    ensemble = Ensemble()
-    ensemble.do(MADE)
-    mark = ensemble.mark(SET)
-    ensemble.do(SET)
-    now = ensemble.evidence(SET, mark)
-    assert now.znode is not None
-    locked = msgspec.structs.replace(now, znode=msgspec.structs.replace(now.znode, is_unreadable=True, data=b""))
-    assert determine_outcome(SET, mark, locked).verdict == "undetermined"
-    acl = SetAcl(X, READERS, 0)
-    mark = ensemble.mark(acl)
-    ensemble.do(acl)
-    unseen = msgspec.structs.replace(ensemble.evidence(acl, mark), acl=None)
-    assert determine_outcome(acl, mark, unseen).verdict == "undetermined"
+def test_verdict_is_undetermined_if_data_or_acl_is_unreadable() -> None:
+    model = ZooKeeperModel()
+    model.apply(CREATE)
+    baseline = model.baseline(SET)
+    model.apply(SET)
+    state = model.current_state(SET, baseline)
+    assert state.znode is not None
+    unreadable = msgspec.structs.replace(
+        state, znode=msgspec.structs.replace(state.znode, is_unreadable=True, data=b"")
+    )
+    assert determine_outcome(SET, baseline, unreadable).verdict == "undetermined"
+    acl = SetAcl(X, READ_ONLY_ACL, 0)
+    baseline = model.baseline(acl)
+    model.apply(acl)
+    without_acl = msgspec.structs.replace(model.current_state(acl, baseline), acl=None)
+    assert determine_outcome(acl, baseline, without_acl).verdict == "undetermined"
 
 
-def test_too_many_to_look_through() -> None:
-    ensemble = Ensemble()
-    mark = ensemble.mark(NUMBERED)
+def test_verdict_is_undetermined_with_too_many_sequential_siblings() -> None:
+    model = ZooKeeperModel()
+    baseline = model.baseline(CREATE_SEQUENTIAL)
     for _ in range(201):
-        ensemble.do(NUMBERED)
-    assert candidate_paths(NUMBERED, mark, ensemble.stat("/p")) is None
-    assert determine_outcome(NUMBERED, mark, ensemble.evidence(NUMBERED, mark)).verdict == "undetermined"
+        model.apply(CREATE_SEQUENTIAL)
+    assert candidate_paths(CREATE_SEQUENTIAL, baseline, model.stat("/p")) is None
+    assert (
+        determine_outcome(CREATE_SEQUENTIAL, baseline, model.current_state(CREATE_SEQUENTIAL, baseline)).verdict
+        == "undetermined"
+    )

@@ -1,4 +1,4 @@
-"""One znode in words."""
+"""The ``znode`` topic: summaries, Stat descriptions and redaction."""
 
 from __future__ import annotations
 
@@ -9,51 +9,53 @@ import pytest
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import CONTAINER_OWNER, displayed_kind
-from zkbridge.model.znode import Znode as Kept
+from zkbridge.model.znode import Znode as MirroredZnode
 from zkbridge.protocol.topics import format_topic, parse_topic
 from zkbridge.protocol.znodes import Children, Znode
 from zkbridge.znodes.stat_descriptions import describe_stat
 from zkbridge.znodes.znode_topic import RedactionMarker
 
 
-def look(world: SimulatedCluster, path: str) -> Znode:
-    value = world.value(format_topic("znode", path=path))
+def znode_value(cluster: SimulatedCluster, path: str) -> Znode:
+    value = cluster.value(format_topic("znode", path=path))
     assert isinstance(value, Znode)
     return value
 
 
-def words(znode: Kept, holder: str = "") -> dict[str, str]:
-    return {one.field: one.description for one in describe_stat("/x", znode, holder, displayed_kind(znode, 0))}
+def stat_descriptions(znode: MirroredZnode, owner_name: str = "") -> dict[str, str]:
+    return {
+        field.field: field.description for field in describe_stat("/x", znode, owner_name, displayed_kind(znode, 0))
+    }
 
 
-def test_a_candidate_says_whose_it_is_and_where_it_stands() -> None:
-    world = SimulatedCluster().start_nodes(4)
-    third = look(world, "/election/c_0000000002")
+def test_summary_of_a_group_member_names_its_owner_and_position() -> None:
+    cluster = SimulatedCluster().start_nodes(4)
+    third = znode_value(cluster, "/election/c_0000000002")
     assert third.summary == "node-3's candidacy in the election at /election; 3rd in line."
     assert (third.owner_name, third.group, third.is_leader, third.sequential) == ("node-3", "/election", False, True)
-    first = look(world, "/election/c_0000000000")
+    first = znode_value(cluster, "/election/c_0000000000")
     assert first.summary == "node-1's candidacy in the election at /election; it is the leader."
     assert first.is_leader
-    entry = look(world, world.registry_entries["node-2"])
+    entry = znode_value(cluster, cluster.registry_entries["node-2"])
     assert entry.summary == (
         "node-2's entry in the registry at /service_registry, with the address http://127.0.0.1:9000."
     )
-    assert look(world, "/election").summary == (
+    assert znode_value(cluster, "/election").summary == (
         "An election (course) with 4 candidates. Recognized by its znode names. The lowest sequence number leads."
     )
 
 
-def test_plain_znodes_are_described() -> None:
-    world = SimulatedCluster(lab=False)
-    world.put("/config/limits", b"12")
-    assert look(world, "/config/limits").summary == "A znode with 2 bytes of data."
-    assert look(world, "/").summary.startswith("The root of the tree")
-    assert look(world, "/gone") == Znode("/gone", False)
+def test_summary_of_plain_znodes() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/config/limits", b"12")
+    assert znode_value(cluster, "/config/limits").summary == "A znode with 2 bytes of data."
+    assert znode_value(cluster, "/").summary.startswith("The root of the tree")
+    assert znode_value(cluster, "/gone") == Znode("/gone", False)
 
 
-def test_the_fields_in_words() -> None:
-    said = words(
-        Kept(
+def test_every_stat_field_is_described() -> None:
+    descriptions = stat_descriptions(
+        MirroredZnode(
             czxid=(5 << 32) + 3,
             mzxid=(6 << 32) + 1,
             pzxid=(6 << 32) + 9,
@@ -66,7 +68,7 @@ def test_the_fields_in_words() -> None:
             data_length=1234,
         )
     )
-    assert said == {
+    assert descriptions == {
         "czxid": "Transaction 3 of epoch 5 created this znode.",
         "ctime": "Creation time, by the leader's clock.",
         "mzxid": "Transaction 1 of epoch 6 last modified the data.",
@@ -83,7 +85,7 @@ def test_the_fields_in_words() -> None:
 
 
 @pytest.mark.parametrize(
-    ("owner", "holder", "said"),
+    ("owner", "owner_name", "description"),
     [
         (0x2A, "node-4", "Ephemeral: owned by session 0x2a (node-4), and deleted when that session closes or expires."),
         (
@@ -99,39 +101,37 @@ def test_the_fields_in_words() -> None:
         ),
     ],
 )
-def test_each_kind_of_owner(owner: int, holder: str, said: str) -> None:
-    assert words(Kept(owner=owner), holder)["ephemeralOwner"] == said
+def test_ephemeral_owner_description_depends_on_the_kind(owner: int, owner_name: str, description: str) -> None:
+    assert stat_descriptions(MirroredZnode(owner=owner), owner_name)["ephemeralOwner"] == description
 
 
-def test_a_locked_znode_says_so_and_nothing_else() -> None:
-    world = SimulatedCluster(lab=False)
-    world.tree.apply({"/secret": Kept(is_unreadable=True)})
-    locked = look(world, "/secret")
+def test_unreadable_znode_has_no_stat_or_data() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.tree.apply({"/secret": MirroredZnode(is_unreadable=True)})
+    locked = znode_value(cluster, "/secret")
     assert locked.locked and locked.stat is None and locked.data == ""
     assert "no read access" in locked.summary
 
 
-def test_data_that_was_read_on_demand_is_shown() -> None:
-    world = SimulatedCluster(lab=False)
-    world.put("/big", b"ab")
-    from zkbridge.protocol.topics import parse_topic
-
-    value = world.cluster_state.value(parse_topic("znode?path=%2Fbig"), world.now, b"x" * 70_000)
+def test_supplied_data_is_truncated_to_the_preview_size() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/big", b"ab")
+    value = cluster.cluster_state.value(parse_topic("znode?path=%2Fbig"), cluster.now, b"x" * 70_000)
     assert isinstance(value, Znode)
     assert (value.preview, len(b64decode(value.data))) == (65_536, 65_536)
 
 
-def test_hostile_times_do_not_break_it() -> None:
-    assert describe_stat("/x", Kept(ctime=1 << 62, mtime=-(1 << 62), version=-5, cversion=-1), "", "unknown")
+def test_out_of_range_stat_values_do_not_raise() -> None:
+    assert describe_stat("/x", MirroredZnode(ctime=1 << 62, mtime=-(1 << 62), version=-5, cversion=-1), "", "unknown")
 
 
-def test_znodes_and_rows_say_where_data_are_kept_back() -> None:
-    world = SimulatedCluster(lab=False)
-    world.put("/app/keys/one", b"")
-    world.put("/app/open", b"x")
-    source = RedactionMarker(world.cluster_state, PathFilter([], ["/app/keys"]))
+def test_redacted_znodes_and_rows_are_flagged() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/app/keys/one", b"")
+    cluster.put("/app/open", b"x")
+    source = RedactionMarker(cluster.cluster_state, PathFilter([], ["/app/keys"]))
     for path, redacted in (("/app", False), ("/app/keys", True), ("/app/keys/one", True)):
-        znode = source.value(parse_topic(format_topic("znode", path=path)), world.now)
+        znode = source.value(parse_topic(format_topic("znode", path=path)), cluster.now)
         assert isinstance(znode, Znode) and znode.redacted is redacted
-    rows = source.value(parse_topic(format_topic("children", path="/app")), world.now)
+    rows = source.value(parse_topic(format_topic("children", path="/app")), cluster.now)
     assert isinstance(rows, Children) and {name for name, row in rows.rows.items() if row.redacted} == {"keys"}

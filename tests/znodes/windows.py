@@ -1,7 +1,8 @@
-"""Windows of the topic ``children`` in all orders. The page in a file makes them itself, and must make the same:
-static/test/lib/recording_file.test.ts compares them.
+"""Generate ``children`` values in all sort orders as a fixture for static/test/lib/recording_file.test.ts.
 
-``python -m tests.znodes.windows > static/test/lib/windows.json`` writes them."""
+A saved recording computes these values in the browser, and must match the bridge. To regenerate the fixture, run
+``python -m tests.znodes.windows > static/test/lib/windows.json``.
+"""
 
 from __future__ import annotations
 
@@ -20,20 +21,20 @@ from zkbridge.znodes.children_topic import ORDERS, ChildrenTopic, Window
 NAMES = ("b", "a", "Z", "é", "n-0000000010", "m-0000000009", "lock--000000002", "at-1700000000000", "n_0000000010", "_")
 
 
-def made() -> dict[str, Any]:
-    """``whole``: the value for the file. ``windows``: values by topic."""
+def build_fixture() -> dict[str, Any]:
+    """Return the unsorted value that a recording stores (``whole``), and the expected value of each topic."""
     tree = Tree()
-    znodes = {f"/app/{name}": Znode(1 << 33 | at % 4, data_length=at % 3) for at, name in enumerate(NAMES)}
+    znodes = {f"/app/{name}": Znode(1 << 33 | index % 4, data_length=index % 3) for index, name in enumerate(NAMES)}
     tree.kinds = 1 << 33 | 3
     tree.apply({"/": Znode(), "/app": Znode(num_children=len(NAMES)), **znodes})
     topic = ChildrenTopic(tree, ChangeLog(), ApplicationDetector(tree), lambda session: "")
-    whole = msgspec.to_builtins(topic.build_value(Window("/app", 0, 0, "name", ""), NAMES, len(NAMES)))
-    del whole["order"]
-    asked: list[dict[str, str | int]] = [{"order": order} for order in ORDERS]
-    asked += [{"order": "newest", "offset": 2, "limit": 3}, {"filter": "n", "limit": 2}, {"filter": "no such"}]
-    keys = [format_topic("children", path="/app", **one) for one in asked]
-    return {"whole": whole, "windows": {key: msgspec.to_builtins(topic.value(parse_topic(key))) for key in keys}}
+    all_children = msgspec.to_builtins(topic.build_value(Window("/app", 0, 0, "name", ""), NAMES, len(NAMES)))
+    del all_children["order"]
+    queries: list[dict[str, str | int]] = [{"order": order} for order in ORDERS]
+    queries += [{"order": "newest", "offset": 2, "limit": 3}, {"filter": "n", "limit": 2}, {"filter": "no such"}]
+    keys = [format_topic("children", path="/app", **query) for query in queries]
+    return {"whole": all_children, "windows": {key: msgspec.to_builtins(topic.value(parse_topic(key))) for key in keys}}
 
 
 if __name__ == "__main__":
-    sys.stdout.write(msgspec.json.format(msgspec.json.encode(made())).decode() + "\n")
+    sys.stdout.write(msgspec.json.format(msgspec.json.encode(build_fixture())).decode() + "\n")
