@@ -37,7 +37,7 @@ from zkbridge.lab.bridge_commands import LabCommands
 from zkbridge.lab.classroom.commands import register_classroom_commands
 from zkbridge.lab.client import BridgeLab
 from zkbridge.lab.description import LabDescription
-from zkbridge.lab.scenarios.engine import staged
+from zkbridge.lab.scenarios.engine import build_engine
 from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.mirror.change_log import ChangeLog
@@ -303,7 +303,7 @@ class Bridge:
         )
         self._lists = WatchReader(self._members, clock, tls, lambda: self._session.zxid, self._on_watches)
         self._dispatcher = Dispatcher(allow_changes=allowed)
-        self._engine = staged(
+        self._engine = build_engine(
             self._cluster_state.value,
             self._dispatcher.dispatch,
             clock,
@@ -313,7 +313,7 @@ class Bridge:
             self._write,
             self._lock_scenarios,
             self._cut_off,
-            tick=lab.tick_ms if lab is not None else 0,
+            tick_ms=lab.tick_ms if lab is not None else 0,
             hidden=bool(hidden),
         )
         self._restarts = RestartCommands(
@@ -480,7 +480,7 @@ class Bridge:
                 self._cluster_state.on_record(record, clock())
                 self._engine.on_record(record)
         if not records:
-            self._engine.read_all()
+            self._engine.on_log_replayed()
         return bool(records)
 
     def step(self) -> None:

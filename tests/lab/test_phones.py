@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from zkbridge.lab.classroom.nicknames import NAMES
-from zkbridge.lab.classroom.phones import choose
+from zkbridge.lab.classroom.phones import choose_nickname
 from zkbridge.protocol.classroom import MAX_PARTICIPANTS
 
 
 def test_a_login_gets_the_same_name_again_unless_another_phone_has_it() -> None:
-    name = choose("viewer-1", ())
-    assert name == choose("viewer-1", set(NAMES) - {name})
-    assert choose("viewer-1", {name}) != name
+    name = choose_nickname("viewer-1", ())
+    assert name == choose_nickname("viewer-1", set(NAMES) - {name})
+    assert choose_nickname("viewer-1", {name}) != name
 
 
 def test_there_are_enough_names_for_a_full_class() -> None:
     taken: set[str] = set()
     for number in range(MAX_PARTICIPANTS):
-        taken.add(choose(f"viewer-{number}", taken))
+        taken.add(choose_nickname(f"viewer-{number}", taken))
     assert len(taken) == MAX_PARTICIPANTS < len(set(NAMES)) == len(NAMES)

@@ -61,8 +61,8 @@ def test_no_field_of_an_open_question_could_tell_the_answer() -> None:
 
 
 async def test_closed_class_accepts_votes_only_from_admitted_participants(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(phones, "ONCE", 0)
-    line = phones.Line(Mock(session=lambda: Mock(run=AsyncMock(), close=AsyncMock())))
+    monkeypatch.setattr(phones, "MIN_REJOIN_INTERVAL_MS", 0)
+    line = phones.ClassroomElection(Mock(create_session=lambda: Mock(run=AsyncMock(), close=AsyncMock())))
     question_id = line.poll.ask(AskQuestion("Which?", ["Yes", "No"]))
 
     def can_vote(login: str) -> bool:
@@ -74,7 +74,7 @@ async def test_closed_class_accepts_votes_only_from_admitted_participants(monkey
 
     line.join("ann")
     line.join("ben")
-    await line.phone("ben").leave("left")
+    await line.get_participant("ben").leave("left")
     assert can_vote("visitor")
 
     line.is_open = False

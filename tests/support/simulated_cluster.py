@@ -7,7 +7,7 @@ from typing import Any
 
 from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import format_plain
-from zkbridge.lab.scenarios.script import result_of
+from zkbridge.lab.scenarios.script import compile_result
 from zkbridge.mirror.change_log import ChangeLog, Entry
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import ClientConnection, LabInfo, Member, Probe, SessionStatus, format_hex
@@ -184,7 +184,7 @@ class SimulatedCluster:
         started_ms = self.scenarios.current.started_at if self.scenarios.current is not None else self.now
         steps = []
         for result in results:
-            text, spans = result_of(result)
+            text, spans = compile_result(result)
             steps.append(Step("Do it", self.now, "done", 0.0, text, spans))
         run = ScenarioRun("run", "shown", "Shown", state, "ada", started_ms, steps, group=group)
         self.scenarios = Scenarios({"shown": scenario}, ["shown"], run)

@@ -59,7 +59,10 @@ class Fault(msgspec.Struct, frozen=True):
 
 
 def validate_duration(seconds: float | None) -> float:
-    """Return the duration of a fault in seconds, or the default for None. Raise `CommandError` if it is out of range."""
+    """Return the duration of a fault in seconds, or the default for None.
+
+    Raise `CommandError` if it is out of range.
+    """
     if seconds is None:
         return DEFAULT_FAULT_SECONDS
     if not 1 <= seconds <= MAX_FAULT_SECONDS:

@@ -75,9 +75,11 @@ class ScenarioClient:
     async def run_scenario(
         self, name: str, on_update: Callable[[ScenarioRun], None], *, hold: bool = False, slow: bool = False
     ) -> ScenarioRun:
-        """Start a scenario, pass each change to ``on_update``, and return the finished run.
+        """Start a scenario, follow it, and return the finished run.
 
         Args:
+            name: The name of the scenario.
+            on_update: Called with the run after each change.
             hold: Keep the final state until `reset` is called.
             slow: Pause between steps for an audience.
 
@@ -178,8 +180,9 @@ class RunPrinter:
             print_line(f"  {_FINAL_STATE_LABELS[run.state]}  {run.message}")
 
     def _print_next(self, run: ScenarioRun) -> bool:
-        """Print the next check or table of a printed step, or else the next finished step. Return False if there is
-        none.
+        """Print the next check or table of a printed step, or else the next finished step.
+
+        Return False if there is none.
         """
         steps = self._printed_steps
         checks = self._printed_checks

@@ -58,8 +58,9 @@ class ServerPorts(msgspec.Struct, frozen=True):
 
 
 class EnsemblePlan(msgspec.Struct, frozen=True):
-    """The layout of an ensemble. ``ports[i]`` belongs to server ``i + 1``, and server N lives in
-    ``directory/server-N``.
+    """The layout of an ensemble.
+
+    ``ports[i]`` belongs to server ``i + 1``, and server N lives in ``directory/server-N``.
     """
 
     directory: Path

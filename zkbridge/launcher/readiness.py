@@ -96,7 +96,8 @@ def read_port_range(environ: Mapping[str, str]) -> range:
     ports = range(int(match[1]), int(match[2]) + 1) if match else range(0)
     if not ports or ports[0] < 1024 or ports[-1] > 65_535:
         raise OptionError(
-            f"{PORT_RANGE_VARIABLE} must be a range of two ports from 1024 to 65535, such as 20000-31999, not {text[:40]!r}."
+            f"{PORT_RANGE_VARIABLE} must be a range of two ports from 1024 to 65535, such as 20000-31999, "
+            f"not {text[:40]!r}."
         )
     return ports
 

@@ -118,8 +118,9 @@ class DataDirectoryError(Exception):
 
 
 class RunDirectory:
-    """A locked run directory, returned by `create`. ``sockets`` is a directory with a path short enough for Unix
-    sockets.
+    """A locked run directory, returned by `create`.
+
+    ``sockets`` is a directory with a path short enough for Unix sockets.
     """
 
     def __init__(self, path: Path, lock: int) -> None:

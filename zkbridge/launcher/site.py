@@ -221,9 +221,7 @@ class Site(ABC):
             await asyncio.sleep(1)
 
     async def _print_setting_warnings(self) -> None:
-        """Copy each distinct warning about a setting from the web process's log to the terminal, where users look
-        first.
-        """
+        """Copy each distinct settings warning from the web log to the terminal, where users look first."""
         log = self.run_dir.logs / "web.log"
         printed: set[str] = set()
         log.touch()

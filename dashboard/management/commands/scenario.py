@@ -72,16 +72,16 @@ class Command(ZooscopeCommand):
 
     def _list(self) -> None:
         for scenario in SCENARIOS:
-            self.stdout.write(f"{scenario.name:<14} {scenario.title}. Requires {scenario.needs}.")
-            self.stdout.write(f"               {scenario.shows}")
+            self.stdout.write(f"{scenario.name:<14} {scenario.title}. Requires {scenario.requirements}.")
+            self.stdout.write(f"               {scenario.summary}")
 
     def _places(self, wanted: list[Scenario], own: bool) -> list[Place]:
         servers, socket = (0, "") if own else _demo()
         on_demo = [one for one in wanted if socket and (not one.sizes or servers in one.sizes)]
         places: list[Place] = [(servers, on_demo, socket)] if on_demo else []
         rest = [one for one in wanted if one not in on_demo]
-        for size in dict.fromkeys(one.suits for one in rest):
-            places.append((size, [one for one in rest if one.suits == size], ""))
+        for size in dict.fromkeys(one.default_size for one in rest):
+            places.append((size, [one for one in rest if one.default_size == size], ""))
         return places
 
     def _on_its_own(self, servers: int, names: list[str], terminal: Terminal, hold: bool) -> list[ScenarioOutcome]:

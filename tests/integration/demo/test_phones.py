@@ -13,7 +13,14 @@ from tests.integration.conftest import Factory
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, list_children
 from zkbridge.lab import description
 from zkbridge.lab.classroom import phones
-from zkbridge.lab.classroom.phones import OPENING, QUIET, TIMEOUT, Line, Servers, clock
+from zkbridge.lab.classroom.phones import (
+    FIRST_HEARTBEAT_GRACE_MS,
+    HEARTBEAT_TIMEOUT_MS,
+    SESSION_TIMEOUT_SECONDS,
+    ClassroomElection,
+    SessionFactory,
+    clock,
+)
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.classroom import CLASSROOM_PATH, AnswerQuestion, AskQuestion
 
@@ -23,9 +30,9 @@ LOGINS = [f"viewer-{number:012x}" for number in range(8)]
 
 
 @pytest.fixture
-async def line(ensemble: RunningEnsemble, tmp_path: Path) -> AsyncIterator[Line]:
+async def line(ensemble: RunningEnsemble, tmp_path: Path) -> AsyncIterator[ClassroomElection]:
     description.write(tmp_path, description.LabDescription("tested", 1_000, ensemble.hosts, (), "", ""))
-    line = Line(Servers(tmp_path))
+    line = ClassroomElection(SessionFactory(tmp_path))
     yield line
     await line.close()
 
@@ -37,19 +44,19 @@ async def until(what: str, question: Callable[[], object], seconds: float = 20.0
         await asyncio.sleep(0.005)
 
 
-def in_order(line: Line) -> list[str]:
+def in_order(line: ClassroomElection) -> list[str]:
     """The names of the phones in line."""
     phones = line.value().phones
     return sorted((name for name in phones if phones[name].state == "in"), key=lambda name: phones[name].number)
 
 
-def is_chain(line: Line, length: int) -> bool:
+def is_chain(line: ClassroomElection, length: int) -> bool:
     """Whether so many phones stand in line, the first leads, and each other one watches the one just ahead."""
     value, names = line.value(), in_order(line)
     return len(names) == length and [value.phones[name].watches for name in names] == ["", *names[:-1]]
 
 
-async def joined(line: Line, count: int = len(LOGINS)) -> dict[str, str]:
+async def joined(line: ClassroomElection, count: int = len(LOGINS)) -> dict[str, str]:
     """The logins by the names of their phones, in a chain. All pages answer."""
     names = {line.join(login): login for login in LOGINS[:count]}
     await until("a chain", lambda: is_chain(line, count))
@@ -57,24 +64,24 @@ async def joined(line: Line, count: int = len(LOGINS)) -> dict[str, str]:
 
 
 async def test_a_crash_wakes_only_the_next_and_a_phone_that_leaves_is_gone_at_once(
-    line: Line, ensemble: RunningEnsemble
+    line: ClassroomElection, ensemble: RunningEnsemble
 ) -> None:
     names = await joined(line)
     first, second, third, *_, last = in_order(line)
     assert line.value().leader == first
 
-    line.phone(names[first]).fall_silent("crashed")
+    line.get_participant(names[first]).fall_silent("crashed")
     assert line.value().phones[first].state == "silent"
     assert line.value().leader == first, "its znode is still there, so nobody else leads"
     await until("the next one leads", lambda: line.value().leader == second)
     gone = line.value().last
     assert gone is not None and gone.silent_since is not None
     assert (gone.name, gone.reason, gone.was_leader, gone.notified) == (first, "crashed", True, [second])
-    assert gone.at - gone.silent_since > TIMEOUT * 1_000 / 3, "ZooKeeper waited for pings"
+    assert gone.at - gone.silent_since > SESSION_TIMEOUT_SECONDS * 1_000 / 3, "ZooKeeper waited for pings"
     woken = {name: phone.fired_by for name, phone in line.value().phones.items() if phone.fired_at is not None}
     assert woken == {second: first}, "all others slept through it"
 
-    await line.phone(names[third]).leave("left")
+    await line.get_participant(names[third]).leave("left")
     await until("the chain is closed", lambda: is_chain(line, len(LOGINS) - 2), 5)
     gone = line.value().last
     assert gone is not None and (gone.name, gone.reason, gone.silent_since) == (third, "left", None)
@@ -87,32 +94,38 @@ async def test_a_crash_wakes_only_the_next_and_a_phone_that_leaves_is_gone_at_on
 
 
 @pytest.mark.thorough
-async def test_a_phone_that_sleeps_keeps_its_session_or_finds_itself_at_the_end_of_the_line(line: Line) -> None:
+async def test_a_phone_that_sleeps_keeps_its_session_or_finds_itself_at_the_end_of_the_line(
+    line: ClassroomElection,
+) -> None:
     names = await joined(line, 4)
     sleeper, *others = in_order(line)
     before = line.value().phones[sleeper]
 
     def answer(*logins: str) -> None:
         """A moment later than a phone may take to open its page, only these pages answer."""
-        for phone in map(line.phone, names.values()):
-            phone.asked = phone.heard = clock() - OPENING - QUIET - 1
-        line.heard(logins)
+        for phone in map(line.get_participant, names.values()):
+            phone.join_requested_at = phone.last_heartbeat_at = (
+                clock() - FIRST_HEARTBEAT_GRACE_MS - HEARTBEAT_TIMEOUT_MS - 1
+            )
+        line.record_heartbeats(logins)
 
     answer(*(names[name] for name in others))
     assert (line.value().phones[sleeper].state, line.value().phones[sleeper].reason) == ("silent", "asleep")
-    line.heard([names[sleeper]])
+    line.record_heartbeats([names[sleeper]])
     await until("it is awake", lambda: line.value().phones[sleeper].state == "in")
     assert line.value().phones[sleeper].number == before.number and line.value().last is None
 
     answer(*(names[name] for name in others))
     await until("its session has expired", lambda: line.value().phones[sleeper].state == "gone")
-    line.heard(names.values())
+    line.record_heartbeats(names.values())
     await until("it is back", lambda: is_chain(line, 4))
     after = line.value().phones[sleeper]
     assert in_order(line) == [*others, sleeper] and after.number > before.number and after.reason == "asleep"
 
 
-async def test_a_phone_whose_session_somebody_ends_gets_a_new_one(line: Line, ensemble: RunningEnsemble) -> None:
+async def test_a_phone_whose_session_somebody_ends_gets_a_new_one(
+    line: ClassroomElection, ensemble: RunningEnsemble
+) -> None:
     await joined(line, 3)
     first, second, third = in_order(line)
     with ensemble.client() as client:
@@ -121,13 +134,13 @@ async def test_a_phone_whose_session_somebody_ends_gets_a_new_one(line: Line, en
     assert line.value().phones[first].reason == "lost"
 
 
-async def test_a_closed_class_lets_nobody_new_in_and_all_can_be_sent_away(line: Line) -> None:
+async def test_a_closed_class_lets_nobody_new_in_and_all_can_be_sent_away(line: ClassroomElection) -> None:
     names = await joined(line, 3)
     line.is_open = False
     with pytest.raises(CommandError, match="closed"):
         line.join(LOGINS[3])
     assert line.join(LOGINS[0]) in names, "who has taken part can return"
-    await line.phone(LOGINS[1]).leave("left")
+    await line.get_participant(LOGINS[1]).leave("left")
     line.is_open = True
     await line.end()
     await until("nobody is in line", lambda: not in_order(line))
@@ -135,13 +148,15 @@ async def test_a_closed_class_lets_nobody_new_in_and_all_can_be_sent_away(line: 
     with pytest.raises(CommandError, match="closed"):
         line.join(LOGINS[0])
     line.is_open = True
-    for phone in line._known.values():
-        phone.asked = 0  # more than a second ago
+    for phone in line._by_login.values():
+        phone.join_requested_at = 0  # more than a second ago
     assert line.join(LOGINS[0]) in names
     await until("it is in line", lambda: len(in_order(line)) == 1)
 
 
-async def test_a_class_that_begins_again_tells_of_its_own_phones(line: Line, ensemble: RunningEnsemble) -> None:
+async def test_a_class_that_begins_again_tells_of_its_own_phones(
+    line: ClassroomElection, ensemble: RunningEnsemble
+) -> None:
     await joined(line, 5)
     await line.end()
     await until("all have gone", lambda: not in_order(line))
@@ -154,47 +169,49 @@ async def test_a_class_that_begins_again_tells_of_its_own_phones(line: Line, ens
     with ensemble.client() as client:
         client.delete(CLASSROOM_PATH)  # as ZooKeeper does with an empty container, a minute later
     line.is_open = True
-    for phone in line._known.values():
-        phone.asked = 0  # more than a second ago
+    for phone in line._by_login.values():
+        phone.join_requested_at = 0  # more than a second ago
     names = await joined(line, 2)
     first, second = in_order(line)
     assert line.value().phones[first].number == 0, "the numbers begin again"
-    await line.phone(names[first]).leave("left")
+    await line.get_participant(names[first]).leave("left")
     await until("the second one leads", lambda: line.value().leader == second)
     last = line.value().last
     assert last is not None and (last.name, last.reason) == (first, "left")
 
 
-async def test_a_full_class_gives_places_of_closed_pages_to_others(line: Line, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_full_class_gives_places_of_closed_pages_to_others(
+    line: ClassroomElection, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(phones, "MAX_PARTICIPANTS", 3)
     names = await joined(line, 3)
     with pytest.raises(CommandError, match="class is full"):
         line.join(LOGINS[3])
     closed, *others = in_order(line)
-    line.phone(names[closed]).asked = clock() - QUIET - 1
+    line.get_participant(names[closed]).join_requested_at = clock() - HEARTBEAT_TIMEOUT_MS - 1
     new = line.join(LOGINS[3])
     await until("the new one has the place", lambda: in_order(line) == [*others, new] and is_chain(line, 3))
     with pytest.raises(CommandError, match="class is full"):
         line.join(LOGINS[4])
-    line.phone(names[others[0]]).asked = clock() - QUIET - 1
-    line.phone(names[others[0]]).fall_silent("asleep")
+    line.get_participant(names[others[0]]).join_requested_at = clock() - HEARTBEAT_TIMEOUT_MS - 1
+    line.get_participant(names[others[0]]).fall_silent("asleep")
     line.join(LOGINS[4])
-    line.heard([names[others[0]]])
+    line.record_heartbeats([names[others[0]]])
     assert line.value().phones[others[0]].reason == "asleep"
 
 
-async def test_one_tab_joins_while_another_one_leaves(line: Line) -> None:
+async def test_one_tab_joins_while_another_one_leaves(line: ClassroomElection) -> None:
     await joined(line, 2)
-    phone = line.phone(LOGINS[0])
+    phone = line.get_participant(LOGINS[0])
     leaving = asyncio.create_task(phone.leave("left"))
     await asyncio.sleep(0)
-    phone.asked = 0  # more than a second ago
+    phone.join_requested_at = 0  # more than a second ago
     line.join(LOGINS[0])
     await leaving
     await until("both are in line", lambda: is_chain(line, 2))
 
 
-async def test_a_class_goes_on_after_its_process_was_killed(line: Line) -> None:
+async def test_a_class_goes_on_after_its_process_was_killed(line: ClassroomElection) -> None:
     names = await joined(line, 3)
     line.poll.ask(AskQuestion("Who is the next leader?", ["maple", "otter"]))
     question = line.value().question
@@ -202,11 +219,11 @@ async def test_a_class_goes_on_after_its_process_was_killed(line: Line) -> None:
     line.poll.answer(AnswerQuestion(LOGINS[0], question.id, "b"))
     line.is_open = False
     line.tick()
-    after = Line(line.servers)
+    after = ClassroomElection(line.session_factory)
     after.restore()
     await until("they are back", lambda: len(in_order(after)) == 3)
-    assert set(in_order(after)) == set(names) and after.named(LOGINS[0]) == line.named(LOGINS[0])
-    assert after.value().question == line.value().question and after.named(LOGINS[0]).answer == "b"
+    assert set(in_order(after)) == set(names) and after.get_identity(LOGINS[0]) == line.get_identity(LOGINS[0])
+    assert after.value().question == line.value().question and after.get_identity(LOGINS[0]).answer == "b"
     with pytest.raises(CommandError, match="closed"):
         after.join(LOGINS[3])
     await after.close()
@@ -217,14 +234,14 @@ async def test_phones_outlast_the_loss_of_a_quorum(make_ensemble: Factory, tmp_p
     """Nobody falls asleep because of it, and hundreds do not all try to connect meanwhile."""
     ensemble = make_ensemble(3)
     description.write(tmp_path, description.LabDescription("tested", 1_000, ensemble.hosts, (), "", ""))
-    line = Line(Servers(tmp_path))
+    line = ClassroomElection(SessionFactory(tmp_path))
     names = await joined(line, 5)
     before = in_order(line)
     for server in ("1", "2"):
         ensemble.kill(server)
-    await until("no server answers", lambda: not line.reached.is_set())
+    await until("no server answers", lambda: not line.connected.is_set())
     await asyncio.sleep(1)
-    assert not any(line.phone(login).session.connected for login in names.values())  # type: ignore[union-attr]
+    assert not any(line.get_participant(login).session.connected for login in names.values())  # type: ignore[union-attr]
     await until("the class is told", lambda: line.value().unreachable)
     for server in ("1", "2"):
         ensemble.launch(server)

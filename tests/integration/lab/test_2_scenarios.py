@@ -27,7 +27,7 @@ from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
 from zkbridge.lab.scenario_cli import ScenarioClient, ScenarioUnavailableError
 from zkbridge.lab.scenarios.engine import SCENARIOS
-from zkbridge.lab.scenarios.script import PAUSE
+from zkbridge.lab.scenarios.script import STEP_PAUSE_SECONDS
 from zkbridge.launcher import run_dir
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.workload import (
@@ -220,7 +220,9 @@ async def test_what_a_class_must_see_is_so(
     assert not losses or losses[0] >= ended.questions[0].at, "the class is asked before the first loss"
     if name in SLOW:
         ends = [step.at + (step.duration_ms or 0.0) for step in ended.steps]
-        assert all(step.at - end >= PAUSE * 1000 - 50 for step, end in zip(ended.steps[1:], ends, strict=False))
+        assert all(
+            step.at - end >= STEP_PAUSE_SECONDS * 1000 - 50 for step, end in zip(ended.steps[1:], ends, strict=False)
+        )
     assert await asyncio.to_thread(standing, demo) == before
     known = await player.wait_for_topic()
     assert (known.past[0].run, known.past[0].state) == (ended.run, "passed")

@@ -45,7 +45,7 @@ class Room:
 
     async def asked(self) -> tuple[asyncio.Task[None], Question]:
         """The waiting scenario, and what the class sees."""
-        waiting = asyncio.create_task(self.audience.answers(ASKED))
+        waiting = asyncio.create_task(self.audience.wait_for_votes(ASKED))
         await asyncio.sleep(0.01)
         assert self.question is not None
         return waiting, self.question
@@ -54,7 +54,7 @@ class Room:
         """What the class sees after the run has changed."""
         asked = msgspec.structs.replace(ASKED, **what)
         state = "running" if what else "failed"
-        self.audience.hear(ScenarioRun("run", "one", "One", state, "ann", 0.0, questions=[asked]))
+        self.audience.on_run_changed(ScenarioRun("run", "one", "One", state, "ann", 0.0, questions=[asked]))
         await asyncio.sleep(0.01)
         return self.question
 
@@ -75,16 +75,16 @@ async def test_a_scenario_goes_on_when_the_lecturer_does_and_tells_what_was_righ
 async def test_an_answer_stays_until_the_lecturer_goes_on() -> None:
     room = Room()
     waiting, _ = await room.asked()
-    assert not await asyncio.wait_for(room.audience.seen(), 5), "nothing is known yet"
+    assert not await asyncio.wait_for(room.audience.wait_for_discussion(), 5), "nothing is known yet"
     room.poll.close(CloseVoting())
     await asyncio.wait_for(waiting, 5)
     await room.hear(correct=1, explanation="It was next in line.")
-    seeing = asyncio.create_task(room.audience.seen())
+    seeing = asyncio.create_task(room.audience.wait_for_discussion())
     await asyncio.sleep(0.2)
     assert not seeing.done(), "the class still talks about it"
     room.poll.skip()
     assert await asyncio.wait_for(seeing, 5)
-    assert not await asyncio.wait_for(room.audience.seen(), 5), "once is enough"
+    assert not await asyncio.wait_for(room.audience.wait_for_discussion(), 5), "once is enough"
 
 
 async def test_no_answer_stays_when_the_run_is_over() -> None:
@@ -108,5 +108,5 @@ async def test_a_question_without_an_answer_is_removed_when_the_run_ends() -> No
 async def test_nothing_waits_where_no_phone_is_awake() -> None:
     for state in ("", "silent", "gone"):
         room = Room(state)
-        await asyncio.wait_for(room.audience.answers(ASKED), 1)
+        await asyncio.wait_for(room.audience.wait_for_votes(ASKED), 1)
         assert room.question is None

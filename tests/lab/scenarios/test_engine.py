@@ -15,8 +15,17 @@ import pytest
 from tests.support.dispatching import make_dispatcher
 from zkbridge.lab.faults import EXPIRING_KINDS
 from zkbridge.lab.scenarios import audience
-from zkbridge.lab.scenarios.engine import LIMIT, LOOKS, SCENARIOS, Engine
-from zkbridge.lab.scenarios.script import Denied, NotSo, Question, Scenario, ScenarioContext, Script, World, shuffled
+from zkbridge.lab.scenarios.engine import AVAILABILITY_INTERVAL_MS, MAX_HOLD_SECONDS, SCENARIOS, ScenarioEngine
+from zkbridge.lab.scenarios.script import (
+    CallRefusedError,
+    LabDriver,
+    Question,
+    Scenario,
+    ScenarioContext,
+    ScenarioError,
+    Script,
+    shuffle_options,
+)
 from zkbridge.lab.variants import HERD
 from zkbridge.model.process_log import LabState, ProcessRecord
 from zkbridge.protocol.base import CommandError, Message, Ms, Problem
@@ -141,8 +150,8 @@ class Bench:
             lock=lock,
         )
         options: dict[str, Any] = {"lab": True} | more
-        scenario = Scenario("one", "One", "It shows one thing.", play, questions, nodes=2)
-        self.engine = Engine([scenario], around, self.told.append, **options)
+        scenario = Scenario("one", "One", "It shows one thing.", play, questions, min_nodes=2)
+        self.engine = ScenarioEngine([scenario], around, self.told.append, **options)
         for record in self.records:
             self.engine.on_record(record)
         self.engine.tick()
@@ -173,10 +182,10 @@ class Bench:
 
 async def breaks(script: Script) -> None:
     async with script.step("Break things") as told:
-        await script.world.act("server.kill", id="2")
-        await script.world.act("node.kill", id="node-3")
-        told.words = "Broken."
-    script.fact("Servers down", 1, len([s for s in script.world.ensemble().servers.values() if s.role == "down"]))
+        await script.driver.call("server.kill", id="2")
+        await script.driver.call("node.kill", id="node-3")
+        told.text = "Broken."
+    script.check("Servers down", 1, len([s for s in script.driver.ensemble().servers.values() if s.role == "down"]))
 
 
 async def test_it_passes_is_told_and_puts_back() -> None:
@@ -197,9 +206,9 @@ async def test_it_passes_is_told_and_puts_back() -> None:
 async def test_a_fact_that_does_not_hold_fails_it() -> None:
     async def wrong(script: Script) -> None:
         async with script.step("Look"):
-            script.fact("Woken", 1, 2)
-            script.fact("Leader", "node-1", "node-1")
-            script.fact("NoAnswerInTime", "soon", "5 s", False)
+            script.check("Woken", 1, 2)
+            script.check("Leader", "node-1", "node-1")
+            script.check("NoAnswerInTime", "soon", "5 s", False)
 
     play = await Bench(wrong).played()
     assert (play.state, play.message) == ("failed", "Check failed: Woken: expected 1, got 2 (1 more failed).")
@@ -218,7 +227,7 @@ async def test_what_does_not_come_about_fails_it_and_is_put_back() -> None:
     async def waits(script: Script) -> None:
         await breaks(script)
         async with script.step("Wait"):
-            await script.world.until("pigs fly", lambda: False, 0.01)
+            await script.driver.wait_until("pigs fly", lambda: False, 0.01)
 
     bench = Bench(waits)
     play = await bench.played()
@@ -229,7 +238,7 @@ async def test_what_does_not_come_about_fails_it_and_is_put_back() -> None:
 
 async def test_a_refusal_and_a_bug_fail_it_in_words() -> None:
     async def refused(script: Script) -> None:
-        await script.world.act("server.kill", id="1")
+        await script.driver.call("server.kill", id="1")
 
     bench = Bench(refused)
     bench.lab.refuses = "server.kill"
@@ -242,7 +251,7 @@ async def test_a_refusal_and_a_bug_fail_it_in_words() -> None:
 
 
 async def test_what_cannot_be_put_back_is_said_and_nothing_is_passed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("zkbridge.lab.scenarios.restore.PATIENCE", 0.05)
+    monkeypatch.setattr("zkbridge.lab.scenarios.restore.RESET_TIMEOUT_SECONDS", 0.05)
     bench = Bench(breaks)
     bench.lab.refuses = "server.start"
     play = await bench.played()
@@ -323,7 +332,7 @@ async def test_what_hinders_is_told_as_time_passes() -> None:
     bench.lab.down = {"3"}
     bench.engine.tick()
     assert bench.told[-1].available["one"].blocked_reason == "", "it looks once a second"
-    bench.engine._looked -= LOOKS
+    bench.engine._catalog_updated_at -= AVAILABILITY_INTERVAL_MS
     bench.engine.tick()
     assert "Server 3 is not serving requests" in bench.told[-1].available["one"].blocked_reason
 
@@ -333,8 +342,8 @@ async def test_records_are_those_of_the_run() -> None:
 
     async def listens(script: Script) -> None:
         await asyncio.sleep(0.02)
-        seen.extend(script.world.said("fired", path="/a"))
-        script.fact("Fired", 1, len(seen))
+        seen.extend(script.driver.find_records("fired", path="/a"))
+        script.check("Fired", 1, len(seen))
 
     bench = Bench(listens)
     bench.engine.on_record(ProcessRecord(1.0, "node-1", "fired", path="/a"))
@@ -353,14 +362,14 @@ async def test_the_world_acts_as_somebody_and_passes_refusals_on() -> None:
         return await lab.answer(call)
 
     around = ScenarioContext(lab.value, answer, lambda: 0.0, lambda: None, lambda: (), 1_000, lambda record: None)  # type: ignore[arg-type,return-value]
-    world = World(around, "scenario x, for ann")
-    await world.act("node.add", variant="herd")
+    world = LabDriver(around, "scenario x, for ann")
+    await world.call("node.add", variant="herd")
     assert (calls[0].by, calls[0].params) == ("scenario x, for ann", {"variant": "herd"})
     lab.refuses = "node.add"
-    assert await world.refusal("node.add") == "failed"
-    with pytest.raises(Denied, match="It did not work"):
-        await world.act("node.add")
-    with pytest.raises(NotSo, match="no longer in the diagram"):
+    assert await world.try_call("node.add") == "failed"
+    with pytest.raises(CallRefusedError, match="It did not work"):
+        await world.call("node.add")
+    with pytest.raises(ScenarioError, match="no longer in the diagram"):
         world.node("node-9")
 
 
@@ -372,9 +381,9 @@ async def test_a_fault_lasts_until_the_scenario_goes_on_however_long_the_class_t
         limits.append(call.params["seconds"])
         return await lab.answer(call)
 
-    around = msgspec.structs.replace(Bench(breaks, lab).engine._around, answer=answer)
-    await World(around, "ann").act(method, id="node-1")
-    assert limits[0] > audience.LONGEST + LIMIT, "a question, and then the end state"
+    around = msgspec.structs.replace(Bench(breaks, lab).engine._context, dispatch=answer)
+    await LabDriver(around, "ann").call(method, id="node-1")
+    assert limits[0] > audience.LECTURER_TIMEOUT_SECONDS + MAX_HOLD_SECONDS, "a question, and then the end state"
 
 
 async def endless(script: Script) -> None:
@@ -400,16 +409,16 @@ async def test_a_run_says_how_things_stood_before_it_and_that_they_do_again() ->
     assert (began.kind, began.action, began.by, began.run) == ("playing", "one", "ann", play.run)
     assert began.before == LabState(["1", "2", "3"], 3, 2, ["/election_herd", "/service_registry_herd"])
     assert (ended.kind, ended.action, ended.run) == ("played", "one", play.run)
-    assert bench.engine._left is None
+    assert bench.engine._unfinished_record is None
 
 
 async def test_a_run_of_another_bridge_that_lives_is_left_alone() -> None:
     first = Bench(endless)
     await first.run()
     other = Bench(breaks, first.lab, first.records, lock=lambda: None)
-    other.engine.read_all()
+    other.engine.on_log_replayed()
     other.engine.tick()
-    assert not other.engine.running
+    assert not other.engine.is_running
     with pytest.raises(CommandError, match="has not been reset yet"):
         await other.run()
     await forget(first)
@@ -420,7 +429,7 @@ async def test_what_cannot_be_recorded_is_not_begun() -> None:
     bench.full = True
     with pytest.raises(CommandError, match="not started because it cannot be recorded: No space"):
         await bench.run()
-    assert bench.lab.asked == [] and not bench.engine.running
+    assert bench.lab.asked == [] and not bench.engine.is_running
     bench.full = False
     assert (await bench.played()).state == "passed"
 
@@ -432,11 +441,11 @@ async def test_a_bridge_that_was_killed_in_mid_run_is_made_good_by_the_next() ->
     await asyncio.sleep(0.02)
     assert first.lab.down == {"2"} and first.lab.nodes == 2
     following = Bench(breaks, first.lab, first.records)
-    assert not following.engine.running, "not before all of the past is read"
+    assert not following.engine.is_running, "not before all of the past is read"
     assert "has not been reset yet" in following.told[-1].available["one"].blocked_reason
     with pytest.raises(CommandError, match="has not been reset yet"):
         await following.run()
-    following.engine.read_all()
+    following.engine.on_log_replayed()
     following.engine.tick()
     assert following.told[-1].current is not None and following.told[-1].current.state == "resetting"
     play = await following.end()
@@ -446,9 +455,9 @@ async def test_a_bridge_that_was_killed_in_mid_run_is_made_good_by_the_next() ->
     assert play.message.startswith("Zooscope stopped during the scenario")
     assert [one.message for one in following.told[-1].past] == [play.message]
     third = Bench(breaks, first.lab, first.records)
-    third.engine.read_all()
+    third.engine.on_log_replayed()
     third.engine.tick()
-    assert not third.engine.running, "once is enough"
+    assert not third.engine.is_running, "once is enough"
     assert (await third.played()).state == "passed"
     await forget(first)
 
@@ -458,9 +467,9 @@ async def test_a_run_that_ended_is_not_put_back_by_a_bridge_that_comes_later() -
     await bench.played()
     bench.lab.nodes = 7
     following = Bench(breaks, bench.lab, bench.records)
-    following.engine.read_all()
+    following.engine.on_log_replayed()
     following.engine.tick()
-    assert not following.engine.running and bench.lab.nodes == 7
+    assert not following.engine.is_running and bench.lab.nodes == 7
 
 
 async def test_what_has_just_begun_is_not_broken_off_by_cancelling() -> None:
@@ -486,9 +495,9 @@ async def test_a_herd_that_was_there_before_stays() -> None:
 
     async def herds(script: Script) -> None:
         for _ in range(3):
-            await script.world.act("node.add", variant="herd")
-        await script.world.act("node.kill", id="herd-1")
-        script.fact("Herd", 3, bench.lab.herd)
+            await script.driver.call("node.add", variant="herd")
+        await script.driver.call("node.kill", id="herd-1")
+        script.check("Herd", 3, bench.lab.herd)
 
     again = Bench(herds)
     bench.lab = again.lab
@@ -514,8 +523,8 @@ async def test_a_refusal_does_not_keep_the_rest_from_being_put_back() -> None:
     async def adds(script: Script) -> None:
         bench.lab.down = {"1", "2"}
         bench.lab.beside = {"4"}
-        await script.world.act("node.add")
-        script.fact("Nodes", 4, bench.lab.nodes)
+        await script.driver.call("node.add")
+        script.check("Nodes", 4, bench.lab.nodes)
 
     async def answer(call: Call) -> Result:
         if call.method == "server.start" and call.params["id"] == "1":
@@ -525,7 +534,7 @@ async def test_a_refusal_does_not_keep_the_rest_from_being_put_back() -> None:
 
     bench = Bench(adds)
     real = bench.lab.answer
-    bench.engine._around = msgspec.structs.replace(bench.engine._around, answer=answer)
+    bench.engine._context = msgspec.structs.replace(bench.engine._context, dispatch=answer)
     assert (await bench.played()).state == "passed"
     assert bench.lab.down == set() and bench.lab.beside == set() and bench.lab.nodes == 3
 
@@ -544,18 +553,20 @@ async def test_the_class_is_asked_and_what_was_found_is_right() -> None:
         lambda asked: answered.wait(),  # type: ignore[arg-type,return-value]
     )
     question = Question("Who follows {leader}?", ("node-2", "nobody"), "It is next in line.")
-    script = Script(World(around, "ann"), ScenarioRun("run", "one", "One", "running", "ann", 0.0), print, (question,))
+    script = Script(
+        LabDriver(around, "ann"), ScenarioRun("run", "one", "One", "running", "ann", 0.0), print, (question,)
+    )
     asking = asyncio.create_task(script.ask(leader="node-1"))
     await asyncio.sleep(0.01)
-    assert not asking.done() and [asked.text for asked in script.play.questions] == ["Who follows node-1?"]
+    assert not asking.done() and [asked.text for asked in script.run.questions] == ["Who follows node-1?"]
     answered.set()
     await asking
-    script.fact("Who leads", "node-1", "node-2", answer="node-2")
-    assert [(asked.correct, asked.explanation) for asked in script.play.questions] == [(None, "")], (
+    script.check("Who leads", "node-1", "node-2", answer="node-2")
+    assert [(asked.correct, asked.explanation) for asked in script.run.questions] == [(None, "")], (
         "the reason may be wrong"
     )
-    script.fact("Who leads", "node-2", "node-2", answer="node-2")
-    (asked,) = script.play.questions
+    script.check("Who leads", "node-2", "node-2", answer="node-2")
+    (asked,) = script.run.questions
     assert asked.correct is not None and (asked.options[asked.correct], asked.explanation) == (
         "node-2",
         "It is next in line.",
@@ -564,16 +575,16 @@ async def test_the_class_is_asked_and_what_was_found_is_right() -> None:
 
 def test_the_place_of_an_answer_does_not_tell_whether_it_is_right() -> None:
     options = ("right", "wrong", "also wrong")
-    orders = [shuffled(f"Question {number}", options) for number in range(30)]
+    orders = [shuffle_options(f"Question {number}", options) for number in range(30)]
     assert {order.index("right") for order in orders} == {0, 1, 2}
-    assert shuffled("Question 0", options[::-1]) == orders[0], "everybody sees the same order, in each run"
+    assert shuffle_options("Question 0", options[::-1]) == orders[0], "everybody sees the same order, in each run"
 
 
 async def test_a_node_that_comes_on_stage_late_is_taken_away_too() -> None:
     """It was added just before the run was cancelled, and its process is seen when all seems to be as before."""
 
     async def adds(script: Script) -> None:
-        script.fact("Nodes", 3, bench.lab.nodes)
+        script.check("Nodes", 3, bench.lab.nodes)
         asyncio.get_running_loop().call_later(0.1, setattr, bench.lab, "nodes", 4)
 
     bench = Bench(adds)

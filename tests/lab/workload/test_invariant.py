@@ -85,12 +85,12 @@ def test_a_ledger_that_is_cut_off_is_believed_as_far_as_it_goes(entered: list[in
 def places(**more: object) -> TaskLocations:
     usual = {
         "first": 0,
-        "next": 6,
+        "next_number": 6,
         "waiting": {4, 5},
-        "worked": {"n_1": {3}, "n_2": set()},
-        "kept": {2},
+        "assigned": {"n_1": {3}, "n_2": set()},
+        "results": {2},
         "ledger": CompletedTasks(2, 0, [(0, 1)]),
-        "known_to": 6,
+        "ledger_complete_below": 6,
     }
     return TaskLocations(**(usual | more))  # type: ignore[arg-type]
 
@@ -98,10 +98,12 @@ def places(**more: object) -> TaskLocations:
 def test_each_task_in_one_place_is_well() -> None:
     assert not find_suspects(places())
     assert list(find_suspects(places(waiting={5}))) == [(4, "lost")]
-    assert list(find_suspects(places(worked={"n_1": {3}, "n_2": {3}}))) == [(3, "double")]
-    assert list(find_suspects(places(kept={1, 2}))) == [(1, "double")], "in the ledger, and still with a result"
-    assert list(find_suspects(places(ledger=CompletedTasks(), kept={2}))) == [(0, "lost"), (1, "lost")]
-    assert not find_suspects(places(ledger=CompletedTasks(), kept={2}, known_to=0)), "what is cut off is not known"
+    assert list(find_suspects(places(assigned={"n_1": {3}, "n_2": {3}}))) == [(3, "double")]
+    assert list(find_suspects(places(results={1, 2}))) == [(1, "double")], "in the ledger, and still with a result"
+    assert list(find_suspects(places(ledger=CompletedTasks(), results={2}))) == [(0, "lost"), (1, "lost")]
+    assert not find_suspects(places(ledger=CompletedTasks(), results={2}, ledger_complete_below=0)), (
+        "what is cut off is not known"
+    )
     assert not find_suspects(places(first=2, ledger=CompletedTasks())), "numbers of an earlier workload"
 
 

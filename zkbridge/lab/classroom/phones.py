@@ -1,17 +1,20 @@
-"""The phones of a class, each as a real client of the lab's ensemble.
+"""The classroom process, which holds a real ZooKeeper session for each participant.
 
     python -m zkbridge.lab.classroom.phones --lab RUN_DIRECTORY
 
-A student's phone only shows a page. Its session is held here, by one process for the whole class. Each phone is a
-candidate in the election `/class`: it has an ephemeral sequential znode there, and watches the znode just ahead of it.
-The nodes of the lab have another election, so phones never disturb them.
+A participant's phone only displays a page. This process holds the sessions for the whole class. Each participant is a
+candidate
+in the election ``/class``: it owns an ephemeral sequential znode and watches its predecessor. The lab's nodes use a
+different
+election, so participants never affect them.
 
-A phone is awake while its page answers. If it does not, this process sends no more pings for its session and handles
-nothing that it is told. So ZooKeeper ends the session after its timeout, as it does with a process that has stopped. A
-phone that wakes before that keeps its session. After that it gets a new one, and a znode at the end of the line.
+A participant is awake while its browser sends heartbeats. Otherwise this process stops pinging for its session and
+ignores its
+events, so ZooKeeper expires the session as it would for a paused process. A participant that wakes up in time keeps its
+session.
+One that wakes up later gets a new session and rejoins at the end of the line.
 
-The bridge asks at a Unix socket, one question on each connection. With ``follow`` it gets the topic ``classroom`` after
-each change.
+The bridge sends one request per connection to a Unix socket. The ``follow`` request streams the ``classroom`` topic.
 """
 
 from __future__ import annotations
@@ -32,10 +35,9 @@ from typing import Any, Literal, NoReturn
 
 import msgspec
 
-from zkbridge.lab import description
+from zkbridge.lab import credentials, description
 from zkbridge.lab.classroom.nicknames import NAMES
 from zkbridge.lab.classroom.poll import Poll
-from zkbridge.lab.credentials import FILE_NAME as IDENTITY
 from zkbridge.lab.supervisor import SupervisorRequest
 from zkbridge.model.connect_string import ConnectString, parse_connect_string
 from zkbridge.model.observations import WatchEvent
@@ -65,52 +67,41 @@ from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.requests import NO_NODE, AddWatch, CreateRequest, ExistsRequest, MultiRead
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
-TIMEOUT = 4.0
-"""Seconds that a session lives on without a ping, as with the nodes of the lab."""
+# The same as for the lab's nodes.
+SESSION_TIMEOUT_SECONDS = 4.0
 
-TICK = 1.0
-"""Seconds between two checks of a session, and so between its pings. There are hundreds of sessions."""
+# How often a session checks whether to ping. It is coarse because there are hundreds of sessions.
+SESSION_TICK_SECONDS = 1.0
 
-QUIET = 2_000.0
-"""ms without an answer of its page after which a phone is asleep."""
+# A participant counts as asleep when its browser has sent no heartbeat for this long.
+HEARTBEAT_TIMEOUT_MS = 2_000.0
+FIRST_HEARTBEAT_GRACE_MS = 8_000.0
 
-OPENING = 8_000.0
-"""ms that a phone may take at first, until its page answers."""
+# A departed participant stays visible for this long after its last heartbeat.
+DEPARTED_VISIBLE_MS = 10_000.0
 
-FADE = 10_000.0
-"""ms for which a phone is shown that has gone and whose page is closed."""
+NICKNAME_RETENTION_MS = 3 * 3_600_000.0
 
-FORGET = 3 * 3_600_000.0
-"""ms after which a phone that has gone loses its name."""
+# Departures in quick succession are reported as one event, a wave.
+WAVE_MAX_GAP_MS = 1_000.0
+WAVE_MIN_DEPARTURES = 4
 
-TOGETHER = 1_000.0
-"""ms between two phones that go at about the same time, at the most."""
+# A URL on this site, without spaces or backslashes.
+LOCAL_URL = re.compile(r"/(?!/)[!-\[\]-~]{0,2000}")
 
-PAGE = re.compile(r"/(?!/)[!-\[\]-~]{0,2000}")
-"""An address in this site, without spaces and backslashes."""
+# The ensemble is reported as unreachable after this long. Switching to another server takes less.
+UNREACHABLE_AFTER_MS = 1_000.0
 
-MANY = 4
-"""So many phones that go at about the same time are told of as one event."""
+RETRY_DELAY_SECONDS = 0.25
+MIN_REJOIN_INTERVAL_MS = 1_000.0
+MAX_REQUEST_BYTES = 1 << 20
 
-UNANSWERED = 1_000.0
-"""ms without a server after which the class is told. To go from one server to another takes less."""
+# Joins are published in batches, because hundreds arrive within seconds.
+JOIN_BATCH_SECONDS = 0.5
 
-AGAIN = 0.25
-"""Seconds until something is tried again that failed."""
+MIN_PUBLISH_INTERVAL_SECONDS = 0.02
 
-ONCE = 1_000.0
-"""ms between two times that a phone can join."""
-
-LONGEST = 1 << 20
-"""Bytes of the longest question."""
-
-GATHERED = 0.5
-"""Seconds in which phones that join are gathered, before all pages are told. Hundreds of them come within seconds."""
-
-SHOWN = 0.02
-"""Seconds between two values for a bridge."""
-
-FILE = "class.json"
+STATE_FILE = "class.json"
 
 logger = logging.getLogger(__name__)
 
@@ -119,208 +110,225 @@ def clock() -> Ms:
     return time.time() * 1000
 
 
-class Kept(msgspec.Struct):
-    """What is on disk, so that the class goes on if this process is killed. The last second may be missing."""
+class SavedState(msgspec.Struct):
+    """The state on disk, which lets the class continue if this process is killed. It may be a second out of date."""
 
     is_open: bool = True
-    shows: str = ""
+    shown_url: str = ""
+    # The nicknames of active participants, by login.
     names: dict[str, str] = {}
-    """Of the phones that take part, by their logins."""
     poll: Poll = msgspec.field(default_factory=Poll)
 
 
-class Servers:
-    """How to reach the lab's servers, which may change while it runs."""
+class SessionFactory:
+    """Create sessions with the lab's servers, which may be added or removed at any time."""
 
     def __init__(self, run_dir: Path) -> None:
         self.run_dir = run_dir
         lab = description.read(run_dir)
-        identity = str(run_dir / IDENTITY) if lab.guarded else ""
+        identity = str(run_dir / credentials.FILE_NAME) if lab.guarded else ""
         self._identity = ClusterCredentials(Cluster("demo", digest_file=identity)) if identity else None
         self.acl: tuple[AclEntry, ...] = READ_ONLY_ACL if identity else OPEN_ACL
         self.hosts = parse_connect_string(lab.hosts)
 
-    def look(self) -> ConnectString:
-        """Read them again."""
+    def reload_hosts(self) -> ConnectString:
+        """Reread the connect string from the lab description, and return it."""
         with contextlib.suppress(description.NoLabError):
             self.hosts = parse_connect_string(description.read(self.run_dir).hosts)
         return self.hosts
 
-    def session(self) -> Session:
+    def create_session(self) -> Session:
         return Session(
-            self.hosts, clock, timeout_seconds=TIMEOUT, credentials=self._identity, liveness_interval_seconds=TICK
+            self.hosts,
+            clock,
+            timeout_seconds=SESSION_TIMEOUT_SECONDS,
+            credentials=self._identity,
+            liveness_interval_seconds=SESSION_TICK_SECONDS,
         )
 
 
 class Candidate:
-    """One phone. It is the listener of its own session."""
+    """One participant in the election, and the listener of its session.
 
-    def __init__(self, line: Line, login: str, name: str) -> None:
-        self._line, self.login, self.name = line, login, name
+    Attributes:
+        phone: The published state. Its ``since`` is 0 until the first znode is created.
+        path: The candidate znode, or '' if there is none.
+        session: None while the participant is not taking part.
+    """
+
+    def __init__(self, election: ClassroomElection, login: str, name: str) -> None:
+        self._election = election
+        self.login = login
+        self.name = name
         self.phone = Phone("gone", 0, 0)
-        """As everybody sees it. ``since`` is 0 until it has its first znode."""
         self.path = ""
-        """Its znode; '' if it has none."""
-        self.leads = False
-        self.watched = ""
-        """The znode that it watches."""
-        self.silent: Ms | None = None
-        self.heard: Ms = 0
-        """When its page last answered."""
-        self.asked: Ms = 0
-        """When its owner last wanted to take part."""
+        self.is_leader = False
+        self.watched_path = ""
+        self.silent_since: Ms | None = None
+        self.last_heartbeat_at: Ms = 0
+        self.join_requested_at: Ms = 0
         self.session: Session | None = None
-        """None if its owner does not take part."""
-        self._owner = 0
-        self._unsure = False
-        """Whether a znode may have been created though the answer was lost."""
-        self._look = asyncio.Event()
+        self._session_id = 0
+        # A create request is unanswered, so the znode may or may not exist.
+        self._is_create_unconfirmed = False
+        self._recheck = asyncio.Event()
         self._tasks: list[asyncio.Task[None]] = []
 
-    def set(self, *, soon: bool = True, **fields: Any) -> None:
-        """``soon``: whether pages must be told at once."""
+    def update(self, *, immediate: bool = True, **fields: Any) -> None:
+        """Change the published state, and notify followers either immediately or with the next batch."""
         self.phone = msgspec.structs.replace(self.phone, **fields)
-        self._line.changed(soon=soon)
+        self._election.notify_followers(immediate=immediate)
 
-    # what its owner does
+    # The participant's actions
 
     def join(self) -> None:
-        """Take part, or wake up."""
+        """Open a session, or wake up the existing one."""
         if self.session is not None:
             self.wake()
             return
-        self._owner = 0
-        self.session = self._line.servers.session()
+        self._session_id = 0
+        self.session = self._election.session_factory.create_session()
         self.session.listener = self
         self._tasks = [
-            asyncio.create_task(self._connecting(self.session)),
-            asyncio.create_task(self._placing(self.session)),
+            asyncio.create_task(self._keep_connected(self.session)),
+            asyncio.create_task(self._maintain_position(self.session)),
         ]
 
-    def fall_silent(self, why: DepartureReason) -> None:
-        if self.session is None or self.silent is not None:
+    def fall_silent(self, reason: DepartureReason) -> None:
+        if self.session is None or self.silent_since is not None:
             return
         self.session.pings_enabled.clear()
-        self.silent = clock()
-        fields: dict[str, Any] = {"state": "silent", "since": self.silent} if self.path else {}
-        self.set(reason=why, **fields)
+        self.silent_since = clock()
+        fields: dict[str, Any] = {"state": "silent", "since": self.silent_since} if self.path else {}
+        self.update(reason=reason, **fields)
 
     def wake(self) -> None:
-        if self.session is None or self.silent is None:
+        if self.session is None or self.silent_since is None:
             return
-        self.silent = None
+        self.silent_since = None
         self.session.pings_enabled.set()
-        # This asks the server something at once. If the session is still alive, that is as good as a ping.
-        self._look.set()
+        # Rechecking sends a request immediately, which keeps a surviving session alive as a ping would.
+        self._recheck.set()
 
-    async def leave(self, why: DepartureReason) -> None:
-        """Close the session. ZooKeeper deletes the znode at once."""
-        await self.end(why)
+    async def leave(self, reason: DepartureReason) -> None:
+        """Close the session, so that ZooKeeper deletes the znode immediately."""
+        await self.withdraw(reason)
 
-    def end(self, why: DepartureReason) -> Coroutine[Any, Any, None]:
-        """Take part no more, from now on. What is returned closes the session. Its owner may join again meanwhile."""
-        session, tasks = self.session, self._tasks
-        self.session, self.silent, self._tasks = None, None, []
+    def withdraw(self, reason: DepartureReason) -> Coroutine[Any, Any, None]:
+        """Detach the session now, and return a coroutine that closes it. The participant may rejoin in the meantime."""
+        session = self.session
+        tasks = self._tasks
+        self.session = None
+        self.silent_since = None
+        self._tasks = []
         if session is not None:
-            self.set(reason=why)
+            self.update(reason=reason)
         return _close(session, tasks)
 
-    # what its session says
+    # Session listener
 
     def on_connected(self) -> None:
         if self.session is None:
             return
-        if self.session.id != self._owner:
-            # The znode belonged to the session before, and was deleted with it.
-            self._owner, self._unsure = self.session.id, False
-            self._line.gone(self.path, clock())
-        self._look.set()
+        if self.session.id != self._session_id:
+            # The znode belonged to the previous session and was deleted with it.
+            self._session_id = self.session.id
+            self._is_create_unconfirmed = False
+            self._election.record_departure(self.path, clock())
+        self._recheck.set()
 
     def event(self, event: WatchEvent) -> None:
-        if event.path != self.watched:
+        if event.path != self.watched_path:
             return
-        self.watched = ""
-        self._look.set()
-        if event.kind == "deleted" and self.silent is None and self.session is not None:
-            self._line.fired(event.path, self, event.at)
+        self.watched_path = ""
+        self._recheck.set()
+        if event.kind == "deleted" and self.silent_since is None and self.session is not None:
+            self._election.on_watch_fired(event.path, self, event.at)
 
     def on_disconnected(self, reason: str) -> None:
-        self.watched = ""
+        self.watched_path = ""
 
     def on_problem_changed(self) -> None:
-        """The topic ``status`` says why no server answers."""
+        """Ignore connection problems, which the ``status`` topic already reports."""
 
-    def deleted(self, at: Ms) -> None:
-        """Its znode is gone."""
+    def on_znode_deleted(self, at: Ms) -> None:
         expected = self.phone.state == "silent" or self.session is None
-        self.path, self.watched, self.leads = "", "", False
-        self.set(state="gone", since=at, reason=self.phone.reason if expected else "lost", watches="")
-        self._look.set()
+        self.path = ""
+        self.watched_path = ""
+        self.is_leader = False
+        self.update(state="gone", since=at, reason=self.phone.reason if expected else "lost", watches="")
+        self._recheck.set()
 
-    async def _connecting(self, session: Session) -> None:
-        """Connect again and again, as long as it is awake. While no server answers, only the session of the whole class
-        tries: hundreds would keep the servers from their election."""
+    async def _keep_connected(self, session: Session) -> None:
+        """Reconnect whenever the participant is awake.
+
+        During an outage only the observer session retries, because hundreds of clients would delay the servers' leader
+        election.
+        """
         while True:
-            await self._line.reached.wait()
+            await self._election.connected.wait()
             await session.pings_enabled.wait()
             try:
                 await session.connect_once()
             except Exception:
                 logger.exception("The session of phone %s failed", self.name)
-            await asyncio.sleep(random.uniform(0, AGAIN))  # noqa: S311 - spreads phones, guards nothing
+            await asyncio.sleep(random.uniform(0, RETRY_DELAY_SECONDS))  # noqa: S311 - jitter, not security
 
-    # its place in the line
+    # The election
 
-    async def _placing(self, session: Session) -> None:
-        """Find its place whenever something has changed."""
+    async def _maintain_position(self, session: Session) -> None:
+        """Rerun the election logic whenever a recheck is requested."""
         while True:
-            await self._look.wait()
+            await self._recheck.wait()
             await session.pings_enabled.wait()
-            self._look.clear()
+            self._recheck.clear()
             try:
-                await self._settle(session)
+                await self._run_election(session)
             except (ZooKeeperError, TimeoutError) as error:
                 logger.info("%s: %r", self.name, error)
-                if session.connected:  # otherwise `opened` follows
-                    await asyncio.sleep(AGAIN)
-                    self._look.set()
+                if session.connected:  # Otherwise the reconnection triggers a recheck.
+                    await asyncio.sleep(RETRY_DELAY_SECONDS)
+                    self._recheck.set()
 
-    async def _settle(self, session: Session) -> None:
-        """Create the znode if there is none. Then lead, or watch the znode just ahead."""
+    async def _run_election(self, session: Session) -> None:
+        """Create the candidate znode if needed, and then lead or watch the predecessor."""
         if not self.path:
-            await self._stand_in_line(session)
+            await self._create_znode(session)
         while True:
-            order = await candidates(session)
-            if name_of(self.path) not in order:  # somebody deleted it
-                self._line.gone(self.path, clock())
+            order = await list_candidates(session)
+            if name_of(self.path) not in order:  # Another client deleted it.
+                self._election.record_departure(self.path, clock())
                 return
-            if self.phone.state == "silent" and self.silent is None:
-                self.set(state="in", since=clock(), reason="")
-            place = order.index(name_of(self.path))
-            if place == 0:
-                if not self.leads:
-                    self.leads = True
-                    self.set(watches="")
+            if self.phone.state == "silent" and self.silent_since is None:
+                self.update(state="in", since=clock(), reason="")
+            position = order.index(name_of(self.path))
+            if position == 0:
+                if not self.is_leader:
+                    self.is_leader = True
+                    self.update(watches="")
                 return
-            ahead = join(CLASSROOM_PATH, order[place - 1])
-            if ahead == self.watched:
+            predecessor = join(CLASSROOM_PATH, order[position - 1])
+            if predecessor == self.watched_path:
                 return
-            self.watched = ahead
+            self.watched_path = predecessor
             try:
-                await session.request(ExistsRequest(ahead, watch=True))
+                await session.request(ExistsRequest(predecessor, watch=True))
             except ZooKeeperError as error:
-                self.watched = ""
+                self.watched_path = ""
                 if error.code != NO_NODE:
                     raise
-                continue  # it was deleted meanwhile, so another one is ahead now
-            self.set(watches=self._line.name_of(ahead), soon=clock() - self.phone.since > GATHERED * 1000)
+                continue  # The predecessor was deleted after the listing.
+            self.update(
+                watches=self._election.get_nickname(predecessor),
+                immediate=clock() - self.phone.since > JOIN_BATCH_SECONDS * 1000,
+            )
             return
 
-    async def _stand_in_line(self, session: Session) -> None:
-        path = await self._find(session) if self._unsure else ""
+    async def _create_znode(self, session: Session) -> None:
+        path = await self._find_own_znode(session) if self._is_create_unconfirmed else ""
         if not path:
-            acl = self._line.servers.acl
-            self._unsure = True
+            acl = self._election.session_factory.acl
+            self._is_create_unconfirmed = True
             try:
                 path, _ = await session.request(
                     CreateRequest(f"{CLASSROOM_PATH}/c_", self.name.encode(), acl, "ephemeral", sequential=True)
@@ -328,20 +336,20 @@ class Candidate:
             except ZooKeeperError as error:
                 if error.code != NO_NODE:
                     raise
-                # As a container, it disappears by itself when the class is over.
-                with contextlib.suppress(ZooKeeperError):  # another phone was faster
+                # ZooKeeper deletes a container automatically once the class is over.
+                with contextlib.suppress(ZooKeeperError):  # Another participant created it first.
                     await session.request(CreateRequest(CLASSROOM_PATH, b"", acl, "container"))
-                self._look.set()
+                self._recheck.set()
                 raise
-        self._unsure = False
+        self._is_create_unconfirmed = False
         self.path = path
-        self._line.stands(self)
+        self._election.on_znode_created(self)
 
-    async def _find(self, session: Session) -> str:
-        """The znode of this phone, if there is one."""
-        paths = [join(CLASSROOM_PATH, name) for name in await candidates(session)]
-        found = await session.request(MultiRead(data=paths))
-        names = [unpack(one).data.decode(errors="replace") if isinstance(one, bytes) else "" for one in found]
+    async def _find_own_znode(self, session: Session) -> str:
+        """Return the path of the znode that holds this participant's nickname, or '' if there is none."""
+        paths = [join(CLASSROOM_PATH, name) for name in await list_candidates(session)]
+        znodes = await session.request(MultiRead(data=paths))
+        names = [unpack(znode).data.decode(errors="replace") if isinstance(znode, bytes) else "" for znode in znodes]
         return dict(zip(names, paths, strict=True)).get(self.name, "")
 
 
@@ -352,8 +360,8 @@ async def _close(session: Session | None, tasks: Collection[asyncio.Task[None]])
         task.cancel()
 
 
-async def candidates(session: Session) -> list[str]:
-    """The names of all candidates, lowest number first."""
+async def list_candidates(session: Session) -> list[str]:
+    """Return the names of all candidate znodes, lowest sequence number first."""
     (names,) = await session.request(MultiRead(children=[CLASSROOM_PATH]))
     if isinstance(names, int):
         raise ZooKeeperError(names)
@@ -361,68 +369,86 @@ async def candidates(session: Session) -> list[str]:
     return sorted(numbers, key=numbers.__getitem__)
 
 
-class Line:
-    """All phones of the class. It is the listener of a session of its own, which sees every znode that is deleted."""
+class ClassroomElection:
+    """The state of the class: its participants, their election and the poll.
 
-    def __init__(self, servers: Servers) -> None:
-        self.servers = servers
+    It listens to an observer session of its own, which sees every deletion of a candidate znode.
+    """
+
+    def __init__(self, session_factory: SessionFactory) -> None:
+        self.session_factory = session_factory
         self.is_open = True
         self.poll = Poll()
-        self.shows = ""
-        """The address that the lecturer shows."""
-        self._kept = b""
-        self._later: asyncio.TimerHandle | None = None
+        # The URL that the lecturer is showing to the class.
+        self.shown_url = ""
+        self._saved_json = b""
+        self._notify_timer: asyncio.TimerHandle | None = None
+        # These events are set after each change.
         self.followers: set[asyncio.Event] = set()
-        """They are set after each change."""
-        self._known: dict[str, Candidate] = {}
-        """By login."""
-        self._standing: dict[str, Candidate] = {}
-        """By the path of their znode."""
+        self._by_login: dict[str, Candidate] = {}
+        self._by_path: dict[str, Candidate] = {}
+        # The most recent departures, by znode path.
         self._departures: dict[str, Departure] = {}
-        """The last ones, by the path of the znode."""
-        self.reached = asyncio.Event()
-        """Set while its own session is connected."""
-        self._lost: Ms = 0
-        """Since when it is not."""
+        # Set while the observer session is connected.
+        self.connected = asyncio.Event()
+        self._disconnected_at: Ms = 0
         self._observer: Session | None = None
         self._tasks: set[asyncio.Task[None]] = set()
 
-    def changed(self, *, soon: bool = True) -> None:
-        """Tell the followers, at once or within `GATHERED`."""
-        if not soon:
-            if self._later is None:
-                self._later = asyncio.get_running_loop().call_later(GATHERED, self.changed)
+    def notify_followers(self, *, immediate: bool = True) -> None:
+        """Notify the followers, immediately or within `JOIN_BATCH_SECONDS`."""
+        if not immediate:
+            if self._notify_timer is None:
+                self._notify_timer = asyncio.get_running_loop().call_later(JOIN_BATCH_SECONDS, self.notify_followers)
             return
-        if self._later is not None:
-            self._later.cancel()
-            self._later = None
+        if self._notify_timer is not None:
+            self._notify_timer.cancel()
+            self._notify_timer = None
         for follower in self.followers:
             follower.set()
 
     def value(self) -> Classroom:
         now = clock()
-        shown = {one.name: one.phone for one in self._known.values() if _shown(one, now)}
-        leader = next((one.name for one in self._standing.values() if one.leads), "")
-        last = next(reversed(self._departures.values()), None)
-        question = self.poll.value([one.login for one in self._standing.values()])
-        door: Literal["open", "closed"] = "open" if self.is_open else "closed"
-        together = wave(list(self._departures.values()))
-        unanswered = self._is_unanswered(now)
-        return Classroom(door, int(TIMEOUT * 1000), shown, leader, last, together, question, unanswered, self.shows)
+        shown = {
+            participant.name: participant.phone
+            for participant in self._by_login.values()
+            if _is_visible(participant, now)
+        }
+        leader = next((participant.name for participant in self._by_path.values() if participant.is_leader), "")
+        last_departure = next(reversed(self._departures.values()), None)
+        question = self.poll.value([participant.login for participant in self._by_path.values()])
+        admission: Literal["open", "closed"] = "open" if self.is_open else "closed"
+        wave = find_wave(list(self._departures.values()))
+        is_unreachable = self._is_unreachable(now)
+        return Classroom(
+            admission,
+            int(SESSION_TIMEOUT_SECONDS * 1000),
+            shown,
+            leader,
+            last_departure,
+            wave,
+            question,
+            is_unreachable,
+            self.shown_url,
+        )
 
-    def _is_unanswered(self, now: Ms) -> bool:
-        if self._observer is None or self.reached.is_set() or now - self._lost < UNANSWERED:
+    def _is_unreachable(self, now: Ms) -> bool:
+        if self._observer is None or self.connected.is_set() or now - self._disconnected_at < UNREACHABLE_AFTER_MS:
             return False
-        # A phone that is silent does not notice that it has lost its server.
-        awake = [one.session for one in self._known.values() if one.session is not None and one.silent is None]
+        # A silent participant's session does not notice a connection loss.
+        awake = [
+            participant.session
+            for participant in self._by_login.values()
+            if participant.session is not None and participant.silent_since is None
+        ]
         return not any(session.connected for session in awake)
 
-    def named(self, login: str) -> ParticipantIdentity:
-        """What belongs to this login."""
-        phone = self._known.get(login)
-        return ParticipantIdentity(phone.name if phone is not None else "", *self.poll.get_answer(login))
+    def get_identity(self, login: str) -> ParticipantIdentity:
+        """Return the nickname and the poll answer of ``login``."""
+        candidate = self._by_login.get(login)
+        return ParticipantIdentity(candidate.name if candidate is not None else "", *self.poll.get_answer(login))
 
-    # what people do
+    # Requests from users
 
     def can_participate(self, login: str) -> bool:
         """Return whether ``login`` is allowed to join and vote.
@@ -432,7 +458,7 @@ class Line:
         """
         if self.is_open:
             return True
-        candidate = self._known.get(login)
+        candidate = self._by_login.get(login)
         return candidate is not None and (candidate.session is not None or candidate.phone.reason != "dismissed")
 
     def vote(self, answer: AnswerQuestion) -> None:
@@ -441,379 +467,407 @@ class Line:
             message = "The class is closed, so only participants who have already joined can vote."
             raise CommandError("invalid-state", message, "Ask the lecturer to open the class.")
         self.poll.answer(answer)
-        self.changed()
+        self.notify_followers()
 
     def join(self, login: str) -> str:
-        """Let the phone of ``login`` take part, and return its name. Raise `CommandError`."""
-        now, phone = clock(), self._known.get(login)
+        """Add ``login`` to the election and return its nickname. Raise `CommandError` if it is not admitted."""
+        now = clock()
+        candidate = self._by_login.get(login)
         if not self.can_participate(login):
             raise CommandError("invalid-state", "The class is closed, so no more phones can join.", "Ask the lecturer.")
-        if phone is None or phone.session is None:
-            if phone is not None and now - phone.asked < ONCE:
+        if candidate is None or candidate.session is None:
+            if candidate is not None and now - candidate.join_requested_at < MIN_REJOIN_INTERVAL_MS:
                 raise CommandError("too-many", "You are rejoining too quickly.", "Wait a second.")
-            self._make_room(now)
-        if phone is None:
-            self._forget(now)
-            taken = {one.name for one in self._known.values()}
-            phone = self._known[login] = Candidate(self, login, choose(login, taken))
-        phone.asked = now
-        self._observe()
-        phone.join()
-        return phone.name
+            self._ensure_capacity(now)
+        if candidate is None:
+            self._prune_departed(now)
+            taken = {participant.name for participant in self._by_login.values()}
+            candidate = self._by_login[login] = Candidate(self, login, choose_nickname(login, taken))
+        candidate.join_requested_at = now
+        self._start_observer()
+        candidate.join()
+        return candidate.name
 
-    def _make_room(self, now: Ms) -> None:
-        """If the class is full, end the session of the phone whose page has not answered for the longest time. Raise
-        `CommandError` if all answer."""
-        taking = [one for one in self._known.values() if one.session is not None]
-        if len(taking) < MAX_PARTICIPANTS:
+    def _ensure_capacity(self, now: Ms) -> None:
+        """If the class is full, evict the participant that has been idle longest.
+
+        Raise `CommandError` if none is idle.
+        """
+        active = [participant for participant in self._by_login.values() if participant.session is not None]
+        if len(active) < MAX_PARTICIPANTS:
             return
-        first = min(taking, key=lambda one: max(one.heard, one.asked))
-        if now - max(first.heard, first.asked) < QUIET:
+        idlest = min(active, key=lambda participant: max(participant.last_heartbeat_at, participant.join_requested_at))
+        if now - max(idlest.last_heartbeat_at, idlest.join_requested_at) < HEARTBEAT_TIMEOUT_MS:
             raise CommandError("too-many", f"The class is full ({MAX_PARTICIPANTS} phones).")
-        self._begin(first.end("asleep"))
+        self._spawn(idlest.withdraw("asleep"))
 
-    def phone(self, login: str) -> Candidate:
-        """Raise `CommandError` if this login does not take part."""
-        phone = self._known.get(login)
-        if phone is None or phone.session is None:
+    def get_participant(self, login: str) -> Candidate:
+        """Return the candidate of ``login``. Raise `CommandError` if it has not joined."""
+        candidate = self._by_login.get(login)
+        if candidate is None or candidate.session is None:
             raise CommandError("invalid-state", "You have not joined the class.")
-        return phone
+        return candidate
 
     async def end(self) -> None:
-        """Close the class, and the sessions of all phones. Those that had left before are newcomers now, too."""
+        """Close the class and all sessions, and revoke the admission of those who left earlier too."""
         self.is_open = False
-        phones = list(self._known.values())
-        await asyncio.gather(*(one.leave("dismissed") for one in phones))
-        for phone in phones:
-            phone.set(reason="dismissed")
+        candidates = list(self._by_login.values())
+        await asyncio.gather(*(participant.leave("dismissed") for participant in candidates))
+        for candidate in candidates:
+            candidate.update(reason="dismissed")
 
-    def heard(self, logins: Collection[str]) -> None:
-        """The pages of these ``logins`` answer. Phones whose pages have not answered for a while fall asleep."""
+    def record_heartbeats(self, logins: Collection[str]) -> None:
+        """Record a heartbeat for each of ``logins``, and put participants without a recent one to sleep."""
         now = clock()
         for login in logins:
-            phone = self._known.get(login)
-            if phone is not None:
-                phone.heard = now
-                if phone.phone.reason != "asleep":
+            candidate = self._by_login.get(login)
+            if candidate is not None:
+                candidate.last_heartbeat_at = now
+                if candidate.phone.reason != "asleep":
                     continue
-                if phone.session is not None:
-                    phone.wake()
+                if candidate.session is not None:
+                    candidate.wake()
                 else:
-                    with contextlib.suppress(CommandError):  # somebody else has its place
+                    with contextlib.suppress(CommandError):  # Another participant has taken its slot.
                         self.join(login)
-        for phone in self._known.values():
-            if now - max(phone.heard, phone.asked + OPENING) > QUIET:
-                phone.fall_silent("asleep")
+        for candidate in self._by_login.values():
+            if (
+                now - max(candidate.last_heartbeat_at, candidate.join_requested_at + FIRST_HEARTBEAT_GRACE_MS)
+                > HEARTBEAT_TIMEOUT_MS
+            ):
+                candidate.fall_silent("asleep")
 
     def tick(self) -> None:
-        """Time passes. Call this about once a second."""
-        hosts = self.servers.look()
-        for session in (self._observer, *(one.session for one in self._known.values())):
+        """Refresh the server list, publish and save. Call this about once a second."""
+        hosts = self.session_factory.reload_hosts()
+        for session in (self._observer, *(participant.session for participant in self._by_login.values())):
             if session is not None:
                 session.hosts = hosts
-        self.changed()
-        self.keep()
+        self.notify_followers()
+        self.save()
 
-    def keep(self) -> None:
-        names = {one.login: one.name for one in self._known.values() if one.session is not None}
-        kept = msgspec.json.encode(Kept(self.is_open, self.shows, names, self.poll))
-        if kept != self._kept:
-            draft = self.servers.run_dir / f"{FILE}.new"
-            with contextlib.suppress(OSError):  # the class goes on where the disk is full
-                draft.write_bytes(kept)
-                os.replace(draft, self.servers.run_dir / FILE)
-                self._kept = kept
+    def save(self) -> None:
+        names = {
+            participant.login: participant.name
+            for participant in self._by_login.values()
+            if participant.session is not None
+        }
+        state = msgspec.json.encode(SavedState(self.is_open, self.shown_url, names, self.poll))
+        if state != self._saved_json:
+            temporary_path = self.session_factory.run_dir / f"{STATE_FILE}.new"
+            with contextlib.suppress(OSError):  # A full disk must not stop the class.
+                temporary_path.write_bytes(state)
+                os.replace(temporary_path, self.session_factory.run_dir / STATE_FILE)
+                self._saved_json = state
 
     def restore(self) -> None:
-        """Go on as before this process was killed. All phones get new sessions."""
+        """Load the saved state after a restart. All participants get new sessions."""
         with contextlib.suppress(OSError, msgspec.DecodeError):
-            kept = msgspec.json.decode((self.servers.run_dir / FILE).read_bytes(), type=Kept)
-            self.shows, self.poll = kept.shows, kept.poll
-            for login, name in kept.names.items():
-                self._known[login] = Candidate(self, login, name)
+            state = msgspec.json.decode((self.session_factory.run_dir / STATE_FILE).read_bytes(), type=SavedState)
+            self.shown_url = state.shown_url
+            self.poll = state.poll
+            for login, name in state.names.items():
+                self._by_login[login] = Candidate(self, login, name)
                 self.join(login)
-            self.is_open = kept.is_open
+            self.is_open = state.is_open
 
     async def close(self) -> None:
         """Close all sessions."""
-        await asyncio.gather(*(one.leave("left") for one in self._known.values()))
+        await asyncio.gather(*(participant.leave("left") for participant in self._by_login.values()))
         if self._observer is not None:
             await self._observer.close()
 
-    def _forget(self, now: Ms) -> None:
-        """Forget phones that went long ago. If there are no more names, forget the one that went first."""
-        gone = sorted((one for one in self._known.values() if one.session is None), key=lambda one: one.phone.since)
-        for one in gone:
-            if now - one.phone.since > FORGET or len(self._known) >= len(NAMES):
-                del self._known[one.login]
+    def _prune_departed(self, now: Ms) -> None:
+        """Release the nicknames of participants who left long ago, or of the earliest to leave if none are free."""
+        departed = sorted(
+            (participant for participant in self._by_login.values() if participant.session is None),
+            key=lambda participant: participant.phone.since,
+        )
+        for participant in departed:
+            if now - participant.phone.since > NICKNAME_RETENTION_MS or len(self._by_login) >= len(NAMES):
+                del self._by_login[participant.login]
 
-    # what phones do
+    # Notifications from candidates
 
-    def stands(self, phone: Candidate) -> None:
-        """It has a new znode."""
-        self._standing[phone.path] = phone
-        number = get_sequence_number(phone.path) or 0
-        phone.set(state="in", since=clock(), number=number, watches="", fired_at=None, fired_by="", soon=False)
-        for one in self._standing.values():
-            if one.watched == phone.path:  # it saw the znode before this process had the answer
-                one.set(watches=phone.name, soon=False)
+    def on_znode_created(self, candidate: Candidate) -> None:
+        self._by_path[candidate.path] = candidate
+        number = get_sequence_number(candidate.path) or 0
+        candidate.update(
+            state="in", since=clock(), number=number, watches="", fired_at=None, fired_by="", immediate=False
+        )
+        for participant in self._by_path.values():
+            if participant.watched_path == candidate.path:  # The successor saw the znode before the create returned.
+                participant.update(watches=candidate.name, immediate=False)
 
-    def name_of(self, path: str) -> str:
-        phone = self._standing.get(path)
-        return phone.name if phone is not None else ""
+    def get_nickname(self, path: str) -> str:
+        candidate = self._by_path.get(path)
+        return candidate.name if candidate is not None else ""
 
-    def fired(self, path: str, phone: Candidate, at: Ms) -> None:
-        """A phone was told that the znode which it watched was deleted."""
-        self.gone(path, at)
+    def on_watch_fired(self, path: str, candidate: Candidate, at: Ms) -> None:
+        """Record that ``candidate`` was notified of the deletion of the znode that it watched."""
+        self.record_departure(path, at)
         departure = self._departures.get(path)
         if departure is not None:
-            woken = [*departure.notified, phone.name]
-            self._departures[path] = msgspec.structs.replace(departure, notified=woken)
-            phone.set(fired_at=at, fired_by=departure.name, watches="")
+            notified = [*departure.notified, candidate.name]
+            self._departures[path] = msgspec.structs.replace(departure, notified=notified)
+            candidate.update(fired_at=at, fired_by=departure.name, watches="")
 
-    def gone(self, path: str, at: Ms) -> None:
-        """A znode was deleted. Several sessions say so, and the first one counts."""
-        phone = self._standing.pop(path, None)
-        if phone is None:
+    def record_departure(self, path: str, at: Ms) -> None:
+        """Record the deletion of a candidate znode. Several sessions report it, and only the first report counts."""
+        candidate = self._by_path.pop(path, None)
+        if candidate is None:
             return
-        led, silent = phone.leads, phone.phone.since if phone.phone.state == "silent" else None
-        phone.deleted(at)
-        left = len(self._standing)
-        # After ZooKeeper has deleted the empty election, its numbers begin again, so an older znode can have this path.
+        was_leader = candidate.is_leader
+        silent_since = candidate.phone.since if candidate.phone.state == "silent" else None
+        candidate.on_znode_deleted(at)
+        remaining_count = len(self._by_path)
+        # Sequence numbers restart when ZooKeeper deletes the empty container, so a path can be reused.
         self._departures.pop(path, None)
         self._departures[path] = Departure(
-            phone.name, phone.phone.number, at, phone.phone.reason, led, silent, remaining_count=left
+            candidate.name,
+            candidate.phone.number,
+            at,
+            candidate.phone.reason,
+            was_leader,
+            silent_since,
+            remaining_count=remaining_count,
         )
         while len(self._departures) > MAX_PARTICIPANTS:
             del self._departures[next(iter(self._departures))]
 
-    # what its own session says
+    # The observer session
 
-    def _observe(self) -> None:
+    def _start_observer(self) -> None:
         if self._observer is None:
-            self._observer = self.servers.session()
+            self._observer = self.session_factory.create_session()
             self._observer.listener = self
-            self._lost = clock()
-            self._begin(self._observer.run())
+            self._disconnected_at = clock()
+            self._spawn(self._observer.run())
 
     def on_connected(self) -> None:
         assert self._observer is not None
-        self.reached.set()
-        self._begin(self._compare(self._observer))
+        self.connected.set()
+        self._spawn(self._reconcile(self._observer))
 
     def event(self, event: WatchEvent) -> None:
         if event.kind == "deleted":
-            self.gone(event.path, event.at)
+            self.record_departure(event.path, event.at)
 
     def on_disconnected(self, reason: str) -> None:
-        self.reached.clear()
-        self._lost = clock()
+        self.connected.clear()
+        self._disconnected_at = clock()
 
     def on_problem_changed(self) -> None:
-        """The topic ``status`` says why no server answers."""
+        """Ignore connection problems, which the ``status`` topic already reports."""
 
-    async def _compare(self, observer: Session) -> None:
-        """Find out what was deleted while there was no watch."""
-        with contextlib.suppress(ZooKeeperError, TimeoutError):  # then there is a new connection soon
+    async def _reconcile(self, observer: Session) -> None:
+        """Watch the election again, and detect the deletions that happened while disconnected."""
+        with contextlib.suppress(ZooKeeperError, TimeoutError):  # This runs again after the reconnection.
             await observer.request(AddWatch(CLASSROOM_PATH))
-            standing = list(self._standing)
+            known_paths = list(self._by_path)
             try:
-                there = {join(CLASSROOM_PATH, name) for name in await candidates(observer)}
+                existing_paths = {join(CLASSROOM_PATH, name) for name in await list_candidates(observer)}
             except ZooKeeperError as error:
                 if error.code != NO_NODE:
                     raise
-                there = set()
-            for path in standing:
-                if path not in there:
-                    self.gone(path, clock())
+                existing_paths = set()
+            for path in known_paths:
+                if path not in existing_paths:
+                    self.record_departure(path, clock())
 
-    def _begin(self, work: Coroutine[Any, Any, None]) -> None:
-        task = asyncio.create_task(work)
+    def _spawn(self, coroutine: Coroutine[Any, Any, None]) -> None:
+        task = asyncio.create_task(coroutine)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
 
-def wave(departures: Sequence[Departure]) -> Wave | None:
-    """The last of these, oldest first, if `MANY` or more phones went at about the same time."""
-    together: list[Departure] = []
-    for one in reversed(departures):
-        if together and together[-1].at - one.at > TOGETHER:
+def find_wave(departures: Sequence[Departure]) -> Wave | None:
+    """Summarize the latest of ``departures`` (oldest first) if they form a wave."""
+    wave: list[Departure] = []
+    for departure in reversed(departures):
+        if wave and wave[-1].at - departure.at > WAVE_MAX_GAP_MS:
             break
-        together.append(one)
-    if len(together) < MANY:
+        wave.append(departure)
+    if len(wave) < WAVE_MIN_DEPARTURES:
         return None
-    gone, reasons = {one.name for one in together}, {one.reason for one in together}
-    woken = {name for one in together for name in one.notified} - gone
-    why = reasons.pop() if len(reasons) == 1 else ""
-    return Wave(len(gone), len(woken), together[-1].at, together[0].at, why)
+    departed = {departure.name for departure in wave}
+    reasons = {departure.reason for departure in wave}
+    notified = {name for departure in wave for name in departure.notified} - departed
+    reason = reasons.pop() if len(reasons) == 1 else ""
+    return Wave(len(departed), len(notified), wave[-1].at, wave[0].at, reason)
 
 
-def _shown(phone: Candidate, now: Ms) -> bool:
-    if not phone.phone.since:
+def _is_visible(candidate: Candidate, now: Ms) -> bool:
+    if not candidate.phone.since:
         return False
-    return phone.phone.state != "gone" or now - max(phone.phone.since, phone.heard) < FADE
+    return (
+        candidate.phone.state != "gone"
+        or now - max(candidate.phone.since, candidate.last_heartbeat_at) < DEPARTED_VISIBLE_MS
+    )
 
 
-def choose(login: str, taken: Collection[str]) -> str:
-    """A name that is not ``taken``. The search begins at a place that depends on ``login``, so most phones get their
-    name back when this process has been restarted."""
+def choose_nickname(login: str, taken: Collection[str]) -> str:
+    """Return a nickname that is not ``taken``.
+
+    The search starts at a hash of ``login``, so most participants get the same nickname after this process restarts.
+    """
     start = int.from_bytes(hashlib.sha256(login.encode()).digest()[:4])
-    return next(name for place in range(len(NAMES)) if (name := NAMES[(start + place) % len(NAMES)]) not in taken)
+    return next(name for position in range(len(NAMES)) if (name := NAMES[(start + position) % len(NAMES)]) not in taken)
 
 
-class Answers:
-    """Answers the questions of the bridge."""
+class RequestHandler:
+    """Serve the bridge's requests."""
 
-    def __init__(self, line: Line) -> None:
-        self._line = line
+    def __init__(self, election: ClassroomElection) -> None:
+        self._election = election
         self._tasks: set[asyncio.Task[None]] = set()
-        self._known: dict[str, Callable[[dict[str, Any]], Awaitable[Message]]] = {
+        self._handlers: dict[str, Callable[[dict[str, Any]], Awaitable[Message]]] = {
             "phone.join": self._join,
             "phone.leave": self._leave,
             "phone.crash": self._crash,
-            "phone.heard": self._heard,
+            "phone.heard": self._heartbeat,
             "phone.answer": self._answer,
             "phone.read": self._read,
             "classroom.open": self._open,
             "classroom.close": self._close,
             "classroom.end": self._end,
             "classroom.show": self._show,
-            "classroom.question": self._ask,
+            "classroom.question": self._open_question,
             "classroom.question.close": self._close_question,
             "classroom.question.skip": self._skip,
         }
 
-    def connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Somebody has connected, with one question."""
+    def on_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         task = asyncio.create_task(self._serve(reader, writer))
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with contextlib.suppress(OSError):  # nobody waits for it any more
+        with contextlib.suppress(OSError):  # The client has disconnected.
             try:
-                question = msgspec.json.decode(await reader.readline(), type=SupervisorRequest)
-                if question.method == "follow":
+                request = msgspec.json.decode(await reader.readline(), type=SupervisorRequest)
+                if request.method == "follow":
                     await self._follow(writer)
-                answer: Message | dict[str, Problem] = await self._known[question.method](question.params)
-            except CommandError as refused:
-                answer = {"problem": refused.problem}
+                response: Message | dict[str, Problem] = await self._handlers[request.method](request.params)
+            except CommandError as error:
+                response = {"problem": error.problem}
             except (msgspec.DecodeError, ValueError, KeyError) as error:
-                answer = {"problem": Problem("bad-request", f"Invalid classroom request: {error}.")}
-            writer.write(msgspec.json.encode(answer) + b"\n")
+                response = {"problem": Problem("bad-request", f"Invalid classroom request: {error}.")}
+            writer.write(msgspec.json.encode(response) + b"\n")
             await writer.drain()
         writer.close()
 
     async def _follow(self, writer: asyncio.StreamWriter) -> NoReturn:
-        """Send the topic after each change, until the other side closes the connection."""
+        """Send the topic's value after each change, until the client disconnects."""
         changed = asyncio.Event()
-        self._line.followers.add(changed)
+        self._election.followers.add(changed)
         try:
-            sent = None
+            last_sent = None
             while True:
-                value = self._line.value()
-                if value != sent:
+                value = self._election.value()
+                if value != last_sent:
                     writer.write(msgspec.json.encode(value) + b"\n")
                     await writer.drain()
-                    sent = value
-                    await asyncio.sleep(SHOWN)
+                    last_sent = value
+                    await asyncio.sleep(MIN_PUBLISH_INTERVAL_SECONDS)
                 await changed.wait()
                 changed.clear()
         finally:
-            self._line.followers.discard(changed)
+            self._election.followers.discard(changed)
 
     async def _join(self, params: dict[str, Any]) -> Message:
         login = msgspec.convert(params, ParticipantRequest).by
-        self._line.join(login)
-        return self._line.named(login)
+        self._election.join(login)
+        return self._election.get_identity(login)
 
     async def _leave(self, params: dict[str, Any]) -> Message:
-        phone = self._line.phone(msgspec.convert(params, ParticipantRequest).by)
-        await phone.leave("left")
-        return ParticipantIdentity(phone.name)
+        candidate = self._election.get_participant(msgspec.convert(params, ParticipantRequest).by)
+        await candidate.leave("left")
+        return ParticipantIdentity(candidate.name)
 
     async def _crash(self, params: dict[str, Any]) -> Message:
-        phone = self._line.phone(msgspec.convert(params, ParticipantRequest).by)
-        phone.fall_silent("crashed")
-        return ParticipantIdentity(phone.name)
+        candidate = self._election.get_participant(msgspec.convert(params, ParticipantRequest).by)
+        candidate.fall_silent("crashed")
+        return ParticipantIdentity(candidate.name)
 
-    async def _heard(self, params: dict[str, Any]) -> Message:
-        self._line.heard(msgspec.convert(params, ParticipantHeartbeat).logins)
+    async def _heartbeat(self, params: dict[str, Any]) -> Message:
+        self._election.record_heartbeats(msgspec.convert(params, ParticipantHeartbeat).logins)
         return Message()
 
     async def _open(self, params: dict[str, Any]) -> Message:
-        return self._turn(is_open=True)
+        return self._set_open(is_open=True)
 
     async def _close(self, params: dict[str, Any]) -> Message:
-        return self._turn(is_open=False)
+        return self._set_open(is_open=False)
 
     async def _end(self, params: dict[str, Any]) -> Message:
-        await self._line.end()
-        self._line.keep()
+        await self._election.end()
+        self._election.save()
         return Message()
 
     async def _answer(self, params: dict[str, Any]) -> Message:
         answer = msgspec.convert(params, AnswerQuestion)
-        self._line.vote(answer)
-        return self._line.named(answer.by)
+        self._election.vote(answer)
+        return self._election.get_identity(answer.by)
 
     async def _read(self, params: dict[str, Any]) -> Message:
-        return self._line.named(msgspec.convert(params, ParticipantRequest).by)
+        return self._election.get_identity(msgspec.convert(params, ParticipantRequest).by)
 
     async def _show(self, params: dict[str, Any]) -> Message:
-        address = msgspec.convert(params, ShowPage).url
-        if address and not PAGE.fullmatch(address):
+        url = msgspec.convert(params, ShowPage).url
+        if url and not LOCAL_URL.fullmatch(url):
             raise CommandError("bad-request", "The URL must be a path that starts with a single '/'.")
-        self._line.shows = address
-        self._line.changed()
+        self._election.shown_url = url
+        self._election.notify_followers()
         return Message()
 
-    async def _ask(self, params: dict[str, Any]) -> Message:
-        ident = self._line.poll.ask(msgspec.convert(params, AskQuestion))
-        self._line.changed()
-        return QuestionOpened(ident)
+    async def _open_question(self, params: dict[str, Any]) -> Message:
+        question_id = self._election.poll.ask(msgspec.convert(params, AskQuestion))
+        self._election.notify_followers()
+        return QuestionOpened(question_id)
 
     async def _close_question(self, params: dict[str, Any]) -> Message:
-        self._line.poll.close(msgspec.convert(params, CloseVoting))
-        self._line.changed()
+        self._election.poll.close(msgspec.convert(params, CloseVoting))
+        self._election.notify_followers()
         return Message()
 
     async def _skip(self, params: dict[str, Any]) -> Message:
-        self._line.poll.skip()
-        self._line.changed()
+        self._election.poll.skip()
+        self._election.notify_followers()
         return Message()
 
-    def _turn(self, *, is_open: bool) -> Message:
-        self._line.is_open = is_open
-        self._line.keep()
-        self._line.changed()
+    def _set_open(self, *, is_open: bool) -> Message:
+        self._election.is_open = is_open
+        self._election.save()
+        self._election.notify_followers()
         return Message()
 
 
 async def serve(run_dir: Path, endpoint: str) -> None:
-    """Answer at this Unix socket until SIGTERM. Then close all sessions."""
-    loop, stopped = asyncio.get_running_loop(), asyncio.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(number, stopped.set)
-    line = Line(Servers(run_dir))
-    line.restore()
-    server = await asyncio.start_unix_server(Answers(line).connected, endpoint, limit=LONGEST)
+    """Serve on the Unix socket ``endpoint`` until SIGTERM or SIGINT, and then close all sessions."""
+    loop = asyncio.get_running_loop()
+    stopped = asyncio.Event()
+    for signal_number in (signal.SIGTERM, signal.SIGINT):
+        loop.add_signal_handler(signal_number, stopped.set)
+    election = ClassroomElection(SessionFactory(run_dir))
+    election.restore()
+    server = await asyncio.start_unix_server(RequestHandler(election).on_connection, endpoint, limit=MAX_REQUEST_BYTES)
     while not stopped.is_set():
-        line.tick()
+        election.tick()
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(1):
                 await stopped.wait()
     server.close()
-    await line.close()
+    await election.close()
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="Holds the sessions of a class's phones.")
+    parser = argparse.ArgumentParser(description="Hold the ZooKeeper sessions of the classroom participants.")
     parser.add_argument("--lab", required=True, type=Path, help="the run directory of the lab")
     options = parser.parse_args()
     logging.basicConfig(format="%(asctime)s %(name)s %(levelname)s %(message)s", level=logging.WARNING)
     endpoint = description.read(options.lab).classroom_socket
-    Path(endpoint).unlink(missing_ok=True)  # of an earlier process
+    Path(endpoint).unlink(missing_ok=True)  # A previous process may have left it behind.
     asyncio.run(serve(options.lab, endpoint))
 
 

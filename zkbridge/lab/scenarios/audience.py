@@ -1,4 +1,4 @@
-"""The phones of a class, which answer what a scenario asks."""
+"""Put a scenario's questions to the classroom."""
 
 from __future__ import annotations
 
@@ -14,100 +14,99 @@ from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.scenarios import ScenarioQuestion, ScenarioRun
 from zkbridge.protocol.topics import Topic, parse_topic
 
-LOOK = 0.05
-"""Seconds between two checks whether the lecturer wants to go on."""
+POLL_INTERVAL_SECONDS = 0.05
 
-SOON = 5.0
-"""Seconds within which a question must be in the topic."""
+# How long a new question may take to appear in the topic.
+PUBLISH_TIMEOUT_SECONDS = 5.0
 
-LONGEST = 600.0
-"""Seconds after which a scenario goes on by itself. The lecturer may have forgotten it."""
+# After this, a scenario continues without the lecturer, who may have forgotten it.
+LECTURER_TIMEOUT_SECONDS = 600.0
 
 
 class Audience:
-    """``value`` gives a topic, and ``answer`` carries out a call."""
+    """Connect a scenario to the classroom poll. ``value`` reads a topic and ``dispatch`` executes a call."""
 
-    def __init__(self, value: Callable[[Topic, Ms], Message], answer: Callable[[Call], Awaitable[Result]]) -> None:
-        self._value, self._answer = value, answer
-        self._asked = ""
-        """The id of the question that the scenario has asked, until it is removed."""
-        self._told = False
-        """Whether the class was told what was right."""
+    def __init__(self, value: Callable[[Topic, Ms], Message], dispatch: Callable[[Call], Awaitable[Result]]) -> None:
+        self._value = value
+        self._dispatch = dispatch
+        self._question_id = ""
+        self._is_answer_revealed = False
         self._tasks: set[asyncio.Task[Any]] = set()
 
-    async def answers(self, asked: ScenarioQuestion) -> None:
-        """Ask the class. Returns when the lecturer goes on, or at once if no phone is awake."""
-        if not _is_awake(self._class()):
+    async def wait_for_votes(self, scenario_question: ScenarioQuestion) -> None:
+        """Ask the class and wait until the lecturer closes the vote. Return immediately if no participant is awake."""
+        if not _has_awake_participant(self._read_classroom()):
             return
-        told = await self._call("classroom.question", text=asked.text, options=asked.options, source="scenario")
-        self._asked, self._told = str(told.get("id", "")), False
+        response = await self._call(
+            "classroom.question", text=scenario_question.text, options=scenario_question.options, source="scenario"
+        )
+        self._question_id = str(response.get("id", ""))
+        self._is_answer_revealed = False
 
         def is_open() -> bool:
-            question = self._question()
+            question = self._get_own_question()
             return question is not None and question.open
 
-        await self._until(is_open, SOON)
-        await self._until(lambda: not is_open(), LONGEST)
+        await self._wait_until(is_open, PUBLISH_TIMEOUT_SECONDS)
+        await self._wait_until(lambda: not is_open(), LECTURER_TIMEOUT_SECONDS)
         if is_open():
             await self._call("classroom.question.close")
 
-    async def seen(self) -> bool:
-        """Wait until the lecturer has closed the question whose answer the class was told. Returns whether there was
-        one. So what the class sees stays as it is while they talk about it."""
-        if not self._told or self._question() is None:
+    async def wait_for_discussion(self) -> bool:
+        """Keep the scenario paused until the lecturer dismisses a revealed answer, and return whether there was one."""
+        if not self._is_answer_revealed or self._get_own_question() is None:
             return False
-        await self._until(lambda: self._question() is None, LONGEST)
-        await self._remove()
+        await self._wait_until(lambda: self._get_own_question() is None, LECTURER_TIMEOUT_SECONDS)
+        await self._remove_question()
         return True
 
-    def hear(self, play: ScenarioRun | None) -> None:
-        """The run has changed. Tell the class what was right, as soon as the scenario has found it. When the run ends,
-        remove the question."""
-        if play is None or self._question() is None:
+    def on_run_changed(self, run: ScenarioRun | None) -> None:
+        """Reveal the answer as soon as the scenario has observed it, and remove the question when the run ends."""
+        if run is None or self._get_own_question() is None:
             return
-        if play.state != "running":
-            self._begin(self._remove())
-        elif play.questions and play.questions[-1].correct is not None and not self._told:
-            last, self._told = play.questions[-1], True
-            self._begin(
+        if run.state != "running":
+            self._spawn(self._remove_question())
+        elif run.questions and run.questions[-1].correct is not None and not self._is_answer_revealed:
+            last = run.questions[-1]
+            self._is_answer_revealed = True
+            self._spawn(
                 self._call(
                     "classroom.question.close", correct=ascii_lowercase[last.correct or 0], explanation=last.explanation
                 )
             )
 
-    async def _remove(self) -> None:
-        if self._question() is not None:
-            self._asked = ""
+    async def _remove_question(self) -> None:
+        if self._get_own_question() is not None:
+            self._question_id = ""
             await self._call("classroom.question.skip")
 
-    def _question(self) -> Question | None:
-        """What the scenario has asked, if the class still sees it."""
-        question = self._class().question
-        return question if question is not None and question.id == self._asked else None
+    def _get_own_question(self) -> Question | None:
+        """Return the scenario's question if the classroom is still showing it."""
+        question = self._read_classroom().question
+        return question if question is not None and question.id == self._question_id else None
 
-    def _class(self) -> Classroom:
+    def _read_classroom(self) -> Classroom:
         value = self._value(parse_topic("classroom"), time.time() * 1000)
         assert isinstance(value, Classroom)
         return value
 
-    async def _until(self, question: Callable[[], bool], seconds: float) -> None:
-        """Wait until the answer is true, at most for so long, and only while a phone is awake."""
-        deadline = time.monotonic() + seconds
+    async def _wait_until(self, condition: Callable[[], bool], timeout_seconds: float) -> None:
+        """Wait until ``condition`` holds, the timeout expires, or no participant is awake."""
+        deadline = time.monotonic() + timeout_seconds
         while time.monotonic() < deadline:
-            if question() or not _is_awake(self._class()):
+            if condition() or not _has_awake_participant(self._read_classroom()):
                 return
-            await asyncio.sleep(LOOK)
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
-    def _begin(self, work: Coroutine[Any, Any, Any]) -> None:
-        task = asyncio.create_task(work)
+    def _spawn(self, coroutine: Coroutine[Any, Any, Any]) -> None:
+        task = asyncio.create_task(coroutine)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
     async def _call(self, method: str, **params: Any) -> dict[str, Any]:
-        """Its value. It is empty if the call was refused: a scenario goes on without its class."""
-        return (await self._answer(Call(0, method, params, "scenario"))).value or {}
+        """Execute a call and return its value, or {} if it is refused. A scenario continues without its class."""
+        return (await self._dispatch(Call(0, method, params, "scenario"))).value or {}
 
 
-def _is_awake(value: Classroom) -> bool:
-    """Whether there is anybody to answer."""
-    return any(phone.state == "in" for phone in value.phones.values())
+def _has_awake_participant(classroom: Classroom) -> bool:
+    return any(phone.state == "in" for phone in classroom.phones.values())

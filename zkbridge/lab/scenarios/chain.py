@@ -1,98 +1,134 @@
-"""Build the chain: each new node watches the one just ahead. The servers' own lists of watches confirm this."""
+"""Scenario: each new node watches its predecessor, as the servers' own watch lists confirm."""
 
 from __future__ import annotations
 
 import msgspec
 
-from zkbridge.lab.scenarios.script import PATIENCE, SOON, Line, NotSo, Question, Scenario, Script, World, count, line
+from zkbridge.lab.scenarios.script import (
+    EXPIRY_TIMEOUT_SECONDS,
+    SHORT_TIMEOUT_SECONDS,
+    Candidates,
+    LabDriver,
+    Question,
+    Scenario,
+    ScenarioError,
+    Script,
+    get_candidates,
+    pluralize,
+)
 from zkbridge.model.observations import format_hex
 from zkbridge.protocol.groups import Node
 from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError
 
-JOIN = 3
-"""Nodes that join."""
+JOINING_NODES = 3
 
 
-class ByPath(msgspec.Struct, frozen=True):
-    """What AdminServer answers."""
+class WatchesByPath(msgspec.Struct, frozen=True):
+    """The response of AdminServer's ``watches_by_path`` command."""
 
     path_to_session_ids: dict[str, list[int]] = {}
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    before = line(world, least=1)
+    driver = script.driver
+    before = get_candidates(driver, minimum=1)
     await script.ask(leader=before.leader.name, last=before.nodes[-1].name)
-    for number in range(JOIN):
-        last = line(world, least=1).nodes[-1]
-        async with script.step("Start a node") as told:
-            new = str((await world.act("node.add"))["id"])
-            node = await world.until(f"{new} joins the election", lambda new=new: _placed(world, new), PATIENCE)  # type: ignore[misc]
-            said = (
-                await world.until(
-                    f"{new} reports which znode it watches",
-                    lambda new=new: world.said("watching", new),  # type: ignore[misc]
-                    SOON,
+    for number in range(JOINING_NODES):
+        last = get_candidates(driver, minimum=1).nodes[-1]
+        async with script.step("Start a node") as result:
+            new_id = str((await driver.call("node.add"))["id"])
+            node = await driver.wait_until(
+                f"{new_id} joins the election",
+                lambda new_id=new_id: _find_placed_node(driver, new_id),
+                EXPIRY_TIMEOUT_SECONDS,
+            )  # type: ignore[misc]
+            watch_record = (
+                await driver.wait_until(
+                    f"{new_id} reports which znode it watches",
+                    lambda new_id=new_id: driver.find_records("watching", new_id),  # type: ignore[misc]
+                    SHORT_TIMEOUT_SECONDS,
                 )
             )[-1]
-            told.words = (
-                f"<{new}> joined at position {node.place} [member_joined {node.znode}]. It watches only its "
-                f"predecessor, {' and '.join(map('<{}>'.format, node.watches))} [watch_set {new}]."
+            result.text = (
+                f"<{new_id}> joined at position {node.place} [member_joined {node.znode}]. It watches only its "
+                f"predecessor, {' and '.join(map('<{}>'.format, node.watches))} [watch_set {new_id}]."
             )
         watched = " and ".join(node.watches)
         answer = None if number else watched
-        script.fact(f"Node that {new} watches, in the diagram", last.name, watched, answer=answer)
-        script.fact(f"Znode that {new} reports watching", last.znode, said.path)
-    whole = line(world, least=JOIN + 1)
-    script.fact("Candidates", len(before.nodes) + JOIN, len(whole.nodes))
-    async with script.step("List the watches on every server") as told:
-        held = await _watches(world)
-        mine = {node.session: node.name for node in whole.nodes}
+        script.check(f"Node that {new_id} watches, in the diagram", last.name, watched, answer=answer)
+        script.check(f"Znode that {new_id} reports watching", last.znode, watch_record.path)
+    candidates = get_candidates(driver, minimum=JOINING_NODES + 1)
+    script.check("Candidates", len(before.nodes) + JOINING_NODES, len(candidates.nodes))
+    async with script.step("List the watches on every server") as result:
+        watchers_by_path = await _fetch_watchers(driver)
+        names_by_session = {node.session: node.name for node in candidates.nodes}
         rows = []
-        for node in whole.nodes:
-            drawn = sorted(other.name for other in whole.nodes if node.id in other.watches)
-            watching = sorted(mine[session] for session in held.get(node.znode, ()) if session in mine)
-            rows.append([node.znode, node.name, " and ".join(drawn) or "none", " and ".join(watching) or "none"])
-        most = max(len(held.get(node.znode, set()) & mine.keys()) for node in whole.nodes)
-        told.words = (
-            f"The servers confirmed that each of the {len(whole.nodes)} candidates was watched by at most "
-            f"{count(most, 'other node')}."
+        for node in candidates.nodes:
+            diagram_watchers = sorted(other.name for other in candidates.nodes if node.id in other.watches)
+            server_watchers = sorted(
+                names_by_session[session]
+                for session in watchers_by_path.get(node.znode, ())
+                if session in names_by_session
+            )
+            rows.append(
+                [
+                    node.znode,
+                    node.name,
+                    " and ".join(diagram_watchers) or "none",
+                    " and ".join(server_watchers) or "none",
+                ]
+            )
+        max_watchers = max(
+            len(watchers_by_path.get(node.znode, set()) & names_by_session.keys()) for node in candidates.nodes
+        )
+        result.text = (
+            f"The servers confirmed that each of the {len(candidates.nodes)} candidates was watched by at most "
+            f"{pluralize(max_watchers, 'other node')}."
         )
     script.table(
         "Watches on each candidate", ["Znode", "Owner", "Watcher in the diagram", "Watcher on the servers"], rows
     )
-    script.fact("Watches confirmed by the servers", len(rows), sum(row[2] == row[3] for row in rows))
-    script.fact(
-        "Watches on a predecessor", f"{len(whole.nodes) - 1}, one for each node except the leader", _arrows(whole)
+    script.check("Watches confirmed by the servers", len(rows), sum(row[2] == row[3] for row in rows))
+    script.check(
+        "Watches on a predecessor",
+        f"{len(candidates.nodes) - 1}, one for each node except the leader",
+        _describe_chain(candidates),
     )
 
 
-def _placed(world: World, ident: str) -> Node | None:
-    node = world.stage().nodes.get(ident)
+def _find_placed_node(driver: LabDriver, node_id: str) -> Node | None:
+    node = driver.diagram().nodes.get(node_id)
     return node if node is not None and node.state == "alive" and node.place is not None and node.watches else None
 
 
-def _arrows(whole: Line) -> str:
-    arrows = sum(node.watches == [ahead.id] for ahead, node in zip(whole.nodes, whole.nodes[1:], strict=False))
-    return f"{arrows}, one for each node except the leader" if arrows == len(whole.nodes) - 1 else str(arrows)
+def _describe_chain(candidates: Candidates) -> str:
+    chained_count = sum(
+        node.watches == [predecessor.id]
+        for predecessor, node in zip(candidates.nodes, candidates.nodes[1:], strict=False)
+    )
+    return (
+        f"{chained_count}, one for each node except the leader"
+        if chained_count == len(candidates.nodes) - 1
+        else str(chained_count)
+    )
 
 
-async def _watches(world: World) -> dict[str, set[str]]:
-    """Path to the sessions that watch it, of all servers together."""
+async def _fetch_watchers(driver: LabDriver) -> dict[str, set[str]]:
+    """Return the sessions that watch each path, across all servers."""
     admin = AdminServerClient()
-    held: dict[str, set[str]] = {}
+    watchers_by_path: dict[str, set[str]] = {}
     try:
-        for member in world.around.members():
+        for member in driver.context.members():
             if member.admin_port is None:
-                raise NotSo(f"The AdminServer address of server {member.id} is unknown.")
-            told = await admin.run_command(member.host, member.admin_port, "watches_by_path", ByPath)
-            for path, sessions in told.path_to_session_ids.items():
-                held.setdefault(path, set()).update(map(format_hex, sessions))
+                raise ScenarioError(f"The AdminServer address of server {member.id} is unknown.")
+            response = await admin.run_command(member.host, member.admin_port, "watches_by_path", WatchesByPath)
+            for path, sessions in response.path_to_session_ids.items():
+                watchers_by_path.setdefault(path, set()).update(map(format_hex, sessions))
     except AdminServerError as error:
-        raise NotSo(f"Cannot list the servers' watches: {error}.") from None
+        raise ScenarioError(f"Cannot list the servers' watches: {error}.") from None
     finally:
         await admin.close()
-    return held
+    return watchers_by_path
 
 
 SCENARIO = Scenario(
@@ -109,5 +145,5 @@ SCENARIO = Scenario(
             "watch.",
         ),
     ),
-    nodes=1,
+    min_nodes=1,
 )

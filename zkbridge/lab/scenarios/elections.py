@@ -1,93 +1,98 @@
-"""Kill the leader: a session that is closed ends at once, and the session of a killed process only after its
-timeout."""
+"""Scenario: a closed session ends immediately, but the session of a killed leader lasts until its timeout."""
 
 from __future__ import annotations
 
 from zkbridge.lab.scenarios.script import (
-    AT_ONCE,
+    GRACEFUL_FAILOVER_LIMIT_MS,
     Question,
     Scenario,
     Script,
-    count,
-    exit_of,
-    in_window,
-    line,
-    seconds,
-    spelled,
-    succession,
-    window,
+    format_duration,
+    format_window,
+    get_candidates,
+    get_expiry_window,
+    is_in_expiry_window,
+    pluralize,
+    wait_for_exit,
+    wait_for_failover,
 )
 
 
 async def play(script: Script) -> None:
-    await _kill(script, await _stop(script))
+    await _kill_leader(script, await _stop_leader(script))
 
 
-async def _stop(script: Script) -> float:
-    """Returns after how many ms the next node led."""
-    world = script.world
-    async with script.step("Identify the leader") as told:
-        before = line(world, least=3)
-        told.words = f"<{before.leader.name}> is the leader. {len(before.nodes) - 1} other nodes are waiting in line."
+async def _stop_leader(script: Script) -> float:
+    """Stop the leader gracefully and return the failover time in milliseconds."""
+    driver = script.driver
+    async with script.step("Identify the leader") as result:
+        before = get_candidates(driver, minimum=3)
+        result.text = f"<{before.leader.name}> is the leader. {len(before.nodes) - 1} other nodes are waiting in line."
     leader = before.leader
-    await script.ask(leader=leader.name, heir=before.heir.name, last=before.nodes[-1].name)
-    async with script.step(f"Stop {leader.name} with SIGTERM, so that it closes its session") as told:
-        await world.act("node.stop", id=leader.id)
-        closing = await world.until("the leader closes its session", lambda: world.said("stopping", leader.id), 5.0)
-        closed = await succession(world, before, closing[-1].at)
-        took = closed.detect + closed.elect
-        told.words = (
-            f"<{leader.name}> closed its session [process_stopping {leader.id}]. {seconds(took)} later, "
-            f"<{closed.leader}> took over [leader_elected {closed.leader}]. {count(len(closed.woken), 'client')} got "
+    await script.ask(leader=leader.name, heir=before.successor.name, last=before.nodes[-1].name)
+    async with script.step(f"Stop {leader.name} with SIGTERM, so that it closes its session") as result:
+        await driver.call("node.stop", id=leader.id)
+        stop_records = await driver.wait_until(
+            "the leader closes its session", lambda: driver.find_records("stopping", leader.id), 5.0
+        )
+        failover = await wait_for_failover(driver, before, stop_records[-1].at)
+        failover_ms = failover.detection_ms + failover.election_ms
+        result.text = (
+            f"<{leader.name}> closed its session [process_stopping {leader.id}]. {format_duration(failover_ms)} later, "
+            f"<{failover.leader}> took over [leader_elected {failover.leader}]. "
+            f"{pluralize(len(failover.notifications), 'client')} got "
             "a notification."
         )
-    script.brief(closing[-1].at)
-    script.fact("Leader after the graceful stop", before.heir.name, closed.leader, answer=closed.leader)
-    script.fact(
+    script.highlight(stop_records[-1].at)
+    script.check("Leader after the graceful stop", before.successor.name, failover.leader, answer=failover.leader)
+    script.check(
         "Failover time after the graceful stop",
-        f"under {seconds(AT_ONCE * world.scale)}",
-        seconds(took),
-        took < AT_ONCE * world.scale,
+        f"under {format_duration(GRACEFUL_FAILOVER_LIMIT_MS * driver.timeout_scale)}",
+        format_duration(failover_ms),
+        failover_ms < GRACEFUL_FAILOVER_LIMIT_MS * driver.timeout_scale,
     )
-    script.fact("Clients notified after the graceful stop", 1, len(closed.woken))
-    return took
+    script.check("Clients notified after the graceful stop", 1, len(failover.notifications))
+    return failover_ms
 
 
-async def _kill(script: Script, closed: float) -> None:
-    """``closed``: after how many ms the next node led when the session was closed."""
-    world = script.world
-    before = line(world)
+async def _kill_leader(script: Script, graceful_failover_ms: float) -> None:
+    """Kill the leader and compare the failover with the graceful one."""
+    driver = script.driver
+    before = get_candidates(driver)
     leader = before.leader
-    bounds = window(world, leader)
+    bounds = get_expiry_window(driver, leader)
     await script.ask(leader=leader.name)
-    async with script.step(f"Kill {leader.name} with SIGKILL, so that its session stays open") as told:
-        await world.act("node.kill", id=leader.id)
-        end = await exit_of(world, leader)
-        await world.until("its session stays open without heartbeats", lambda: world.in_state(leader.id, "silent"), 5.0)
-        told.words = (
+    async with script.step(f"Kill {leader.name} with SIGKILL, so that its session stays open") as result:
+        await driver.call("node.kill", id=leader.id)
+        exited_at = await wait_for_exit(driver, leader)
+        await driver.wait_until(
+            "its session stays open without heartbeats", lambda: driver.get_node_in_state(leader.id, "silent"), 5.0
+        )
+        result.text = (
             f"<{leader.name}> was killed [process_killed {leader.id}]. Its session expires only after "
-            f"{leader.timeout / 1000:g} s without a heartbeat, so <{before.heir.name}> has to wait."
+            f"{leader.timeout / 1000:g} s without a heartbeat, so <{before.successor.name}> has to wait."
         )
-    script.fact("Leader until the session expires", leader.name, world.stage().leader)
-    async with script.step("Wait for its session to expire") as told:
-        killed = await succession(world, before, end)
-        told.words = (
-            f"{seconds(killed.detect + killed.elect)} after the kill [process_killed {leader.id}], <{killed.leader}> "
-            f"took over [leader_elected {killed.leader}]. After a graceful stop, the failover took only "
-            f"{seconds(closed)}."
+    script.check("Leader until the session expires", leader.name, driver.diagram().leader)
+    async with script.step("Wait for its session to expire") as result:
+        failover = await wait_for_failover(driver, before, exited_at)
+        result.text = (
+            f"{format_duration(failover.detection_ms + failover.election_ms)} after the kill "
+            f"[process_killed {leader.id}], <{failover.leader}> "
+            f"took over [leader_elected {failover.leader}]. After a graceful stop, the failover took only "
+            f"{format_duration(graceful_failover_ms)}."
         )
-    script.fact("Leader after the kill", before.heir.name, killed.leader)
-    script.fact(
+    script.check("Leader after the kill", before.successor.name, failover.leader)
+    script.check(
         "Time from the kill to the watch event",
-        spelled(bounds),
-        seconds(killed.detect),
-        in_window(world, leader, killed.detect),
-        answer=EXPIRED.format(leader=leader.name),
+        format_window(bounds),
+        format_duration(failover.detection_ms),
+        is_in_expiry_window(driver, leader, failover.detection_ms),
+        answer=ON_EXPIRY_OPTION.format(leader=leader.name),
     )
-    script.fact("Clients notified after the kill", 1, len(killed.woken))
+    script.check("Clients notified after the kill", 1, len(failover.notifications))
 
 
-EXPIRED = "when {leader}'s session expires"
+ON_EXPIRY_OPTION = "when {leader}'s session expires"
 
 SCENARIO = Scenario(
     "kill-leader",
@@ -104,10 +109,10 @@ SCENARIO = Scenario(
         Question(
             "Now {leader} is the leader. It will be killed, so it cannot close its session. When does another node "
             "take over from {leader}?",
-            ("immediately", EXPIRED, "when {leader} restarts"),
+            ("immediately", ON_EXPIRY_OPTION, "when {leader} restarts"),
             "ZooKeeper cannot distinguish a crashed client from a slow one. It waits for the session timeout before "
             "it deletes the client's ephemeral znodes.",
         ),
     ),
-    nodes=3,
+    min_nodes=3,
 )

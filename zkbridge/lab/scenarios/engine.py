@@ -1,7 +1,8 @@
-"""Runs scenarios, one at a time, and reports their progress. Afterwards everything is put back, whatever happened.
+"""Run one scenario at a time, publish its progress, and always reset the lab afterward.
 
-A run records the state before it, and later that everything was put back. If a bridge finds only the first record, and
-no other bridge holds the lock for scenarios, then that one ended during the run, and this one puts everything back.
+A run records the lab's initial state when it starts, and writes a second record once the lab is reset. If a bridge
+finds only the
+first record and the scenario lock is free, the bridge that started the run has died, and this one resets the lab.
 """
 
 from __future__ import annotations
@@ -32,8 +33,8 @@ from zkbridge.lab.scenarios import (
     zombie,
 )
 from zkbridge.lab.scenarios.audience import Audience
-from zkbridge.lab.scenarios.restore import broken, lab_state, put_back
-from zkbridge.lab.scenarios.script import NotSo, Scenario, ScenarioContext, Script, World, count
+from zkbridge.lab.scenarios.restore import capture_lab_state, find_blocking_problem, reset_lab
+from zkbridge.lab.scenarios.script import LabDriver, Scenario, ScenarioContext, ScenarioError, Script, pluralize
 from zkbridge.model.observations import Member
 from zkbridge.model.process_log import LabState, ProcessRecord
 from zkbridge.protocol import calls
@@ -49,352 +50,384 @@ from zkbridge.protocol.scenarios import (
     ScenarioRun,
     Scenarios,
 )
-from zkbridge.protocol.scenarios import Scenario as Known
+from zkbridge.protocol.scenarios import Scenario as CatalogEntry
 from zkbridge.protocol.status import SERVED_STATES
 from zkbridge.protocol.topics import Topic
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper.session import Session
 
-LIMIT = 600.0
-"""Seconds after which everything is put back automatically. The class may have gone home, and nothing else can run."""
+# A hold blocks all other scenarios, so it ends automatically in case the lecturer forgets it.
+MAX_HOLD_SECONDS = 600.0
 
 
 class Hold:
-    """The pause after a run, before everything is put back, so that people can look at the final state."""
+    """The pause between a run and the reset, during which users can inspect the final state."""
 
     def __init__(self) -> None:
-        self._let_go = asyncio.Event()
+        self._released = asyncio.Event()
 
-    def let_go(self) -> None:
-        self._let_go.set()
+    def release(self) -> None:
+        self._released.set()
 
-    async def stand(self, script: Script, words: str) -> None:
-        """Return when somebody ends the hold, or after `LIMIT`. ``words`` is the result of the checks."""
-        script.end(state="holding", message=words, until=script.world.now + LIMIT * 1000)
+    async def wait(self, script: Script, message: str) -> None:
+        """Publish the run's result ``message`` and wait for `release`, or for at most `MAX_HOLD_SECONDS`."""
+        script.update(state="holding", message=message, until=script.driver.now + MAX_HOLD_SECONDS * 1000)
         with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(self._let_go.wait(), LIMIT)
+            await asyncio.wait_for(self._released.wait(), MAX_HOLD_SECONDS)
 
 
-LOOKS = 1_000.0
-"""ms between two checks which scenarios can run."""
+# How often the engine rechecks which scenarios can run.
+AVAILABILITY_INTERVAL_MS = 1_000.0
 
-WHO = "scenario"
-"""The name in the records of a run."""
+RECORD_SOURCE = "scenario"
 
-MOST_PAST = 20
-MOST_RECORDS = 20_000
+MAX_FINISHED_RUNS = 20
+MAX_RECORDS = 20_000
 
 logger = logging.getLogger(__name__)
 
 
-class Engine:
-    """``tell`` gets the value of the topic after each change. ``hidden``: whether some znodes are hidden. Call
-    `on_record` and `tick` as records come and time passes, and `read_all` when all old records have been read."""
+class ScenarioEngine:
+    """Handle the scenario commands and produce the ``scenario`` topic.
+
+    Call `on_record` for each process log record, `on_log_replayed` once the existing ones have been read, and `tick`
+    periodically.
+
+    Args:
+        publish: Receives the topic's value after each change.
+        lab: Whether the cluster is a lab.
+        hidden: Whether the cluster has hidden znodes, which scenarios would reveal.
+    """
 
     def __init__(
         self,
         scenarios: Sequence[Scenario],
-        around: ScenarioContext,
-        tell: Callable[[Scenarios], None],
+        context: ScenarioContext,
+        publish: Callable[[Scenarios], None],
         *,
         lab: bool,
         hidden: bool = False,
     ) -> None:
         self._scenarios = {scenario.name: scenario for scenario in scenarios} if lab else {}
-        self._around, self._told, self._hidden, self._lab = around, tell, hidden, lab
-        self._past: deque[FinishedRun] = deque(maxlen=MOST_PAST)
-        self._play: ScenarioRun | None = None
-        self._world: World | None = None
+        self._context = context
+        self._publish = publish
+        self._has_hidden_znodes = hidden
+        self._is_lab = lab
+        self._finished_runs: deque[FinishedRun] = deque(maxlen=MAX_FINISHED_RUNS)
+        self._current_run: ScenarioRun | None = None
+        self._driver: LabDriver | None = None
         self._task: asyncio.Task[None] | None = None
-        self._cancelled = False
+        self._is_cancelled = False
         self._hold = Hold()
-        self._left: ProcessRecord | None = None
-        """The first record of a run that another bridge began and has not put back."""
+        # The start record of a run that another bridge began and has not reset.
+        self._unfinished_record: ProcessRecord | None = None
+        # The scenario lock, held during a run.
         self._lock: IO[bytes] | None = None
-        """Held during a run."""
-        self._read = False
-        """Whether all old records were read."""
+        self._is_log_replayed = False
         self._value = Scenarios({}, [])
-        self._known: dict[str, Known] = {}
-        self._looked: Ms = 0
+        self._catalog: dict[str, CatalogEntry] = {}
+        self._catalog_updated_at: Ms = 0
 
     def register(self, dispatcher: Dispatcher) -> None:
         dispatcher.register(calls.SCENARIO_RUN, self.run)
         dispatcher.register(calls.SCENARIO_CANCEL, self.cancel)
-        dispatcher.register(calls.SCENARIO_RESET, self.put_back)
+        dispatcher.register(calls.SCENARIO_RESET, self.reset)
 
     @property
-    def running(self) -> bool:
+    def is_running(self) -> bool:
         return self._task is not None and not self._task.done()
 
     def on_record(self, record: ProcessRecord) -> None:
-        if record.kind == "playing" and (self._play is None or record.run != self._play.run):
-            self._left = record
+        if record.kind == "playing" and (self._current_run is None or record.run != self._current_run.run):
+            self._unfinished_record = record
         elif record.kind == "played":
-            self._left = None
-        if self._world is not None:
-            self._world.records.append(record)
-            del self._world.records[:-MOST_RECORDS]
+            self._unfinished_record = None
+        if self._driver is not None:
+            self._driver.records.append(record)
+            del self._driver.records[:-MAX_RECORDS]
 
-    def read_all(self) -> None:
-        self._read = True
+    def on_log_replayed(self) -> None:
+        self._is_log_replayed = True
 
     def tick(self) -> None:
-        """Time has passed, so other scenarios may be possible."""
-        now = self._around.clock()
-        if self._read and self._left is not None and not self.running and (lock := self._around.lock()) is not None:
-            self._take_up(lock)
-        if self._lab and not 0 <= now - self._looked < LOOKS:
-            self._looked = now
-            conditions = self._conditions()
-            self._known = {
-                name: Known(
+        """Recover from an interrupted run if there is one, and recheck which scenarios can run."""
+        now = self._context.clock()
+        if (
+            self._is_log_replayed
+            and self._unfinished_record is not None
+            and not self.is_running
+            and (lock := self._context.lock()) is not None
+        ):
+            self._recover(lock)
+        if self._is_lab and not 0 <= now - self._catalog_updated_at < AVAILABILITY_INTERVAL_MS:
+            self._catalog_updated_at = now
+            conditions = self._read_conditions()
+            self._catalog = {
+                name: CatalogEntry(
                     name,
-                    one.title,
-                    one.shows,
-                    one.needs,
-                    self._hindered(one, conditions),
-                    [] if one.fits(conditions.servers) else one.commands,
+                    scenario.title,
+                    scenario.summary,
+                    scenario.requirements,
+                    self._get_blocked_reason(scenario, conditions),
+                    [] if scenario.supports_size(conditions.servers) else scenario.commands,
                 )
-                for name, one in self._scenarios.items()
+                for name, scenario in self._scenarios.items()
             }
             self._refresh()
 
     def _refresh(self) -> None:
         """Publish the topic's value if it has changed."""
-        value = Scenarios(self._known, list(self._known), self._play, list(self._past))
+        value = Scenarios(self._catalog, list(self._catalog), self._current_run, list(self._finished_runs))
         if value != self._value:
             self._value = value
-            self._told(value)
+            self._publish(value)
 
     async def close(self) -> None:
-        """End the current run. There is no time to put everything back; the next bridge does it."""
+        """Abort the current run. There is no time for a reset, so the next bridge performs it."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
 
-    # ── calls ───────────────────────────────────────────────────────────────
+    # Commands
 
-    async def run(self, asked: RunScenario) -> RunReference:
-        scenario = self._scenarios.get(asked.name)
+    async def run(self, request: RunScenario) -> RunReference:
+        scenario = self._scenarios.get(request.name)
         if scenario is None:
-            known = ", ".join(self._scenarios)
-            raise CommandError("bad-request", f"Unknown scenario {asked.name[:60]!r}.", f"Available: {known}.")
-        if self._hidden:
+            names = ", ".join(self._scenarios)
+            raise CommandError("bad-request", f"Unknown scenario {request.name[:60]!r}.", f"Available: {names}.")
+        if self._has_hidden_znodes:
             raise CommandError(
                 "not-permitted",
                 "Scenarios would reveal znodes that are hidden on this cluster.",
                 "Use a lab without hidden znodes.",
             )
-        if self.running:
-            assert self._play is not None
-            if self._play.state == "holding":
-                words = f"The scenario '{self._play.title}' has not been reset yet."
-                raise CommandError("invalid-state", words, "Reset it first.")
-            words = f"The scenario '{self._play.title}' is running."
-            raise CommandError("invalid-state", words, "Wait for it to finish, or cancel it.")
-        conditions = self._conditions()
-        hindered = self._hindered(scenario, conditions)
-        if hindered:
-            hint = "" if scenario.fits(conditions.servers) else f"Run: {' or '.join(scenario.commands)}"
-            raise CommandError("invalid-state", f"'{scenario.title}' cannot run now. {hindered}", hint)
-        by = asked.by or "an unknown user"
-        world = World(self._around, f"scenario {scenario.name}, for {by}")
-        play = ScenarioRun(uuid.uuid4().hex[:12], scenario.name, scenario.title, "running", by, world.began)
-        before = lab_state(world)
-        lock = self._around.lock()
+        if self.is_running:
+            assert self._current_run is not None
+            if self._current_run.state == "holding":
+                message = f"The scenario '{self._current_run.title}' has not been reset yet."
+                raise CommandError("invalid-state", message, "Reset it first.")
+            message = f"The scenario '{self._current_run.title}' is running."
+            raise CommandError("invalid-state", message, "Wait for it to finish, or cancel it.")
+        conditions = self._read_conditions()
+        blocked_reason = self._get_blocked_reason(scenario, conditions)
+        if blocked_reason:
+            hint = "" if scenario.supports_size(conditions.servers) else f"Run: {' or '.join(scenario.commands)}"
+            raise CommandError("invalid-state", f"'{scenario.title}' cannot run now. {blocked_reason}", hint)
+        by = request.by or "an unknown user"
+        driver = LabDriver(self._context, f"scenario {scenario.name}, for {by}")
+        run = ScenarioRun(uuid.uuid4().hex[:12], scenario.name, scenario.title, "running", by, driver.started_at)
+        initial_state = capture_lab_state(driver)
+        lock = self._context.lock()
         if lock is None:
             raise CommandError(
                 "invalid-state", "Another bridge of this lab is running a scenario.", "Wait for it to finish."
             )
-        earlier, self._play = self._play, play
-        record = ProcessRecord(world.began, WHO, "playing", action=scenario.name, by=by, run=play.run, before=before)
+        previous_run = self._current_run
+        self._current_run = run
+        record = ProcessRecord(
+            driver.started_at, RECORD_SOURCE, "playing", action=scenario.name, by=by, run=run.run, before=initial_state
+        )
         try:
-            self._around.write(record)
+            self._context.write_record(record)
         except OSError as error:
-            self._play = earlier
+            self._current_run = previous_run
             lock.close()
             raise CommandError(
                 "failed", f"The scenario was not started because it cannot be recorded: {error.strerror}."
             ) from error
-        self._world, self._cancelled, self._hold, self._lock = world, False, Hold(), lock
-        script = Script(world, play, self._keep, scenario.questions, slow=asked.slow)
-        self._task = asyncio.create_task(self._perform(scenario, script, before, asked.hold))
+        self._driver = driver
+        self._is_cancelled = False
+        self._hold = Hold()
+        self._lock = lock
+        script = Script(driver, run, self._set_current_run, scenario.questions, slow=request.slow)
+        self._task = asyncio.create_task(self._run_and_reset(scenario, script, initial_state, request.hold))
         self._refresh()
-        # Let the task begin. If it were cancelled before its first step, nothing would be put back.
+        # Let the task start. A task that is canceled before its first step never runs its reset.
         await asyncio.sleep(0)
-        return RunReference(play.run)
+        return RunReference(run.run)
 
     async def cancel(self, request: CancelScenario) -> RunReference:
-        play = self._under_way(request.name)
-        if play.state == "holding":
-            # The run is over and its result stays. Only put everything back.
-            self._hold.let_go()
-        elif play.state == "running" and not self._cancelled:
-            # Cancel only once. An action that has just begun must end first.
-            self._cancelled = True
+        run = self._require_current_run(request.name)
+        if run.state == "holding":
+            # The run has finished and keeps its result. Only the reset remains.
+            self._hold.release()
+        elif run.state == "running" and not self._is_cancelled:
+            # Cancel only once, so that an action in progress can finish.
+            self._is_cancelled = True
             assert self._task is not None
             self._task.cancel()
-        return RunReference(play.run)
+        return RunReference(run.run)
 
-    async def put_back(self, request: ResetScenario) -> RunReference:
-        """End the hold. A second call does no harm, because two people may press the button at the same time."""
-        play = self._under_way(request.name)
-        if play.state == "running":
+    async def reset(self, request: ResetScenario) -> RunReference:
+        """End the hold. This is idempotent, because two users may press the button at the same time."""
+        run = self._require_current_run(request.name)
+        if run.state == "running":
             raise CommandError(
                 "invalid-state",
-                f"The scenario '{play.title}' is still running.",
+                f"The scenario '{run.title}' is still running.",
                 "Wait for it to finish, or cancel it.",
             )
-        self._hold.let_go()
-        return RunReference(play.run)
+        self._hold.release()
+        return RunReference(run.run)
 
-    def _under_way(self, name: str) -> ScenarioRun:
-        """The current run. Raise `CommandError` if there is none, or if it is of another scenario than ``name``."""
-        if not self.running or self._play is None:
+    def _require_current_run(self, name: str) -> ScenarioRun:
+        """Return the current run. Raise `CommandError` if there is none, or if ``name`` is another scenario."""
+        if not self.is_running or self._current_run is None:
             raise CommandError("invalid-state", "No scenario is running.")
-        if name not in ("", self._play.name):
-            raise CommandError("invalid-state", f"Another scenario is running: '{self._play.title}'.")
-        return self._play
+        if name not in ("", self._current_run.name):
+            raise CommandError("invalid-state", f"Another scenario is running: '{self._current_run.title}'.")
+        return self._current_run
 
-    # ── a run ───────────────────────────────────────────────────────────────
+    # Execution
 
-    async def _perform(self, scenario: Scenario, script: Script, before: LabState, hold: bool) -> None:
-        state, words = await self._played(scenario, script)
+    async def _run_and_reset(self, scenario: Scenario, script: Script, initial_state: LabState, hold: bool) -> None:
+        state, message = await self._run_script(scenario, script)
         script.slow = False
         if hold and state != "cancelled":
-            await self._hold.stand(script, words)
-        script.end(state="resetting", until=None)
-        await self._finish(script, before, state, words)
+            await self._hold.wait(script, message)
+        script.update(state="resetting", until=None)
+        await self._finish(script, initial_state, state, message)
 
-    def _take_up(self, lock: IO[bytes]) -> None:
-        """Put back what a run of another bridge changed, unless it has done so itself by now."""
-        left = self._left
-        if left is None:
+    def _recover(self, lock: IO[bytes]) -> None:
+        """Reset the lab after another bridge's run, unless that bridge has done so in the meantime."""
+        record = self._unfinished_record
+        if record is None:
             lock.close()
             return
-        scenario = self._scenarios.get(left.action)
-        world = World(self._around, f"scenario {left.action}, for {left.by}", left.at)
-        title = scenario.title if scenario is not None else left.action
-        play = ScenarioRun(left.run, left.action, title, "resetting", left.by, left.at)
-        logger.warning("Scenario %s was interrupted by a bridge restart; resetting the lab", left.action)
-        self._left, self._world, self._play, self._lock = None, world, play, lock
-        words = "Zooscope stopped during the scenario and reset the lab after restarting."
-        script = Script(world, play, self._keep)
-        self._task = asyncio.create_task(self._finish(script, left.before or LabState(), "failed", words))
+        scenario = self._scenarios.get(record.action)
+        driver = LabDriver(self._context, f"scenario {record.action}, for {record.by}", record.at)
+        title = scenario.title if scenario is not None else record.action
+        run = ScenarioRun(record.run, record.action, title, "resetting", record.by, record.at)
+        logger.warning("Scenario %s was interrupted by a bridge restart; resetting the lab", record.action)
+        self._unfinished_record = None
+        self._driver = driver
+        self._current_run = run
+        self._lock = lock
+        message = "Zooscope stopped during the scenario and reset the lab after restarting."
+        script = Script(driver, run, self._set_current_run)
+        self._task = asyncio.create_task(self._finish(script, record.before or LabState(), "failed", message))
         self._refresh()
 
-    async def _finish(self, script: Script, before: LabState, state: RunState, words: str) -> None:
-        """Put everything back, and say how the run ended."""
-        # This has its own task, so that it continues when this one is cancelled.
-        back = asyncio.create_task(self._back(script, before))
+    async def _finish(self, script: Script, initial_state: LabState, state: RunState, message: str) -> None:
+        """Reset the lab and publish the run's final state."""
+        # The reset runs in its own task, which is canceled explicitly if this one is.
+        reset_task = asyncio.create_task(self._reset_lab(script, initial_state))
         try:
-            troubles = await asyncio.shield(back)
+            errors = await asyncio.shield(reset_task)
         except asyncio.CancelledError:
-            back.cancel()
+            reset_task.cancel()
             raise
-        if troubles:
+        if errors:
             state = "failed" if state == "passed" else state
-            words = " ".join([words, "The reset was incomplete:", *troubles])
-        script.end(state=state, message=words, ended_at=script.world.now)
-        done = script.play
-        assert done.ended_at is not None and done.state in ("passed", "failed", "cancelled")
-        self._past.appendleft(
+            message = " ".join([message, "The reset was incomplete:", *errors])
+        script.update(state=state, message=message, ended_at=script.driver.now)
+        finished = script.run
+        assert finished.ended_at is not None and finished.state in ("passed", "failed", "cancelled")
+        self._finished_runs.appendleft(
             FinishedRun(
-                done.run, done.name, done.title, done.state, done.user, done.started_at, done.ended_at, done.message
+                finished.run,
+                finished.name,
+                finished.title,
+                finished.state,
+                finished.user,
+                finished.started_at,
+                finished.ended_at,
+                finished.message,
             )
         )
-        self._world = None
+        self._driver = None
         try:
-            self._around.write(ProcessRecord(done.ended_at, WHO, "played", action=done.name, run=done.run))
+            self._context.write_record(
+                ProcessRecord(finished.ended_at, RECORD_SOURCE, "played", action=finished.name, run=finished.run)
+            )
         except OSError:
             logger.exception("Cannot record the end of the scenario; the next bridge may reset the lab again")
         if self._lock is not None:
             self._lock.close()
         self._refresh()
 
-    async def _played(self, scenario: Scenario, script: Script) -> tuple[RunState, str]:
+    async def _run_script(self, scenario: Scenario, script: Script) -> tuple[RunState, str]:
         try:
             await scenario.play(script)
             await script.pause()
         except asyncio.CancelledError:
             return "cancelled", "The scenario was canceled."
-        except NotSo as error:
+        except ScenarioError as error:
             return "failed", str(error)
         except Exception as error:
             logger.exception("Scenario %s raised an exception", scenario.name)
             return "failed", f"Internal error in the scenario ({type(error).__name__}). See Zooscope's log for details."
-        wrong = [fact for fact in script.play.checks if not fact.passed]
-        if wrong:
-            first = wrong[0]
-            more = f" ({len(wrong) - 1} more failed)" if len(wrong) > 1 else ""
+        failed_checks = [check for check in script.run.checks if not check.passed]
+        if failed_checks:
+            first = failed_checks[0]
+            suffix = f" ({len(failed_checks) - 1} more failed)" if len(failed_checks) > 1 else ""
             return (
                 "failed",
-                f"Check failed: {first.description}: expected {first.expected}, got {first.actual}{more}.",
+                f"Check failed: {first.description}: expected {first.expected}, got {first.actual}{suffix}.",
             )
-        if not script.play.checks:
+        if not script.run.checks:
             return "failed", "The scenario ran no checks."
-        return "passed", f"{count(len(script.play.checks), 'check')} passed."
+        return "passed", f"{pluralize(len(script.run.checks), 'check')} passed."
 
-    async def _back(self, script: Script, before: LabState) -> list[str]:
-        async with script.step("Reset the lab") as told:
+    async def _reset_lab(self, script: Script, initial_state: LabState) -> list[str]:
+        async with script.step("Reset the lab") as result:
             try:
-                troubles = await put_back(script.world, before)
+                errors = await reset_lab(script.driver, initial_state)
             except Exception as error:
                 logger.exception("Cannot reset the lab after a scenario")
-                troubles = [f"{type(error).__name__}. See Zooscope's log for details."]
-            told.words = (
+                errors = [f"{type(error).__name__}. See Zooscope's log for details."]
+            result.text = (
                 "The reset was incomplete."
-                if troubles
+                if errors
                 else ("Servers, nodes and znodes are back in their initial state.")
             )
-        return troubles
+        return errors
 
-    def _keep(self, play: ScenarioRun) -> None:
-        self._play = play
+    def _set_current_run(self, run: ScenarioRun) -> None:
+        self._current_run = run
         self._refresh()
 
-    def _conditions(self) -> _Conditions:
-        world = World(self._around, "")
-        return _Conditions(
-            len(world.ensemble().servers),
-            len(world.nodes("alive")),
-            world.status().state in SERVED_STATES,
-            broken(world),
+    def _read_conditions(self) -> _LabConditions:
+        driver = LabDriver(self._context, "")
+        return _LabConditions(
+            len(driver.ensemble().servers),
+            len(driver.nodes("alive")),
+            driver.status().state in SERVED_STATES,
+            find_blocking_problem(driver),
         )
 
-    def _hindered(self, scenario: Scenario, conditions: _Conditions) -> str:
-        """Why the scenario cannot run now, in words; '' if it can."""
+    def _get_blocked_reason(self, scenario: Scenario, conditions: _LabConditions) -> str:
+        """Return why the scenario cannot run now, or '' if it can."""
         if not conditions.servers:
             return "The state of the servers is not known yet."
-        if not scenario.fits(conditions.servers):
+        if not scenario.supports_size(conditions.servers):
             return (
-                f"Requires {scenario.needs}, but this lab has {count(conditions.servers, 'server')}. Run it from a "
+                f"Requires {scenario.requirements}, but this lab has {pluralize(conditions.servers, 'server')}. "
+                "Run it from a "
                 "terminal to get a separate lab."
             )
-        if self.running:
+        if self.is_running:
             return ""
-        if self._left is not None:
-            return f"The scenario {self._left.action!r} has not been reset yet."
+        if self._unfinished_record is not None:
+            return f"The scenario {self._unfinished_record.action!r} has not been reset yet."
         if not conditions.live:
             return "Zooscope is not connected to the ensemble."
-        if conditions.nodes < scenario.nodes:
-            has = f"{count(conditions.nodes, 'node')} {'is' if conditions.nodes == 1 else 'are'} alive"
-            return f"Requires {scenario.needs}, but {has}. Add more nodes."
-        return conditions.broken
+        if conditions.nodes < scenario.min_nodes:
+            alive_text = f"{pluralize(conditions.nodes, 'node')} {'is' if conditions.nodes == 1 else 'are'} alive"
+            return f"Requires {scenario.requirements}, but {alive_text}. Add more nodes."
+        return conditions.problem
 
 
-class _Conditions(msgspec.Struct, frozen=True):
-    """How the lab stands: servers, nodes that are alive, whether the bridge is live, and what is broken, in words."""
+class _LabConditions(msgspec.Struct, frozen=True):
+    """The server count, the live node count, whether the bridge is live, and any problem that blocks a run."""
 
     servers: int
     nodes: int
     live: bool
-    broken: str
+    problem: str
 
 
-# All scenarios of the course, in its order. The one for a person's own client is beside them.
-
+# The scenarios of the course, in teaching order. The test of a user's own client is not part of it.
 SCENARIOS: tuple[Scenario, ...] = tuple(
     module.SCENARIO
     for module in (
@@ -414,38 +447,38 @@ SCENARIOS: tuple[Scenario, ...] = tuple(
 )
 
 
-def staged(
+def build_engine(
     value: Callable[[Topic, Ms], Message],
-    answer: Callable[[Call], Awaitable[Result]],
+    dispatch: Callable[[Call], Awaitable[Result]],
     clock: Callable[[], Ms],
     session: Callable[[], Session],
     members: Callable[[], tuple[Member, ...]],
-    tell: Callable[[Scenarios], None],
-    write: Callable[[ProcessRecord], None],
+    publish: Callable[[Scenarios], None],
+    write_record: Callable[[ProcessRecord], None],
     lock: Callable[[], IO[bytes] | None],
-    cut_off: Callable[[Hex], Awaitable[None]],
+    drop_connection: Callable[[Hex], Awaitable[None]],
     *,
-    tick: int,
+    tick_ms: int,
     hidden: bool,
-) -> Engine:
-    """The engine for this lab. ``tick`` is the tickTime of its servers in ms, or 0 if there is no lab."""
-    audience = Audience(value, answer)
+) -> ScenarioEngine:
+    """Create the engine and connect it to the classroom. ``tick_ms`` is the servers' tickTime, or 0 outside a lab."""
+    audience = Audience(value, dispatch)
 
-    def told(scenarios: Scenarios) -> None:
-        tell(scenarios)
-        audience.hear(scenarios.current)
+    def on_change(scenarios: Scenarios) -> None:
+        publish(scenarios)
+        audience.on_run_changed(scenarios.current)
 
-    around = ScenarioContext(
+    context = ScenarioContext(
         value,
-        answer,
+        dispatch,
         clock,
         session,
         members,
-        tick,
-        write,
-        answers=audience.answers,
-        seen=audience.seen,
+        tick_ms,
+        write_record,
+        wait_for_votes=audience.wait_for_votes,
+        wait_for_discussion=audience.wait_for_discussion,
         lock=lock,
-        cut_off=cut_off,
+        drop_connection=drop_connection,
     )
-    return Engine((*SCENARIOS, own_client.SCENARIO), around, told, lab=tick > 0, hidden=hidden)
+    return ScenarioEngine((*SCENARIOS, own_client.SCENARIO), context, on_change, lab=tick_ms > 0, hidden=hidden)

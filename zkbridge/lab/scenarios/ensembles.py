@@ -1,70 +1,98 @@
-"""A single server is a single point of failure."""
+"""Scenario: a single server is a single point of failure."""
 
 from __future__ import annotations
 
-from zkbridge.lab.scenarios.restore import ROOT
-from zkbridge.lab.scenarios.script import PATIENCE, SOON, Question, Scenario, Script, line, seconds
+from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
+from zkbridge.lab.scenarios.script import (
+    EXPIRY_TIMEOUT_SECONDS,
+    SHORT_TIMEOUT_SECONDS,
+    Question,
+    Scenario,
+    Script,
+    format_duration,
+    get_candidates,
+)
 from zkbridge.protocol.status import SERVED_STATES
 
-NO_WRITES = ("not-live", "no-quorum", "read-only")
+WRITE_UNAVAILABLE_CODES = ("not-live", "no-quorum", "read-only")
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    async with script.step("Check that all clients are connected and that writes succeed") as told:
-        before = line(world, least=2)
-        (server,) = world.ensemble().servers
-        await world.create(ROOT)
-        told.words = f"All {len(before.nodes)} nodes are connected to <server {server}>, and writes succeed."
+    driver = script.driver
+    async with script.step("Check that all clients are connected and that writes succeed") as result:
+        before = get_candidates(driver, minimum=2)
+        (server,) = driver.ensemble().servers
+        await driver.create(SCENARIO_ROOT)
+        result.text = f"All {len(before.nodes)} nodes are connected to <server {server}>, and writes succeed."
     await script.ask(nodes=len(before.nodes))
-    async with script.step(f"Kill server {server}, the only server") as told:
-        await world.act("server.kill", id=server, force=True)
-        ends = await world.until("the server process exits", lambda: world.said("exited", f"server-{server}"), SOON)
-        exited = ends[-1]
-        await world.until(
-            "all nodes report that they are suspended",
-            lambda: {record.who for record in world.said("suspended")} >= {node.id for node in before.nodes},
-            PATIENCE,
+    async with script.step(f"Kill server {server}, the only server") as result:
+        await driver.call("server.kill", id=server, force=True)
+        exit_records = await driver.wait_until(
+            "the server process exits", lambda: driver.find_records("exited", f"server-{server}"), SHORT_TIMEOUT_SECONDS
         )
-        told.words = (
+        exited = exit_records[-1]
+        await driver.wait_until(
+            "all nodes report that they are suspended",
+            lambda: {record.who for record in driver.find_records("suspended")} >= {node.id for node in before.nodes},
+            EXPIRY_TIMEOUT_SECONDS,
+        )
+        result.text = (
             f"<Server {server}> was killed [process_killed server-{server}]. All {len(before.nodes)} nodes lost their "
             "connections [client_suspended *]."
         )
-    async with script.step("Try to write") as told:
-        await world.until("Zooscope loses its connection", lambda: world.status().state not in SERVED_STATES, PATIENCE)
-        await world.until("all servers are down", lambda: world.ensemble().quorum.up == 0, PATIENCE)
-        refused = await world.refusal("znode.set", path=ROOT, data="eA==", version=-1)
-        told.words = f"With the only server down [process_killed server-{server}], a write was {_told(refused)}."
-    script.fact("Suspended nodes", len(before.nodes), len({record.who for record in world.said("suspended")}))
-    script.fact("Write during the outage", "rejected", "rejected" if refused in NO_WRITES else refused or "accepted")
-    script.fact("Servers up", 0, world.ensemble().quorum.up)
-    script.fact("Elections", 0, len(world.said("elected")))
-    async with script.step(f"Restart server {server}") as told:
-        back = world.now
-        await world.act("server.start", id=server)
-        await world.until("Zooscope reconnects", lambda: world.status().state == "live", PATIENCE * 2)
-        await world.until(
+    async with script.step("Try to write") as result:
+        await driver.wait_until(
+            "Zooscope loses its connection", lambda: driver.status().state not in SERVED_STATES, EXPIRY_TIMEOUT_SECONDS
+        )
+        await driver.wait_until(
+            "all servers are down", lambda: driver.ensemble().quorum.up == 0, EXPIRY_TIMEOUT_SECONDS
+        )
+        error_code = await driver.try_call("znode.set", path=SCENARIO_ROOT, data="eA==", version=-1)
+        result.text = (
+            f"With the only server down [process_killed server-{server}], a write was {_format_outcome(error_code)}."
+        )
+    script.check("Suspended nodes", len(before.nodes), len({record.who for record in driver.find_records("suspended")}))
+    script.check(
+        "Write during the outage",
+        "rejected",
+        "rejected" if error_code in WRITE_UNAVAILABLE_CODES else error_code or "accepted",
+    )
+    script.check("Servers up", 0, driver.ensemble().quorum.up)
+    script.check("Elections", 0, len(driver.find_records("elected")))
+    async with script.step(f"Restart server {server}") as result:
+        restarted_at = driver.now
+        await driver.call("server.start", id=server)
+        await driver.wait_until(
+            "Zooscope reconnects", lambda: driver.status().state == "live", EXPIRY_TIMEOUT_SECONDS * 2
+        )
+        await driver.wait_until(
             "all nodes reconnect",
-            lambda: {record.who for record in world.said("connected", since=exited.at)} >= {n.id for n in before.nodes},
-            PATIENCE,
+            lambda: (
+                {record.who for record in driver.find_records("connected", since=exited.at)}
+                >= {node.id for node in before.nodes}
+            ),
+            EXPIRY_TIMEOUT_SECONDS,
         )
-        took = seconds(world.now - back)
-        taken = await world.refusal("znode.set", path=ROOT, data="eQ==", version=-1)
-        ids = {node.id: node.session for node in before.nodes}
-        same = [node for node in world.nodes("alive") if ids.get(node.id) == node.session]
-        told.words = (
-            f"<Server {server}> restarted [process_started server-{server}]. After {took}, {len(same)} of {len(ids)} "
-            f"nodes had reconnected with the same session [client_reconnected *], and a write was {_told(taken)}."
+        downtime = format_duration(driver.now - restarted_at)
+        restart_error_code = await driver.try_call("znode.set", path=SCENARIO_ROOT, data="eQ==", version=-1)
+        sessions = {node.id: node.session for node in before.nodes}
+        survivors = [node for node in driver.nodes("alive") if sessions.get(node.id) == node.session]
+        result.text = (
+            f"<Server {server}> restarted [process_started server-{server}]. After {downtime}, "
+            f"{len(survivors)} of {len(sessions)} "
+            "nodes had reconnected with the same session [client_reconnected *], "
+            f"and a write was {_format_outcome(restart_error_code)}."
         )
-    script.fact("Write after the restart", "accepted", f"rejected: {taken}" if taken else "accepted")
-    # A server that starts again gives each session that it knows its whole timeout anew.
-    script.fact("Sessions that survived the outage", len(before.nodes), len(same), answer=len(same))
-    script.fact("Leader", before.leader.name, world.stage().leader)
+    script.check(
+        "Write after the restart", "accepted", f"rejected: {restart_error_code}" if restart_error_code else "accepted"
+    )
+    # A restarted server gives every session that it recovers a full new timeout.
+    script.check("Sessions that survived the outage", len(before.nodes), len(survivors), answer=len(survivors))
+    script.check("Leader", before.leader.name, driver.diagram().leader)
 
 
-def _told(refused: str) -> str:
-    """What became of a write. ``refused``: the code of the refusal, if there was one."""
-    return "rejected" if refused else "accepted"
+def _format_outcome(error_code: str) -> str:
+    return "rejected" if error_code else "accepted"
 
 
 SCENARIO = Scenario(
@@ -81,5 +109,5 @@ SCENARIO = Scenario(
         ),
     ),
     sizes=(1,),
-    nodes=2,
+    min_nodes=2,
 )

@@ -1,100 +1,116 @@
-"""Herd against chain: the same kill wakes all other nodes, or only one."""
+"""Scenario: killing the leader wakes up one node in a chain, but all nodes in a herd."""
 
 from __future__ import annotations
 
 from zkbridge.lab.scenarios.script import (
-    PATIENCE,
-    Line,
+    EXPIRY_TIMEOUT_SECONDS,
+    Candidates,
+    Failover,
     Question,
     Scenario,
     Script,
-    Succession,
-    count,
-    exit_of,
-    line,
-    seconds,
-    succession,
+    format_duration,
+    get_candidates,
+    pluralize,
+    wait_for_exit,
+    wait_for_failover,
 )
 from zkbridge.lab.variants import HERD
 from zkbridge.protocol.base import Ms
 
-SIZE = 5
-"""Nodes of the herd."""
+HERD_SIZE = 5
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    async with script.step("Inspect the watches in the chain") as told:
-        chain = line(world, least=3)
-        behind = sum(node.watches == [ahead.id] for ahead, node in zip(chain.nodes, chain.nodes[1:], strict=False))
-        told.words = f"<{chain.leader.name}> leads the chain. Each of the other {behind} nodes watches its predecessor."
-    script.fact("Nodes that watch their predecessor", len(chain.nodes) - 1, behind)
-    await script.ask(waiting=len(chain.nodes) - 1)
-    in_chain = await _killed(script, chain, "chain", 1, "One is enough")
-    script.fact("Clients notified in the chain", 1, len(in_chain.woken), answer=len(in_chain.woken))
-
-    size = SIZE + len(world.nodes("alive", group=HERD.election))
-    async with script.step(f"Start {SIZE} nodes that all watch the leader, in {HERD.election}") as told:
-        script.show(HERD.election)
-        for _ in range(SIZE):
-            await world.act("node.add", variant=HERD.name)
-        herd = await world.until(
-            "all of them join and acknowledge the leader", lambda: _settled(script, size), PATIENCE
+    driver = script.driver
+    async with script.step("Inspect the watches in the chain") as result:
+        chain = get_candidates(driver, minimum=3)
+        chained_count = sum(
+            node.watches == [predecessor.id] for predecessor, node in zip(chain.nodes, chain.nodes[1:], strict=False)
         )
-        pointing = [node for node in herd.but(herd.leader) if node.watches == [herd.leader.id]]
-        told.words = f"<{herd.leader.name}> leads the herd, and all {len(pointing)} other nodes watch it."
-    script.fact("Nodes that watch the herd's leader", size - 1, len(pointing))
-    await script.ask(waiting=size - 1)
-    in_herd = await _killed(
-        script, herd, "herd", size - 1, f"This is the herd effect: the chain needed only {len(in_chain.woken)}"
+        result.text = (
+            f"<{chain.leader.name}> leads the chain. Each of the other {chained_count} nodes watches its predecessor."
+        )
+    script.check("Nodes that watch their predecessor", len(chain.nodes) - 1, chained_count)
+    await script.ask(waiting=len(chain.nodes) - 1)
+    chain_failover = await _kill_leader(script, chain, "chain", 1, "One is enough")
+    script.check(
+        "Clients notified in the chain", 1, len(chain_failover.notifications), answer=len(chain_failover.notifications)
     )
-    script.brief(min(record.at for record in in_herd.woken))
+
+    size = HERD_SIZE + len(driver.nodes("alive", group=HERD.election))
+    async with script.step(f"Start {HERD_SIZE} nodes that all watch the leader, in {HERD.election}") as result:
+        script.show_group(HERD.election)
+        for _ in range(HERD_SIZE):
+            await driver.call("node.add", variant=HERD.name)
+        herd = await driver.wait_until(
+            "all of them join and acknowledge the leader",
+            lambda: _find_settled_herd(script, size),
+            EXPIRY_TIMEOUT_SECONDS,
+        )
+        leader_watchers = [node for node in herd.without(herd.leader) if node.watches == [herd.leader.id]]
+        result.text = f"<{herd.leader.name}> leads the herd, and all {len(leader_watchers)} other nodes watch it."
+    script.check("Nodes that watch the herd's leader", size - 1, len(leader_watchers))
+    await script.ask(waiting=size - 1)
+    herd_failover = await _kill_leader(
+        script,
+        herd,
+        "herd",
+        size - 1,
+        f"This is the herd effect: the chain needed only {len(chain_failover.notifications)}",
+    )
+    script.highlight(min(record.at for record in herd_failover.notifications))
     script.table(
         "Cost of one failover",
         ["Election", "Waiting", "Notified", "Notified needlessly", "Notified within", "New leader"],
         [
             [
                 name,
-                len(one.nodes) - 1,
-                len(after.woken),
-                len(after.woken) - 1,
-                seconds(max(record.at for record in after.woken) - min(record.at for record in after.woken)),
-                after.leader,
+                len(candidates.nodes) - 1,
+                len(failover.notifications),
+                len(failover.notifications) - 1,
+                format_duration(
+                    max(record.at for record in failover.notifications)
+                    - min(record.at for record in failover.notifications)
+                ),
+                failover.leader,
             ]
-            for name, one, after in (("chain", chain, in_chain), ("herd", herd, in_herd))
+            for name, candidates, failover in (("chain", chain, chain_failover), ("herd", herd, herd_failover))
         ],
     )
-    woken = len({record.who for record in in_herd.woken})
-    script.fact("Clients notified in the herd", size - 1, woken, answer=woken)
+    notified_count = len({record.who for record in herd_failover.notifications})
+    script.check("Clients notified in the herd", size - 1, notified_count, answer=notified_count)
 
 
-async def _killed(script: Script, before: Line, name: str, woken: int, more: str) -> Succession:
-    """Kill the leader of a group, and wait until another node leads it, and ``woken`` nodes have woken up. ``more`` is
-    told of that."""
-    world, leader = script.world, before.leader
-    async with script.step(f"Kill {leader.name}, the leader of the {name}") as told:
-        await world.act("node.kill", id=leader.id)
-        end: Ms = await exit_of(world, leader)
-        told.words = (
+async def _kill_leader(
+    script: Script, before: Candidates, name: str, expected_notifications: int, conclusion: str
+) -> Failover:
+    """Kill a group's leader and wait for the failover. ``conclusion`` is appended to the step's result."""
+    driver = script.driver
+    leader = before.leader
+    async with script.step(f"Kill {leader.name}, the leader of the {name}") as result:
+        await driver.call("node.kill", id=leader.id)
+        exited_at: Ms = await wait_for_exit(driver, leader)
+        result.text = (
             f"<{leader.name}> was killed [process_killed {leader.id}]. Its znode stays until its session expires."
         )
-    async with script.step(f"Wait for the {name} to elect a new leader") as told:
-        after = await succession(world, before, end, woken=woken)
-        told.words = (
+    async with script.step(f"Wait for the {name} to elect a new leader") as result:
+        failover = await wait_for_failover(driver, before, exited_at, expected_notifications=expected_notifications)
+        result.text = (
             f"In the {name}, killing <{leader.name}> [process_killed {leader.id}] woke up "
-            f"{count(len(after.woken), 'node')} [watch_fired {leader.znode}]. {more}."
+            f"{pluralize(len(failover.notifications), 'node')} [watch_fired {leader.znode}]. {conclusion}."
         )
-    return after
+    return failover
 
 
-def _settled(script: Script, size: int) -> Line | None:
-    world = script.world
-    nodes = world.nodes("alive", group=HERD.election)
+def _find_settled_herd(script: Script, size: int) -> Candidates | None:
+    driver = script.driver
+    nodes = driver.nodes("alive", group=HERD.election)
     if len(nodes) < size or not nodes[0].leads:
         return None
     leader = nodes[0]
-    ready = all(node.acknowledges == leader.id and (node is leader or node.watches) for node in nodes)
-    return line(world, HERD.election, size) if ready else None
+    is_ready = all(node.acknowledges == leader.id and (node is leader or node.watches) for node in nodes)
+    return get_candidates(driver, HERD.election, size) if is_ready else None
 
 
 SCENARIO = Scenario(
@@ -117,5 +133,5 @@ SCENARIO = Scenario(
             "Every watcher is notified, although only one can become the leader. This is the herd effect.",
         ),
     ),
-    nodes=3,
+    min_nodes=3,
 )

@@ -1,69 +1,86 @@
-"""Kill a node in the middle of the line: the leader stays, and one arrow moves."""
+"""Scenario: killing a node in the middle of the line moves one watch and causes no election."""
 
 from __future__ import annotations
 
 from zkbridge.lab.scenarios.script import (
-    PATIENCE,
-    SOON,
+    EXPIRY_TIMEOUT_SECONDS,
+    SHORT_TIMEOUT_SECONDS,
     Question,
     Scenario,
     Script,
-    exit_of,
-    in_window,
-    line,
-    seconds,
-    spelled,
-    window,
+    format_duration,
+    format_window,
+    get_candidates,
+    get_expiry_window,
+    is_in_expiry_window,
+    wait_for_exit,
 )
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    async with script.step("Choose a node in the middle of the line") as told:
-        before = line(world, least=4)
-        place = len(before.nodes) // 2
-        ahead, middle, behind = before.nodes[place - 1 : place + 2]
-        told.words = f"<{middle.name}> watches <{ahead.name}>, and <{behind.name}> watches <{middle.name}>."
-    script.fact(f"Node that {behind.name} watches", middle.name, " and ".join(behind.watches))
-    await script.ask(middle=middle.name, behind=behind.name, ahead=ahead.name, leader=before.leader.name)
-    async with script.step(f"Kill {middle.name}") as told:
-        await world.act("node.kill", id=middle.id)
-        end = await exit_of(world, middle)
-        told.words = (
+    driver = script.driver
+    async with script.step("Choose a node in the middle of the line") as result:
+        before = get_candidates(driver, minimum=4)
+        index = len(before.nodes) // 2
+        predecessor, middle, successor = before.nodes[index - 1 : index + 2]
+        result.text = f"<{middle.name}> watches <{predecessor.name}>, and <{successor.name}> watches <{middle.name}>."
+    script.check(f"Node that {successor.name} watches", middle.name, " and ".join(successor.watches))
+    await script.ask(middle=middle.name, behind=successor.name, ahead=predecessor.name, leader=before.leader.name)
+    async with script.step(f"Kill {middle.name}") as result:
+        await driver.call("node.kill", id=middle.id)
+        exited_at = await wait_for_exit(driver, middle)
+        result.text = (
             f"<{middle.name}> was killed [process_killed {middle.id}]. Its znode stays until its session expires."
         )
-    async with script.step("Wait for its session to expire") as told:
+    async with script.step("Wait for its session to expire") as result:
         fired = (
-            await world.until(f"{behind.name}'s watch fires", lambda: world.said("fired", path=middle.znode), PATIENCE)
+            await driver.wait_until(
+                f"{successor.name}'s watch fires",
+                lambda: driver.find_records("fired", path=middle.znode),
+                EXPIRY_TIMEOUT_SECONDS,
+            )
         )[0]
-        told.words = (
-            f"{seconds(fired.at - end)} after the kill, <{middle.name}>'s session expired [session_ended {middle.id}] "
+        result.text = (
+            f"{format_duration(fired.at - exited_at)} after the kill, "
+            f"<{middle.name}>'s session expired [session_ended {middle.id}] "
             f"and <{fired.who}>'s watch fired [watch_fired {fired.who}]."
         )
-    async with script.step("Wait for the new watch") as told:
-        await world.until(
-            f"{behind.name} watches {ahead.name}", lambda: world.said("watching", behind.id, ahead.znode, end), SOON
+    async with script.step("Wait for the new watch") as result:
+        await driver.wait_until(
+            f"{successor.name} watches {predecessor.name}",
+            lambda: driver.find_records("watching", successor.id, predecessor.znode, exited_at),
+            SHORT_TIMEOUT_SECONDS,
         )
-        await world.until("the diagram shows the new watch", lambda: world.node(behind.id).watches == [ahead.id], SOON)
-        after, elections = line(world), len(world.said("elected"))
-        told.words = (
-            f"With <{middle.name}> gone, <{behind.name}> watched its new predecessor, <{ahead.name}> [watch_set "
-            f"{behind.id}]. There was {elections or 'no'} election, and <{after.leader.name}> stayed the leader."
+        await driver.wait_until(
+            "the diagram shows the new watch",
+            lambda: driver.node(successor.id).watches == [predecessor.id],
+            SHORT_TIMEOUT_SECONDS,
         )
-    kept = {node.id: node.watches for node in before.but(middle, behind)}
-    moved = [node.name for node in after.nodes if node.id in kept and node.watches != kept[node.id]]
-    script.brief(fired.at)
-    script.fact("Leader", before.leader.name, after.leader.name)
-    script.fact("Elections", 0, elections)
-    script.fact("Clients notified", behind.name, " and ".join(record.who for record in world.said("fired")))
-    watched = " and ".join(world.node(behind.id).watches)
-    script.fact(f"Node that {behind.name} watches now", ahead.name, watched, answer=watched)
-    script.fact("Other watches that changed", "none", ", ".join(moved) or "none")
-    script.fact(
+        after = get_candidates(driver)
+        elections = len(driver.find_records("elected"))
+        result.text = (
+            f"With <{middle.name}> gone, <{successor.name}> watched its new predecessor, "
+            f"<{predecessor.name}> [watch_set "
+            f"{successor.id}]. There was {elections or 'no'} election, and <{after.leader.name}> stayed the leader."
+        )
+    previous_watches = {node.id: node.watches for node in before.without(middle, successor)}
+    changed_nodes = [
+        node.name for node in after.nodes if node.id in previous_watches and node.watches != previous_watches[node.id]
+    ]
+    script.highlight(fired.at)
+    script.check("Leader", before.leader.name, after.leader.name)
+    script.check("Elections", 0, elections)
+    script.check(
+        "Clients notified", successor.name, " and ".join(record.who for record in driver.find_records("fired"))
+    )
+    watched = " and ".join(driver.node(successor.id).watches)
+    script.check(f"Node that {successor.name} watches now", predecessor.name, watched, answer=watched)
+    script.check("Other watches that changed", "none", ", ".join(changed_nodes) or "none")
+    script.check(
         "Time from the kill to the watch event",
-        spelled(window(world, middle)),
-        seconds(fired.at - end),
-        in_window(world, middle, fired.at - end),
+        format_window(get_expiry_window(driver, middle)),
+        format_duration(fired.at - exited_at),
+        is_in_expiry_window(driver, middle, fired.at - exited_at),
     )
 
 
@@ -80,5 +97,5 @@ SCENARIO = Scenario(
             "watches the new one.",
         ),
     ),
-    nodes=4,
+    min_nodes=4,
 )

@@ -1,6 +1,6 @@
-"""Test a person's own client: among others that were started for it, it meets what can happen in an election.
+"""Test a user's own election client against the failures that an election must handle.
 
-The others are plain sessions of this process, in the client's own group. So the nodes of the lab take no part in it.
+The other candidates are plain sessions of this process in the client's group. The lab's nodes are not involved.
 """
 
 from __future__ import annotations
@@ -8,157 +8,172 @@ from __future__ import annotations
 import asyncio
 from contextlib import AsyncExitStack
 
-from zkbridge.lab.scenarios.script import PATIENCE, NotSo, Scenario, Script, World, watcher
+from zkbridge.lab.scenarios.script import (
+    EXPIRY_TIMEOUT_SECONDS,
+    LabDriver,
+    Scenario,
+    ScenarioError,
+    Script,
+    open_watcher,
+)
 from zkbridge.model.znode import join, name_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.tracing import TracedClient, Tracing
 from zkbridge.zookeeper.requests import CreateRequest
 
-OTHERS = 4
+OTHER_CANDIDATES = 4
 
-AGAIN = 60.0
-"""Seconds to wait for a client that a person has to start again."""
+# The user may have to restart the client by hand.
+RESTART_TIMEOUT_SECONDS = 60.0
 
-WOKEN = 1.0
-"""Seconds in which a client would be woken. It takes some ms."""
+# A notification takes only milliseconds, so none will arrive after this.
+NOTIFICATION_WAIT_SECONDS = 1.0
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    async with script.step("Find the client") as told:
-        client = _latest(world)
+    driver = script.driver
+    async with script.step("Find the client") as result:
+        client = _find_latest_client(driver)
         group = client.group
-        script.show(group)
-        told.words = _told(client)
-    async with AsyncExitStack() as ending:
+        script.show_group(group)
+        result.text = _format_verdict(client)
+    async with AsyncExitStack() as cleanup:
         others: list[tuple[Path, AsyncExitStack]] = []
-        async with script.step(f"Add {OTHERS} candidates and expire the client's session") as told:
-            for number in range(1, OTHERS + 1):
-                others.append(await _join(world, group, f"other-{number}", ending))
-            began = world.now
-            await world.act("session.expire", id=client.session)
-            told.words = "If the client rejoins, it will be last in line."
-        client = await _back(script, group, began)
+        async with script.step(f"Add {OTHER_CANDIDATES} candidates and expire the client's session") as result:
+            for number in range(1, OTHER_CANDIDATES + 1):
+                others.append(await _join(driver, group, f"other-{number}", cleanup))
+            expired_at = driver.now
+            await driver.call("session.expire", id=client.session)
+            result.text = "If the client rejoins, it will be last in line."
+        client = await _wait_for_rejoin(script, group, expired_at)
 
-        async with script.step("Remove its predecessor") as told:
-            at = await _leave(world, others, -1)
-            client = await _settled(world, client, at)
-            told.words = _told(client)
-        ahead = name_of(others[-1][0])
-        script.fact("Watch after its predecessor left", ahead, _watched(client))
+        async with script.step("Remove its predecessor") as result:
+            changed_at = await _leave(driver, others, -1)
+            client = await _wait_for_verdict(driver, client, changed_at)
+            result.text = _format_verdict(client)
+        predecessor = name_of(others[-1][0])
+        script.check("Watch after its predecessor left", predecessor, _format_watches(client))
 
-        async with script.step("Remove a candidate in the middle") as told:
-            at = await _leave(world, others, 1)
-            await asyncio.sleep(WOKEN)
-            woken = [
-                step for step in _now(world, client).steps if step.at >= at and step.operation.startswith("event:")
+        async with script.step("Remove a candidate in the middle") as result:
+            changed_at = await _leave(driver, others, 1)
+            await asyncio.sleep(NOTIFICATION_WAIT_SECONDS)
+            notifications = [
+                step
+                for step in _refresh(driver, client).steps
+                if step.at >= changed_at and step.operation.startswith("event:")
             ]
-            found = "was notified" if woken else "was not notified"
-            told.words = f"A candidate in the middle left, and {_called(client)} {found}."
-        script.fact("When an unrelated candidate left", "was not notified", found)
+            outcome = "was notified" if notifications else "was not notified"
+            result.text = f"A candidate in the middle left, and {_format_name(client)} {outcome}."
+        script.check("When an unrelated candidate left", "was not notified", outcome)
 
-        async with script.step("Drop its connection") as told:
-            at = world.now
-            await world.around.cut_off(client.session)
-            await world.until("the client reconnects", lambda: _connected(_now(world, client), at), PATIENCE)
-            client = await _settled(world, client, at)
-            told.words = _told(client)
-        script.fact("Watch after reconnecting", ahead, _watched(client))
+        async with script.step("Drop its connection") as result:
+            changed_at = driver.now
+            await driver.context.drop_connection(client.session)
+            await driver.wait_until(
+                "the client reconnects",
+                lambda: _has_reconnected(_refresh(driver, client), changed_at),
+                EXPIRY_TIMEOUT_SECONDS,
+            )
+            client = await _wait_for_verdict(driver, client, changed_at)
+            result.text = _format_verdict(client)
+        script.check("Watch after reconnecting", predecessor, _format_watches(client))
 
-        async with script.step("Remove all other candidates") as told:
+        async with script.step("Remove all other candidates") as result:
             while others:
-                at = await _leave(world, others, -1)
-            client = await _settled(world, client, at)
-            told.words = _told(client)
-        script.fact("Position as the only candidate", 1, client.position)
-        script.fact("Final verdict", "right", client.verdict)
+                changed_at = await _leave(driver, others, -1)
+            client = await _wait_for_verdict(driver, client, changed_at)
+            result.text = _format_verdict(client)
+        script.check("Position as the only candidate", 1, client.position)
+        script.check("Final verdict", "right", client.verdict)
 
 
-def _latest(world: World) -> TracedClient:
-    """The client that connected last, of those in an election."""
-    lens = world.topic(Tracing, "tracing")
-    found = next((one for one in lens.clients if one.group and one.disconnected_at is None), None)
-    if found is None:
-        raise NotSo(f"No traced client is in an election. Connect yours to {lens.address} and join one.")
-    return found
-
-
-def _now(world: World, client: TracedClient) -> TracedClient:
-    for one in world.topic(Tracing, "tracing").clients:
-        if one.session == client.session:
-            return one
-    raise NotSo("The client is no longer traced.")
-
-
-async def _join(world: World, group: Path, name: str, ending: AsyncExitStack) -> tuple[Path, AsyncExitStack]:
-    """One more candidate, with a session of its own, whose znode has its name. It leaves when the second value is
-    closed."""
-    own = await ending.enter_async_context(AsyncExitStack())
-    other = await own.enter_async_context(watcher(world))
-    wanted = other.session.hosts.to_absolute(join(group, "c_"))
-    path, _ = await other.session.request(CreateRequest(wanted, name.encode(), OPEN_ACL, "ephemeral", sequential=True))
-    return other.session.hosts.to_relative(path) or path, own
-
-
-async def _leave(world: World, others: list[tuple[Path, AsyncExitStack]], number: int) -> Ms:
-    """End the session of one of them. Returns when that began."""
-    at = world.now
-    _, own = others.pop(number)
-    await own.aclose()
-    return at
-
-
-async def _back(script: Script, group: Path, began: Ms) -> TracedClient:
-    """The client after its session was ended: with a new one, and a new znode in the same group."""
-    world = script.world
-
-    def joined() -> TracedClient | None:
-        clients = world.topic(Tracing, "tracing").clients
-        return next((one for one in clients if one.group == group and one.since >= began and one.position), None)
-
-    async with script.step("Wait for the client to rejoin") as told:
-        try:
-            client = await world.until("the client rejoins", joined, PATIENCE)
-            itself = "rejoined"
-        except NotSo:
-            told.words = "The client did not rejoin. Restart it now."
-            client = await world.until("the client is restarted", joined, AGAIN)
-            itself = "needed a restart"
-        told.words = _told(client)
-    script.fact("After its session expired", "rejoined", itself)
+def _find_latest_client(driver: LabDriver) -> TracedClient:
+    """Return the most recently connected traced client that is in an election."""
+    tracing = driver.topic(Tracing, "tracing")
+    client = next((traced for traced in tracing.clients if traced.group and traced.disconnected_at is None), None)
+    if client is None:
+        raise ScenarioError(f"No traced client is in an election. Connect yours to {tracing.address} and join one.")
     return client
 
 
-async def _settled(world: World, client: TracedClient, since: Ms) -> TracedClient:
-    """The client when there is a verdict on what it did since then; if it does nothing, as it is."""
+def _refresh(driver: LabDriver, client: TracedClient) -> TracedClient:
+    for traced in driver.topic(Tracing, "tracing").clients:
+        if traced.session == client.session:
+            return traced
+    raise ScenarioError("The client is no longer traced.")
 
-    def judged() -> TracedClient | None:
-        now = _now(world, client)
-        return now if now.judged_at >= since and now.verdict != "unknown" else None
+
+async def _join(driver: LabDriver, group: Path, name: str, cleanup: AsyncExitStack) -> tuple[Path, AsyncExitStack]:
+    """Add a candidate with its own session. Return its path and an exit stack that closes the session."""
+    candidate_cleanup = await cleanup.enter_async_context(AsyncExitStack())
+    other = await candidate_cleanup.enter_async_context(open_watcher(driver))
+    prefix = other.session.hosts.to_absolute(join(group, "c_"))
+    path, _ = await other.session.request(CreateRequest(prefix, name.encode(), OPEN_ACL, "ephemeral", sequential=True))
+    return other.session.hosts.to_relative(path) or path, candidate_cleanup
+
+
+async def _leave(driver: LabDriver, others: list[tuple[Path, AsyncExitStack]], index: int) -> Ms:
+    """Close the session of one of the other candidates, and return the time just before."""
+    changed_at = driver.now
+    _, candidate_cleanup = others.pop(index)
+    await candidate_cleanup.aclose()
+    return changed_at
+
+
+async def _wait_for_rejoin(script: Script, group: Path, expired_at: Ms) -> TracedClient:
+    """Wait until the client has rejoined the group with a new session, and return it."""
+    driver = script.driver
+
+    def find_rejoined() -> TracedClient | None:
+        clients = driver.topic(Tracing, "tracing").clients
+        return next(
+            (traced for traced in clients if traced.group == group and traced.since >= expired_at and traced.position),
+            None,
+        )
+
+    async with script.step("Wait for the client to rejoin") as result:
+        try:
+            client = await driver.wait_until("the client rejoins", find_rejoined, EXPIRY_TIMEOUT_SECONDS)
+            outcome = "rejoined"
+        except ScenarioError:
+            result.text = "The client did not rejoin. Restart it now."
+            client = await driver.wait_until("the client is restarted", find_rejoined, RESTART_TIMEOUT_SECONDS)
+            outcome = "needed a restart"
+        result.text = _format_verdict(client)
+    script.check("After its session expired", "rejoined", outcome)
+    return client
+
+
+async def _wait_for_verdict(driver: LabDriver, client: TracedClient, since: Ms) -> TracedClient:
+    """Return the client once it has a verdict newer than ``since``, or as it is if it does not react."""
+
+    def find_judged() -> TracedClient | None:
+        current = _refresh(driver, client)
+        return current if current.judged_at >= since and current.verdict != "unknown" else None
 
     try:
-        return await world.until("the client reacts", judged, PATIENCE)
-    except NotSo:
-        return _now(world, client)
+        return await driver.wait_until("the client reacts", find_judged, EXPIRY_TIMEOUT_SECONDS)
+    except ScenarioError:
+        return _refresh(driver, client)
 
 
-def _connected(client: TracedClient, since: Ms) -> bool:
+def _has_reconnected(client: TracedClient, since: Ms) -> bool:
     return client.disconnected_at is None and any(
         step.operation == "connected" and step.at >= since for step in client.steps
     )
 
 
-def _watched(client: TracedClient) -> str:
+def _format_watches(client: TracedClient) -> str:
     return " and ".join(map(name_of, client.watches)) or "nothing"
 
 
-def _told(client: TracedClient) -> str:
-    """What the client does now. A verdict begins with a verb: 'Watches c_1, which is ahead of it.'"""
-    return f"{_called(client)} {client.message[:1].lower()}{client.message[1:]}"
+def _format_verdict(client: TracedClient) -> str:
+    """Turn the client's verdict, which starts with a verb, into a sentence about the client."""
+    return f"{_format_name(client)} {client.message[:1].lower()}{client.message[1:]}"
 
 
-def _called(client: TracedClient) -> str:
+def _format_name(client: TracedClient) -> str:
     return client.name or f"Session {client.session}"
 
 

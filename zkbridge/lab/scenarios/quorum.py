@@ -1,120 +1,152 @@
-"""How many of 3, 4 and 5 servers can fail before nothing can be written. Measured."""
+"""Scenario: measure how many failures an ensemble of 3, 4 or 5 servers tolerates."""
 
 from __future__ import annotations
 
 import asyncio
 
-from zkbridge.lab.scenarios.restore import ROOT
-from zkbridge.lab.scenarios.script import LOOK, PATIENCE, NotSo, Question, Scenario, Script, World, count, seconds
+from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
+from zkbridge.lab.scenarios.script import (
+    EXPIRY_TIMEOUT_SECONDS,
+    POLL_INTERVAL_SECONDS,
+    LabDriver,
+    Question,
+    Scenario,
+    ScenarioError,
+    Script,
+    format_duration,
+    pluralize,
+)
 
 SIZES = (3, 4, 5)
 
-FIRST, SECOND = 3, 4
-"""The ensembles about which the class is asked: while it can lose the servers, and with one more lost."""
+# The class is asked once about a failure that keeps the quorum, and once about one that loses it.
+ASK_WITH_QUORUM_AT_SIZE = 3
+ASK_WITHOUT_QUORUM_AT_SIZE = 4
 
-NO_WRITES = ("not-live", "no-quorum", "read-only")
+WRITE_UNAVAILABLE_CODES = ("not-live", "no-quorum", "read-only")
 
-STARTING = 40.0
-"""Seconds that servers may need to start, catch up and elect a leader."""
+# Includes syncing and a leader election.
+SERVER_START_TIMEOUT_SECONDS = 40.0
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    await world.create(ROOT)
-    rows = [await _measured(script, size) for size in SIZES]
-    lost = [row[3] for row in rows]
-    async with script.step("Compare the three ensembles") as told:
-        told.words = (
-            f"An ensemble of 3 tolerates {count(int(lost[0]), 'failure')}, an ensemble of 4 tolerates {lost[1]}, and "
-            f"an ensemble of 5 tolerates {lost[2]}."
+    driver = script.driver
+    await driver.create(SCENARIO_ROOT)
+    rows = [await _measure_tolerance(script, size) for size in SIZES]
+    tolerated = [row[3] for row in rows]
+    async with script.step("Compare the three ensembles") as result:
+        result.text = (
+            f"An ensemble of 3 tolerates {pluralize(int(tolerated[0]), 'failure')}, "
+            f"an ensemble of 4 tolerates {tolerated[1]}, and "
+            f"an ensemble of 5 tolerates {tolerated[2]}."
         )
-    head = ["Servers", "Quorum", "Tolerates", "Down, writes succeed", "One more down"]
-    script.table("Fault tolerance by ensemble size", head, rows, shown=True)
-    script.fact("Failures that four servers tolerate", lost[0], lost[1])
-    script.fact("Failures that five servers tolerate", int(lost[0]) + 1, int(lost[2]))
+    columns = ["Servers", "Quorum", "Tolerates", "Down, writes succeed", "One more down"]
+    script.table("Fault tolerance by ensemble size", columns, rows, shown=True)
+    script.check("Failures that four servers tolerate", tolerated[0], tolerated[1])
+    script.check("Failures that five servers tolerate", int(tolerated[0]) + 1, int(tolerated[2]))
 
 
-async def _measured(script: Script, size: int) -> list[str]:
-    world = script.world
-    if len(world.ensemble().servers) < size:
-        async with script.step("Add a server to the ensemble") as told:
-            await world.act("server.add")
-            await _all_serve(world, size)
-            told.words = f"A server joined, bringing the ensemble to {size}."
-    needs = size // 2 + 1
-    spare = size - needs
-    victims = (await world.until("the ensemble's leader is known", lambda: _followers(world), PATIENCE))[: spare + 1]
-    named = f"server {victims[0]}" if spare == 1 else f"servers {' and '.join(victims[:spare])}"
-    if size == FIRST:
+async def _measure_tolerance(script: Script, size: int) -> list[str]:
+    driver = script.driver
+    if len(driver.ensemble().servers) < size:
+        async with script.step("Add a server to the ensemble") as result:
+            await driver.call("server.add")
+            await _wait_until_all_serving(driver, size)
+            result.text = f"A server joined, bringing the ensemble to {size}."
+    quorum_size = size // 2 + 1
+    spare = size - quorum_size
+    victims = (
+        await driver.wait_until(
+            "the ensemble's leader is known", lambda: _list_followers(driver), EXPIRY_TIMEOUT_SECONDS
+        )
+    )[: spare + 1]
+    victim_names = f"server {victims[0]}" if spare == 1 else f"servers {' and '.join(victims[:spare])}"
+    if size == ASK_WITH_QUORUM_AT_SIZE:
         await script.ask()
-    async with script.step(f"Kill {named}, {'one' if spare == 1 else spare} of {size}") as told:
-        await asyncio.gather(*(world.act("server.kill", id=victim, force=True) for victim in victims[:spare]))
-        await world.until(f"{needs} servers are up", lambda: world.ensemble().quorum.up == needs, PATIENCE)
-        written = "accepted" if await _written(world) else "rejected"
-        told.words = f"With {spare} of {size} servers down{_killed(victims[:spare])}, a write was {written}."
-    answer = written if size == FIRST else None
-    script.fact(f"Write with {spare} of {size} servers down", "accepted", written, answer=answer)
+    async with script.step(f"Kill {victim_names}, {'one' if spare == 1 else spare} of {size}") as result:
+        await asyncio.gather(*(driver.call("server.kill", id=victim, force=True) for victim in victims[:spare]))
+        await driver.wait_until(
+            f"{quorum_size} servers are up", lambda: driver.ensemble().quorum.up == quorum_size, EXPIRY_TIMEOUT_SECONDS
+        )
+        outcome_with_quorum = "accepted" if await _wait_until_writable(driver) else "rejected"
+        result.text = (
+            f"With {spare} of {size} servers down{_format_kill_events(victims[:spare])}, "
+            f"a write was {outcome_with_quorum}."
+        )
+    answer = outcome_with_quorum if size == ASK_WITH_QUORUM_AT_SIZE else None
+    script.check(f"Write with {spare} of {size} servers down", "accepted", outcome_with_quorum, answer=answer)
     last = victims[spare]
-    if size == SECOND:
+    if size == ASK_WITHOUT_QUORUM_AT_SIZE:
         await script.ask()
-    async with script.step(f"Kill one more, server {last}") as told:
-        await world.act("server.kill", id=last, force=True)
-        await world.until(
+    async with script.step(f"Kill one more, server {last}") as result:
+        await driver.call("server.kill", id=last, force=True)
+        await driver.wait_until(
             "the ensemble loses its quorum",
-            lambda: not world.ensemble().quorum.has_quorum and world.status().state == "no-quorum",
-            PATIENCE,
+            lambda: not driver.ensemble().quorum.has_quorum and driver.status().state == "no-quorum",
+            EXPIRY_TIMEOUT_SECONDS,
         )
-        code = await world.refusal("znode.set", path=ROOT, data="", version=-1)
-        told.words = (
-            f"With {spare + 1} of {size} servers down{_killed(victims)}, a write was "
-            f"{'rejected' if code else 'accepted'}. Consensus needs a quorum of {needs}."
+        code = await driver.try_call("znode.set", path=SCENARIO_ROOT, data="", version=-1)
+        result.text = (
+            f"With {spare + 1} of {size} servers down{_format_kill_events(victims)}, a write was "
+            f"{'rejected' if code else 'accepted'}. Consensus needs a quorum of {quorum_size}."
         )
-    refused = "rejected" if code in NO_WRITES else code or "accepted"
-    answer = refused if size == SECOND else None
-    script.fact(f"Write with {spare + 1} of {size} servers down", "rejected", refused, answer=answer)
-    async with script.step(f"Restart {count(spare + 1, 'server')}") as told:
-        began = world.now
-        await asyncio.gather(*(world.act("server.start", id=victim) for victim in victims))
-        await _all_serve(world, size)
-        again = await _written(world)
-        told.words = (
-            f"{seconds(world.now - began)} after the restart [process_started server-{last}], all {size} servers were "
-            f"up, and a write was {'accepted' if again else 'rejected'}."
+    outcome_without_quorum = "rejected" if code in WRITE_UNAVAILABLE_CODES else code or "accepted"
+    answer = outcome_without_quorum if size == ASK_WITHOUT_QUORUM_AT_SIZE else None
+    script.check(f"Write with {spare + 1} of {size} servers down", "rejected", outcome_without_quorum, answer=answer)
+    async with script.step(f"Restart {pluralize(spare + 1, 'server')}") as result:
+        restarted_at = driver.now
+        await asyncio.gather(*(driver.call("server.start", id=victim) for victim in victims))
+        await _wait_until_all_serving(driver, size)
+        is_writable = await _wait_until_writable(driver)
+        result.text = (
+            f"{format_duration(driver.now - restarted_at)} after the restart [process_started server-{last}], "
+            f"all {size} servers were "
+            f"up, and a write was {'accepted' if is_writable else 'rejected'}."
         )
-    script.fact(f"Write with all {size} servers up", "accepted", "accepted" if again else "rejected")
-    return [str(size), str(needs), str(spare), str(spare) if written == "accepted" else "fewer", refused]
+    script.check(f"Write with all {size} servers up", "accepted", "accepted" if is_writable else "rejected")
+    return [
+        str(size),
+        str(quorum_size),
+        str(spare),
+        str(spare) if outcome_with_quorum == "accepted" else "fewer",
+        outcome_without_quorum,
+    ]
 
 
-def _killed(victims: list[str]) -> str:
-    """The events of their ends, for the result of a step."""
+def _format_kill_events(victims: list[str]) -> str:
+    """Return result markup that refers to the servers' kill events."""
     return "".join(f" [process_killed server-{victim}]" for victim in victims)
 
 
-def _followers(world: World) -> list[str]:
-    """The servers that do not lead, the latest first, because the nodes know only the first three. Empty while no
-    leader is known."""
-    ensemble = world.ensemble()
-    found = [server.id for server in ensemble.servers.values() if server.voter and server.id != ensemble.leader]
-    if not all(ident.isdigit() for ident in found):
-        raise NotSo("The server IDs are unknown.")
-    return sorted(found, key=int, reverse=True) if ensemble.leader else []
+def _list_followers(driver: LabDriver) -> list[str]:
+    """Return the followers' IDs, or [] if no leader is known.
+
+    The newest come first, as nodes know only the first three.
+    """
+    ensemble = driver.ensemble()
+    follower_ids = [server.id for server in ensemble.servers.values() if server.voter and server.id != ensemble.leader]
+    if not all(server_id.isdigit() for server_id in follower_ids):
+        raise ScenarioError("The server IDs are unknown.")
+    return sorted(follower_ids, key=int, reverse=True) if ensemble.leader else []
 
 
-async def _all_serve(world: World, size: int) -> None:
-    def serve() -> bool:
-        quorum = world.ensemble().quorum
-        return quorum.size == quorum.up == size and quorum.has_quorum and world.status().state == "live"
+async def _wait_until_all_serving(driver: LabDriver, size: int) -> None:
+    def are_all_serving() -> bool:
+        quorum = driver.ensemble().quorum
+        return quorum.size == quorum.up == size and quorum.has_quorum and driver.status().state == "live"
 
-    await world.until(f"all {size} servers are up and Zooscope is connected", serve, STARTING)
+    await driver.wait_until(
+        f"all {size} servers are up and Zooscope is connected", are_all_serving, SERVER_START_TIMEOUT_SECONDS
+    )
 
 
-async def _written(world: World) -> bool:
-    """Whether a write succeeds soon. Clients of a lost server need a moment to find another one."""
-    deadline = world.now + PATIENCE * 1000 * world.scale
-    while world.now < deadline:
-        if not await world.refusal("znode.set", path=ROOT, data="", version=-1):
+async def _wait_until_writable(driver: LabDriver) -> bool:
+    """Return whether a write succeeds in time. The clients of a killed server first have to reconnect."""
+    deadline = driver.now + EXPIRY_TIMEOUT_SECONDS * 1000 * driver.timeout_scale
+    while driver.now < deadline:
+        if not await driver.try_call("znode.set", path=SCENARIO_ROOT, data="", version=-1):
             return True
-        await asyncio.sleep(LOOK)
+        await asyncio.sleep(POLL_INTERVAL_SECONDS)
     return False
 
 

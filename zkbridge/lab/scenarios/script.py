@@ -1,4 +1,9 @@
-"""Steps, facts and tables of a running scenario. They are shown at once."""
+"""The API that scenarios are written against.
+
+`LabDriver` observes and controls the lab, and `Script` publishes a run's steps, checks, tables and questions. The rest
+are helpers
+for elections and watches.
+"""
 
 from __future__ import annotations
 
@@ -34,85 +39,92 @@ from zkbridge.protocol.znodes import Children
 from zkbridge.zookeeper.requests import NO_NODE, Sync, encode_string
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
-LOOK = 0.02
-"""Seconds between two checks while a scenario waits. Measured times do not depend on this: they come from records and
-topics."""
+# Measured durations do not depend on this interval, because they come from timestamps in records and topics.
+POLL_INTERVAL_SECONDS = 0.02
 
-SCALE = "ZOOSCOPE_TIMEOUT_SCALE"
+TIMEOUT_SCALE_VARIABLE = "ZOOSCOPE_TIMEOUT_SCALE"
 
-Found = TypeVar("Found")
+T = TypeVar("Found")
 Value = TypeVar("Value", bound=Message)
 
 
-class NotSo(Exception):
-    """Something did not happen that the scenario needs. The text says what."""
+class ScenarioError(Exception):
+    """Something that the scenario requires did not happen."""
 
 
-class Denied(NotSo):
-    """A call was refused, with ``code``."""
+class CallRefusedError(ScenarioError):
+    """The bridge refused a call with the error ``code``."""
 
     def __init__(self, code: str, text: str) -> None:
         super().__init__(text)
         self.code = code
 
 
-async def nobody(asked: object) -> None:
-    """Nobody is there who could answer a question, or whose connection could be broken, so nothing waits."""
+async def do_nothing(argument: object) -> None:
+    """Return immediately. This is the default for optional hooks."""
 
 
-async def unseen() -> bool:
-    """Nobody was told an answer."""
+async def skip_discussion() -> bool:
+    """Report that there is no answer to discuss."""
     return False
 
 
 class ScenarioContext(msgspec.Struct, frozen=True):
-    """What the bridge gives to each run."""
+    """The services that the bridge provides to each run.
 
-    value: Callable[[Topic, Ms], Message]
-    answer: Callable[[Call], Awaitable[Result]]
-    clock: Callable[[], Ms]
-    session: Callable[[], Session]
-    """Another session with the ensemble, not started yet."""
-    members: Callable[[], tuple[Member, ...]]
-    tick: int
-    """tickTime of the lab's servers, ms."""
-    write: Callable[[ProcessRecord], None]
-    """Adds a record to the lab's records. Raises `OSError` if that fails."""
-    answers: Callable[[ScenarioQuestion], Awaitable[None]] = nobody
-    """Returns when the class has answered a question."""
-    seen: Callable[[], Awaitable[bool]] = unseen
-    """If the class was just told what was right: returns when the lecturer goes on, with True."""
-    lock: Callable[[], IO[bytes] | None] = BytesIO
-    """`zkbridge.lab.client.BridgeLab.lock_scenarios`. All records have been read when it returns."""
-    cut_off: Callable[[Hex], Awaitable[None]] = nobody
-    """Breaks the connection of a client that connects through Zooscope, by its session."""
-
-
-class World:
-    """Everything that a scenario can do and see: the calls and the topics of a page.
-
-    ``by`` is the name for whom a run acts, in the records. ``began``: when it started, by default now. ``records``: all
-    records since then.
+    Attributes:
+        value: Returns the value of a topic.
+        dispatch: Executes a call.
+        session: Creates a ZooKeeper session that is not started yet.
+        tick_ms: The tickTime of the lab's servers.
+        write_record: Appends to the process log, or raises `OSError`.
+        wait_for_votes: Puts a question to the class and returns when voting has closed.
+        wait_for_discussion: If an answer was just revealed, waits until the lecturer continues and returns True.
+        lock: See `zkbridge.lab.client.BridgeLab.lock_scenarios`. All records have been read when it returns.
+        drop_connection: Drops the connection of a traced client, given its session ID.
     """
 
-    def __init__(self, around: ScenarioContext, by: str, began: Ms | None = None) -> None:
-        self.around, self.by = around, by
-        self.began = around.clock() if began is None else began
-        self.records: list[ProcessRecord] = []
-        self.scale = float(os.environ.get(SCALE, "1"))
+    value: Callable[[Topic, Ms], Message]
+    dispatch: Callable[[Call], Awaitable[Result]]
+    clock: Callable[[], Ms]
+    session: Callable[[], Session]
+    members: Callable[[], tuple[Member, ...]]
+    tick_ms: int
+    write_record: Callable[[ProcessRecord], None]
+    wait_for_votes: Callable[[ScenarioQuestion], Awaitable[None]] = do_nothing
+    wait_for_discussion: Callable[[], Awaitable[bool]] = skip_discussion
+    lock: Callable[[], IO[bytes] | None] = BytesIO
+    drop_connection: Callable[[Hex], Awaitable[None]] = do_nothing
 
-    # ── seeing ──────────────────────────────────────────────────────────────
+
+class LabDriver:
+    """Observe and control the lab through the same topics and calls as the dashboard.
+
+    Attributes:
+        by: The name under which the run's actions are recorded.
+        started_at: When the run started. Defaults to now.
+        records: The process log records since then.
+    """
+
+    def __init__(self, context: ScenarioContext, by: str, started_at: Ms | None = None) -> None:
+        self.context = context
+        self.by = by
+        self.started_at = context.clock() if started_at is None else started_at
+        self.records: list[ProcessRecord] = []
+        self.timeout_scale = float(os.environ.get(TIMEOUT_SCALE_VARIABLE, "1"))
+
+    # Observation
 
     @property
     def now(self) -> Ms:
-        return self.around.clock()
+        return self.context.clock()
 
     def topic(self, kind: type[Value], name: str, **parameters: str | int) -> Value:
-        value = self.around.value(parse_topic(format_topic(name, **parameters)), self.now)
+        value = self.context.value(parse_topic(format_topic(name, **parameters)), self.now)
         assert isinstance(value, kind)
         return value
 
-    def stage(self, group: Path = CHAIN.election) -> Diagram:
+    def diagram(self, group: Path = CHAIN.election) -> Diagram:
         return self.topic(Diagram, "diagram", group=group)
 
     def ensemble(self) -> Ensemble:
@@ -134,100 +146,102 @@ class World:
         return self.topic(Children, "children", path=path, limit=500)
 
     def nodes(self, *states: str, group: Path = CHAIN.election) -> list[Node]:
-        """The nodes of a group, in the order of their candidates. With ``states``, only nodes in one of these
-        states."""
-        found = [
+        """Return the nodes of a group in election order, optionally only those in one of ``states``."""
+        nodes = [
             node
-            for node in self.stage(group).nodes.values()
+            for node in self.diagram(group).nodes.values()
             if (node.state in states if states else node.state != "unheld")
         ]
-        return sorted(found, key=lambda node: (node.place or 1_000, node.slot))
+        return sorted(nodes, key=lambda node: (node.place or 1_000, node.slot))
 
-    def node(self, ident: str, group: Path = CHAIN.election) -> Node:
-        found = self.stage(group).nodes.get(ident)
-        if found is None:
-            raise NotSo(f"{ident} is no longer in the diagram.")
-        return found
+    def node(self, node_id: str, group: Path = CHAIN.election) -> Node:
+        node = self.diagram(group).nodes.get(node_id)
+        if node is None:
+            raise ScenarioError(f"{node_id} is no longer in the diagram.")
+        return node
 
-    def in_state(self, ident: str, state: NodeState) -> Node | None:
-        """The node, if it is in ``state``."""
-        node = self.stage().nodes.get(ident)
+    def get_node_in_state(self, node_id: str, state: NodeState) -> Node | None:
+        node = self.diagram().nodes.get(node_id)
         return node if node is not None and node.state == state else None
 
-    def said(self, kind: RecordKind, who: str = "", path: Path = "", since: Ms = 0.0) -> list[ProcessRecord]:
-        """Records of this run, oldest first. ``path`` and ``who`` are optional filters."""
+    def find_records(self, kind: RecordKind, who: str = "", path: Path = "", since: Ms = 0.0) -> list[ProcessRecord]:
+        """Return this run's records of a kind, oldest first, optionally filtered by process, path and time."""
         return [
             record
             for record in self.records
             if record.kind == kind and who in ("", record.who) and path in ("", record.path) and record.at >= since
         ]
 
-    async def until(self, what: str, question: Callable[[], Found | None], within: float) -> Found:
-        """Check again and again until the answer is true. After ``within`` seconds raise `NotSo` with the text
-        ``what``."""
-        deadline = time.monotonic() + within * self.scale
+    async def wait_until(self, description: str, condition: Callable[[], T | None], timeout_seconds: float) -> T:
+        """Poll ``condition`` and return its first truthy result.
+
+        On timeout, raise `ScenarioError` with ``description``.
+        """
+        deadline = time.monotonic() + timeout_seconds * self.timeout_scale
         while True:
-            found = question()
-            if found:
-                return found
+            result = condition()
+            if result:
+                return result
             if time.monotonic() > deadline:
-                raise NotSo(f"Timed out after {within * self.scale:g} s waiting until {what}.")
-            await asyncio.sleep(LOOK)
+                raise ScenarioError(
+                    f"Timed out after {timeout_seconds * self.timeout_scale:g} s waiting until {description}."
+                )
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
-    # ── acting ──────────────────────────────────────────────────────────────
+    # Actions
 
-    async def act(self, method: str, /, **params: Any) -> dict[str, Any]:
-        """Do what a person could do; raise `Denied` if it is refused.
+    async def call(self, method: str, /, **params: Any) -> dict[str, Any]:
+        """Execute a call as a user would, and return its result.
 
-        A fault lasts until the scenario ends it, however long the class talks. Only if no bridge is left to do that, it
-        ends by itself after an hour.
+        Faults get the maximum duration, so that they outlast any class discussion and expire only if no bridge is left
+        to heal them.
+        Cancellation waits for the call to finish, because a half-finished action could not be undone.
 
-        An action that has started is not interrupted when the run is cancelled, because half an action could not be
-        undone.
+        Raises:
+            CallRefusedError: The bridge refused the call.
         """
         if method in EXPIRING_KINDS:
             params.setdefault("seconds", MAX_FAULT_SECONDS)
-        doing = asyncio.ensure_future(self.around.answer(Call(0, method, params, self.by)))
+        pending_call = asyncio.ensure_future(self.context.dispatch(Call(0, method, params, self.by)))
         try:
-            result = await asyncio.shield(doing)
+            result = await asyncio.shield(pending_call)
         except asyncio.CancelledError:
-            await asyncio.wait([doing])
+            await asyncio.wait([pending_call])
             raise
         if result.problem is not None:
-            raise Denied(result.problem.code, f"{method} was refused: {result.problem.message}")
+            raise CallRefusedError(result.problem.code, f"{method} was refused: {result.problem.message}")
         return result.value or {}
 
-    async def refusal(self, method: str, /, **params: Any) -> str:
-        """The code with which ``method`` is refused; '' if it is not refused."""
+    async def try_call(self, method: str, /, **params: Any) -> str:
+        """Execute a call and return its error code, or '' if it succeeds."""
         try:
-            await self.act(method, **params)
-        except Denied as denied:
-            return denied.code
+            await self.call(method, **params)
+        except CallRefusedError as error:
+            return error.code
         return ""
 
-    async def create(self, path: Path, data: bytes = b"", **more: Any) -> WriteResult:
-        return await self._ask(WriteResult, "znode.create", path=path, data=_base64(data), **more)
+    async def create(self, path: Path, data: bytes = b"", **params: Any) -> WriteResult:
+        return await self._call_typed(WriteResult, "znode.create", path=path, data=_base64(data), **params)
 
     async def set(self, path: Path, data: bytes, version: int = -1) -> WriteResult:
-        return await self._ask(WriteResult, "znode.set", path=path, data=_base64(data), version=version)
+        return await self._call_typed(WriteResult, "znode.set", path=path, data=_base64(data), version=version)
 
     async def delete(self, path: Path, version: int = -1) -> WriteResult:
-        return await self._ask(WriteResult, "znode.delete", path=path, version=version)
+        return await self._call_typed(WriteResult, "znode.delete", path=path, version=version)
 
     async def read(self, path: Path) -> ZnodeContents:
-        """The current state of a znode."""
-        return await self._ask(ZnodeContents, "znode.read", path=path)
+        return await self._call_typed(ZnodeContents, "znode.read", path=path)
 
-    async def _ask(self, answer: type[Value], method: str, /, **params: Any) -> Value:
-        return msgspec.convert(await self.act(method, **params), answer)
+    async def _call_typed(self, response_type: type[Value], method: str, /, **params: Any) -> Value:
+        return msgspec.convert(await self.call(method, **params), response_type)
 
 
 def _base64(data: bytes) -> str:
     return base64.b64encode(data).decode()
 
 
-PAUSE = 2.0
-"""Seconds between two steps, so that people can follow."""
+# In slow mode, this gives the audience time to follow.
+STEP_PAUSE_SECONDS = 2.0
 
 
 _MARKUP = re.compile(
@@ -237,139 +251,163 @@ _MARKUP = re.compile(
 
 
 class StepResult:
-    """Set ``words`` to the result of the step. It is the headline for the class until the next result, so it needs no
-    other text to be understood. The last one also stays when everything has been put back, so it tells what was.
+    """The outcome of a step, which the scenario assigns to ``text``.
 
-    The result can contain markup. '<node-3>', '<server 2>' and '</election>' refer to a node, a server and a znode.
+    The text is the headline for the class until the next result, so it must be self-contained. The last one remains
+    after the lab is
+    reset, so it should be in the past tense.
+
+    The text can contain markup. '<node-3>', '<server 2>' and '</election>' refer to a node, a server and a znode.
     '[process_killed node-3]' refers to an event by its tag and its process or path, and is shown as a numeral.
     '[watch_fired /election/c_1]' matches all watches on that znode, and '[client_suspended *]' matches all clients.
     """
 
     def __init__(self, at: Ms) -> None:
         self.at = at
-        self.words = ""
+        self.text = ""
 
 
 class Question(msgspec.Struct, frozen=True):
-    """For the class, before a step shows the answer. Wrong ``options`` are mistakes that people make. ``why``: why the
-    right one is right. Words in braces are names and numbers, which the run fills in.
+    """A multiple-choice question, asked before the step that reveals its answer.
 
-    As soon as it happens, only the last sentence of ``text`` is shown. So it must be clear by itself, and still be
-    true."""
+    Wrong ``options`` should be common misconceptions. The text and the options can contain placeholders in braces,
+    which
+    `Script.ask` fills in. Once the step starts, only the last sentence of ``text`` is shown, so that sentence must make
+    sense on its
+    own and remain true.
+    """
 
     text: str
     options: tuple[str, ...]
-    why: str
+    explanation: str
 
 
-def shuffled(question: str, options: Collection[str]) -> list[str]:
-    """The ``options`` in an order that depends on the words alone, so their places do not tell which one is right."""
+def shuffle_options(question: str, options: Collection[str]) -> list[str]:
+    """Order ``options`` by a hash of their text, so that the order is stable but does not reveal the answer."""
     return sorted(options, key=lambda option: hashlib.sha256(f"{question}\n{option}".encode()).digest())
 
 
 class Script:
-    """``tell(play)`` is called with the whole run after each change. With ``slow`` it pauses between steps."""
+    """Build the published state of a run. ``on_change`` receives it after each change, and ``slow`` adds pauses."""
 
     def __init__(
         self,
-        world: World,
-        play: ScenarioRun,
-        tell: Callable[[ScenarioRun], None],
+        driver: LabDriver,
+        run: ScenarioRun,
+        on_change: Callable[[ScenarioRun], None],
         questions: Sequence[Question] = (),
         *,
         slow: bool = False,
     ) -> None:
-        self.world = world
-        self.play = play
+        self.driver = driver
+        self.run = run
         self.slow = slow
-        self._tell = tell
+        self._on_change = on_change
         self._questions = questions
 
     @contextlib.asynccontextmanager
-    async def step(self, words: str) -> AsyncIterator[StepResult]:
-        """One step. It is shown as running, and then as done with its duration, or as failed."""
+    async def step(self, description: str) -> AsyncIterator[StepResult]:
+        """Publish a step as running, and then as done or failed with its duration."""
         await self.pause()
-        at = self.world.now
-        place = len(self.play.steps)
-        told = StepResult(at)
-        self._change(steps=[*self.play.steps, Step(words, at)])
+        at = self.driver.now
+        index = len(self.run.steps)
+        result = StepResult(at)
+        self._update(steps=[*self.run.steps, Step(description, at)])
         state = "failed"
         try:
-            yield told
+            yield result
             state = "done"
         finally:
-            ms = round(self.world.now - at, 1)
-            steps = list(self.play.steps)
-            text, spans = result_of(told.words)
-            steps[place] = msgspec.structs.replace(steps[place], state=state, duration_ms=ms, result=text, spans=spans)
-            self._change(steps=steps)
+            duration_ms = round(self.driver.now - at, 1)
+            steps = list(self.run.steps)
+            text, spans = compile_result(result.text)
+            steps[index] = msgspec.structs.replace(
+                steps[index], state=state, duration_ms=duration_ms, result=text, spans=spans
+            )
+            self._update(steps=steps)
 
     async def pause(self) -> None:
-        """Give people time to read the last step. If it has answered a question, the lecturer says when to go on. After
-        a question the next step begins at once, because they have read the last one before it."""
-        place = len(self.play.steps)
-        if not place or any(asked.step == place for asked in self.play.questions):
+        """Give the audience time to read the previous step.
+
+        If that step revealed an answer, the lecturer decides when to continue. There is no pause right after a
+        question, because there was
+        one before it.
+        """
+        index = len(self.run.steps)
+        if not index or any(question.step == index for question in self.run.questions):
             return
-        if not await self.world.around.seen() and self.slow:
-            await asyncio.sleep(PAUSE)
+        if not await self.driver.context.wait_for_discussion() and self.slow:
+            await asyncio.sleep(STEP_PAUSE_SECONDS)
 
     async def ask(self, **names: object) -> None:
-        """Ask the next question of the scenario. ``names``: what its words in braces stand for. Returns when the class
-        has answered, or at once if nobody is there."""
+        """Ask the next question and wait for the class, if there is one. ``names`` fill its placeholders."""
         await self.pause()
-        question = self._questions[len(self.play.questions)]
-        words = question.text.format(**names)
-        options = shuffled(words, {option.format(**names) for option in question.options})
-        asked = ScenarioQuestion(words, options, self.world.now, len(self.play.steps))
-        self._change(questions=[*self.play.questions, asked])
-        await self.world.around.answers(asked)
+        question = self._questions[len(self.run.questions)]
+        text = question.text.format(**names)
+        options = shuffle_options(text, {option.format(**names) for option in question.options})
+        rendered = ScenarioQuestion(text, options, self.driver.now, len(self.run.steps))
+        self._update(questions=[*self.run.questions, rendered])
+        await self.driver.context.wait_for_votes(rendered)
 
-    def fact(
-        self, words: str, expected: object, found: object, holds: bool | None = None, answer: object = None
+    def check(
+        self, description: str, expected: object, actual: object, passed: bool | None = None, answer: object = None
     ) -> None:
-        """A check. By default it passes if both values are equal; ``holds`` overrides this. ``answer``: what
-        is right of the last question's options, as it was found. If the check fails, the question stays open."""
-        so = expected == found if holds is None else holds
-        fact = Check(words, str(expected), str(found), so, self.world.now, self._place)
-        self._change(checks=[*self.play.checks, fact])
-        if answer is None or not so:
+        """Publish a check.
+
+        Args:
+            description: What is checked.
+            expected: The expected value.
+            actual: The observed value.
+            passed: Overrides the default test, which is equality.
+            answer: The option of the last question that was observed to be correct. It is revealed only if the check
+                passes.
+        """
+        has_passed = expected == actual if passed is None else passed
+        check = Check(description, str(expected), str(actual), has_passed, self.driver.now, self._step_index)
+        self._update(checks=[*self.run.checks, check])
+        if answer is None or not has_passed:
             return
-        *others, asked = self.play.questions
-        right, why = asked.options.index(str(answer)), self._questions[len(others)].why
-        self._change(questions=[*others, msgspec.structs.replace(asked, correct=right, explanation=why)])
+        *others, question = self.run.questions
+        correct_index = question.options.index(str(answer))
+        explanation = self._questions[len(others)].explanation
+        self._update(
+            questions=[*others, msgspec.structs.replace(question, correct=correct_index, explanation=explanation)]
+        )
 
-    def show(self, group: Path) -> None:
-        """From now on, the figure shows this group, as soon as it exists."""
-        self._change(group=group)
+    def show_group(self, group: Path) -> None:
+        """Switch the diagram to ``group`` as soon as that exists."""
+        self._update(group=group)
 
-    def wrote(self, by: str, token: Hex, verdict: Literal["", "accepted", "refused"] = "") -> None:
-        """From now on, the figure shows the storage outside ZooKeeper, and the last write of each node."""
-        others = [write for write in self.play.writes if write.node != by]
-        self._change(writes=[*others, Write(by, token, verdict)])
+    def show_write(self, by: str, token: Hex, verdict: Literal["", "accepted", "refused"] = "") -> None:
+        """Show the external storage in the diagram, with this as the last write of the node ``by``."""
+        others = [write for write in self.run.writes if write.node != by]
+        self._update(writes=[*others, Write(by, token, verdict)])
 
-    def brief(self, at: Ms) -> None:
-        """The main moment began ``at``, and was too short to be seen. The page offers to go through it slowly."""
-        self._change(highlight_at=at)
+    def highlight(self, at: Ms) -> None:
+        """Mark a key event that was too fast to see, so that the dashboard offers to replay it slowly."""
+        self._update(highlight_at=at)
 
-    def table(self, title: str, head: Sequence[str], rows: Sequence[Sequence[object]], *, shown: bool = False) -> None:
-        """Add a table, or replace the one with this title. ``shown``: in place of the figure, from now on."""
+    def table(
+        self, title: str, columns: Sequence[str], rows: Sequence[Sequence[object]], *, shown: bool = False
+    ) -> None:
+        """Add a table, or replace the one with this title. With ``shown``, it is displayed in place of the diagram."""
         cells = [[str(cell) for cell in row] for row in rows]
-        others = [table for table in self.play.tables if table.title != title]
-        self._change(tables=[*others, Table(title, list(head), cells, self._place, shown)])
+        others = [table for table in self.run.tables if table.title != title]
+        self._update(tables=[*others, Table(title, list(columns), cells, self._step_index, shown)])
 
     @property
-    def _place(self) -> int:
-        return max(len(self.play.steps) - 1, 0)
+    def _step_index(self) -> int:
+        return max(len(self.run.steps) - 1, 0)
 
-    def end(self, **what: object) -> None:
-        self._change(**what)
+    def update(self, **fields: object) -> None:
+        self._update(**fields)
 
-    def _change(self, **what: object) -> None:
-        self.play = msgspec.structs.replace(self.play, **what)
-        self._tell(self.play)
+    def _update(self, **fields: object) -> None:
+        self.run = msgspec.structs.replace(self.run, **fields)
+        self._on_change(self.run)
 
 
-def result_of(markup: str) -> tuple[str, list[ResultSpan]]:
+def compile_result(markup: str) -> tuple[str, list[ResultSpan]]:
     """Compile the markup of a `StepResult` to plain text and structured spans."""
     spans = []
     position = 0
@@ -387,71 +425,74 @@ def result_of(markup: str) -> tuple[str, list[ResultSpan]]:
     return "".join(span.text for span in spans), [span for span in spans if span.text or span.event]
 
 
-def seconds(ms: float) -> str:
-    """A duration for sentences: '12 ms', '4.2 s'."""
-    return f"{ms:.0f} ms" if ms < 1_000 else f"{ms / 1_000:.1f} s"
+def format_duration(duration_ms: float) -> str:
+    """Format a duration, such as '12 ms' or '4.2 s'."""
+    return f"{duration_ms:.0f} ms" if duration_ms < 1_000 else f"{duration_ms / 1_000:.1f} s"
 
 
-def count(number: int, noun: str) -> str:
-    """'1 node', '3 nodes', '2 watches'."""
+def pluralize(number: int, noun: str) -> str:
+    """Format a count with its noun, such as '1 node' or '2 watches'."""
     plural = f"{noun}es" if noun.endswith(("s", "ch")) else f"{noun}s"
     return f"{number} {noun if number == 1 else plural}"
 
 
 class Scenario(msgspec.Struct, frozen=True):
-    """A scenario: its name, what it shows, what it needs, and its script.
+    """The definition of a scenario.
 
-    ``sizes``: possible numbers of servers; empty if all are possible. ``nodes``: how many must be alive.
-    ``questions``: in the order in which the script asks them.
+    Attributes:
+        play: The coroutine function that runs it.
+        questions: In the order in which ``play`` asks them.
+        sizes: The supported ensemble sizes, or empty for any.
+        min_nodes: How many nodes must be alive.
     """
 
     name: str
     title: str
-    shows: str
+    summary: str
     play: Callable[[Script], Awaitable[None]]
     questions: tuple[Question, ...]
     sizes: tuple[int, ...] = ()
-    nodes: int = 0
+    min_nodes: int = 0
 
     @property
-    def needs(self) -> str:
-        """What it needs, in words."""
+    def requirements(self) -> str:
+        """The required servers and nodes, as text."""
         servers = "any number of servers"
         if self.sizes == (1,):
             servers = "one server"
         elif self.sizes:
             servers = " or ".join(map(str, self.sizes)) + " servers"
-        return f"{servers} and at least {count(self.nodes, 'node')}" if self.nodes else servers
+        return f"{servers} and at least {pluralize(self.min_nodes, 'node')}" if self.min_nodes else servers
 
-    def fits(self, servers: int) -> bool:
-        """Whether it can run with this number of servers. True if the number is not known yet."""
+    def supports_size(self, servers: int) -> bool:
+        """Return whether the scenario can run with this many servers. Zero means unknown and is accepted."""
         return not servers or not self.sizes or servers in self.sizes
 
     @property
     def commands(self) -> list[str]:
-        """How to start a lab with the right number of servers: with a page, and without."""
-        return [f"{CLI_COMMAND} demo --servers {self.suits}", f"{CLI_COMMAND} scenario {self.name}"]
+        """The shell commands that start a suitable lab, with and without the dashboard."""
+        return [f"{CLI_COMMAND} demo --servers {self.default_size}", f"{CLI_COMMAND} scenario {self.name}"]
 
     @property
-    def suits(self) -> int:
-        """The number of servers with which it starts its own lab."""
+    def default_size(self) -> int:
+        """The ensemble size of a lab that is started for this scenario."""
         return 3 if not self.sizes or 3 in self.sizes else self.sizes[0]
 
 
-# The lab's nodes in scenarios: who is in line, who wakes up, and how long this takes.
+# Election helpers
 
-PATIENCE = 15.0
-"""Seconds to wait for something that needs a session timeout."""
+# For waits that include a session expiry.
+EXPIRY_TIMEOUT_SECONDS = 15.0
 
-SOON = 5.0
-"""Seconds to wait for everything else."""
+# For all other waits.
+SHORT_TIMEOUT_SECONDS = 5.0
 
-AT_ONCE = 500.0
-"""ms in which a new leader must lead after the old one closed its session."""
+# After the leader closes its session, its successor must take over within this time.
+GRACEFUL_FAILOVER_LIMIT_MS = 500.0
 
 
-class Line(msgspec.Struct, frozen=True):
-    """The nodes of a group in the order of their candidates: the first leads."""
+class Candidates(msgspec.Struct, frozen=True):
+    """The nodes of a group in election order, the leader first."""
 
     nodes: tuple[Node, ...]
 
@@ -460,114 +501,143 @@ class Line(msgspec.Struct, frozen=True):
         return self.nodes[0]
 
     @property
-    def heir(self) -> Node:
+    def successor(self) -> Node:
         return self.nodes[1]
 
-    def but(self, *gone: Node) -> list[Node]:
-        ids = {node.id for node in gone}
+    def without(self, *excluded: Node) -> list[Node]:
+        ids = {node.id for node in excluded}
         return [node for node in self.nodes if node.id not in ids]
 
 
-class Succession(msgspec.Struct, frozen=True):
-    """What followed the end of a leader. Times are in ms, by the nodes' own clocks. ``detect``: from the end to the
-    first watch that fired. ``elect``: from then until the new leader knew that it leads."""
+class Failover(msgspec.Struct, frozen=True):
+    """A measured failover, timed by the nodes' own clocks.
 
-    woken: tuple[ProcessRecord, ...]
-    detect: float
-    elect: float
+    Attributes:
+        notifications: The records of the watches that fired.
+        detection_ms: From the old leader's failure to the first watch event.
+        election_ms: From then until the new leader knew that it leads.
+        leader: The new leader.
+    """
+
+    notifications: tuple[ProcessRecord, ...]
+    detection_ms: float
+    election_ms: float
     leader: str
 
 
-def line(world: World, group: Path = CHAIN.election, least: int = 2) -> Line:
-    """The nodes in line. Raise `NotSo` if there are fewer than ``least``."""
-    nodes = tuple(node for node in world.nodes("alive", group=group) if node.place is not None)
-    if len(nodes) < least:
-        raise NotSo(f"The scenario needs {least} candidates, but the election has {len(nodes)}.")
+def get_candidates(driver: LabDriver, group: Path = CHAIN.election, minimum: int = 2) -> Candidates:
+    """Return the live candidates. Raise `ScenarioError` if there are fewer than ``minimum`` or none is the leader."""
+    nodes = tuple(node for node in driver.nodes("alive", group=group) if node.place is not None)
+    if len(nodes) < minimum:
+        raise ScenarioError(f"The scenario needs {minimum} candidates, but the election has {len(nodes)}.")
     if not nodes[0].leads:
-        raise NotSo("The election has no leader.")
-    return Line(nodes)
+        raise ScenarioError("The election has no leader.")
+    return Candidates(nodes)
 
 
-async def succession(world: World, before: Line, end: Ms, woken: int = 1) -> Succession:
-    """Wait until all other nodes know the leader that came after ``before.leader``, which ended at ``end``, and until
-    ``woken`` nodes have said that their watch on its candidate fired.
+async def wait_for_failover(
+    driver: LabDriver, candidates: Candidates, ended_at: Ms, expected_notifications: int = 1
+) -> Failover:
+    """Wait until all other nodes acknowledge a successor to ``candidates.leader``, which failed at ``ended_at``.
 
-    In a herd, a node can hear from the new leader before its own watch fires. If fewer nodes say this in time, the
-    result has fewer.
+    In a herd, a node can learn of the new leader before its own watch fires, so this also waits for
+    ``expected_notifications`` watch
+    events. If they do not arrive in time, the result contains fewer.
     """
-    fell = before.leader
-    left = {node.id for node in before.but(fell)}
+    old_leader = candidates.leader
+    survivors = {node.id for node in candidates.without(old_leader)}
 
-    def elected() -> ProcessRecord | None:
-        found = [record for record in world.said("elected", since=end) if record.who in left]
-        return found[0] if found else None
+    def find_election() -> ProcessRecord | None:
+        records = [record for record in driver.find_records("elected", since=ended_at) if record.who in survivors]
+        return records[0] if records else None
 
-    new = await world.until(f"another node takes over from {fell.name}", elected, PATIENCE)
-    if not world.said("fired", new.who, fell.znode):
-        chain = f"its watch on {fell.znode} did not fire, and {before.heir.name} was next in line"
-        raise NotSo(f"{new.who} is the leader, but {chain}.")
-    await world.until(
-        f"all {len(left)} other nodes acknowledge {new.who} as the leader",
-        lambda: {record.who for record in world.said("acknowledged", path=new.path)} >= left - _ended(world),
-        SOON,
+    election = await driver.wait_until(
+        f"another node takes over from {old_leader.name}", find_election, EXPIRY_TIMEOUT_SECONDS
+    )
+    if not driver.find_records("fired", election.who, old_leader.znode):
+        detail = f"its watch on {old_leader.znode} did not fire, and {candidates.successor.name} was next in line"
+        raise ScenarioError(f"{election.who} is the leader, but {detail}.")
+    await driver.wait_until(
+        f"all {len(survivors)} other nodes acknowledge {election.who} as the leader",
+        lambda: (
+            {record.who for record in driver.find_records("acknowledged", path=election.path)}
+            >= survivors - _exited_processes(driver)
+        ),
+        SHORT_TIMEOUT_SECONDS,
     )
 
-    def awake() -> list[ProcessRecord]:
-        return [record for record in world.said("fired", path=fell.znode, since=end) if record.who in left]
+    def find_notifications() -> list[ProcessRecord]:
+        return [
+            record
+            for record in driver.find_records("fired", path=old_leader.znode, since=ended_at)
+            if record.who in survivors
+        ]
 
-    with contextlib.suppress(NotSo):
-        await world.until("all watchers report the event", lambda: len(awake()) >= woken, SOON)
-    first = min(record.at for record in awake())
-    return Succession(tuple(awake()), round(first - end, 1), round(new.at - first, 1), new.who)
+    with contextlib.suppress(ScenarioError):
+        await driver.wait_until(
+            "all watchers report the event",
+            lambda: len(find_notifications()) >= expected_notifications,
+            SHORT_TIMEOUT_SECONDS,
+        )
+    first_notified_at = min(record.at for record in find_notifications())
+    return Failover(
+        tuple(find_notifications()),
+        round(first_notified_at - ended_at, 1),
+        round(election.at - first_notified_at, 1),
+        election.who,
+    )
 
 
-def _ended(world: World) -> set[str]:
-    return {record.who for record in world.said("exited")}
+def _exited_processes(driver: LabDriver) -> set[str]:
+    return {record.who for record in driver.find_records("exited")}
 
 
-async def exit_of(world: World, node: Node) -> Ms:
-    """When the node's process ended."""
-    record = await world.until(f"{node.name} exits", lambda: world.said("exited", node.id), SOON)
+async def wait_for_exit(driver: LabDriver, node: Node) -> Ms:
+    """Wait until the node's process exits, and return the time of the exit."""
+    record = await driver.wait_until(
+        f"{node.name} exits", lambda: driver.find_records("exited", node.id), SHORT_TIMEOUT_SECONDS
+    )
     return record[-1].at
 
 
-def window(world: World, node: Node) -> tuple[float, float]:
-    """How long the znodes of a node stay after the end of its process: the shortest and the longest time in ms.
+def get_expiry_window(driver: LabDriver, node: Node) -> tuple[float, float]:
+    """Return the minimum and maximum time in milliseconds that a node's znodes outlive its process.
 
-    A client sends something after a third of the timeout at the latest, so at least two thirds are left. The ensemble's
-    leader ends sessions once in a tick, and hears about the clients of other servers every half tick.
+    A client sends a heartbeat at least every third of its timeout, so at least two thirds remain. The ensemble's leader
+    expires
+    sessions once per tick, and learns about the clients of other servers every half tick.
     """
-    return node.timeout * 2 / 3, node.timeout + 1.5 * world.around.tick
+    return node.timeout * 2 / 3, node.timeout + 1.5 * driver.context.tick_ms
 
 
-def in_window(world: World, node: Node, ms: float) -> bool:
-    """Whether ``ms`` is in this window, with some time for the processes themselves."""
-    low, high = window(world, node)
-    return low - 50 * world.scale <= ms <= high + 400 * world.scale
+def is_in_expiry_window(driver: LabDriver, node: Node, duration_ms: float) -> bool:
+    """Return whether the duration is within the expiry window, with some allowance for scheduling delays."""
+    low, high = get_expiry_window(driver, node)
+    return low - 50 * driver.timeout_scale <= duration_ms <= high + 400 * driver.timeout_scale
 
 
-def spelled(bounds: tuple[float, float]) -> str:
+def format_window(bounds: tuple[float, float]) -> str:
     return f"{bounds[0] / 1000:.1f} to {bounds[1] / 1000:.1f} s"
 
 
-Kind = Literal["exists", "getData", "getChildren"]
+# Watch helpers
+WatchKind = Literal["exists", "getData", "getChildren"]
 
-TYPES: dict[Kind, int] = {"exists": 3, "getData": 4, "getChildren": 8}
+OPCODES: dict[WatchKind, int] = {"exists": 3, "getData": 4, "getChildren": 8}
 
-CONNECTED = 10.0
-"""Seconds until a client has a session."""
+CONNECT_TIMEOUT_SECONDS = 10.0
 
 
-class Watching(msgspec.Struct, frozen=True):
-    """A read that leaves a watch. The reply is the raw body; use `version_of` to read it."""
+class WatchRequest(msgspec.Struct, frozen=True):
+    """A read request that sets a watch. Its reply is the raw body (see `parse_version`)."""
 
-    kind: Kind
+    kind: WatchKind
     path: Path
     watch: bool = True
 
     @property
     def type(self) -> int:
-        return TYPES[self.kind]
+        return OPCODES[self.kind]
 
     def serialize(self) -> bytes:
         return encode_string(self.path) + (b"\1" if self.watch else b"\0")
@@ -576,69 +646,74 @@ class Watching(msgspec.Struct, frozen=True):
         return body[offset:]
 
 
-def version_of(reply: bytes) -> int:
-    """The version in the reply to getData, which has data, czxid, mzxid, ctime, mtime, version …"""
-    after = 4 + max(int.from_bytes(reply[:4], "big", signed=True), 0) + 4 * 8
-    return int.from_bytes(reply[after : after + 4], "big", signed=True)
+def parse_version(reply: bytes) -> int:
+    """Return the version from a getData reply, whose fields are data, czxid, mzxid, ctime, mtime, version and so on."""
+    offset = 4 + max(int.from_bytes(reply[:4], "big", signed=True), 0) + 4 * 8
+    return int.from_bytes(reply[offset : offset + 4], "big", signed=True)
 
 
 class Watcher:
-    """A client that sets watches which fire once, as applications do. ``heard`` has their events, oldest first.
-    ``on_event`` is called for each. Use `watcher` to make one."""
+    """A client that sets one-time watches, as applications do. Create it with `open_watcher`.
 
-    quiet: ClassVar[Callable[[WatchEvent], None]] = lambda event: None
+    ``events`` collects the watch events, oldest first, and ``on_event`` is called for each.
+    """
+
+    ignore_event: ClassVar[Callable[[WatchEvent], None]] = lambda event: None
 
     def __init__(self, session: Session) -> None:
         self.session = session
-        self.heard: list[WatchEvent] = []
-        self.on_event: Callable[[WatchEvent], None] = Watcher.quiet
+        self.events: list[WatchEvent] = []
+        self.on_event: Callable[[WatchEvent], None] = Watcher.ignore_event
 
     def on_connected(self) -> None:
-        """Part of being a listener."""
+        """Do nothing. The session listener interface requires this method."""
 
     def event(self, event: WatchEvent) -> None:
-        self.heard.append(event)
+        self.events.append(event)
         self.on_event(event)
 
     def on_disconnected(self, reason: str) -> None:
-        """Part of being a listener."""
+        """Do nothing. The session listener interface requires this method."""
 
     def on_problem_changed(self) -> None:
-        """Part of being a listener."""
+        """Do nothing. The session listener interface requires this method."""
 
-    async def watch(self, kind: Kind, path: Path) -> bool:
-        """Set a watch; False if the znode does not exist. Only exists can watch a znode that does not exist yet."""
+    async def watch(self, kind: WatchKind, path: Path) -> bool:
+        """Set a watch and return whether it was set. Only 'exists' can watch a znode that does not exist."""
         try:
-            await self.session.request(Watching(kind, self.session.hosts.to_absolute(path)))
-        except ZooKeeperError as refusal:
-            if refusal.code != NO_NODE:
+            await self.session.request(WatchRequest(kind, self.session.hosts.to_absolute(path)))
+        except ZooKeeperError as error:
+            if error.code != NO_NODE:
                 raise
             return kind == "exists"
         return True
 
     async def catch_up(self, path: Path) -> None:
-        """Return when this client has seen everything that was done before. Events come before replies that show their
-        effects. So an event that has not come by then will never come."""
+        """Wait until this client has received the events of all earlier writes.
+
+        ZooKeeper delivers an event before any reply that reflects the change, so an event that is missing by then will
+        never arrive.
+        """
         await self.session.request(Sync(self.session.hosts.to_absolute(path)))
         with contextlib.suppress(ZooKeeperError):
-            await self.session.request(Watching("exists", self.session.hosts.to_absolute(path), watch=False))
+            await self.session.request(WatchRequest("exists", self.session.hosts.to_absolute(path), watch=False))
 
 
 @contextlib.asynccontextmanager
-async def watcher(world: World) -> AsyncIterator[Watcher]:
-    """A client with its own session, which is closed at the end."""
-    session: Any = world.around.session()
+async def open_watcher(driver: LabDriver) -> AsyncIterator[Watcher]:
+    """Open a `Watcher` with its own session, and close the session on exit."""
+    session: Any = driver.context.session()
     client = Watcher(session)
     session.listener = client
-    running = asyncio.create_task(session.run())
+    session_task = asyncio.create_task(session.run())
     try:
-        await world.until("the test client connects", lambda: session.connected, CONNECTED)
+        await driver.wait_until("the test client connects", lambda: session.connected, CONNECT_TIMEOUT_SECONDS)
         yield client
     except (ZooKeeperError, TimeoutError) as error:
-        raise NotSo(f"The test client could not connect: {error or 'timed out'}.") from None
+        raise ScenarioError(f"The test client could not connect: {error or 'timed out'}.") from None
     finally:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(2.0):
                 await asyncio.shield(asyncio.ensure_future(session.close()))
-        running.cancel()
-        await asyncio.gather(running, return_exceptions=True)
+        session_task.cancel()
+        await asyncio.gather(session_task, return_exceptions=True)

@@ -1,25 +1,24 @@
-"""Registry and discovery: a dead address stays until its session expires. After a quick restart there are two
-entries."""
+"""Scenario: a dead worker's address stays in the registry until its session expires, next to its replacement's."""
 
 from __future__ import annotations
 
 import base64
 
 from zkbridge.lab.scenarios.script import (
-    PATIENCE,
-    SOON,
-    NotSo,
+    EXPIRY_TIMEOUT_SECONDS,
+    SHORT_TIMEOUT_SECONDS,
+    LabDriver,
     Question,
     Scenario,
+    ScenarioError,
     Script,
-    World,
-    count,
-    exit_of,
-    in_window,
-    line,
-    seconds,
-    spelled,
-    window,
+    format_duration,
+    format_window,
+    get_candidates,
+    get_expiry_window,
+    is_in_expiry_window,
+    pluralize,
+    wait_for_exit,
 )
 from zkbridge.lab.variants import CHAIN
 from zkbridge.protocol.groups import Node
@@ -27,83 +26,96 @@ from zkbridge.protocol.znodes import Children, Row
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    script.show(CHAIN.registry)
-    async with script.step(f"Look up the workers in {CHAIN.registry}") as told:
-        before = line(world, least=3)
-        workers = before.but(before.leader)
-        entries = await world.until("every worker is registered", lambda: _entries(world, workers), SOON)
+    driver = script.driver
+    script.show_group(CHAIN.registry)
+    async with script.step(f"Look up the workers in {CHAIN.registry}") as result:
+        before = get_candidates(driver, minimum=3)
+        workers = before.without(before.leader)
+        entries = await driver.wait_until(
+            "every worker is registered", lambda: _find_worker_entries(driver, workers), SHORT_TIMEOUT_SECONDS
+        )
         worker = workers[-1]
         entry = entries[worker.id]
-        address = await _address(world, entry)
-        told.words = f"{count(len(workers), 'worker')} are registered. Clients find <{worker.name}> at {address}."
-    script.fact("Registry entries owned by the leader", 0, len(_of(world, before.leader)))
+        address = await _read_address(driver, entry)
+        result.text = f"{pluralize(len(workers), 'worker')} are registered. Clients find <{worker.name}> at {address}."
+    script.check("Registry entries owned by the leader", 0, len(_entries_owned_by(driver, before.leader)))
     await script.ask(worker=worker.name, fewer=len(workers) - 1, same=len(workers), more=len(workers) + 1)
-    async with script.step(f"Kill {worker.name} and immediately start a new node") as told:
-        await world.act("node.kill", id=worker.id)
-        end = await exit_of(world, worker)
-        new = str((await world.act("node.add"))["id"])
-        registered = (await world.until(f"{new} is registered", lambda: world.said("registered", new), PATIENCE))[-1]
-        both = await world.until("its entry appears in the tree", lambda: _both(world, entry, registered.path), SOON)
-        listed = len(_rows(world))
-        young = await _address(world, registered.path.rpartition("/")[2])
-        told.words = (
+    async with script.step(f"Kill {worker.name} and immediately start a new node") as result:
+        await driver.call("node.kill", id=worker.id)
+        exited_at = await wait_for_exit(driver, worker)
+        new_id = str((await driver.call("node.add"))["id"])
+        registered = (
+            await driver.wait_until(
+                f"{new_id} is registered", lambda: driver.find_records("registered", new_id), EXPIRY_TIMEOUT_SECONDS
+            )
+        )[-1]
+        overlap_state = await driver.wait_until(
+            "its entry appears in the tree",
+            lambda: _describe_overlap(driver, entry, registered.path),
+            SHORT_TIMEOUT_SECONDS,
+        )
+        entry_count = len(_list_entries(driver))
+        new_address = await _read_address(driver, registered.path.rpartition("/")[2])
+        result.text = (
             f"<{worker.name}> was killed [process_killed {worker.id}], but clients still find its address, {address}, "
-            f"until its session expires. <{new}> registered at {young} [member_joined {registered.path}]."
+            f"until its session expires. <{new_id}> registered at {new_address} [member_joined {registered.path}]."
         )
-    script.fact("Entries before the old session expires", "the old and the new one", both)
-    script.fact("Address of the new worker", f"not {address}", young, young != address)
-    async with script.step("Wait for the old session to expire") as told:
-        await world.until("the old entry is deleted", lambda: entry not in _rows(world), PATIENCE)
-        gone = _deleted(world, entry)
-        told.words = (
+    script.check("Entries before the old session expires", "the old and the new one", overlap_state)
+    script.check("Address of the new worker", f"not {address}", new_address, new_address != address)
+    async with script.step("Wait for the old session to expire") as result:
+        await driver.wait_until(
+            "the old entry is deleted", lambda: entry not in _list_entries(driver), EXPIRY_TIMEOUT_SECONDS
+        )
+        deleted_at = _get_deletion_time(driver, entry)
+        result.text = (
             f"<{worker.name}> was killed [process_killed {worker.id}], and its stale address stayed in the registry "
-            f"for {seconds(gone - end)}, until its session expired [ephemeral_deleted {CHAIN.registry}/{entry}]."
+            f"for {format_duration(deleted_at - exited_at)}, "
+            f"until its session expired [ephemeral_deleted {CHAIN.registry}/{entry}]."
         )
-    script.fact(
+    script.check(
         "Time from the kill to the deletion of the entry",
-        spelled(window(world, worker)),
-        seconds(gone - end),
-        in_window(world, worker, gone - end),
+        format_window(get_expiry_window(driver, worker)),
+        format_duration(deleted_at - exited_at),
+        is_in_expiry_window(driver, worker, deleted_at - exited_at),
     )
-    # Not before: the class may talk for long about the answer.
-    script.fact("Entries during the overlap", len(workers) + 1, listed, answer=listed)
-    script.fact("Entries at the end", len(workers), len(_rows(world)))
-    overlap = gone - registered.at
-    script.fact("Time with both entries", "more than 0 ms", seconds(overlap), overlap > 0)
+    # This reveals the answer and may start a long discussion, so it comes after the timed part.
+    script.check("Entries during the overlap", len(workers) + 1, entry_count, answer=entry_count)
+    script.check("Entries at the end", len(workers), len(_list_entries(driver)))
+    overlap_ms = deleted_at - registered.at
+    script.check("Time with both entries", "more than 0 ms", format_duration(overlap_ms), overlap_ms > 0)
 
 
-def _rows(world: World) -> dict[str, Row]:
-    return world.children(CHAIN.registry).rows
+def _list_entries(driver: LabDriver) -> dict[str, Row]:
+    return driver.children(CHAIN.registry).rows
 
 
-def _of(world: World, node: Node) -> list[str]:
-    return [name for name, row in _rows(world).items() if row.owner == node.session]
+def _entries_owned_by(driver: LabDriver, node: Node) -> list[str]:
+    return [name for name, row in _list_entries(driver).items() if row.owner == node.session]
 
 
-def _entries(world: World, workers: list[Node]) -> dict[str, str] | None:
-    """The name of each worker's entry; None until all have one."""
-    found = {node.id: names[0] for node in workers if (names := _of(world, node))}
-    return found if len(found) == len(workers) else None
+def _find_worker_entries(driver: LabDriver, workers: list[Node]) -> dict[str, str] | None:
+    """Return each worker's entry name, or None until all workers have one."""
+    entries = {node.id: names[0] for node in workers if (names := _entries_owned_by(driver, node))}
+    return entries if len(entries) == len(workers) else None
 
 
-def _both(world: World, old: str, new: str) -> str:
-    names = _rows(world)
-    if new.rpartition("/")[2] not in names:
+def _describe_overlap(driver: LabDriver, old: str, new_path: str) -> str:
+    names = _list_entries(driver)
+    if new_path.rpartition("/")[2] not in names:
         return ""
     return "the old and the new one" if old in names else "only the new one"
 
 
-def _deleted(world: World, entry: str) -> float:
-    children: Children = world.children(CHAIN.registry)
-    ghost = children.deleted.get(entry)
-    if ghost is None:
-        raise NotSo(f"The deletion time of {entry} is unknown.")
-    return ghost.at
+def _get_deletion_time(driver: LabDriver, entry: str) -> float:
+    children: Children = driver.children(CHAIN.registry)
+    deletion = children.deleted.get(entry)
+    if deletion is None:
+        raise ScenarioError(f"The deletion time of {entry} is unknown.")
+    return deletion.at
 
 
-async def _address(world: World, entry: str) -> str:
-    data = (await world.read(f"{CHAIN.registry}/{entry}")).data
+async def _read_address(driver: LabDriver, entry: str) -> str:
+    data = (await driver.read(f"{CHAIN.registry}/{entry}")).data
     return data.decode("utf-8", "replace") if isinstance(data, bytes) else base64.b64decode(data).decode()
 
 
@@ -121,5 +133,5 @@ SCENARIO = Scenario(
             "stale address.",
         ),
     ),
-    nodes=3,
+    min_nodes=3,
 )

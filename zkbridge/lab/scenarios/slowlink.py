@@ -1,4 +1,4 @@
-"""A slow or cut link. A cut that is shorter than the session timeout does no harm. A longer one ends the session."""
+"""Scenario: a session survives latency and a short partition, but not a partition longer than its timeout."""
 
 from __future__ import annotations
 
@@ -6,129 +6,146 @@ import asyncio
 import contextlib
 
 from zkbridge.lab.scenarios.script import (
-    PATIENCE,
-    SOON,
-    NotSo,
+    EXPIRY_TIMEOUT_SECONDS,
+    SHORT_TIMEOUT_SECONDS,
     Question,
     Scenario,
+    ScenarioError,
     Script,
-    in_window,
-    line,
-    seconds,
-    spelled,
-    succession,
-    window,
+    format_duration,
+    format_window,
+    get_candidates,
+    get_expiry_window,
+    is_in_expiry_window,
+    wait_for_failover,
 )
 
-DELAY = 300
-"""ms that each way of a slow link takes."""
+# In each direction.
+LATENCY_MS = 300
 
-SLOW_FOR = 2.0
-"""Seconds for which it is slow."""
+SLOW_LINK_SECONDS = 2.0
 
-SHARE = 0.5
-"""The short cut lasts this share of the session timeout. A client was heard at most a third of the timeout ago, so a
-cut of less than two thirds ends no session."""
+# A fraction of the session timeout. The last heartbeat is at most a third of the timeout old, so a partition shorter
+# than two thirds never expires a session.
+SHORT_PARTITION_FRACTION = 0.5
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    if not world.lab().network:
-        raise NotSo("Network faults are not supported on this operating system.")
-    before = line(world, least=3)
+    driver = script.driver
+    if not driver.lab().network:
+        raise ScenarioError("Network faults are not supported on this operating system.")
+    before = get_candidates(driver, minimum=3)
     leader = before.leader
-    async with script.step(f"Add {DELAY} ms of latency each way to the leader, {leader.name}") as told:
-        await world.act("link.slow", **{"from": leader.id, "to": "ensemble", "latency": DELAY})
-        await asyncio.sleep(SLOW_FOR)
-        await world.act("link.heal", **{"from": leader.id, "to": "ensemble"})
-        same = world.node(leader.id).session == leader.session
-        told.words = (
-            f"For {SLOW_FOR:g} s, <{leader.name}> had {DELAY} ms of extra latency [link_slowed {leader.id}]. Its "
-            f"session {'survived' if same else 'expired'}."
+    async with script.step(f"Add {LATENCY_MS} ms of latency each way to the leader, {leader.name}") as result:
+        await driver.call("link.slow", **{"from": leader.id, "to": "ensemble", "latency": LATENCY_MS})
+        await asyncio.sleep(SLOW_LINK_SECONDS)
+        await driver.call("link.heal", **{"from": leader.id, "to": "ensemble"})
+        has_same_session = driver.node(leader.id).session == leader.session
+        result.text = (
+            f"For {SLOW_LINK_SECONDS:g} s, "
+            f"<{leader.name}> had {LATENCY_MS} ms of extra latency [link_slowed {leader.id}]. Its "
+            f"session {'survived' if has_same_session else 'expired'}."
         )
-    script.fact("Session after the added latency", leader.session, world.node(leader.id).session)
-    script.fact("Elections", 0, len(world.said("elected")))
+    script.check("Session after the added latency", leader.session, driver.node(leader.id).session)
+    script.check("Elections", 0, len(driver.find_records("elected")))
 
-    outage = leader.timeout * SHARE
-    await script.ask(leader=leader.name, heir=before.heir.name)
-    async with script.step(f"Partition the leader for {seconds(outage)}, half of its session timeout") as told:
-        cut = world.now
-        await world.act("link.cut", **{"from": leader.id, "to": "ensemble"})
-        await asyncio.sleep(outage / 1000)
-        await world.act("link.heal", **{"from": leader.id, "to": "ensemble"})
-        healed = world.now
-        await world.until(
+    outage_ms = leader.timeout * SHORT_PARTITION_FRACTION
+    await script.ask(leader=leader.name, heir=before.successor.name)
+    async with script.step(
+        f"Partition the leader for {format_duration(outage_ms)}, half of its session timeout"
+    ) as result:
+        partitioned_at = driver.now
+        await driver.call("link.cut", **{"from": leader.id, "to": "ensemble"})
+        await asyncio.sleep(outage_ms / 1000)
+        await driver.call("link.heal", **{"from": leader.id, "to": "ensemble"})
+        healed_at = driver.now
+        await driver.wait_until(
             f"{leader.name} is connected",
-            lambda: world.node(leader.id).connection == "connected" and world.in_state(leader.id, "alive"),
-            PATIENCE,
+            lambda: driver.node(leader.id).connection == "connected" and driver.get_node_in_state(leader.id, "alive"),
+            EXPIRY_TIMEOUT_SECONDS,
         )
-        # Wait until the session could have expired. Then every effect of the cut is visible.
-        await asyncio.sleep(max(0.0, (window(world, leader)[1] - (world.now - cut)) / 1000))
-        same = world.node(leader.id).session == leader.session
-        told.words = (
-            f"<{leader.name}> was partitioned for {seconds(healed - cut)} [link_cut {leader.id}]. Its session "
-            f"{'survived' if same else 'expired'}, and <{world.node(world.stage().leader).name}> was the leader."
+        # Wait until the session could have expired, so that every effect of the partition is visible.
+        await asyncio.sleep(max(0.0, (get_expiry_window(driver, leader)[1] - (driver.now - partitioned_at)) / 1000))
+        has_same_session = driver.node(leader.id).session == leader.session
+        result.text = (
+            f"<{leader.name}> was partitioned for {format_duration(healed_at - partitioned_at)} "
+            f"[link_cut {leader.id}]. Its session "
+            f"{'survived' if has_same_session else 'expired'}, "
+            f"and <{driver.node(driver.diagram().leader).name}> was the leader."
         )
-    script.fact("Session after the short partition", leader.session, world.node(leader.id).session)
-    leads = world.node(world.stage().leader).name
-    script.fact("Leader after the short partition", leader.name, leads, answer=leads)
-    script.fact("Elections", 0, len(world.said("elected")))
-    await _long(script)
+    script.check("Session after the short partition", leader.session, driver.node(leader.id).session)
+    leader_name = driver.node(driver.diagram().leader).name
+    script.check("Leader after the short partition", leader.name, leader_name, answer=leader_name)
+    script.check("Elections", 0, len(driver.find_records("elected")))
+    await _run_long_partition(script)
 
 
-async def _long(script: Script) -> None:
-    world = script.world
-    before = line(world, least=3)
+async def _run_long_partition(script: Script) -> None:
+    driver = script.driver
+    before = get_candidates(driver, minimum=3)
     leader = before.leader
-    async with script.step(f"Partition {leader.name} for longer than its session timeout") as told:
-        cut = world.now
-        await world.act("link.cut", **{"from": leader.id, "to": "ensemble"})
-        after = await succession(world, before, cut)
-        took = seconds(after.detect + after.elect)
-        told.words = (
-            f"<{leader.name}> was partitioned from the ensemble [link_cut {leader.id}]. {took} later, "
-            f"<{after.leader}> took over [leader_elected {after.leader}]."
+    async with script.step(f"Partition {leader.name} for longer than its session timeout") as result:
+        partitioned_at = driver.now
+        await driver.call("link.cut", **{"from": leader.id, "to": "ensemble"})
+        failover = await wait_for_failover(driver, before, partitioned_at)
+        duration = format_duration(failover.detection_ms + failover.election_ms)
+        result.text = (
+            f"<{leader.name}> was partitioned from the ensemble [link_cut {leader.id}]. {duration} later, "
+            f"<{failover.leader}> took over [leader_elected {failover.leader}]."
         )
-    script.fact("Leader after the long partition", before.heir.name, after.leader)
-    script.fact(
+    script.check("Leader after the long partition", before.successor.name, failover.leader)
+    script.check(
         "Time from the partition to the watch event",
-        spelled(window(world, leader)),
-        seconds(after.detect),
-        in_window(world, leader, after.detect),
+        format_window(get_expiry_window(driver, leader)),
+        format_duration(failover.detection_ms),
+        is_in_expiry_window(driver, leader, failover.detection_ms),
     )
-    with contextlib.suppress(NotSo):
-        await world.until(
-            "the node reports a lost connection", lambda: world.node(leader.id).connection != "connected", SOON
+    with contextlib.suppress(ScenarioError):
+        await driver.wait_until(
+            "the node reports a lost connection",
+            lambda: driver.node(leader.id).connection != "connected",
+            SHORT_TIMEOUT_SECONDS,
         )
-    word = world.node(leader.id).connection
-    script.fact(
+    connection_state = driver.node(leader.id).connection
+    script.check(
         f"State of {leader.name} during the partition",
         "suspended: it cannot know that its session has expired",
-        f"{word}: it cannot know that its session has expired" if word == "suspended" else word,
+        f"{connection_state}: it cannot know that its session has expired"
+        if connection_state == "suspended"
+        else connection_state,
     )
-    async with script.step("Heal the partition") as told:
-        healed = world.now
-        await world.act("link.heal", **{"from": leader.id, "to": "ensemble"})
-        lost = (
-            await world.until(
-                f"{leader.name} reports LOST", lambda: world.said("lost", leader.id, since=healed), PATIENCE
+    async with script.step("Heal the partition") as result:
+        healed_at = driver.now
+        await driver.call("link.heal", **{"from": leader.id, "to": "ensemble"})
+        loss_record = (
+            await driver.wait_until(
+                f"{leader.name} reports LOST",
+                lambda: driver.find_records("lost", leader.id, since=healed_at),
+                EXPIRY_TIMEOUT_SECONDS,
             )
         )[0]
-        back = await world.until(
+        rejoined = await driver.wait_until(
             f"{leader.name} rejoins",
-            lambda: node if (node := world.in_state(leader.id, "alive")) and node.znode != leader.znode else None,
-            PATIENCE,
+            lambda: (
+                node if (node := driver.get_node_in_state(leader.id, "alive")) and node.znode != leader.znode else None
+            ),
+            EXPIRY_TIMEOUT_SECONDS,
         )
-        told.words = (
-            f"{seconds(lost.at - healed)} after the partition healed, <{leader.name}> finally learned that its "
+        result.text = (
+            f"{format_duration(loss_record.at - healed_at)} after the partition healed, "
+            f"<{leader.name}> finally learned that its "
             f"session had expired [session_loss_noticed {leader.id}]. It rejoined with a new session, at position "
-            f"{back.place}."
+            f"{rejoined.place}."
         )
-    script.fact("Session after rejoining", f"not {leader.session}", back.session, back.session != leader.session)
-    await world.until(
-        "it acknowledges the new leader", lambda: world.node(leader.id).acknowledges == after.leader, SOON
+    script.check(
+        "Session after rejoining", f"not {leader.session}", rejoined.session, rejoined.session != leader.session
     )
-    script.fact("Final leader", after.leader, world.stage().leader)
+    await driver.wait_until(
+        "it acknowledges the new leader",
+        lambda: driver.node(leader.id).acknowledges == failover.leader,
+        SHORT_TIMEOUT_SECONDS,
+    )
+    script.check("Final leader", failover.leader, driver.diagram().leader)
 
 
 SCENARIO = Scenario(
@@ -145,5 +162,5 @@ SCENARIO = Scenario(
             "A session expires only after a full timeout without a heartbeat, so it survives a short partition.",
         ),
     ),
-    nodes=3,
+    min_nodes=3,
 )

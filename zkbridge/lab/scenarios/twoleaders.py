@@ -1,107 +1,125 @@
-"""The ensemble's leader is not the application's leader."""
+"""Scenario: the ensemble's leader is not the application's leader."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
-from zkbridge.lab.scenarios.script import PATIENCE, NotSo, Question, Scenario, Script, World, line, seconds
+from zkbridge.lab.scenarios.script import (
+    EXPIRY_TIMEOUT_SECONDS,
+    LabDriver,
+    Question,
+    Scenario,
+    ScenarioError,
+    Script,
+    format_duration,
+    get_candidates,
+)
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Node
 
-REST = 3.0
-"""Seconds that the last probes may take to show that the followers have caught up."""
+# How long the probes may take to show that the followers have caught up.
+CATCH_UP_TIMEOUT_SECONDS = 3.0
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    async with script.step("Identify the application leader and the ZAB leader") as told:
-        ensemble = await world.until(
-            "the ensemble has a leader with a known epoch", lambda: _led(world.ensemble()), PATIENCE
+    driver = script.driver
+    async with script.step("Identify the application leader and the ZAB leader") as result:
+        ensemble = await driver.wait_until(
+            "the ensemble has a leader with a known epoch",
+            lambda: _with_known_leader(driver.ensemble()),
+            EXPIRY_TIMEOUT_SECONDS,
         )
-        nodes = line(world, least=2).nodes
-        leader, server, epoch = nodes[0], ensemble.leader, ensemble.epoch or 0
-        told.words = f"<{leader.name}> leads the application. <Server {server}> leads the ensemble, in epoch {epoch}."
+        nodes = get_candidates(driver, minimum=2).nodes
+        leader = nodes[0]
+        server = ensemble.leader
+        epoch = ensemble.epoch or 0
+        result.text = f"<{leader.name}> leads the application. <Server {server}> leads the ensemble, in epoch {epoch}."
     async with script.step(
         "Predict the next ZAB leader: the highest epoch wins, then the highest zxid, then the highest ID"
-    ) as told:
-        votes = await world.until("the zxids of all servers are known", lambda: _votes(world.ensemble()), REST)
-        left = {ident: vote for ident, vote in votes.items() if ident != server}
-        predicted = max(left, key=left.__getitem__)
-        latest = max(vote[1] for vote in left.values())
-        by = (
+    ) as result:
+        votes = await driver.wait_until(
+            "the zxids of all servers are known", lambda: _read_votes(driver.ensemble()), CATCH_UP_TIMEOUT_SECONDS
+        )
+        remaining_votes = {server_id: vote for server_id, vote in votes.items() if server_id != server}
+        predicted = max(remaining_votes, key=remaining_votes.__getitem__)
+        highest_zxid = max(vote[1] for vote in remaining_votes.values())
+        reason = (
             "it has the highest zxid"
-            if sum(vote[1] == latest for vote in left.values()) == 1
+            if sum(vote[1] == highest_zxid for vote in remaining_votes.values()) == 1
             else ("the zxids are equal and it has the highest ID")
         )
-        told.words = f"Prediction: <server {predicted}> will win, because {by}."
+        result.text = f"Prediction: <server {predicted}> will win, because {reason}."
     await script.ask(server=server, leader=leader.name, heir=nodes[1].name)
-    async with script.step(f"Kill server {server}, the ZAB leader") as told:
-        began = world.now
-        await world.act("server.kill", id=server)
-        after = await world.until(
+    async with script.step(f"Kill server {server}, the ZAB leader") as result:
+        killed_at = driver.now
+        await driver.call("server.kill", id=server)
+        after = await driver.wait_until(
             "another server is elected in a new epoch",
-            lambda: e if (e := _led(world.ensemble())) and e.leader != server and e.epoch != epoch else None,
-            PATIENCE,
+            lambda: (
+                current
+                if (current := _with_known_leader(driver.ensemble()))
+                and current.leader != server
+                and current.epoch != epoch
+                else None
+            ),
+            EXPIRY_TIMEOUT_SECONDS,
         )
-        told.words = (
-            f"<Server {server}> was killed [process_killed server-{server}]. After {seconds(world.now - began)}, "
+        result.text = (
+            f"<Server {server}> was killed [process_killed server-{server}]. "
+            f"After {format_duration(driver.now - killed_at)}, "
             f"<server {after.leader}> was elected [server_leading server-{after.leader}] in epoch {after.epoch}."
         )
-    async with script.step("Wait for all clients to reconnect") as told:
-        await world.until(
+    async with script.step("Wait for all clients to reconnect") as result:
+        await driver.wait_until(
             "every node reconnects",
-            lambda: all(node.connection == "connected" and node.server != server for node in _same(world, nodes)),
-            PATIENCE,
+            lambda: all(
+                node.connection == "connected" and node.server != server for node in _refresh_nodes(driver, nodes)
+            ),
+            EXPIRY_TIMEOUT_SECONDS,
         )
-        now, leads = world.node(leader.id), world.node(world.stage().leader)
-        led = "still led" if leads.id == leader.id else "led"
-        connected = world.said("connected", leads.id, since=began)
-        again = f" It only had to reconnect [client_reconnected {leads.id}]." if connected else ""
-        told.words = (
+        leader_now = driver.node(leader.id)
+        application_leader = driver.node(driver.diagram().leader)
+        verb = "still led" if application_leader.id == leader.id else "led"
+        connected = driver.find_records("connected", application_leader.id, since=killed_at)
+        reconnect_note = f" It only had to reconnect [client_reconnected {application_leader.id}]." if connected else ""
+        result.text = (
             f"<Server {after.leader}> replaced <server {server}> as the ZAB leader [server_leading "
-            f"server-{after.leader}], but <{leads.name}> {led} the application.{again}"
+            f"server-{after.leader}], but <{application_leader.name}> {verb} the application.{reconnect_note}"
         )
+
+    def describe_outcome(server_id: str) -> str:
+        if server_id == server:
+            return "killed"
+        if server_id == predicted:
+            return "predicted and elected" if server_id == after.leader else "predicted"
+        return "elected" if server_id == after.leader else ""
+
     script.table(
         "Votes in the leader election",
         ["Server", "Epoch", "Zxid", "ID", "Outcome"],
         [
-            [
-                ident,
-                vote[0],
-                f"0x{vote[1]:x}",
-                vote[2],
-                "killed"
-                if ident == server
-                else "predicted and elected"
-                if ident == predicted == after.leader
-                else "predicted"
-                if ident == predicted
-                else "elected"
-                if ident == after.leader
-                else "",
-            ]
-            for ident, vote in votes.items()
+            [server_id, vote[0], f"0x{vote[1]:x}", vote[2], describe_outcome(server_id)]
+            for server_id, vote in votes.items()
         ],
     )
-    script.fact("New ZAB leader", f"server {predicted}", f"server {after.leader}")
-    script.fact("Epoch", f"higher than {epoch}", after.epoch, (after.epoch or 0) > epoch)
-    script.fact("Application leader", leader.id, leads.id, answer=leads.name)
-    script.fact("Its session", leader.session, now.session)
-    script.fact("Its candidate znode", leader.znode, now.znode)
-    script.fact("Elections in the application", 0, len(world.said("elected")))
+    script.check("New ZAB leader", f"server {predicted}", f"server {after.leader}")
+    script.check("Epoch", f"higher than {epoch}", after.epoch, (after.epoch or 0) > epoch)
+    script.check("Application leader", leader.id, application_leader.id, answer=application_leader.name)
+    script.check("Its session", leader.session, leader_now.session)
+    script.check("Its candidate znode", leader.znode, leader_now.znode)
+    script.check("Elections in the application", 0, len(driver.find_records("elected")))
 
 
-def _same(world: World, nodes: Iterable[Node]) -> list[Node]:
-    """The current state of ``nodes``."""
-    return [world.node(node.id) for node in nodes]
+def _refresh_nodes(driver: LabDriver, nodes: Iterable[Node]) -> list[Node]:
+    return [driver.node(node.id) for node in nodes]
 
 
-def _led(ensemble: Ensemble) -> Ensemble | None:
+def _with_known_leader(ensemble: Ensemble) -> Ensemble | None:
     return ensemble if ensemble.leader and ensemble.epoch is not None else None
 
 
-def _votes(ensemble: Ensemble) -> dict[str, tuple[int, int, int]] | None:
-    """(epoch, zxid, id) of each server that votes; None until all are known, and the followers have caught up."""
+def _read_votes(ensemble: Ensemble) -> dict[str, tuple[int, int, int]] | None:
+    """Return (epoch, zxid, ID) for each voter, or None until all are known and the followers have caught up."""
     voters = [server for server in ensemble.servers.values() if server.voter]
     if not all(server.zxid for server in voters) or any(server.behind for server in voters):
         return None
@@ -111,7 +129,7 @@ def _votes(ensemble: Ensemble) -> dict[str, tuple[int, int, int]] | None:
             for server in sorted(voters, key=lambda server: server.id)
         }
     except ValueError:
-        raise NotSo("The server IDs are unknown.") from None
+        raise ScenarioError("The server IDs are unknown.") from None
 
 
 SCENARIO = Scenario(
@@ -130,5 +148,5 @@ SCENARIO = Scenario(
         ),
     ),
     sizes=(3, 5, 7),
-    nodes=2,
+    min_nodes=2,
 )

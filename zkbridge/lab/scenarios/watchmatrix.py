@@ -1,175 +1,182 @@
-"""Which watch sees which change: exists, getData and getChildren with create, set and delete. Measured."""
+"""Scenario: measure which operations trigger the watches set by exists, getData and getChildren."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from zkbridge.lab.scenarios.restore import ROOT
+from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
 from zkbridge.lab.scenarios.script import (
-    Kind,
+    LabDriver,
     Question,
     Scenario,
     Script,
     Watcher,
-    Watching,
-    World,
-    count,
-    version_of,
-    watcher,
+    WatchKind,
+    WatchRequest,
+    open_watcher,
+    parse_version,
+    pluralize,
 )
 from zkbridge.model.observations import WatchEvent
 from zkbridge.protocol.base import Path
 
-KINDS: tuple[Kind, ...] = ("exists", "getData", "getChildren")
-NONE, IMPOSSIBLE = "–", "(cannot be set)"
-WORDS = {"created": "created", "deleted": "deleted", "data": "changed", "children": "children"}
+WATCH_KINDS: tuple[WatchKind, ...] = ("exists", "getData", "getChildren")
+NO_EVENT = "–"
+IMPOSSIBLE = "(cannot be set)"
+EVENT_LABELS = {"created": "created", "deleted": "deleted", "data": "changed", "children": "children"}
 
 CHANGES: tuple[str, ...] = ("create", "set", "create child", "set child", "delete child", "delete")
 
-EXPECTED: dict[Kind, tuple[str, ...]] = {
-    "exists": ("created", "changed", NONE, NONE, NONE, "deleted"),
-    "getData": (IMPOSSIBLE, "changed", NONE, NONE, NONE, "deleted"),
-    "getChildren": (IMPOSSIBLE, NONE, "children", NONE, "children", "deleted"),
+# The event for each of CHANGES, according to ZooKeeper's documentation.
+EXPECTED: dict[WatchKind, tuple[str, ...]] = {
+    "exists": ("created", "changed", NO_EVENT, NO_EVENT, NO_EVENT, "deleted"),
+    "getData": (IMPOSSIBLE, "changed", NO_EVENT, NO_EVENT, NO_EVENT, "deleted"),
+    "getChildren": (IMPOSSIBLE, NO_EVENT, "children", NO_EVENT, "children", "deleted"),
 }
-"""The events according to ZooKeeper's documentation, by change."""
 
-ASKED = ("set", "create child", "set child")
-"""The changes of which the class says which one fires a watch with getChildren."""
+QUESTION_OPTIONS = ("set", "create child", "set child")
 
-PAIRS = 50
-"""Pairs of quick writes."""
+WRITE_PAIRS = 50
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    async with watcher(world) as client:
-        await world.create(ROOT)
-        found = await _matrix(script, client)
-        wrong = [
+    driver = script.driver
+    async with open_watcher(driver) as client:
+        await driver.create(SCENARIO_ROOT)
+        observed = await _measure_matrix(script, client)
+        mismatches = [
             f"{kind} and {change}: {cell}"
-            for kind in KINDS
-            for change, cell, so in zip(CHANGES, found[kind], EXPECTED[kind], strict=True)
-            if cell != so
+            for kind in WATCH_KINDS
+            for change, cell, expected in zip(CHANGES, observed[kind], EXPECTED[kind], strict=True)
+            if cell != expected
         ]
-        cells = len(KINDS) * len(CHANGES)
-        script.fact(
+        cell_count = len(WATCH_KINDS) * len(CHANGES)
+        script.check(
             "Watches that behaved as documented",
-            f"{cells} of {cells}",
-            f"{cells - len(wrong)} of {cells}{': ' if wrong else ''}{'; '.join(wrong)}",
-            not wrong,
-            answer=" and ".join(one for one in ASKED if found["getChildren"][CHANGES.index(one)] != NONE),
+            f"{cell_count} of {cell_count}",
+            f"{cell_count - len(mismatches)} of {cell_count}{': ' if mismatches else ''}{'; '.join(mismatches)}",
+            not mismatches,
+            answer=" and ".join(
+                change for change in QUESTION_OPTIONS if observed["getChildren"][CHANGES.index(change)] != NO_EVENT
+            ),
         )
-        await _once(script, client)
-        await _again(script, client)
+        await _show_one_time_trigger(script, client)
+        await _show_rewatching(script, client)
 
 
-async def _matrix(script: Script, client: Watcher) -> dict[Kind, list[str]]:
-    found: dict[Kind, list[str]] = {kind: [""] * len(CHANGES) for kind in KINDS}
+async def _measure_matrix(script: Script, client: Watcher) -> dict[WatchKind, list[str]]:
+    observed: dict[WatchKind, list[str]] = {kind: [""] * len(CHANGES) for kind in WATCH_KINDS}
 
     def show() -> None:
-        rows = [[kind, *found[kind]] for kind in KINDS]
+        rows = [[kind, *observed[kind]] for kind in WATCH_KINDS]
         script.table("Events by watch type and operation", ["Watch", *CHANGES], rows, shown=True)
 
     show()
-    for kind in KINDS:
+    for kind in WATCH_KINDS:
         if kind == "getChildren":
             await script.ask()
-        async with script.step(f"Set a watch with {kind} and try each operation") as told:
-            for place, change in enumerate(CHANGES):
-                found[kind][place] = await _cell(script.world, client, kind, change)
+        async with script.step(f"Set a watch with {kind} and try each operation") as result:
+            for column, change in enumerate(CHANGES):
+                observed[kind][column] = await _measure_cell(script.driver, client, kind, change)
                 show()
-            seen = [change for change, cell in zip(CHANGES, found[kind], strict=True) if cell in WORDS.values()]
-            told.words = f"A watch set with {kind} fires on: {', '.join(seen)}."
-    return found
+            triggers = [
+                change for change, cell in zip(CHANGES, observed[kind], strict=True) if cell in EVENT_LABELS.values()
+            ]
+            result.text = f"A watch set with {kind} fires on: {', '.join(triggers)}."
+    return observed
 
 
-async def _cell(world: World, client: Watcher, kind: Kind, change: str) -> str:
-    """The events that a client gets for one change. Each change has its own znode."""
-    path = f"{ROOT}/{kind}-{change.replace(' ', '-')}"
+async def _measure_cell(driver: LabDriver, client: Watcher, kind: WatchKind, change: str) -> str:
+    """Return the events that one watch receives for one operation, using a fresh znode."""
+    path = f"{SCENARIO_ROOT}/{kind}-{change.replace(' ', '-')}"
     if change != "create":
-        await world.create(path)
+        await driver.create(path)
     if change in ("set child", "delete child"):
-        await world.create(f"{path}/child")
+        await driver.create(f"{path}/child")
     await client.catch_up(path)
-    client.heard.clear()
+    client.events.clear()
     if not await client.watch(kind, path):
         return IMPOSSIBLE
-    await _changes(world, path)[change]()
+    await _changes(driver, path)[change]()
     await client.catch_up(path)
-    return " and ".join(WORDS[event.kind] for event in client.heard) or NONE
+    return " and ".join(EVENT_LABELS[event.kind] for event in client.events) or NO_EVENT
 
 
-def _changes(world: World, path: Path) -> dict[str, Callable[[], Awaitable[object]]]:
+def _changes(driver: LabDriver, path: Path) -> dict[str, Callable[[], Awaitable[object]]]:
     return {
-        "create": lambda: world.create(path),
-        "set": lambda: world.set(path, b"x"),
-        "create child": lambda: world.create(f"{path}/child"),
-        "set child": lambda: world.set(f"{path}/child", b"x"),
-        "delete child": lambda: world.delete(f"{path}/child"),
-        "delete": lambda: world.delete(path),
+        "create": lambda: driver.create(path),
+        "set": lambda: driver.set(path, b"x"),
+        "create child": lambda: driver.create(f"{path}/child"),
+        "set child": lambda: driver.set(f"{path}/child", b"x"),
+        "delete child": lambda: driver.delete(f"{path}/child"),
+        "delete": lambda: driver.delete(path),
     }
 
 
-async def _once(script: Script, client: Watcher) -> None:
-    """A watch fires only once, even if there are several changes."""
-    path = f"{ROOT}/once"
+async def _show_one_time_trigger(script: Script, client: Watcher) -> None:
+    """Show that a watch fires only once, even if there are several changes."""
+    path = f"{SCENARIO_ROOT}/once"
     await script.ask()
-    async with script.step("Set a watch once and write twice") as told:
-        await script.world.create(path)
+    async with script.step("Set a watch once and write twice") as result:
+        await script.driver.create(path)
         await client.catch_up(path)
-        client.heard.clear()
+        client.events.clear()
         await client.watch("getData", path)
         for data in (b"1", b"2"):
-            await script.world.set(path, data)
+            await script.driver.set(path, data)
         await client.catch_up(path)
-        got = count(len(client.heard), "event")
-        told.words = f"After two writes, the client received {got}, because a watch is a one-time trigger."
-    script.fact("Events for two writes and one watch", 1, len(client.heard), answer=len(client.heard))
+        event_count = pluralize(len(client.events), "event")
+        result.text = f"After two writes, the client received {event_count}, because a watch is a one-time trigger."
+    script.check("Events for two writes and one watch", 1, len(client.events), answer=len(client.events))
 
 
-async def _again(script: Script, client: Watcher) -> None:
-    """A client that sets its watch again at each event gets one or two events for two fast writes. It always sees the
-    last value."""
-    world, path = script.world, f"{ROOT}/again"
-    events: list[int] = []
-    missed = 0
-    async with script.step(f"Set the watch again after each event, and write twice quickly, {PAIRS} times") as told:
-        await world.create(path)
+async def _show_rewatching(script: Script, client: Watcher) -> None:
+    """Show that a client that resets its watch gets one or two events for two quick writes, and ends up current."""
+    driver = script.driver
+    path = f"{SCENARIO_ROOT}/again"
+    event_counts: list[int] = []
+    stale_count = 0
+    async with script.step(
+        f"Set the watch again after each event, and write twice quickly, {WRITE_PAIRS} times"
+    ) as result:
+        await driver.create(path)
         await client.catch_up(path)
-        seen = 0
+        seen_version = 0
 
-        def read(value: bytes | None, error: int) -> None:
-            nonlocal seen
+        def on_reply(value: bytes | None, error: int) -> None:
+            nonlocal seen_version
             if value is not None and not error:
-                seen = version_of(value)
+                seen_version = parse_version(value)
 
-        def again(_: WatchEvent) -> None:
-            client.session.send(Watching("getData", client.session.hosts.to_absolute(path)), read)
+        def rewatch(_: WatchEvent) -> None:
+            client.session.send(WatchRequest("getData", client.session.hosts.to_absolute(path)), on_reply)
 
-        client.on_event = again
+        client.on_event = rewatch
         await client.watch("getData", path)
-        for pair in range(1, PAIRS + 1):
-            client.heard.clear()
-            await asyncio.gather(world.set(path, b"a"), world.set(path, b"b"))
-            # After the first call, all events are there. Each event starts another read, and the second call waits for
-            # these.
+        for pair in range(1, WRITE_PAIRS + 1):
+            client.events.clear()
+            await asyncio.gather(driver.set(path, b"a"), driver.set(path, b"b"))
+            # The first call waits for all events. Each event triggers a read, which the second call waits for.
             await client.catch_up(path)
             await client.catch_up(path)
-            events.append(len(client.heard))
-            missed += seen != 2 * pair
-        client.on_event = Watcher.quiet
-        told.words = (
-            f"The client set its watch again after each event. It received two events for {events.count(2)} of "
-            f"{PAIRS} pairs of quick writes, and only one for {events.count(1)}. It "
-            f"{'did not always' if missed else 'always'} read the latest value."
+            event_counts.append(len(client.events))
+            stale_count += seen_version != 2 * pair
+        client.on_event = Watcher.ignore_event
+        result.text = (
+            f"The client set its watch again after each event. It received two events for {event_counts.count(2)} of "
+            f"{WRITE_PAIRS} pairs of quick writes, and only one for {event_counts.count(1)}. It "
+            f"{'did not always' if stale_count else 'always'} read the latest value."
         )
-    counted = [[number, events.count(number)] for number in sorted({1, 2, *events})]
-    script.table("Events for two quick writes", ["Events", "Pairs"], counted)
-    script.fact(
-        "Events per pair of writes", "1 or 2", " or ".join(map(str, sorted(set(events)))), set(events) <= {1, 2}
+    rows = [[number, event_counts.count(number)] for number in sorted({1, 2, *event_counts})]
+    script.table("Events for two quick writes", ["Events", "Pairs"], rows)
+    script.check(
+        "Events per pair of writes",
+        "1 or 2",
+        " or ".join(map(str, sorted(set(event_counts)))),
+        set(event_counts) <= {1, 2},
     )
-    script.fact("Pairs that left the client with a stale value", 0, missed)
+    script.check("Pairs that left the client with a stale value", 0, stale_count)
 
 
 SCENARIO = Scenario(
@@ -181,7 +188,7 @@ SCENARIO = Scenario(
     questions=(
         Question(
             "Which of these operations triggers a watch set with getChildren?",
-            ASKED,
+            QUESTION_OPTIONS,
             "A child watch fires when a child is created or deleted, not when data changes.",
         ),
         Question(

@@ -1,106 +1,119 @@
-"""Kinds of znodes: who owns them, which can have children, and how to predict the next sequence number."""
+"""Scenario: who owns each type of znode, which can have children, and how to predict the next sequence number."""
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 
-from zkbridge.lab.scenarios.restore import ROOT
-from zkbridge.lab.scenarios.script import NotSo, Question, Scenario, Script, World
+from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
+from zkbridge.lab.scenarios.script import LabDriver, Question, Scenario, ScenarioError, Script
 from zkbridge.protocol.znodes import Stat, get_sequence_number
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    async with script.step(f"Create the persistent znode {ROOT} and the ephemeral znode {ROOT}/e") as told:
-        await world.create(ROOT)
-        await world.create(f"{ROOT}/e", kind="ephemeral")
-        top, ephemeral = await _stat(world, ROOT), await _stat(world, f"{ROOT}/e")
-        told.words = (
-            f"<{ROOT}/e> is ephemeral and owned by Zooscope's session, {ephemeral.owner}. <{ROOT}> is persistent, so "
-            f"it has no owner ({top.owner})."
+    driver = script.driver
+    async with script.step(
+        f"Create the persistent znode {SCENARIO_ROOT} and the ephemeral znode {SCENARIO_ROOT}/e"
+    ) as result:
+        await driver.create(SCENARIO_ROOT)
+        await driver.create(f"{SCENARIO_ROOT}/e", kind="ephemeral")
+        persistent = await _read_stat(driver, SCENARIO_ROOT)
+        ephemeral = await _read_stat(driver, f"{SCENARIO_ROOT}/e")
+        result.text = (
+            f"<{SCENARIO_ROOT}/e> is ephemeral and owned by Zooscope's session, {ephemeral.owner}. "
+            f"<{SCENARIO_ROOT}> is persistent, so "
+            f"it has no owner ({persistent.owner})."
         )
-    _show(script, top, ephemeral, "", "")
-    script.fact("Owner of a persistent znode", "0x0", top.owner)
-    script.fact("Owner of an ephemeral znode", world.status().session, ephemeral.owner)
+    _show_types(script, persistent, ephemeral, "", "")
+    script.check("Owner of a persistent znode", "0x0", persistent.owner)
+    script.check("Owner of an ephemeral znode", driver.status().session, ephemeral.owner)
     await script.ask()
-    async with script.step("Create a child under each") as told:
-        below = await world.refusal("znode.create", path=f"{ROOT}/e/child")
-        beside = await world.refusal("znode.create", path=f"{ROOT}/child")
-        told.words = (
-            f"A child of the ephemeral znode was {'rejected' if below else 'created'}. A child of the persistent one "
-            f"was {'rejected' if beside else 'created'}."
+    async with script.step("Create a child under each") as result:
+        ephemeral_error = await driver.try_call("znode.create", path=f"{SCENARIO_ROOT}/e/child")
+        persistent_error = await driver.try_call("znode.create", path=f"{SCENARIO_ROOT}/child")
+        result.text = (
+            f"A child of the ephemeral znode was {'rejected' if ephemeral_error else 'created'}. "
+            "A child of the persistent one "
+            f"was {'rejected' if persistent_error else 'created'}."
         )
-    _show(script, top, ephemeral, "rejected" if beside else "created", "rejected" if below else "created")
-    script.fact(
+    _show_types(
+        script,
+        persistent,
+        ephemeral,
+        "rejected" if persistent_error else "created",
+        "rejected" if ephemeral_error else "created",
+    )
+    script.check(
         "Child of an ephemeral znode",
         "rejected: ephemeral-parent",
-        f"rejected: {below}" if below else "created",
-        answer="no" if below else "yes",
+        f"rejected: {ephemeral_error}" if ephemeral_error else "created",
+        answer="no" if ephemeral_error else "yes",
     )
-    script.fact("Child of a persistent znode", "created", f"rejected: {beside}" if beside else "created")
+    script.check(
+        "Child of a persistent znode", "created", f"rejected: {persistent_error}" if persistent_error else "created"
+    )
     predictions: list[list[str]] = []
-    for when, first in (
+    for when, prepare in (
         ("initially", None),
         ("a second time", None),
-        ("after deleting a child", _delete),
-        ("after creating a non-sequential child", _plain),
-        ("after changing a child's data", _data),
+        ("after deleting a child", _delete_child),
+        ("after creating a non-sequential child", _create_plain_child),
+        ("after changing a child's data", _set_child_data),
     ):
-        predictions.append(await _predict(script, when, first))
+        predictions.append(await _predict(script, when, prepare))
         script.table(
-            f"Next sequence number under {ROOT}: (cversion + children) / 2",
+            f"Next sequence number under {SCENARIO_ROOT}: (cversion + children) / 2",
             ["When", "cversion", "Children", "Predicted", "Actual"],
             predictions,
             shown=True,
         )
-    script.fact(
+    script.check(
         "Sequence numbers predicted",
         f"{len(predictions)} of {len(predictions)}",
         f"{sum(row[3] == row[4] for row in predictions)} of {len(predictions)}",
     )
 
 
-def _show(script: Script, top: Stat, ephemeral: Stat, below_top: str, below_ephemeral: str) -> None:
-    """Both kinds, and what became of a child of each; '' if that is not known yet."""
+def _show_types(script: Script, persistent: Stat, ephemeral: Stat, persistent_child: str, ephemeral_child: str) -> None:
+    """Show both znodes and the outcome of creating a child under each, which is '' until known."""
     rows = [
-        [ROOT, "persistent", f"{top.owner} (none)", below_top],
-        [f"{ROOT}/e", "ephemeral", ephemeral.owner, below_ephemeral],
+        [SCENARIO_ROOT, "persistent", f"{persistent.owner} (none)", persistent_child],
+        [f"{SCENARIO_ROOT}/e", "ephemeral", ephemeral.owner, ephemeral_child],
     ]
     script.table("Znode types", ["Znode", "Type", "Owner", "Child"], rows, shown=True)
 
 
-async def _predict(script: Script, when: str, first: Callable[[World], Awaitable[None]] | None) -> list[str]:
-    world = script.world
-    async with script.step(f"Predict the next sequence number {when}") as told:
-        if first is not None:
-            await first(world)
-        stat = await _stat(world, ROOT)
+async def _predict(script: Script, when: str, prepare: Callable[[LabDriver], Awaitable[None]] | None) -> list[str]:
+    driver = script.driver
+    async with script.step(f"Predict the next sequence number {when}") as result:
+        if prepare is not None:
+            await prepare(driver)
+        stat = await _read_stat(driver, SCENARIO_ROOT)
         expected = (stat.cversion + stat.children) // 2
-        made = await world.create(f"{ROOT}/n_", sequential=True)
-        number = get_sequence_number(made.path)
-        told.words = (
+        created = await driver.create(f"{SCENARIO_ROOT}/n_", sequential=True)
+        number = get_sequence_number(created.path)
+        result.text = (
             f"Add cversion and children, and divide by 2: ({stat.cversion} + {stat.children}) / 2 = {expected}. The "
-            f"server created <{made.path}>."
+            f"server created <{created.path}>."
         )
     return [when, str(stat.cversion), str(stat.children), f"{expected:010d}", f"{number:010d}"]
 
 
-async def _delete(world: World) -> None:
-    await world.delete(f"{ROOT}/child")
+async def _delete_child(driver: LabDriver) -> None:
+    await driver.delete(f"{SCENARIO_ROOT}/child")
 
 
-async def _plain(world: World) -> None:
-    await world.create(f"{ROOT}/plain")
+async def _create_plain_child(driver: LabDriver) -> None:
+    await driver.create(f"{SCENARIO_ROOT}/plain")
 
 
-async def _data(world: World) -> None:
-    await world.set(f"{ROOT}/plain", b"x")
+async def _set_child_data(driver: LabDriver) -> None:
+    await driver.set(f"{SCENARIO_ROOT}/plain", b"x")
 
 
-async def _stat(world: World, path: str) -> Stat:
-    stat = (await world.read(path)).stat
+async def _read_stat(driver: LabDriver, path: str) -> Stat:
+    stat = (await driver.read(path)).stat
     if stat is None:
-        raise NotSo(f"{path} does not exist.")
+        raise ScenarioError(f"{path} does not exist.")
     return stat
 
 

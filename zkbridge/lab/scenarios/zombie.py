@@ -1,100 +1,116 @@
-"""A paused leader continues after its session has expired, and believes that it still leads. Its write is refused."""
+"""Scenario: a paused leader resumes after its session has expired, and the storage rejects its write."""
 
 from __future__ import annotations
 
 from zkbridge.lab.scenarios.script import (
-    PATIENCE,
-    SOON,
+    EXPIRY_TIMEOUT_SECONDS,
+    SHORT_TIMEOUT_SECONDS,
     Question,
     Scenario,
     Script,
-    in_window,
-    line,
-    seconds,
-    spelled,
-    succession,
-    window,
+    format_duration,
+    format_window,
+    get_candidates,
+    get_expiry_window,
+    is_in_expiry_window,
+    wait_for_failover,
 )
 
 
 async def play(script: Script) -> None:
-    world = script.world
-    async with script.step("Identify the leader and its fencing token") as told:
-        before = line(world, least=3)
+    driver = script.driver
+    async with script.step("Identify the leader and its fencing token") as result:
+        before = get_candidates(driver, minimum=3)
         leader = before.leader
-        old = await _token(script, leader.znode)
-        script.wrote(leader.id, old)
-        told.words = (
+        old_token = await _read_token(script, leader.znode)
+        script.show_write(leader.id, old_token)
+        result.text = (
             f"<{leader.name}> is the leader. It sends a fencing token with every write to the external storage."
         )
-    await script.ask(leader=leader.name, heir=before.heir.name)
-    async with script.step(f"Pause {leader.name} with SIGSTOP, in the middle of its work") as told:
-        # Measure this before the pause, because the time for the answer does not belong to the pause.
-        paused = world.now
-        await world.act("node.pause", id=leader.id)
-        told.words = (
+    await script.ask(leader=leader.name, heir=before.successor.name)
+    async with script.step(f"Pause {leader.name} with SIGSTOP, in the middle of its work") as result:
+        # Take the time first, so that the latency of the call does not shorten the measurement.
+        paused_at = driver.now
+        await driver.call("node.pause", id=leader.id)
+        result.text = (
             f"<{leader.name}> was paused [process_paused {leader.id}], as if by a long garbage collection. Its "
             "heartbeats stopped."
         )
-    async with script.step("Wait for its session to expire") as told:
-        after = await succession(world, before, paused)
-        told.words = (
-            f"{seconds(after.detect + after.elect)} after <{leader.name}> was paused, <{after.leader}> took over "
-            f"[leader_elected {after.leader}]."
+    async with script.step("Wait for its session to expire") as result:
+        failover = await wait_for_failover(driver, before, paused_at)
+        result.text = (
+            f"{format_duration(failover.detection_ms + failover.election_ms)} after <{leader.name}> was paused, "
+            f"<{failover.leader}> took over "
+            f"[leader_elected {failover.leader}]."
         )
-    script.fact("New leader", before.heir.name, after.leader, answer=after.leader)
-    script.fact(
+    script.check("New leader", before.successor.name, failover.leader, answer=failover.leader)
+    script.check(
         "Time from the pause to the watch event",
-        spelled(window(world, leader)),
-        seconds(after.detect),
-        in_window(world, leader, after.detect),
+        format_window(get_expiry_window(driver, leader)),
+        format_duration(failover.detection_ms),
+        is_in_expiry_window(driver, leader, failover.detection_ms),
     )
-    async with script.step(f"Wait for {after.leader} to write to the storage") as told:
-        stored = (await world.until("the storage accepts its write", lambda: world.said("stored", since=paused), SOON))[
-            -1
-        ]
-        script.wrote(stored.by, stored.token, "accepted")
-        told.words = f"The storage accepted a write from <{stored.by}>, which has a higher fencing token."
-    script.fact("Author of the accepted write", after.leader, stored.by)
-    script.fact("New token, the czxid of its candidate znode", await _token(script, stored.path), stored.token)
-    script.fact(
-        "New token compared with the old one", f"higher than {old}", stored.token, int(stored.token, 16) > int(old, 16)
+    async with script.step(f"Wait for {failover.leader} to write to the storage") as result:
+        stored = (
+            await driver.wait_until(
+                "the storage accepts its write",
+                lambda: driver.find_records("stored", since=paused_at),
+                SHORT_TIMEOUT_SECONDS,
+            )
+        )[-1]
+        script.show_write(stored.by, stored.token, "accepted")
+        result.text = f"The storage accepted a write from <{stored.by}>, which has a higher fencing token."
+    script.check("Author of the accepted write", failover.leader, stored.by)
+    script.check("New token, the czxid of its candidate znode", await _read_token(script, stored.path), stored.token)
+    script.check(
+        "New token compared with the old one",
+        f"higher than {old_token}",
+        stored.token,
+        int(stored.token, 16) > int(old_token, 16),
     )
-    await script.ask(old=leader.name, new=after.leader)
-    async with script.step(f"Resume {leader.name} with SIGCONT, risking split brain") as told:
-        woke = world.now
-        await world.act("node.resume", id=leader.id)
-        refused = (
-            await world.until(
-                f"the storage rejects {leader.name}'s write", lambda: world.said("refused", since=woke), PATIENCE
+    await script.ask(old=leader.name, new=failover.leader)
+    async with script.step(f"Resume {leader.name} with SIGCONT, risking split brain") as result:
+        resumed_at = driver.now
+        await driver.call("node.resume", id=leader.id)
+        rejection = (
+            await driver.wait_until(
+                f"the storage rejects {leader.name}'s write",
+                lambda: driver.find_records("refused", since=resumed_at),
+                EXPIRY_TIMEOUT_SECONDS,
             )
         )[0]
-        script.wrote(refused.by, refused.token, "refused")
-        told.words = (
-            f"<{refused.by}> resumed [process_resumed {leader.id}] and wrote as if it were still the leader. The "
-            f"storage rejected the write [write_refused {refused.by}], because its fencing token is lower than "
-            f"<{after.leader}>'s."
+        script.show_write(rejection.by, rejection.token, "refused")
+        result.text = (
+            f"<{rejection.by}> resumed [process_resumed {leader.id}] and wrote as if it were still the leader. The "
+            f"storage rejected the write [write_refused {rejection.by}], because its fencing token is lower than "
+            f"<{failover.leader}>'s."
         )
-    script.brief(woke)
-    script.fact("Author of the rejected write", leader.name, refused.by, answer="The storage rejects it")
-    script.fact("Token of the rejected write", old, refused.token)
-    script.fact("Highest token known to the storage", stored.token, refused.held)
-    async with script.step(f"Wait for {leader.name} to step down and rejoin") as told:
-        await world.until("it reports that it was fenced", lambda: world.said("fenced", leader.id), SOON)
-        back = await world.until("it rejoins", lambda: world.in_state(leader.id, "alive"), PATIENCE)
-        told.words = (
+    script.highlight(resumed_at)
+    script.check("Author of the rejected write", leader.name, rejection.by, answer="The storage rejects it")
+    script.check("Token of the rejected write", old_token, rejection.token)
+    script.check("Highest token known to the storage", stored.token, rejection.held)
+    async with script.step(f"Wait for {leader.name} to step down and rejoin") as result:
+        await driver.wait_until(
+            "it reports that it was fenced", lambda: driver.find_records("fenced", leader.id), SHORT_TIMEOUT_SECONDS
+        )
+        rejoined = await driver.wait_until(
+            "it rejoins", lambda: driver.get_node_in_state(leader.id, "alive"), EXPIRY_TIMEOUT_SECONDS
+        )
+        result.text = (
             f"The fencing token stopped <{leader.name}>'s write [write_refused {leader.id}]. It stepped down and "
-            f"rejoined at position {back.place}."
+            f"rejoined at position {rejoined.place}."
         )
-    script.fact("Session after rejoining", f"not {leader.session}", back.session, back.session != leader.session)
-    script.fact("Final leader", after.leader, world.stage().leader)
-    taken = {record.by for record in world.said("stored", since=woke)}
-    script.fact("Writes accepted after the resume", "none", ", ".join(sorted(taken)) or "none")
+    script.check(
+        "Session after rejoining", f"not {leader.session}", rejoined.session, rejoined.session != leader.session
+    )
+    script.check("Final leader", failover.leader, driver.diagram().leader)
+    accepted_writers = {record.by for record in driver.find_records("stored", since=resumed_at)}
+    script.check("Writes accepted after the resume", "none", ", ".join(sorted(accepted_writers)) or "none")
 
 
-async def _token(script: Script, znode: str) -> str:
-    """The czxid of a candidate, as the ensemble has it."""
-    stat = (await script.world.read(znode)).stat
+async def _read_token(script: Script, znode: str) -> str:
+    """Return the czxid of a candidate znode."""
+    stat = (await script.driver.read(znode)).stat
     return stat.czxid if stat is not None else "none"
 
 
@@ -119,5 +135,5 @@ SCENARIO = Scenario(
             "because it has already seen a higher fencing token.",
         ),
     ),
-    nodes=3,
+    min_nodes=3,
 )

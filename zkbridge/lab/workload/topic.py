@@ -76,8 +76,8 @@ class RateCounter(msgspec.Struct):
 class WorkloadView:
     """Track the workload's progress. ``registry`` is the path of the workers' registry, or '' outside a lab."""
 
-    def __init__(self, tree: TreeReader, chronicle: EventCorrelator, registry: str) -> None:
-        self._tree, self._chronicle, self._registry = tree, chronicle, registry
+    def __init__(self, tree: TreeReader, correlator: EventCorrelator, registry: str) -> None:
+        self._tree, self._correlator, self._registry = tree, correlator, registry
         self._checker = InvariantChecker()
         self._results = RateCounter()
         self._results_by_entry: dict[str, RateCounter] = {}
@@ -113,8 +113,9 @@ class WorkloadView:
                     self._apply_result(change)
 
     def owns(self, change: Change) -> bool:
-        """Return whether ``change`` belongs to the workload. Such changes are too many to list, so reports summarize
-        them.
+        """Return whether ``change`` belongs to the workload.
+
+        Such changes are too many to list, so reports summarize them.
         """
         if not self._registry or not is_workload_path(change.path):
             return False
@@ -312,4 +313,4 @@ class WorkloadView:
         return workers
 
     def _get_node_name(self, entry: str) -> str:
-        return self._node_names.get(entry) or self._chronicle.owner_of(join(self._registry, entry))
+        return self._node_names.get(entry) or self._correlator.owner_of(join(self._registry, entry))
