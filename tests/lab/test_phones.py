@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from zkbridge.lab.classroom.nicknames import NAMES
-from zkbridge.lab.classroom.phones import choose_nickname
+from zkbridge.lab.classroom.participants import choose_nickname
 from zkbridge.protocol.classroom import MAX_PARTICIPANTS
 
 

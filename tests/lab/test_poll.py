@@ -7,7 +7,7 @@ from unittest.mock import AsyncMock, Mock
 import msgspec
 import pytest
 
-from zkbridge.lab.classroom import phones
+from zkbridge.lab.classroom import participants
 from zkbridge.lab.classroom.poll import Poll
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, CloseVoting, Question
@@ -61,8 +61,8 @@ def test_no_field_of_an_open_question_could_tell_the_answer() -> None:
 
 
 async def test_closed_class_accepts_votes_only_from_admitted_participants(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(phones, "MIN_REJOIN_INTERVAL_MS", 0)
-    line = phones.ClassroomElection(Mock(create_session=lambda: Mock(run=AsyncMock(), close=AsyncMock())))
+    monkeypatch.setattr(participants, "MIN_REJOIN_INTERVAL_MS", 0)
+    line = participants.ClassroomElection(Mock(create_session=lambda: Mock(run=AsyncMock(), close=AsyncMock())))
     question_id = line.poll.ask(AskQuestion("Which?", ["Yes", "No"]))
 
     def can_vote(login: str) -> bool:

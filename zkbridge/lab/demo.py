@@ -198,7 +198,7 @@ class Demo(Site):
         )
 
     def _build_classroom_program(self) -> Program:
-        command = [sys.executable, "-m", "zkbridge.lab.classroom.phones", "--lab", str(self.run_dir.path)]
+        command = [sys.executable, "-m", "zkbridge.lab.classroom.participants", "--lab", str(self.run_dir.path)]
         log = self.run_dir.logs / "phones.log"
         return Program(
             "phones", "helper", command, log, excluded_env=(DATABASE_VARIABLE,), cwd=self.manage.parent, respawn=True

@@ -33,7 +33,7 @@ class LabDescription(msgspec.Struct, frozen=True):
     guarded: bool = False
     # The socket on which the relay publishes traces (see `zkbridge.tracing.feed`). Empty without a network.
     trace_socket: str = ""
-    # The socket of the classroom process (see `zkbridge.lab.classroom.phones`). Empty if there is none.
+    # The socket of the classroom process (see `zkbridge.lab.classroom.participants`). Empty if there is none.
     classroom_socket: str = ""
 
 

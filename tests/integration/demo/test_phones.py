@@ -12,8 +12,8 @@ import pytest
 from tests.integration.conftest import Factory
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, list_children
 from zkbridge.lab import description
-from zkbridge.lab.classroom import phones
-from zkbridge.lab.classroom.phones import (
+from zkbridge.lab.classroom import participants as phones
+from zkbridge.lab.classroom.participants import (
     FIRST_HEARTBEAT_GRACE_MS,
     HEARTBEAT_TIMEOUT_MS,
     SESSION_TIMEOUT_SECONDS,

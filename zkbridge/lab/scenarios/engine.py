@@ -18,19 +18,19 @@ from typing import IO
 import msgspec
 
 from zkbridge.lab.scenarios import (
-    chain,
-    elections,
-    ensembles,
-    herdchain,
-    middle,
+    herd_effect,
+    join_election,
+    kill_leader,
+    kill_middle,
+    network_partition,
     own_client,
     quorum,
     service_registry,
-    slowlink,
-    twoleaders,
-    watchmatrix,
-    znodes,
-    zombie,
+    single_server,
+    split_brain,
+    two_leaders,
+    watch_types,
+    znode_types,
 )
 from zkbridge.lab.scenarios.audience import Audience
 from zkbridge.lab.scenarios.restore import capture_lab_state, find_blocking_problem, reset_lab
@@ -431,17 +431,17 @@ class _LabConditions(msgspec.Struct, frozen=True):
 SCENARIOS: tuple[Scenario, ...] = tuple(
     module.SCENARIO
     for module in (
-        ensembles,
+        single_server,
         quorum,
-        twoleaders,
-        znodes,
-        watchmatrix,
-        chain,
-        elections,
-        herdchain,
-        middle,
-        zombie,
-        slowlink,
+        two_leaders,
+        znode_types,
+        watch_types,
+        join_election,
+        kill_leader,
+        herd_effect,
+        kill_middle,
+        split_brain,
+        network_partition,
         service_registry,
     )
 )

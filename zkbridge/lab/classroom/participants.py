@@ -1,6 +1,6 @@
 """The classroom process, which holds a real ZooKeeper session for each participant.
 
-    python -m zkbridge.lab.classroom.phones --lab RUN_DIRECTORY
+    python -m zkbridge.lab.classroom.participants --lab RUN_DIRECTORY
 
 A participant's phone only displays a page. This process holds the sessions for the whole class. Each participant is a
 candidate
