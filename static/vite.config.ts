@@ -51,8 +51,6 @@ export default defineConfig(({ mode }) => ({
     include: ["test/**/*.test.ts"],
     // Files share a document: to make one for each takes longer than the tests.
     isolate: false,
-    // Some come too late on a busy machine. What is wrong fails again.
     testTimeout: 60_000,
-    retry: 1,
   },
 })) as ReturnType<typeof defineConfig>;
