@@ -19,7 +19,7 @@ FRONTEND_SOURCES := $(shell find static/src -type f ! -name protocol.d.ts 2>/dev
 NODE := static/node_modules/.zooscope
 DIST := static/dist/.zooscope
 
-.PHONY: help demo wheel docs docs-images screenshots pin check fuzz soak bench
+.PHONY: help demo dev wheel docs docs-images screenshots pin check fuzz soak bench
 .PHONY: test test-all test-frontend test-python test-postgres test-kerberos test-deployment test-applications
 .DELETE_ON_ERROR:
 
@@ -46,6 +46,7 @@ help:
 	@echo "  make bench              Run the benchmarks (about 30 minutes): RUNS=3 ONLY=viewers"
 	@echo
 	@echo "Develop"
+	@echo "  make dev                Like make demo, but restart the bridge and the web process when the source changes"
 	@echo "  make docs               Build the documentation site in build/docs/"
 	@echo "  make docs-images        Regenerate docs/images/ from the running product: ONLY=cluster or ONLY=failover"
 	@echo "  make screenshots        Capture every UI state in tests/browser/shots/"
@@ -53,9 +54,14 @@ help:
 	@echo
 	@echo "To monitor an existing cluster: .venv/bin/zooscope serve --zookeeper host:port,host:port[/chroot]"
 
+DEMO_OPTIONS = $(if $(HOST),--host '$(HOST)') $(if $(PORT),--port '$(PORT)') $(if $(SERVERS),--servers '$(SERVERS)') \
+	$(if $(NODES),--nodes '$(NODES)') $(if $(PREVIEW),--preview-bytes '$(PREVIEW)')
+
 demo: .venv/.zooscope .venv/.java $(DIST)
-	@exec .venv/bin/python manage.py demo $(if $(HOST),--host '$(HOST)') $(if $(PORT),--port '$(PORT)') \
-		$(if $(SERVERS),--servers '$(SERVERS)') $(if $(NODES),--nodes '$(NODES)') $(if $(PREVIEW),--preview-bytes '$(PREVIEW)')
+	@exec .venv/bin/python manage.py demo $(DEMO_OPTIONS)
+
+dev: .venv/.zooscope-test .venv/.java $(DIST)
+	@exec .venv/bin/python -m zkbridge.lab.autoreload $(DEMO_OPTIONS)
 
 # The version includes the commit, because pip does not replace an installed package with one of the same version.
 # build/ is removed first, because setuptools would package stale files from it.

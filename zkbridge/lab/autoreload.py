@@ -1,0 +1,63 @@
+"""Run the demo from a checkout, and reload it when the source changes. This is ``make dev``.
+
+Only the bridge and the web process are restarted. The servers and nodes keep running, and so does the tree.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import psutil
+import watchfiles
+
+ROOT = Path(__file__).resolve().parents[2]
+FRONTEND_DIR = ROOT / "static" / "src"
+
+# The management commands to restart for a change in each directory. The web process indexes static files at startup.
+COMMANDS_BY_DIR = {
+    ROOT / "zkbridge": {"bridge", "web"},
+    ROOT / "dashboard": {"web"},
+    ROOT / "templates": {"web"},
+    FRONTEND_DIR: {"web"},
+}
+
+# The front-end build writes this file, so watching it would cause a loop.
+GENERATED_TYPES = FRONTEND_DIR / "protocol.d.ts"
+
+
+def main(demo_arguments: list[str]) -> int:
+    demo = psutil.Popen([sys.executable, str(ROOT / "manage.py"), "demo", *demo_arguments])
+    # Ctrl-C reaches the demo too. Keep running until it has shut down the lab.
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    signal.signal(signal.SIGTERM, lambda *_: demo.terminate())
+
+    watch_filter = watchfiles.DefaultFilter(ignore_paths=[GENERATED_TYPES])
+    for changes in watchfiles.watch(
+        *COMMANDS_BY_DIR, watch_filter=watch_filter, rust_timeout=500, yield_on_timeout=True
+    ):
+        if demo.poll() is not None:
+            break
+        _reload(demo, [Path(path) for _, path in changes])
+    return int(demo.wait())
+
+
+def _reload(demo: psutil.Process, paths: list[Path]) -> None:
+    directories = {directory for directory in COMMANDS_BY_DIR for path in paths if path.is_relative_to(directory)}
+    if FRONTEND_DIR in directories:
+        print("Building the front end", flush=True)
+        subprocess.run(["npm", "run", "--silent", "build"], cwd=FRONTEND_DIR.parent, check=False)
+
+    commands = {command for directory in directories for command in COMMANDS_BY_DIR[directory]}
+    for child in demo.children():
+        with contextlib.suppress(psutil.NoSuchProcess):
+            for command in commands.intersection(child.cmdline()):
+                print(f"Restarting the {command} process", flush=True)
+                child.terminate()  # The demo's supervisor starts it again.
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
