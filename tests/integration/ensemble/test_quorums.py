@@ -1,4 +1,4 @@
-"""A quorum by weights, on real servers: what is shown follows ZooKeeper's own rule, not the number of servers."""
+"""The displayed quorum follows ZooKeeper's own rules, such as weights, on real servers."""
 
 from __future__ import annotations
 
@@ -16,106 +16,104 @@ from zkbridge.zookeeper.srvr import ask
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
+# Server 1 has three of five votes, so it is a quorum on its own, and there is none without it.
 WEIGHTS = {"group.1": "1:2:3", "weight.1": "3", "weight.2": "1", "weight.3": "1", "4lw.commands.whitelist": "srvr"}
-"""Of five votes, server 1 has three: it is a quorum by itself, and without it there is none."""
 
 
-async def test_one_heavy_server_is_the_quorum(make_ensemble: Factory) -> None:
+async def test_weighted_quorum_depends_on_one_server(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3, **WEIGHTS)
     with Stack(ensemble.hosts) as stack:
         async with LiveClient(stack, "status", "ensemble", "servers") as page:
-            await told(page, "live", "needs 3 of 5 votes, can lose none", "3 of 3 up: can lose none")
+            await wait_for_quorum(page, "live", "needs 3 of 5 votes, can lose none", "3 of 3 up: can lose none")
             servers = page.values["ensemble"]["servers"]
-            assert [ident for ident, server in servers.items() if server.get("decisive")] == ["1"]
+            assert [server_id for server_id, server in servers.items() if server.get("decisive")] == ["1"]
             assert [server.get("weight", 1) for server in servers.values()] == [3, 1, 1]
             assert (
                 "The quorum depends on server 1 and is lost if it fails."
                 in page.values["servers"]["quorum"]["sentences"]
             )
-            await page.until("what it does not tell", lambda: "missing" in page.values["servers"]["details"]["1"])
-            lacks = page.values["servers"]["details"]["1"]["missing"]
-            assert [lack["source"] for lack in lacks] == ["mntr", "AdminServer"]
+            await page.until("missing metrics are listed", lambda: "missing" in page.values["servers"]["details"]["1"])
+            missing = page.values["servers"]["details"]["1"]["missing"]
+            assert [entry["source"] for entry in missing] == ["mntr", "AdminServer"]
 
-            # One of three is up, and it is a quorum.
+            # One of three servers is up, and has a quorum.
             for server in ("2", "3"):
                 ensemble.kill(server)
-            await told(page, "live", "needs 3 of 5 votes, can lose none", "1 of 3 up: can lose none")
+            await wait_for_quorum(page, "live", "needs 3 of 5 votes, can lose none", "1 of 3 up: can lose none")
             await asyncio.to_thread(write, ensemble, "1")
 
-            # Two of three are up, and they are none.
+            # Two of three servers are up, but have no quorum.
             for server in ("2", "3"):
                 ensemble.launch(server)
-            await told(page, "live", "needs 3 of 5 votes, can lose none", "3 of 3 up: can lose none")
+            await wait_for_quorum(page, "live", "needs 3 of 5 votes, can lose none", "3 of 3 up: can lose none")
             ensemble.kill("1")
-            await told(page, "no-quorum", "needs 3 of 5 votes, has 2", "2 of 3 up: no quorum")
-            assert [await verdict(ensemble, server) for server in ("2", "3")] == ["looking", "looking"]
+            await wait_for_quorum(page, "no-quorum", "needs 3 of 5 votes, has 2", "2 of 3 up: no quorum")
+            assert [await server_mode(ensemble, server) for server in ("2", "3")] == ["looking", "looking"]
             assert page.values["servers"]["leaderless_since"]
 
             ensemble.launch("1")
-            await told(page, "live", "needs 3 of 5 votes, can lose none", "3 of 3 up: can lose none")
-            reigns = page.values["servers"]["terms"]
-            epochs = [reigns[number]["epoch"] for number in sorted(reigns, key=int)]
-            assert epochs == sorted(set(epochs)) and len(epochs) > 1, reigns
-            last = reigns[max(reigns, key=int)]
+            await wait_for_quorum(page, "live", "needs 3 of 5 votes, can lose none", "3 of 3 up: can lose none")
+            terms = page.values["servers"]["terms"]
+            epochs = [terms[number]["epoch"] for number in sorted(terms, key=int)]
+            assert epochs == sorted(set(epochs)) and len(epochs) > 1, terms
+            last = terms[max(terms, key=int)]
             assert 0 <= last["gap_low"] <= last["gap_high"] and "until" not in last
 
 
-async def test_an_observer_with_two_addresses_has_no_vote(
-    make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_observer_with_two_addresses_has_no_vote(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.multiAddress.enabled=true")
     ensemble = make_ensemble(3)
     await asyncio.to_thread(ensemble.allow_reconfig)
     ports = ensemble.plan.ports[2]
     addresses = "|".join(f"127.0.0.{n}:{ports.quorum}:{ports.election}" for n in (1, 2))
     with ensemble.client() as client:
-        with contextlib.suppress(ConnectionLoss):  # of a server that begins anew in its other role
+        with contextlib.suppress(ConnectionLoss):  # The server drops its clients when it changes its role.
             client.reconfig(f"server.3={addresses}:observer;127.0.0.1:{ports.client}", None, None)
         config = client.retry(client.get, "/zookeeper/config")[0].decode()
         assert f"server.3={addresses}:observer;" in config
     with Stack(ensemble.hosts) as stack:
         async with LiveClient(stack, "status", "ensemble", "servers") as page:
-            await told(page, "live", "needs 2 of 2, can lose none", "2 of 2 up: can lose none")
+            await wait_for_quorum(page, "live", "needs 2 of 2, can lose none", "2 of 2 up: can lose none")
 
 
-async def told(page: LiveClient, state: str, words: str, headline: str) -> None:
-    def is_told() -> bool:
+async def wait_for_quorum(page: LiveClient, state: str, message: str, headline: str) -> None:
+    def is_shown() -> bool:
         values = page.values
         if not {"status", "ensemble", "servers"} <= values.keys():
             return False
         quorum = values["ensemble"]["quorum"]["message"], values["servers"]["quorum"]["headline"]
-        return bool((values["status"]["state"], *quorum) == (state, words, headline))
+        return bool((values["status"]["state"], *quorum) == (state, message, headline))
 
-    await page.until(f"{state}, {headline}", is_told, 40)
+    await page.until(f"{state}, {headline}", is_shown, 40)
 
 
 def write(ensemble: RunningEnsemble, server: str) -> None:
-    """Change something, by one server alone."""
+    """Write through one specific server."""
     with connected(ensemble.hosts.split(",")[int(server) - 1], timeout=4.0) as client:
         client.ensure_path("/written")
 
 
-async def verdict(ensemble: RunningEnsemble, server: str) -> str:
-    """What ZooKeeper says itself; 'looking': it runs, and serves nobody."""
+async def server_mode(ensemble: RunningEnsemble, server: str) -> str:
+    """Return the mode that the server itself reports."""
     return (await ask("127.0.0.1", ensemble.plan.ports[int(server) - 1].client, 5 * TIMEOUT_SCALE)).mode
 
 
-async def test_servers_that_answer_late_have_lost_no_quorum(make_ensemble: Factory) -> None:
-    """Both followers, and with them Zooscope's own session, are frozen for less than the leader waits for them."""
+async def test_probe_timeouts_are_not_reported_as_a_quorum_loss(make_ensemble: Factory) -> None:
+    """Both followers, one of which serves the bridge, are frozen for less than syncLimit."""
     ensemble = make_ensemble(3, syncLimit="120")
     leader = ensemble.leader()
-    late = [member for member in ensemble.plan.members if member.id != leader]
-    with Stack(late[0].address) as stack:
+    followers = [member for member in ensemble.plan.members if member.id != leader]
+    with Stack(followers[0].address) as stack:
         async with LiveClient(stack, "status", "ensemble", "servers", "summary") as page:
-            await told(page, "live", "needs 2 of 3, can lose 1", "3 of 3 up: can lose 1")
+            await wait_for_quorum(page, "live", "needs 2 of 3, can lose 1", "3 of 3 up: can lose 1")
             epoch = page.values["ensemble"]["epoch"]
-            for member in late:
+            for member in followers:
                 ensemble.signal(member.id, signal.SIGSTOP)
-            words = "needs 2 of 3, has 1 confirmed and 2 servers unreachable"
-            await told(page, "stale", words, "1 of 3 responding: quorum unknown")
-            for member in late:
+            message = "needs 2 of 3, has 1 confirmed and 2 servers unreachable"
+            await wait_for_quorum(page, "stale", message, "1 of 3 responding: quorum unknown")
+            for member in followers:
                 ensemble.signal(member.id, signal.SIGCONT)
-            await told(page, "live", "needs 2 of 3, can lose 1", "3 of 3 up: can lose 1")
+            await wait_for_quorum(page, "live", "needs 2 of 3, can lose 1", "3 of 3 up: can lose 1")
             assert (page.values["ensemble"]["leader"], page.values["ensemble"]["epoch"]) == (leader, epoch)
             assert "stopped responding" in str(page.frames)
             for claim in ("no-quorum", "no quorum", "lost its quorum"):

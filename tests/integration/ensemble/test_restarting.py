@@ -1,4 +1,4 @@
-"""What others hear of a real web process while it ends, and while its database is gone."""
+"""The readiness check, log format and shutdown of a real web process."""
 
 from __future__ import annotations
 
@@ -26,25 +26,25 @@ def stack() -> Iterator[Stack]:
         stack.stop()
 
 
-def ready(stack: Stack) -> tuple[int, dict[str, object]]:
+def get_readiness(stack: Stack) -> tuple[int, dict[str, object]]:
     try:
-        with urlopen(f"{stack.origin}/readyz", timeout=10 * TIMEOUT_SCALE) as answer:
-            return answer.status, json.load(answer)
-    except HTTPError as refused:
-        with refused:
-            return refused.code, json.load(refused)
+        with urlopen(f"{stack.origin}/readyz", timeout=10 * TIMEOUT_SCALE) as response:
+            return response.status, json.load(response)
+    except HTTPError as error:
+        with error:
+            return error.code, json.load(error)
 
 
-def test_it_is_ready_without_a_bridge_but_not_without_its_database(stack: Stack) -> None:
-    database, away = stack.directory / "web/zooscope.sqlite3", stack.directory / "away"
-    assert ready(stack) == (200, {"web": "up", "database": "up", "bridges": {"tested": "down"}})
-    database.rename(away)
-    assert ready(stack) == (503, {"web": "up", "database": "down", "bridges": {"tested": "down"}})
-    away.rename(database)
-    assert ready(stack)[0] == 200
+def test_readiness_requires_the_database_but_not_the_bridge(stack: Stack) -> None:
+    database, moved = stack.directory / "web/zooscope.sqlite3", stack.directory / "away"
+    assert get_readiness(stack) == (200, {"web": "up", "database": "up", "bridges": {"tested": "down"}})
+    database.rename(moved)
+    assert get_readiness(stack) == (503, {"web": "up", "database": "down", "bridges": {"tested": "down"}})
+    moved.rename(database)
+    assert get_readiness(stack)[0] == 200
 
 
-def test_logs_are_json_if_one_wants_and_have_no_tokens() -> None:
+def test_json_logs_contain_no_invite_tokens() -> None:
     stack = Stack("127.0.0.1:1")
     stack.environment["ZOOSCOPE_LOG_FORMAT"] = "json"
     with stack:
@@ -58,13 +58,13 @@ def test_logs_are_json_if_one_wants_and_have_no_tokens() -> None:
         assert "secret" not in stack.log("web")
 
 
-async def test_every_page_hears_that_it_should_come_back_in_turn(stack: Stack) -> None:
-    async with contextlib.AsyncExitStack() as ends:
-        pages = [await ends.enter_async_context(LiveClient(stack)) for _ in range(60)]
+async def test_shutdown_closes_every_websocket_with_service_restart(stack: Stack) -> None:
+    async with contextlib.AsyncExitStack() as cleanup:
+        pages = [await cleanup.enter_async_context(LiveClient(stack)) for _ in range(60)]
         for page in pages:
-            await page.until("it is let in", lambda: page.frames_of_type("hello"))  # noqa: B023
+            await page.until("the client is accepted", lambda: page.frames_of_type("hello"))  # noqa: B023
         stack.process("web").send_signal(signal.SIGTERM)
         assert await asyncio.to_thread(stack.process("web").wait, 20 * TIMEOUT_SCALE) is not None
         for page in pages:
-            await page.until("it hears of the end", lambda: page.close_code)  # noqa: B023
+            await page.until("the connection is closed", lambda: page.close_code)  # noqa: B023
     assert {page.close_code for page in pages} == {1012}

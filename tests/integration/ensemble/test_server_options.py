@@ -47,20 +47,20 @@ async def test_skip_acl_produces_no_phantom_acl_change(make_ensemble: Factory) -
     stack = Stack(ensemble.hosts)
     stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history")}
     with stack, ensemble.client(20) as client:
-        caller = ApiClient(stack)
+        api = ApiClient(stack)
         async with LiveClient(stack, "changes", "status", "summary", "znode?path=%2Fa") as page:
             await page.until("the learner runs", lambda: page.values.get("status", {}).get("transactions"), 40)
-            wait_for("the history runs", lambda: "problem" not in caller.get("/api/history", path="/"))
+            wait_for("the history runs", lambda: "problem" not in api.get("/api/history", path="/"))
             client.create("/a", b"1", acl=BOB_ONLY_ACL)
             await page.until("the data is shown", lambda: page.values.get("znode?path=%2Fa", {}).get("data"))
-            assert "data_problem" not in caller.get("/api/acl", path="/a")
+            assert "data_problem" not in api.get("/api/acl", path="/a")
             client.set("/a", b"2")
 
             def kinds() -> list[str]:
                 return [row["kind"] for row in page.values["changes"]["changes"].values() if row["path"] == "/a"]
 
             def recorded_kinds() -> list[str]:
-                return [row["kind"] for row in caller.get("/api/history", path="/a") if row["path"] == "/a"]
+                return [row["kind"] for row in api.get("/api/history", path="/a") if row["path"] == "/a"]
 
             await page.until("the write is listed", lambda: "data" in kinds())
             wait_for("the write is recorded", lambda: "data" in recorded_kinds())

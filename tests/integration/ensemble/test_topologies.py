@@ -59,8 +59,8 @@ def start(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Start]:
     with ExitStack() as stack:
 
         def start_ensemble(size: int, **settings: Any) -> StockEnsemble:
-            folder: Path = tmp_path_factory.mktemp("stock")
-            return stack.enter_context(StockEnsemble(folder, size, **settings))
+            directory: Path = tmp_path_factory.mktemp("stock")
+            return stack.enter_context(StockEnsemble(directory, size, **settings))
 
         yield start_ensemble
 

@@ -71,8 +71,8 @@ ACL_MARKER = PROTECTED.marker("acl")
 MARKED_ACL = [*BOB_ONLY_ACL, make_digest_acl(ACL_MARKER, "password", all=True)]
 MARKER_TITLES = {area.marker(kind): f"{kind} in {area.root}" for area in AREAS for kind in (*EVERYTHING, "acl")}
 
+# Endpoints that need a lab or a browser session. Their error responses are still searched.
 NEVER_SUCCEEDS = {"/api/phones", "/api/sessions/{id}", "/audit", "/", "/api/tokens"}
-"""Endpoints that need a lab or a browser session. Their error responses are still searched."""
 
 
 class Deployment:

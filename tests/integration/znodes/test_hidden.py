@@ -1,4 +1,4 @@
-"""On a real ensemble, through real processes: no frame and no answer tells of what is hidden."""
+"""No WebSocket frame or API response reveals hidden znodes or redacted data."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from zkbridge.protocol.topics import format_topic
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
-HUSH, KEY = "hush7", "opensesame"
-"""In every name, and every datum, that is hidden; in every datum that is redacted."""
+HIDDEN_MARKER = "hush7"  # Appears in every hidden name and value.
+REDACTED_MARKER = "opensesame"  # Appears in every redacted value.
 
 TOPICS = [
     "status",
@@ -44,69 +44,76 @@ TOPICS = [
 @pytest.fixture
 def stack(ensemble: RunningEnsemble) -> Iterator[Stack]:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HIDDEN": f"/app/{HUSH}", "ZOOSCOPE_REDACTED": "/keys", "ZOOSCOPE_LEARNER": "plain"}
+    stack.environment |= {
+        "ZOOSCOPE_HIDDEN": f"/app/{HIDDEN_MARKER}",
+        "ZOOSCOPE_REDACTED": "/keys",
+        "ZOOSCOPE_LEARNER": "plain",
+    }
     with stack:
         yield stack
 
 
-def ask(stack: Stack, token: str, address: str) -> tuple[int, str]:
-    """What a script with ``token`` is answered."""
-    request = Request(stack.origin + address, headers={"Authorization": f"Bearer {token}"})
+def get_with_token(stack: Stack, token: str, url: str) -> tuple[int, str]:
+    request = Request(stack.origin + url, headers={"Authorization": f"Bearer {token}"})
     try:
-        with urlopen(request, timeout=20) as answer:
-            return answer.status, answer.read().decode()
+        with urlopen(request, timeout=20) as response:
+            return response.status, response.read().decode()
     except HTTPError as error:
         with error:
             return error.code, error.read().decode()
 
 
-async def test_what_is_hidden_or_redacted_reaches_nobody(stack: Stack, ensemble: RunningEnsemble) -> None:
-    """Not even somebody who may do everything."""
+async def test_hidden_and_redacted_content_reaches_not_even_an_admin(stack: Stack, ensemble: RunningEnsemble) -> None:
     admin = SignedInUser(stack.links["operator"])
     stack.manage("users", "role", "operator", "admin")
-    scopes = [word for name in PERMISSIONS for word in ("--scope", name)]
+    scopes = [argument for name in PERMISSIONS for argument in ("--scope", name)]
     token = stack.manage("users", "token", "operator", "--name", "a", *scopes).strip()
     with ensemble.client() as client:
 
-        def at_first() -> None:
+        def create_znodes() -> None:
             client.create("/app", b"e")
-            client.create("/keys", KEY.encode())
-            client.create("/keys/one", KEY.encode())
-            client.create("/keys/long", KEY.encode() * 1_000)
-            client.create(f"/app/{HUSH}", HUSH.encode())
+            client.create("/keys", REDACTED_MARKER.encode())
+            client.create("/keys/one", REDACTED_MARKER.encode())
+            client.create("/keys/long", REDACTED_MARKER.encode() * 1_000)
+            client.create(f"/app/{HIDDEN_MARKER}", HIDDEN_MARKER.encode())
 
-        await asyncio.to_thread(at_first)
+        await asyncio.to_thread(create_znodes)
         async with LiveClient(admin, *TOPICS) as page:  # type: ignore[arg-type]
             await page.until("live", lambda: page.values.get("status", {}).get("state") == "live", 40)
             await page.until("all topics", lambda: all(topic in page.values for topic in TOPICS))
-            shown = page.values["status"]["znodes"]
+            znode_count = page.values["status"]["znodes"]
 
-            def changes() -> None:
-                client.set(f"/app/{HUSH}", f"{HUSH} again e".encode())
+            def make_changes() -> None:
+                client.set(f"/app/{HIDDEN_MARKER}", f"{HIDDEN_MARKER} again e".encode())
                 for number in range(5):
-                    client.create(f"/app/{HUSH}/lock-{HUSH}-", HUSH.encode(), ephemeral=True, sequence=True)
-                    client.set("/keys/one", f"{KEY} {number} e".encode())
-                for name in client.get_children(f"/app/{HUSH}"):
-                    client.delete(f"/app/{HUSH}/{name}")
-                client.delete(f"/app/{HUSH}")
-                client.create(f"/app/{HUSH}", HUSH.encode())
+                    client.create(
+                        f"/app/{HIDDEN_MARKER}/lock-{HIDDEN_MARKER}-",
+                        HIDDEN_MARKER.encode(),
+                        ephemeral=True,
+                        sequence=True,
+                    )
+                    client.set("/keys/one", f"{REDACTED_MARKER} {number} e".encode())
+                for name in client.get_children(f"/app/{HIDDEN_MARKER}"):
+                    client.delete(f"/app/{HIDDEN_MARKER}/{name}")
+                client.delete(f"/app/{HIDDEN_MARKER}")
+                client.create(f"/app/{HIDDEN_MARKER}", HIDDEN_MARKER.encode())
                 client.create("/app/seen", b"e")
 
-            await asyncio.to_thread(changes)
-            rows = format_topic("children", path="/app")
-            await page.until("the last change", lambda: "seen" in page.values[rows].get("rows", {}))
-            await page.until("one more znode", lambda: page.values["status"]["znodes"] == shown + 1)
+            await asyncio.to_thread(make_changes)
+            children_topic = format_topic("children", path="/app")
+            await page.until("the last change", lambda: "seen" in page.values[children_topic].get("rows", {}))
+            await page.until("one more znode", lambda: page.values["status"]["znodes"] == znode_count + 1)
 
             for path, expected in (
-                (f"/app/{HUSH}", '"exists": false'),
+                (f"/app/{HIDDEN_MARKER}", '"exists": false'),
                 ("/app", '"children": 1'),
                 ("/keys/one", '"redacted": true'),
             ):
-                status, said = await asyncio.to_thread(ask, stack, token, f"/api/znodes?path={path}")
-                assert status == 200 and expected in said, said
-            for address in (
-                f"/api/data?path=/app/{HUSH}",
-                f"/api/subtree?path=/app/{HUSH}",
+                status, body = await asyncio.to_thread(get_with_token, stack, token, f"/api/znodes?path={path}")
+                assert status == 200 and expected in body, body
+            for url in (
+                f"/api/data?path=/app/{HIDDEN_MARKER}",
+                f"/api/subtree?path=/app/{HIDDEN_MARKER}",
                 "/api/data?path=/keys/one",
                 "/api/decoded?path=/keys/one",
                 "/api/children?path=/app",
@@ -117,11 +124,13 @@ async def test_what_is_hidden_or_redacted_reaches_nobody(stack: Stack, ensemble:
                 "/api/audit",
                 "/metrics",
             ):
-                status, said = await asyncio.to_thread(ask, stack, token, address)
-                assert KEY not in said and (HUSH not in said or HUSH in address), f"{address}: {said}"
-            status, said = await asyncio.to_thread(ask, stack, token, "/api/subtree?path=/app")
-            assert json.loads(said)["znodes"] == 2, said
+                status, body = await asyncio.to_thread(get_with_token, stack, token, url)
+                assert REDACTED_MARKER not in body and (HIDDEN_MARKER not in body or HIDDEN_MARKER in url), (
+                    f"{url}: {body}"
+                )
+            status, body = await asyncio.to_thread(get_with_token, stack, token, "/api/subtree?path=/app")
+            assert json.loads(body)["znodes"] == 2, body
 
-            told = [json.dumps(frame) for frame in page.frames]
-            for text in (HUSH, KEY, "aHVzaD", "b3BlbnNlc2FtZ"):  # the last two in Base64
-                assert not [frame for frame in told if text in frame], text
+            frames = [json.dumps(frame) for frame in page.frames]
+            for text in (HIDDEN_MARKER, REDACTED_MARKER, "aHVzaD", "b3BlbnNlc2FtZ"):  # the last two in Base64
+                assert not [frame for frame in frames if text in frame], text

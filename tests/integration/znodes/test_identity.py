@@ -1,4 +1,4 @@
-"""A znode as another identity sees it, on real servers."""
+"""Viewing a znode as another ZooKeeper identity, on real servers."""
 
 from __future__ import annotations
 
@@ -21,26 +21,26 @@ from zkbridge.zookeeper.command_client import CommandClient
 pytestmark = pytest.mark.ensemble
 
 EVE = make_digest_id("eve", "secret")
-Look = Callable[..., Awaitable[IdentityReadResult]]
+ReadAs = Callable[..., Awaitable[IdentityReadResult]]
 
 
 @pytest_asyncio.fixture
-async def look(ensemble: RunningEnsemble) -> AsyncIterator[Look]:
-    async with mirroring(ensemble.hosts) as found:
-        await found.live()
+async def read_as(ensemble: RunningEnsemble) -> AsyncIterator[ReadAs]:
+    async with mirroring(ensemble.hosts) as mirrored:
+        await mirrored.live()
 
-        def standing() -> Status:
-            facts = found.mirror.facts
+        def status() -> Status:
+            facts = mirrored.mirror.facts
             return Status(facts.state, 0, "tested", facts.epoch, server=facts.server)
 
         command = ImpersonationCommand(
-            CommandClient(found.session, standing, clock), PathFilter(["/app/hush"], ["/keys"])
+            CommandClient(mirrored.session, status, clock), PathFilter(["/app/hush"], ["/keys"])
         )
 
         async def use(path: str, user: str = "eve", password: str = "secret") -> IdentityReadResult:  # noqa: S107
-            seen = await command.use(UseIdentity(path=path, user=user, password=password))
-            assert isinstance(seen, IdentityReadResult)
-            return seen
+            result = await command.use(UseIdentity(path=path, user=user, password=password))
+            assert isinstance(result, IdentityReadResult)
+            return result
 
         yield use
 
@@ -51,34 +51,41 @@ def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
         yield client
 
 
-def only(*entries: ACL) -> list[ACL]:
-    """These, and who clears the tree after the test."""
+def acl_with(*entries: ACL) -> list[ACL]:
+    """Return ``entries`` plus one for Bob, who clears the tree after the test."""
     return [*entries, make_digest_acl(*BOB_CREDENTIALS.split(":"), all=True)]
 
 
-def eve(**perms: bool) -> ACL:
+def eve_entry(**perms: bool) -> ACL:
     return make_digest_acl("eve", "secret", **perms)
 
 
-async def test_what_an_identity_may_do(look: Look, client: KazooClient) -> None:
-    client.create("/app", b"all", acl=only(make_acl("world", "anyone", read=True), eve(write=True, create=True)))
-    client.create("/own", b"mine", acl=only(eve(all=True)))
-    client.create("/shut", b"shut", acl=only())
-    seen = await look("/app")
-    assert (seen.znode.data, seen.permissions, seen.unverified_permissions, seen.password) == (b"all", "r", "cw", "")
-    seen = await look("/own")
-    assert (seen.znode.data, seen.permissions, seen.unverified_permissions, seen.no_acl_entry) == (
+async def test_result_shows_the_data_and_permissions_of_the_identity(read_as: ReadAs, client: KazooClient) -> None:
+    client.create(
+        "/app", b"all", acl=acl_with(make_acl("world", "anyone", read=True), eve_entry(write=True, create=True))
+    )
+    client.create("/own", b"mine", acl=acl_with(eve_entry(all=True)))
+    client.create("/shut", b"shut", acl=acl_with())
+    result = await read_as("/app")
+    assert (result.znode.data, result.permissions, result.unverified_permissions, result.password) == (
+        b"all",
+        "r",
+        "cw",
+        "",
+    )
+    result = await read_as("/own")
+    assert (result.znode.data, result.permissions, result.unverified_permissions, result.no_acl_entry) == (
         b"mine",
         "cdrwa",
         "",
         False,
     )
-    assert seen.password == "right"  # noqa: S105
-    wrong = await look("/own", "eve", "wrong")
+    assert result.password == "right"  # noqa: S105
+    wrong = await read_as("/own", "eve", "wrong")
     assert (wrong.znode.locked, wrong.znode.data, wrong.permissions, wrong.children) == (True, b"", "", None)
-    seen = await look("/")
-    assert seen.children is not None
-    assert [one for one in seen.children if one.name != "zookeeper"] == [
+    result = await read_as("/")
+    assert result.children is not None
+    assert [child for child in result.children if child.name != "zookeeper"] == [
         IdentityChild("app"),
         IdentityChild("own"),
         IdentityChild("shut", locked=True),
@@ -86,7 +93,7 @@ async def test_what_an_identity_may_do(look: Look, client: KazooClient) -> None:
 
 
 @pytest.mark.parametrize(
-    ("entries", "reads", "judged"),
+    ("entries", "can_read", "expected"),
     [
         ([AclEntry("digest", EVE, "w")], False, "right"),
         ([AclEntry("digest", "eve:another", "cdrwa")], False, "wrong"),
@@ -97,28 +104,27 @@ async def test_what_an_identity_may_do(look: Look, client: KazooClient) -> None:
         ([AclEntry("digest", "eve:x", "w"), AclEntry("digest", "bob:x", "r")], True, ""),
     ],
 )
-def test_an_acl_shows_whether_a_password_is_right(entries: list[AclEntry], reads: bool, judged: str) -> None:
-    assert check_password(entries, EVE, [("digest", EVE)], reads) == judged
+def test_check_password_infers_validity_from_the_acl(entries: list[AclEntry], can_read: bool, expected: str) -> None:
+    assert check_password(entries, EVE, [("digest", EVE)], can_read) == expected
 
 
-async def test_what_is_hidden_stays_hidden(look: Look, client: KazooClient) -> None:
-    """Even if the identity could read it."""
+async def test_hidden_and_redacted_paths_apply_to_other_identities(read_as: ReadAs, client: KazooClient) -> None:
     client.create("/app", b"")
-    client.create("/app/hush", b"quiet", acl=only(eve(all=True)))
-    client.create("/keys", b"quiet", acl=only(eve(all=True)))
-    assert (await look("/app")).children == []
-    assert not (await look("/app/hush")).znode.exists
-    seen = await look("/keys")
-    assert seen.znode.redacted and seen.znode.data == b""
+    client.create("/app/hush", b"quiet", acl=acl_with(eve_entry(all=True)))
+    client.create("/keys", b"quiet", acl=acl_with(eve_entry(all=True)))
+    assert (await read_as("/app")).children == []
+    assert not (await read_as("/app/hush")).znode.exists
+    result = await read_as("/keys")
+    assert result.znode.redacted and result.znode.data == b""
 
 
-async def test_each_look_ends_its_session(look: Look, client: KazooClient, ensemble: RunningEnsemble) -> None:
-    def sessions() -> int:
+async def test_each_request_closes_its_session(read_as: ReadAs, client: KazooClient, ensemble: RunningEnsemble) -> None:
+    def count_sessions() -> int:
         return ensemble.four_letter_word("cons").count("sid=")
 
     for number in range(MAX_LISTED_CHILDREN + 3):
         client.create(f"/many/{number:04d}", makepath=True)
-    before = sessions()
-    found = await asyncio.gather(*(look("/many") for _ in range(12)))
-    assert {(len(seen.children or []), seen.omitted_count) for seen in found} == {(MAX_LISTED_CHILDREN, 3)}
-    assert sessions() <= before
+    before = count_sessions()
+    results = await asyncio.gather(*(read_as("/many") for _ in range(12)))
+    assert {(len(result.children or []), result.omitted_count) for result in results} == {(MAX_LISTED_CHILDREN, 3)}
+    assert count_sessions() <= before

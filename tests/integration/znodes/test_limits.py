@@ -1,4 +1,4 @@
-"""Znodes that are larger than servers take by default: `jute.maxbuffer` is raised, or differs among servers."""
+"""Large znodes on servers whose ``jute.maxbuffer`` is raised, or differs between servers."""
 
 from __future__ import annotations
 
@@ -20,59 +20,59 @@ from zkbridge.zookeeper.requests import CreateRequest
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
-LARGE = b'\xff"' * 1_500_000
+LARGE_DATA = b'\xff"' * 1_500_000
 
 
-async def test_a_server_tells_how_long_a_request_it_takes(ensemble: RunningEnsemble) -> None:
+async def test_request_size_probe_finds_the_servers_limit(ensemble: RunningEnsemble) -> None:
     port = ensemble.plan.ports[0].client
     assert await accepts_request_size("127.0.0.1", port, 1_048_575, 10 * TIMEOUT_SCALE) is True
     assert await accepts_request_size("127.0.0.1", port, 1_048_576, 10 * TIMEOUT_SCALE) is False
     assert await accepts_request_size("127.0.0.1", 1, 100, 10 * TIMEOUT_SCALE) is None
 
 
-async def test_what_one_server_would_not_take_is_not_sent_to_any(
+async def test_write_is_rejected_if_any_server_has_a_lower_limit(
     make_ensemble: Factory, ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Djute.maxbuffer=4194304")
-    others = [("127.0.0.1", ensemble.plan.ports[0].client)]
-    async with mirroring(make_ensemble(1).hosts) as found:
-        await found.live()
-        create = CreateRequest("/large", LARGE, OPEN_ACL)
-        for servers in ([], others):
-            asker = CommandClient(
-                found.session, lambda: Status("live", 0, "tested", 1), clock, lambda servers=servers: servers
+    default_limit_servers = [("127.0.0.1", ensemble.plan.ports[0].client)]
+    async with mirroring(make_ensemble(1).hosts) as mirrored:
+        await mirrored.live()
+        create = CreateRequest("/large", LARGE_DATA, OPEN_ACL)
+        for servers in ([], default_limit_servers):
+            command_client = CommandClient(
+                mirrored.session, lambda: Status("live", 0, "tested", 1), clock, lambda servers=servers: servers
             )
             if not servers:
-                await asker.check_request_size(create)
+                await command_client.check_request_size(create)
                 continue
-            with pytest.raises(CommandError, match=f"127.0.0.1:{others[0][1]} would reject it"):
-                await asker.write(create)
-        assert found.session.epoch == 1
+            with pytest.raises(CommandError, match=f"127.0.0.1:{default_limit_servers[0][1]} would reject it"):
+                await command_client.write(create)
+        assert mirrored.session.epoch == 1
 
 
 @pytest.mark.thorough
-def test_large_znodes_are_kept_and_moved_where_servers_take_them(
+def test_jobs_handle_large_znodes_only_if_the_servers_accept_them(
     make_ensemble: Factory, ensemble: RunningEnsemble, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Djute.maxbuffer=4194304")
-    roomy, file = make_ensemble(1), tmp_path / "export"
-    with roomy.client() as client:
+    raised_limit, file = make_ensemble(1), tmp_path / "export"
+    with raised_limit.client() as client:
         client.create("/app", b"top")
-        client.create("/app/large", LARGE)
-        with Stack(roomy.hosts) as stack:
-            caller = ApiClient(stack)
-            caller.download("/app", file)
-            for address, body in (
+        client.create("/app/large", LARGE_DATA)
+        with Stack(raised_limit.hosts) as stack:
+            api = ApiClient(stack)
+            api.download("/app", file)
+            for endpoint, body in (
                 ("/api/jobs/copy", {"path": "/app", "to": "/copied"}),
                 ("/api/jobs/move", {"path": "/app", "to": "/moved", "confirm": "/app"}),
             ):
-                assert caller.wait_for_job(caller.post(address, body))["state"] == "done"
-            assert caller.wait_for_job(caller.upload("/api/jobs/import", file, path="/app"))["state"] == "done"
+                assert api.wait_for_job(api.post(endpoint, body))["state"] == "done"
+            assert api.wait_for_job(api.upload("/api/jobs/import", file, path="/app"))["state"] == "done"
             for path in ("/copied/large", "/moved/large", "/app/large"):
-                assert client.get(path)[0] == LARGE
-    with Stack(ensemble.hosts) as small:
-        caller = ApiClient(small)
-        job = caller.wait_for_job(caller.upload("/api/jobs/import", file, path="/app"))
+                assert client.get(path)[0] == LARGE_DATA
+    with Stack(ensemble.hosts) as default_limit_stack:
+        api = ApiClient(default_limit_stack)
+        job = api.wait_for_job(api.upload("/api/jobs/import", file, path="/app"))
         assert job["problem"]["code"] == "too-large" and "/app/large" in job["problem"]["message"], job
         with ensemble.client() as client:
             assert client.exists("/app") is None

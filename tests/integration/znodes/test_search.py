@@ -1,4 +1,4 @@
-"""Searching through a real bridge and hub, from frames alone."""
+"""Live search through a real bridge and web process."""
 
 from __future__ import annotations
 
@@ -16,70 +16,72 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(12
 
 
 async def search(page: LiveClient, **parameters: str) -> str:
-    """Ask for a search; the topic's name."""
+    """Subscribe to a search, and return its topic."""
     topic = format_topic("search", **{name.removesuffix("_"): value for name, value in parameters.items()})
     await page.send({"op": "subscribe", "topic": topic})
     return topic
 
 
-async def ended(page: LiveClient, topic: str) -> dict[str, Any]:
+async def wait_until_done(page: LiveClient, topic: str) -> dict[str, Any]:
     await page.until("the search is done", lambda: page.values.get(topic, {}).get("done"))
     value: dict[str, Any] = page.values[topic]
     return value
 
 
-def shown(value: dict[str, Any]) -> list[str]:
+def hit_paths(value: dict[str, Any]) -> list[str]:
     return sorted(hit["path"] for hit in value["hits"].values())
 
 
-async def test_searches_by_path_and_data_stay_live(stack: Stack, ensemble: RunningEnsemble) -> None:
+async def test_search_results_follow_changes(stack: Stack, ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
-        await asyncio.to_thread(fill, client)
+        await asyncio.to_thread(create_locks, client)
         async with LiveClient(stack, "status") as page:
             await page.until("live", lambda: page.values.get("status", {}).get("state") == "live", 40)
-            await page.until("all is read", lambda: page.values["status"].get("znodes", 0) > 600)
+            await page.until("the tree is loaded", lambda: page.values["status"].get("znodes", 0) > 600)
             topic = await search(page, q="lock-00")
-            value = await ended(page, topic)
+            value = await wait_until_done(page, topic)
             assert (
                 len(value["hits"]) == 100 and value["searched"] == value["total"] > 600 and not value.get("truncated")
             )
             hit = value["hits"]["0"]
             assert hit["path"][hit["start"] : hit["end"]] == "lock-00"
             await asyncio.to_thread(client.delete, "/locks/lock-0042")
-            await page.until("one less", lambda: "/locks/lock-0042" not in shown(page.values[topic]))
+            await page.until("the hit is removed", lambda: "/locks/lock-0042" not in hit_paths(page.values[topic]))
             await asyncio.to_thread(client.create, "/locks/block-00", b"", ephemeral=True)
-            await page.until("one more", lambda: "/locks/block-00" in shown(page.values[topic]))
+            await page.until("the hit is added", lambda: "/locks/block-00" in hit_paths(page.values[topic]))
             assert [hit["kind"] for hit in page.values[topic]["hits"].values()].count("ephemeral") == 1
             await page.send({"op": "unsubscribe", "topic": topic})
 
             by_data = await search(page, q="owner-7 ", in_="data")
-            value = await ended(page, by_data)
-            assert shown(value) == ["/locks/lock-0007"] and value["preview"] == 1_024
-            (found,) = value["hits"].values()
-            assert found["text"] == "held by owner-7 now" and found["text"][found["start"] :].startswith("owner-7 ")
+            value = await wait_until_done(page, by_data)
+            assert hit_paths(value) == ["/locks/lock-0007"] and value["preview"] == 1_024
+            (data_hit,) = value["hits"].values()
+            assert data_hit["text"] == "held by owner-7 now" and data_hit["text"][data_hit["start"] :].startswith(
+                "owner-7 "
+            )
             await asyncio.to_thread(client.set, "/locks/lock-0008", b"owner-7 too")
-            await page.until("its data has it", lambda: len(page.values[by_data]["hits"]) == 2)
+            await page.until("the changed data matches", lambda: len(page.values[by_data]["hits"]) == 2)
 
             by_glob = await search(page, q="lock-0??7", mode="glob", limit="4")
-            value = await ended(page, by_glob)
+            value = await wait_until_done(page, by_glob)
             assert len(value["hits"]) == 4 and value["truncated"]
 
 
-async def test_a_bad_query_ends_its_topic_and_says_why(stack: Stack) -> None:
+async def test_invalid_and_excess_searches_are_rejected(stack: Stack) -> None:
     async with LiveClient(stack, "status") as page:
         await page.until("live", lambda: page.values.get("status", {}).get("state") == "live", 40)
         topic = await search(page, q="(a", mode="regex")
-        await page.until("refused", lambda: page.frames_of_type("error"))
-        (trouble,) = page.frames_of_type("error")
-        assert trouble["topic"] == topic and trouble["problem"]["code"] == "bad-query"
-        assert "missing ): (a" in trouble["problem"]["message"]
+        await page.until("the query is rejected", lambda: page.frames_of_type("error"))
+        (error,) = page.frames_of_type("error")
+        assert error["topic"] == topic and error["problem"]["code"] == "bad-query"
+        assert "missing ): (a" in error["problem"]["message"]
         for n in range(MAX_USER_SEARCHES + 1):
             await search(page, q=f"a{n}")
-        await page.until("one too many is refused", lambda: len(page.frames_of_type("error")) == 2)
+        await page.until("the excess search is rejected", lambda: len(page.frames_of_type("error")) == 2)
         assert page.frames_of_type("error")[1]["problem"]["code"] == "too-many"
 
 
-def fill(client: Any) -> None:
+def create_locks(client: Any) -> None:
     client.create("/locks", b"")
     for start in range(0, 600, 200):
         batch = client.transaction()

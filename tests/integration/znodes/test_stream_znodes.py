@@ -1,4 +1,4 @@
-"""People change znodes over HTTP, through a real web process and a real bridge, while things go well and while not."""
+"""Editing znodes over HTTP through a real web process and bridge, including during failures."""
 
 from __future__ import annotations
 
@@ -21,7 +21,8 @@ from tests.support.stack import Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
-HOSTILE = [
+# Used as data, and as znode names after replacing the characters that ZooKeeper does not allow.
+HOSTILE_STRINGS = [
     "<img src=x onerror=alert(1)>",
     "<script>alert(1)</script>",
     "\"'><svg onload=alert(1)>",
@@ -44,249 +45,250 @@ HOSTILE = [
     "\u00a0",
     "javascript:alert(1)",
 ]
-"""Data, and names of znodes: with another stroke in place of '/', and without what ZooKeeper takes in none."""
 
 
-def started(hosts: str) -> Iterator[tuple[Stack, SignedInUser]]:
+def run_stack(hosts: str) -> Iterator[tuple[Stack, SignedInUser]]:
     with Stack(hosts) as stack:
-        person = SignedInUser(stack.links["operator"])
-        wait_for("the bridge is live", lambda: person.send("GET", "/api/znodes?path=/")[0] == 200)
-        yield stack, person
+        user = SignedInUser(stack.links["operator"])
+        wait_for("the bridge is live", lambda: user.send("GET", "/api/znodes?path=/")[0] == 200)
+        yield stack, user
 
 
 @pytest.fixture(scope="module")
 def shared(shared_ensemble: RunningEnsemble) -> Iterator[tuple[Stack, SignedInUser]]:
-    """For tests that break nothing."""
-    yield from started(shared_ensemble.hosts)
+    """A stack for tests that do not disrupt it."""
+    yield from run_stack(shared_ensemble.hosts)
 
 
 @pytest.fixture
-def person(shared: tuple[Stack, SignedInUser], ensemble: RunningEnsemble) -> SignedInUser:
+def user(shared: tuple[Stack, SignedInUser], ensemble: RunningEnsemble) -> SignedInUser:
     return shared[1]
 
 
-def at(path: str, address: str = "/api/znodes", **more: Any) -> str:
-    return f"{address}?path={quote(path, safe='')}" + "".join(f"&{key}={value}" for key, value in more.items())
+def url_for(path: str, endpoint: str = "/api/znodes", **query: Any) -> str:
+    return f"{endpoint}?path={quote(path, safe='')}" + "".join(f"&{key}={value}" for key, value in query.items())
 
 
 def text(value: str) -> dict[str, str]:
     return {"encoding": "text", "value": value}
 
 
-def test_a_znode_from_its_creation_to_its_end(person: SignedInUser, ensemble: RunningEnsemble) -> None:
-    status, made = person.send("POST", "/api/znodes", {"path": "/a/b", "data": text("1"), "parents": True})
-    assert (status, made["path"], made["created_parents"]) == (201, "/a/b", ["/a"])
-    status, read = person.send("GET", at("/a/b"))
+def test_create_read_update_and_delete(user: SignedInUser, ensemble: RunningEnsemble) -> None:
+    status, created = user.send("POST", "/api/znodes", {"path": "/a/b", "data": text("1"), "parents": True})
+    assert (status, created["path"], created["created_parents"]) == (201, "/a/b", ["/a"])
+    status, read = user.send("GET", url_for("/a/b"))
     assert (
         status == 200
         and base64.b64decode(read["data"]) == b"1"
         and read["acl"][0]["description"] == ("Anyone has all permissions.")
     )
-    status, edited = person.send("PUT", at("/a/b"), {"data": {"encoding": "hex", "value": "00 ff"}, "version": 0})
+    status, edited = user.send("PUT", url_for("/a/b"), {"data": {"encoding": "hex", "value": "00 ff"}, "version": 0})
     assert status == 200 and edited["stat"]["version"] == 1
-    secret = {"scheme": "digest", "user": "bob", "password": "hunter2", "perms": "cdrwa"}
-    world = {"scheme": "world", "id": "anyone", "perms": "ra"}
-    assert person.send("PUT", at("/a/b", "/api/acl"), {"acl": [secret, world], "aversion": 0})[0] == 200
-    status, acl = person.send("GET", at("/a/b", "/api/acl"))
+    digest_entry = {"scheme": "digest", "user": "bob", "password": "hunter2", "perms": "cdrwa"}
+    world_entry = {"scheme": "world", "id": "anyone", "perms": "ra"}
+    assert user.send("PUT", url_for("/a/b", "/api/acl"), {"acl": [digest_entry, world_entry], "aversion": 0})[0] == 200
+    status, acl = user.send("GET", url_for("/a/b", "/api/acl"))
     assert acl["aversion"] == 1 and acl["acl"][0]["id"] == "bob:•••"
-    kept = [{key: entry[key] for key in ("scheme", "id", "perms")} for entry in acl["acl"]]
-    status, again = person.send("PUT", at("/a/b", "/api/acl"), {"acl": kept, "aversion": 1})
-    assert status == 200, again
+    unchanged_acl = [{key: entry[key] for key in ("scheme", "id", "perms")} for entry in acl["acl"]]
+    status, response = user.send("PUT", url_for("/a/b", "/api/acl"), {"acl": unchanged_acl, "aversion": 1})
+    assert status == 200, response
     with ensemble.client() as client:
         client.sync("/")
         assert client.get_acls("/a/b")[0][1].id.id == "anyone"
         client.add_auth("digest", "bob:hunter2")
-        client.set("/a/b", b"2")  # the digest that was kept is the password's
-    assert person.send("PUT", at("/a/b"), {"data": text(""), "version": 2})[1]["problem"]["code"] == "acl-denied"
-    assert person.send("DELETE", at("/a", version=0))[1]["problem"]["code"] == "not-empty"
-    assert person.send("DELETE", at("/a/b", version=2))[0] == 200
-    assert person.send("GET", at("/a/b"))[1]["exists"] is False
+        client.set("/a", b"2")  # This succeeds only if resubmitting the masked digest preserved it.
+    assert user.send("PUT", url_for("/a/b"), {"data": text(""), "version": 2})[1]["problem"]["code"] == "acl-denied"
+    assert user.send("DELETE", url_for("/a", version=0))[1]["problem"]["code"] == "not-empty"
+    assert user.send("DELETE", url_for("/a/b", version=2))[0] == 200
+    assert user.send("GET", url_for("/a/b"))[1]["exists"] is False
 
 
-def test_a_conflict_shows_what_is_there_now(person: SignedInUser, ensemble: RunningEnsemble) -> None:
+def test_version_conflict_returns_the_current_data(user: SignedInUser, ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/a", b"1")
         client.set("/a", b"theirs")
-    status, answer = person.send("PUT", at("/a"), {"data": text("mine"), "version": 0})
-    assert (status, answer["problem"]["code"]) == (409, "wrong-version")
-    assert base64.b64decode(answer["now"]["data"]) == b"theirs" and answer["now"]["version"] == 1
+    status, response = user.send("PUT", url_for("/a"), {"data": text("mine"), "version": 0})
+    assert (status, response["problem"]["code"]) == (409, "wrong-version")
+    assert base64.b64decode(response["now"]["data"]) == b"theirs" and response["now"]["version"] == 1
 
 
-def test_names_and_data_of_strangers_come_back_as_they_are(person: SignedInUser, ensemble: RunningEnsemble) -> None:
-    names = {word.replace("/", "⁄").replace("😀", ""): word for word in HOSTILE}
-    person.send("POST", "/api/znodes", {"path": "/x"})
-    for name, word in names.items():
+def test_hostile_names_and_data_round_trip(user: SignedInUser, ensemble: RunningEnsemble) -> None:
+    names = {value.replace("/", "⁄").replace("😀", ""): value for value in HOSTILE_STRINGS}
+    user.send("POST", "/api/znodes", {"path": "/x"})
+    for name, value in names.items():
         path = f"/x/{name}"
-        status, made = person.send("POST", "/api/znodes", {"path": path, "data": text(word)})
-        assert (status, made.get("path")) == (201, path), made
-        assert person.send("GET", at(path))[1]["path"] == path
-        assert person.get_bytes(at(path, "/api/data")) == word.encode()
+        status, created = user.send("POST", "/api/znodes", {"path": path, "data": text(value)})
+        assert (status, created.get("path")) == (201, path), created
+        assert user.send("GET", url_for(path))[1]["path"] == path
+        assert user.get_bytes(url_for(path, "/api/data")) == value.encode()
     with ensemble.client() as client:
         client.sync("/")
         assert set(client.get_children("/x")) == set(names)
         assert {name: client.get(f"/x/{name}")[0].decode() for name in names} == names
         for name in names:
-            assert person.send("DELETE", at(f"/x/{name}", version=0))[0] == 200
+            assert user.send("DELETE", url_for(f"/x/{name}", version=0))[0] == 200
         client.sync("/")
         assert client.get_children("/x") == []
 
 
-def test_every_byte_comes_back_up_to_a_megabyte(person: SignedInUser) -> None:
+def test_binary_data_round_trips_up_to_the_size_limit(user: SignedInUser) -> None:
     data = bytes(range(256)) * 4_095
     body = {"path": "/a", "data": {"encoding": "base64", "value": base64.b64encode(data).decode()}}
-    assert person.send("POST", "/api/znodes", body)[0] == 201
-    assert person.get_bytes(at("/a", "/api/data")) == data
+    assert user.send("POST", "/api/znodes", body)[0] == 201
+    assert user.get_bytes(url_for("/a", "/api/data")) == data
     body["data"] = {"encoding": "hex", "value": "00" * 1_048_575}
-    status, answer = person.send("PUT", at("/a"), {"data": body["data"], "version": 0})
-    assert (status, answer["problem"]["code"]) == (413, "too-large")
-    assert person.send("GET", at("/a"))[1]["stat"]["version"] == 0
+    status, response = user.send("PUT", url_for("/a"), {"data": body["data"], "version": 0})
+    assert (status, response["problem"]["code"]) == (413, "too-large")
+    assert user.send("GET", url_for("/a"))[1]["stat"]["version"] == 0
 
 
-async def test_a_double_submit_is_applied_once(person: SignedInUser, ensemble: RunningEnsemble) -> None:
-    key = {"X-Request-Id": str(uuid4())}
+async def test_duplicate_request_is_applied_once(user: SignedInUser, ensemble: RunningEnsemble) -> None:
+    headers = {"X-Request-Id": str(uuid4())}
     body = {"path": "/n-", "sequential": True}
-    answers = await asyncio.gather(
-        *(asyncio.to_thread(person.send, "POST", "/api/znodes", body, headers=key) for _ in range(5))
+    responses = await asyncio.gather(
+        *(asyncio.to_thread(user.send, "POST", "/api/znodes", body, headers=headers) for _ in range(5))
     )
-    assert answers == [answers[0]] * 5 and answers[0][0] == 201
+    assert responses == [responses[0]] * 5 and responses[0][0] == 201
     with ensemble.client() as client:
         await asyncio.to_thread(client.sync, "/")
-        assert [name for name in client.get_children("/") if name.startswith("n-")] == [answers[0][1]["path"][1:]]
+        assert [name for name in client.get_children("/") if name.startswith("n-")] == [responses[0][1]["path"][1:]]
 
 
-def test_who_may_only_look_changes_nothing(shared: tuple[Stack, SignedInUser], person: SignedInUser) -> None:
+def test_viewer_cannot_write_and_system_znodes_are_protected(
+    shared: tuple[Stack, SignedInUser], user: SignedInUser
+) -> None:
     viewer = SignedInUser(shared[0].links["viewer"])
-    assert viewer.send("GET", at("/"))[0] == 200
-    status, answer = viewer.send("POST", "/api/znodes", {"path": "/a"})
-    assert (status, answer["problem"]["code"]) == (403, "not-permitted")
-    assert person.send("GET", at("/a"))[1]["exists"] is False
-    assert person.send("DELETE", at("/zookeeper/quota", version=-1))[1]["problem"]["code"] == "protected"
+    assert viewer.send("GET", url_for("/"))[0] == 200
+    status, response = viewer.send("POST", "/api/znodes", {"path": "/a"})
+    assert (status, response["problem"]["code"]) == (403, "not-permitted")
+    assert user.send("GET", url_for("/a"))[1]["exists"] is False
+    assert user.send("DELETE", url_for("/zookeeper/quota", version=-1))[1]["problem"]["code"] == "protected"
 
 
-# ── while not ───────────────────────────────────────────────────────────────
+# Failures
 
 
 @pytest_asyncio.fixture
-async def far(ensemble: RunningEnsemble) -> AsyncIterator[tuple[Stack, SignedInUser, Proxy]]:
+async def proxied_stack(ensemble: RunningEnsemble) -> AsyncIterator[tuple[Stack, SignedInUser, Proxy]]:
     """A bridge that reaches its server through a proxy."""
     async with proxied(ensemble.plan.ports[0].client) as proxy:
-        making = started(f"127.0.0.1:{proxy.port}")
-        stack, person = await asyncio.to_thread(next, making)
+        lifecycle = run_stack(f"127.0.0.1:{proxy.port}")
+        stack, user = await asyncio.to_thread(next, lifecycle)
         try:
-            yield stack, person, proxy
+            yield stack, user, proxy
         finally:
-            await asyncio.to_thread(lambda: next(making, None))
+            await asyncio.to_thread(lambda: next(lifecycle, None))
 
 
-async def verdict(person: SignedInUser, answer: tuple[int, dict[str, Any]]) -> str:
-    """Of a change whose result is unknown: what it turned out to be."""
-    status, problem = answer
-    assert (status, problem["problem"]["code"]) == (504, "unknown"), answer
+async def wait_for_verdict(user: SignedInUser, response: tuple[int, dict[str, Any]]) -> str:
+    """Assert that ``response`` reports an unknown outcome, and poll until the outcome is resolved."""
+    status, problem = response
+    assert (status, problem["problem"]["code"]) == (504, "unknown"), response
     for _ in range(int(600 * TIMEOUT_SCALE)):
-        status, found = await asyncio.to_thread(person.send, "GET", f"/api/actions/{problem['audit_id']}")
-        assert status == 200 and found["result"] == "unknown"
-        if found["verdict"]:
-            assert found["verdict_message"]
-            return str(found["verdict"])
+        status, action = await asyncio.to_thread(user.send, "GET", f"/api/actions/{problem['audit_id']}")
+        assert status == 200 and action["result"] == "unknown"
+        if action["verdict"]:
+            assert action["verdict_message"]
+            return str(action["verdict"])
         await asyncio.sleep(0.05)
-    raise AssertionError("no verdict came")
+    raise AssertionError("the outcome was never resolved")
 
 
-def setting(person: SignedInUser, value: str, version: int) -> asyncio.Task[tuple[int, dict[str, Any]]]:
-    """A change of /a that is under way."""
+def start_set_data(user: SignedInUser, value: str, version: int) -> asyncio.Task[tuple[int, dict[str, Any]]]:
+    """Start a request that sets the data of /a."""
     return asyncio.create_task(
-        asyncio.to_thread(person.send, "PUT", at("/a"), {"data": text(value), "version": version})
+        asyncio.to_thread(user.send, "PUT", url_for("/a"), {"data": text(value), "version": version})
     )
 
 
-async def until(what: str, question: Callable[[], object]) -> None:
-    await asyncio.to_thread(wait_for, what, question)
+async def until(description: str, condition: Callable[[], object]) -> None:
+    await asyncio.to_thread(wait_for, description, condition)
 
 
 @pytest.mark.thorough
-async def test_what_is_lost_is_unknown_then_told(
-    far: tuple[Stack, SignedInUser, Proxy], ensemble: RunningEnsemble
+async def test_lost_write_is_reported_as_unknown_and_then_resolved(
+    proxied_stack: tuple[Stack, SignedInUser, Proxy], ensemble: RunningEnsemble
 ) -> None:
-    stack, person, proxy = far
+    stack, user, proxy = proxied_stack
     with ensemble.client() as client:
         client.create("/a", b"0")
 
-        def holds(data: bytes) -> bool:
+        def has_data(data: bytes) -> bool:
             client.sync("/a")
             return bool(client.get("/a")[0] == data)
 
         proxy.hold_replies_on = b"one"
-        changing = setting(person, "one", 0)
-        await until("it took effect", lambda: holds(b"one"))
+        pending_write = start_set_data(user, "one", 0)
+        await until("the write is applied", lambda: has_data(b"one"))
         proxy.reset()
         proxy.hold_replies_on = b""
         proxy.replies.set()
-        assert await verdict(person, await changing) == "applied"
+        assert await wait_for_verdict(user, await pending_write) == "applied"
 
         proxy.hold_requests_on = b"two"
-        changing = setting(person, "two", 1)
-        await until("it is held up", lambda: not proxy.requests.is_set())
+        pending_write = start_set_data(user, "two", 1)
+        await until("the request is held", lambda: not proxy.requests.is_set())
         proxy.reset()
         proxy.hold_requests_on = b""
         proxy.requests.set()
-        assert await verdict(person, await changing) == "not-applied" and holds(b"one")
+        assert await wait_for_verdict(user, await pending_write) == "not-applied" and has_data(b"one")
 
-        # The bridge is killed while it waits; the one after it is asked what became of it.
+        # The bridge is killed while it waits for the reply. The next bridge resolves the outcome.
         proxy.hold_replies_on = b"three"
-        changing = setting(person, "three", 1)
-        await until("it took effect", lambda: holds(b"three"))
+        pending_write = start_set_data(user, "three", 1)
+        await until("the write is applied", lambda: has_data(b"three"))
         stack.process("bridge").kill()
-        answer = await changing
+        response = await pending_write
         proxy.hold_replies_on = b""
         proxy.replies.set()
-        assert (await setting(person, "four", 2))[1]["problem"]["code"] == "bridge-unavailable"
+        assert (await start_set_data(user, "four", 2))[1]["problem"]["code"] == "bridge-unavailable"
         stack.process("bridge").wait()
         stack.launch_bridge()
-        assert await verdict(person, answer) == "applied" and holds(b"three")
+        assert await wait_for_verdict(user, response) == "applied" and has_data(b"three")
 
-        # It is stopped before it is asked anything.
-        await until("it is live", lambda: person.send("GET", at("/a"))[0] == 200)
+        # The bridge is frozen before it receives the request.
+        await until("the bridge is live", lambda: user.send("GET", url_for("/a"))[0] == 200)
         stack.process("bridge").send_signal(signal.SIGSTOP)
-        status, refusal = await setting(person, "four", 2)
-        assert (status, refusal["problem"]["code"]) == (503, "bridge-unavailable") and "nothing was done" in (
-            refusal["problem"]["message"]
+        status, rejection = await start_set_data(user, "four", 2)
+        assert (status, rejection["problem"]["code"]) == (503, "bridge-unavailable") and "nothing was done" in (
+            rejection["problem"]["message"]
         )
         stack.process("bridge").send_signal(signal.SIGCONT)
-        assert holds(b"three")
+        assert has_data(b"three")
 
 
 @pytest.mark.thorough
-async def test_without_a_quorum_nothing_is_changed_unsaid(make_ensemble: Factory) -> None:
+async def test_write_during_a_quorum_loss_is_resolved_or_rejected(make_ensemble: Factory) -> None:
     ensemble = await asyncio.to_thread(make_ensemble, 2)
     leader = ensemble.leader()
     other = "2" if leader == "1" else "1"
-    making = started(f"127.0.0.1:{ensemble.plan.ports[int(leader) - 1].client}")
-    _, person = await asyncio.to_thread(next, making)
+    lifecycle = run_stack(f"127.0.0.1:{ensemble.plan.ports[int(leader) - 1].client}")
+    _, user = await asyncio.to_thread(next, lifecycle)
 
     def state() -> str:
-        status, answer = person.send("GET", at("/a"))
-        return "live" if status == 200 else str(answer["problem"]["code"])
+        status, response = user.send("GET", url_for("/a"))
+        return "live" if status == 200 else str(response["problem"]["code"])
 
     try:
-        await asyncio.to_thread(person.send, "POST", "/api/znodes", {"path": "/a", "data": text("0")})
-        # While the other one stands still nothing is agreed upon: no answer comes in time, or the connection is lost.
+        await asyncio.to_thread(user.send, "POST", "/api/znodes", {"path": "/a", "data": text("0")})
+        # With the follower frozen, nothing commits, so the write times out or loses its connection.
         ensemble.signal(other, signal.SIGSTOP)
-        answer = await setting(person, "1", 0)
+        response = await start_set_data(user, "1", 0)
         ensemble.signal(other, signal.SIGCONT)
-        found = await verdict(person, answer)
-        await until("it is live", lambda: state() == "live")
-        status, read = await asyncio.to_thread(person.send, "GET", at("/a"))
-        assert (found, base64.b64decode(read["data"])) in (("applied", b"1"), ("not-applied", b"0"))
+        verdict = await wait_for_verdict(user, response)
+        await until("the bridge is live", lambda: state() == "live")
+        status, read = await asyncio.to_thread(user.send, "GET", url_for("/a"))
+        assert (verdict, base64.b64decode(read["data"])) in (("applied", b"1"), ("not-applied", b"0"))
 
         await asyncio.to_thread(ensemble.kill, other)
         await until("there is no quorum", lambda: state() == "no-quorum")
-        status, refusal = await setting(person, "2", -1)
-        assert (status, refusal["problem"]["code"]) == (503, "no-quorum")
-        assert "nothing was done" in refusal["problem"]["message"]
+        status, rejection = await start_set_data(user, "2", -1)
+        assert (status, rejection["problem"]["code"]) == (503, "no-quorum")
+        assert "nothing was done" in rejection["problem"]["message"]
         ensemble.launch(other)
-        await until("it is live", lambda: state() == "live")
+        await until("the bridge is live", lambda: state() == "live")
         version = read["stat"]["version"]
-        assert (await setting(person, "2", version))[0] == 200
+        assert (await start_set_data(user, "2", version))[0] == 200
     finally:
         ensemble.signal(other, signal.SIGCONT)
-        await asyncio.to_thread(lambda: next(making, None))
+        await asyncio.to_thread(lambda: next(lifecycle, None))

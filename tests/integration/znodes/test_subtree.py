@@ -1,4 +1,4 @@
-"""What the bridge tells of subtrees, and the steps that it carries out, on a real ensemble."""
+"""The commands that read subtrees and apply batches, on a real ensemble."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ pytestmark = pytest.mark.ensemble
 READ_ONLY = [ACL(Permissions.READ, Id("world", "anyone")), make_digest_acl("bob", "secret", all=True)]
 
 
-class Editing:
-    """The calls, as a hub makes them."""
+class SubtreeClient:
+    """Sends subtree commands through the dispatcher, as the web process does."""
 
     def __init__(self, mirroring: Mirroring) -> None:
         self.state = "live"
-        asker = CommandClient(mirroring.session, lambda: Status(self.state, 0, "tested", 1), clock)  # type: ignore[arg-type]
+        client = CommandClient(mirroring.session, lambda: Status(self.state, 0, "tested", 1), clock)  # type: ignore[arg-type]
         self._dispatcher = make_dispatcher(
-            SubtreeReadCommands(asker, mirroring.tree, mirroring.mirror.catch_up), BatchWriteCommands(asker)
+            SubtreeReadCommands(client, mirroring.tree, mirroring.mirror.catch_up), BatchWriteCommands(client)
         )
         self._mirroring = mirroring
 
@@ -43,107 +43,107 @@ class Editing:
         return await self._dispatcher.execute(method, msgspec.to_builtins(params))
 
     async def count(self, path: str) -> SubtreeCount:
-        found: SubtreeCount = await self.call("subtree.count", path=path)
-        return found
+        result: SubtreeCount = await self.call("subtree.count", path=path)
+        return result
 
-    async def pages(self, path: str, **more: Any) -> list[SubtreePage]:
+    async def pages(self, path: str, **params: Any) -> list[SubtreePage]:
         pages: list[SubtreePage] = []
         after = ""
         while True:
-            page: SubtreePage = await self.call("subtree.page", path=path, after=after, **more)
+            page: SubtreePage = await self.call("subtree.page", path=path, after=after, **params)
             pages.append(page)
             after = page.next
             if not after:
                 return pages
 
     async def apply(self, *ops: Operation, atomic: bool = True) -> BatchResult:
-        found: BatchResult = await self.call("subtree.apply", ops=list(ops), atomic=atomic)
-        return found
+        result: BatchResult = await self.call("subtree.apply", ops=list(ops), atomic=atomic)
+        return result
 
 
 def entries(pages: list[SubtreePage]) -> list[SubtreeEntry]:
     return [entry for page in pages for entry in page.entries]
 
 
-async def shown(found: Mirroring, path: str) -> None:
-    await found.until(f"{path} is in the tree", lambda: path in found.tree and found.mirror.settled)
+async def wait_for_path(mirrored: Mirroring, path: str) -> None:
+    await mirrored.until(f"{path} is in the tree", lambda: path in mirrored.tree and mirrored.mirror.settled)
 
 
-async def test_a_subtree_is_counted_with_whose_ephemerals_it_has(ensemble: RunningEnsemble) -> None:
+async def test_count_includes_sizes_and_ephemeral_owners(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app", b"1234")
         client.create("/application", b"not below it")
         client.create("/app/a/b/c", b"x" * 5_000, makepath=True)
         client.create("/app/e1", b"", ephemeral=True)
         client.create("/app/a/e2", b"", ephemeral=True)
-        async with mirroring(ensemble.hosts) as found:
-            await found.live()
-            editing = Editing(found)
-            counted = await editing.count("/app")
+        async with mirroring(ensemble.hosts) as mirrored:
+            await mirrored.live()
+            subtrees = SubtreeClient(mirrored)
+            count = await subtrees.count("/app")
             session = f"0x{client.client_id[0]:x}"
-            assert (counted.znodes, counted.bytes, counted.ephemerals, counted.deepest) == (6, 5_004, 2, 3)
-            assert counted.sessions == {session: 2} and counted.exists
-            assert not (await editing.count("/nowhere")).exists
-            assert (await editing.count("/")).znodes == len(found.tree)
+            assert (count.znodes, count.bytes, count.ephemerals, count.deepest) == (6, 5_004, 2, 3)
+            assert count.sessions == {session: 2} and count.exists
+            assert not (await subtrees.count("/nowhere")).exists
+            assert (await subtrees.count("/")).znodes == len(mirrored.tree)
 
 
-async def test_pages_have_every_znode_once_in_order_with_all_that_it_is(ensemble: RunningEnsemble) -> None:
-    with planted(ensemble) as client:
-        async with mirroring(ensemble.hosts) as found:
-            await found.live()
-            editing = Editing(found)
-            whole = entries(await editing.pages("/app"))
-            small = await editing.pages("/app", bytes=1_000)
-            assert len(small) > 5 and entries(small) == whole
-            assert entries(await editing.pages("/app", znodes=1)) == whole
-            assert entries(await editing.pages("/app", up=True, znodes=3)) == whole[::-1]
-            by_path = {entry.path: entry for entry in whole}
+async def test_pages_contain_every_znode_once_and_in_order(ensemble: RunningEnsemble) -> None:
+    with sample_tree(ensemble) as client:
+        async with mirroring(ensemble.hosts) as mirrored:
+            await mirrored.live()
+            subtrees = SubtreeClient(mirrored)
+            all_entries = entries(await subtrees.pages("/app"))
+            small = await subtrees.pages("/app", bytes=1_000)
+            assert len(small) > 5 and entries(small) == all_entries
+            assert entries(await subtrees.pages("/app", znodes=1)) == all_entries
+            assert entries(await subtrees.pages("/app", up=True, znodes=3)) == all_entries[::-1]
+            by_path = {entry.path: entry for entry in all_entries}
             assert list(by_path) == sorted(by_path, key=lambda path: path.split("/"))
             assert by_path["/app/large"].data == b"\x00\xff" * 50_000
             assert by_path["/app/e"].kind == "ephemeral" and by_path["/app/e"].owner == f"0x{client.client_id[0]:x}"
-            # Servers hide digests from whoever may not change the ACL (CVE-2019-0201).
+            # Servers mask digests for sessions without the admin permission (CVE-2019-0201).
             assert by_path["/app/read-only"].acl == [
                 AclEntry("world", "anyone", "r"),
                 AclEntry("digest", "bob:x", "cdrwa"),
             ]
             locked = by_path["/app/locked"]
             assert locked.locked and locked.data is None and locked.acl is None
-            plain = entries(await editing.pages("/app", data=False, acl=False))
-            assert all(entry.data is None and entry.acl is None for entry in plain) and len(plain) == len(whole)
+            plain = entries(await subtrees.pages("/app", data=False, acl=False))
+            assert all(entry.data is None and entry.acl is None for entry in plain) and len(plain) == len(all_entries)
 
 
-async def test_children_are_named_page_by_page(ensemble: RunningEnsemble) -> None:
-    with planted(ensemble):
-        async with mirroring(ensemble.hosts) as found:
-            await found.live()
-            await shown(found, "/app/many/19/x")
-            editing = Editing(found)
-            first = await editing.call("subtree.names", path="/app/many", limit=15)
-            rest = await editing.call("subtree.names", path="/app/many", after=first.next)
+async def test_child_names_are_paged(ensemble: RunningEnsemble) -> None:
+    with sample_tree(ensemble):
+        async with mirroring(ensemble.hosts) as mirrored:
+            await mirrored.live()
+            await wait_for_path(mirrored, "/app/many/19/x")
+            subtrees = SubtreeClient(mirrored)
+            first = await subtrees.call("subtree.names", path="/app/many", limit=15)
+            rest = await subtrees.call("subtree.names", path="/app/many", after=first.next)
             assert first.names + rest.names == sorted(map(str, range(20)))
             assert first.next == first.names[-1] and not rest.next and first.exists
-            assert not (await editing.call("subtree.names", path="/app/none")).exists
-            assert (await editing.call("subtree.names", path="/app/e")).names == []
+            assert not (await subtrees.call("subtree.names", path="/app/none")).exists
+            assert (await subtrees.call("subtree.names", path="/app/e")).names == []
             for limit in (0, 10_001):
-                with pytest.raises(CommandError) as refused:
-                    await editing.call("subtree.names", path="/app", limit=limit)
-                assert refused.value.problem.code == "bad-request"
+                with pytest.raises(CommandError) as raised:
+                    await subtrees.call("subtree.names", path="/app", limit=limit)
+                assert raised.value.problem.code == "bad-request"
 
 
-async def test_containers_and_ttl_znodes_look_persistent_to_every_client(ensemble: RunningEnsemble) -> None:
-    """ZooKeeper itself hides what they are (DataNode.getClientEphemeralOwner): nobody can export it."""
-    async with mirroring(ensemble.hosts) as found:
-        await found.live()
-        editing = Editing(found)
+async def test_container_and_ttl_znodes_are_reported_as_persistent(ensemble: RunningEnsemble) -> None:
+    """ZooKeeper hides their kind from clients (DataNode.getClientEphemeralOwner), so it cannot be exported."""
+    async with mirroring(ensemble.hosts) as mirrored:
+        await mirrored.live()
+        subtrees = SubtreeClient(mirrored)
         ops = [Operation("create", "/app", kind="container"), Operation("create", "/app/ttl", kind="ttl", ttl=1)]
-        assert (await editing.apply(*ops)).done == 2
-        await shown(found, "/app/ttl")
-        assert {entry.kind for entry in entries(await editing.pages("/app"))} == {"persistent"}
-        assert await editing.apply(Operation("create", "/app/t2", kind="ttl", ttl=1 << 40)) != BatchResult(1)
+        assert (await subtrees.apply(*ops)).done == 2
+        await wait_for_path(mirrored, "/app/ttl")
+        assert {entry.kind for entry in entries(await subtrees.pages("/app"))} == {"persistent"}
+        assert await subtrees.apply(Operation("create", "/app/t2", kind="ttl", ttl=1 << 40)) != BatchResult(1)
 
 
 @contextlib.contextmanager
-def planted(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
+def sample_tree(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
     with ensemble.client() as client:
         client.create("/app", b"top")
         client.create("/app/large", b"\x00\xff" * 50_000)
@@ -153,58 +153,58 @@ def planted(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
         for number in range(20):
             client.create(f"/app/many/{number}/x", b"x" * number, makepath=True)
         yield client
-        client.delete("/app/locked")  # which may not be listed, and so stands in conflict of the next test
+        client.delete("/app/locked")  # It cannot be listed, and would break the cleanup for the next test.
 
 
-async def test_data_that_changed_under_the_mirror_comes_as_it_is_now(ensemble: RunningEnsemble) -> None:
+async def test_page_has_current_data_even_if_the_mirror_is_behind(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app", b"old")
-        async with mirroring(ensemble.hosts) as found:
-            await found.live()
-            editing = Editing(found)
-            found.mirror.event = lambda event: None  # type: ignore[method-assign]
+        async with mirroring(ensemble.hosts) as mirrored:
+            await mirrored.live()
+            subtrees = SubtreeClient(mirrored)
+            mirrored.mirror.event = lambda event: None  # type: ignore[method-assign]
             client.set("/app", b"new")
-            await found.session.request(Sync("/"))
-            (entry,) = entries(await editing.pages("/app"))
+            await mirrored.session.request(Sync("/"))
+            (entry,) = entries(await subtrees.pages("/app"))
             assert (entry.data, entry.version) == (b"new", 1)
             client.delete("/app")
-            await found.session.request(Sync("/"))
-            assert entries(await editing.pages("/app")) == []
+            await mirrored.session.request(Sync("/"))
+            assert entries(await subtrees.pages("/app")) == []
 
 
-async def test_a_transaction_happens_as_a_whole_or_not_at_all(ensemble: RunningEnsemble) -> None:
+async def test_atomic_batch_is_all_or_nothing(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app", b"")
-        async with mirroring(ensemble.hosts) as found:
-            await found.live()
-            editing = Editing(found)
+        async with mirroring(ensemble.hosts) as mirrored:
+            await mirrored.live()
+            subtrees = SubtreeClient(mirrored)
             ops = [
                 Operation("create", "/app/a", b"1"),
                 Operation("set", "/app/a", b"2", version=0),
                 Operation("delete", "/app/b"),
             ]
-            applied = await editing.apply(*ops)
-            assert applied.done == 0 and [(failed.at, failed.problem.code) for failed in applied.failed] == [
+            result = await subtrees.apply(*ops)
+            assert result.done == 0 and [(failed.at, failed.problem.code) for failed in result.failed] == [
                 (2, "no-znode")
             ]
             client.sync("/")
             assert client.exists("/app/a") is None
-            applied = await editing.apply(*ops[:2], Operation("check", "/app", version=0))
+            result = await subtrees.apply(*ops[:2], Operation("check", "/app", version=0))
             client.sync("/")
-            assert applied.done == 3 and int(applied.zxid, 16) == client.exists("/app/a").mzxid
+            assert result.done == 3 and int(result.zxid, 16) == client.exists("/app/a").mzxid
             assert client.get("/app/a")[0] == b"2"
-            applied = await editing.apply(Operation("check", "/app", version=7), Operation("delete", "/app/a"))
-            assert [failed.problem.code for failed in applied.failed] == ["wrong-version"]
+            result = await subtrees.apply(Operation("check", "/app", version=7), Operation("delete", "/app/a"))
+            assert [failed.problem.code for failed in result.failed] == ["wrong-version"]
 
 
-async def test_singly_each_ends_by_itself_and_says_why(ensemble: RunningEnsemble) -> None:
+async def test_non_atomic_batch_reports_each_failure(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app/full/x", b"", makepath=True)
         client.create("/app/locked", b"", acl=READ_ONLY)
         client.create("/app/e", b"", ephemeral=True)
-        async with mirroring(ensemble.hosts) as found:
-            await found.live()
-            applied = await Editing(found).apply(
+        async with mirroring(ensemble.hosts) as mirrored:
+            await mirrored.live()
+            result = await SubtreeClient(mirrored).apply(
                 Operation("create", "/app/new", b"n", acl=[AclEntry("world", "anyone", "cdra")]),
                 Operation("create", "/app/new"),
                 Operation("delete", "/app/full"),
@@ -217,8 +217,8 @@ async def test_singly_each_ends_by_itself_and_says_why(ensemble: RunningEnsemble
                 Operation("create", "/app/ttl", kind="ttl", ttl=5_000),
                 atomic=False,
             )
-            assert applied.done == 3 and applied.lost == 0
-            assert {failed.at: failed.problem.code for failed in applied.failed} == {
+            assert result.done == 3 and result.lost == 0
+            assert {failed.at: failed.problem.code for failed in result.failed} == {
                 1: "exists",
                 2: "not-empty",
                 3: "acl-denied",
@@ -231,99 +231,102 @@ async def test_singly_each_ends_by_itself_and_says_why(ensemble: RunningEnsemble
             assert client.get_acls("/app/new")[0] == [ACL(Permissions.READ, Id("world", "anyone"))]
 
 
-async def test_what_cannot_be_asked_is_refused_and_nothing_is_done(ensemble: RunningEnsemble) -> None:
+async def test_invalid_requests_are_rejected(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app")
-        async with mirroring(ensemble.hosts) as found:
-            await found.live()
-            editing = Editing(found)
+        async with mirroring(ensemble.hosts) as mirrored:
+            await mirrored.live()
+            subtrees = SubtreeClient(mirrored)
 
-            async def code(*ops: Operation, atomic: bool = True) -> str:
-                with pytest.raises(CommandError) as refused:
-                    await editing.apply(*ops, atomic=atomic)
-                return refused.value.problem.code
+            async def error_code(*ops: Operation, atomic: bool = True) -> str:
+                with pytest.raises(CommandError) as raised:
+                    await subtrees.apply(*ops, atomic=atomic)
+                return raised.value.problem.code
 
-            assert await code() == "bad-request"
-            assert await code(*[Operation("check", "/app")] * 1_001) == "bad-request"
-            assert await code(Operation("acl", "/app", acl=[AclEntry("world", "anyone", "r")])) == "bad-request"
-            assert await code(Operation("check", "/app"), atomic=False) == "bad-request"
-            assert await code(Operation("create", "/app/e", kind="ephemeral")) == "bad-request"
-            assert await code(Operation("delete", "/app/../x")) == "bad-path"
-            assert await code(*[Operation("create", f"/app/{n}", b"x" * 500_000) for n in range(2)]) == "too-large"
-            applied = await editing.apply(Operation("create", "/app/x", b"x" * 1_048_576))
-            assert [failed.problem.code for failed in applied.failed] == ["too-large"]
-            assert (await editing.apply(Operation("create", "/app/x", b"x" * 1_048_000))).done == 1
-            await shown(found, "/app/x")
-            (page,) = await editing.pages("/app/x")
+            assert await error_code() == "bad-request"
+            assert await error_code(*[Operation("check", "/app")] * 1_001) == "bad-request"
+            assert await error_code(Operation("acl", "/app", acl=[AclEntry("world", "anyone", "r")])) == "bad-request"
+            assert await error_code(Operation("check", "/app"), atomic=False) == "bad-request"
+            assert await error_code(Operation("create", "/app/e", kind="ephemeral")) == "bad-request"
+            assert await error_code(Operation("delete", "/app/../x")) == "bad-path"
+            assert (
+                await error_code(*[Operation("create", f"/app/{n}", b"x" * 500_000) for n in range(2)]) == "too-large"
+            )
+            result = await subtrees.apply(Operation("create", "/app/x", b"x" * 1_048_576))
+            assert [failed.problem.code for failed in result.failed] == ["too-large"]
+            assert (await subtrees.apply(Operation("create", "/app/x", b"x" * 1_048_000))).done == 1
+            await wait_for_path(mirrored, "/app/x")
+            (page,) = await subtrees.pages("/app/x")
             assert page.entries[0].data == b"x" * 1_048_000
             with pytest.raises(CommandError):
-                await editing.call("subtree.page", path="/app", after="/application")
-            editing.state = "stale"
-            with pytest.raises(CommandError) as refused:
-                await editing.count("/app")
-            assert refused.value.problem.code == "not-live"
+                await subtrees.call("subtree.page", path="/app", after="/application")
+            subtrees.state = "stale"
+            with pytest.raises(CommandError) as raised:
+                await subtrees.count("/app")
+            assert raised.value.problem.code == "not-live"
 
 
 @pytest.mark.parametrize("atomic", [True, False])
-async def test_a_step_whose_connection_breaks_is_lost(ensemble: RunningEnsemble, atomic: bool) -> None:
+async def test_batch_is_reported_as_lost_if_the_connection_drops(ensemble: RunningEnsemble, atomic: bool) -> None:
     with ensemble.client() as client:
         client.create("/app")
-        async with mirroring(ensemble.hosts) as found:
-            await found.live()
-            send, sent = found.session.send, []
+        async with mirroring(ensemble.hosts) as mirrored:
+            await mirrored.live()
+            send = mirrored.session.send
+            sent = []
 
             def send_and_break(request: ZooKeeperRequest, done: ReplyCallback) -> None:
                 send(request, done)
                 if isinstance(request, Multi | CreateRequest):
                     sent.append(request)
                 if len(sent) == (1 if atomic else 100):
-                    found.session.drop_connection("a test says so")
+                    mirrored.session.drop_connection("dropped by the test")
 
-            found.session.send = send_and_break  # type: ignore[method-assign]
+            mirrored.session.send = send_and_break  # type: ignore[method-assign]
             ops = [Operation("create", f"/app/{number}") for number in range(100)]
-            assert await Editing(found).apply(*ops, atomic=atomic) == BatchResult(0, lost=100)
+            assert await SubtreeClient(mirrored).apply(*ops, atomic=atomic) == BatchResult(0, lost=100)
 
 
-async def test_what_was_locked_a_moment_ago_is_on_no_page(ensemble: RunningEnsemble) -> None:
-    """No event tells of an ACL: the mirror still has the data."""
+async def test_page_omits_data_that_just_became_unreadable(ensemble: RunningEnsemble) -> None:
+    """ACL changes fire no watch, so the mirror still has the data."""
     with ensemble.client() as client:
         client.add_auth("digest", BOB_CREDENTIALS)
         for name in ("pw", "long", "admin"):
             client.create(f"/app/{name}", b"s3cret" * (1 if name == "pw" else 1_000), makepath=True)
-        async with mirroring(ensemble.hosts) as found:
-            await found.live()
-            editing = Editing(found)
+        async with mirroring(ensemble.hosts) as mirrored:
+            await mirrored.live()
+            subtrees = SubtreeClient(mirrored)
             for name in ("pw", "long"):
                 client.set_acls(f"/app/{name}", BOB_ONLY_ACL)
             client.set_acls("/app/admin", [*BOB_ONLY_ACL, ACL(Permissions.ADMIN, Id("world", "anyone"))])
-            assert found.tree.get("/app/pw").data == b"s3cret"
-            for asked in ({}, {"acl": False}, {"data": False}):
-                top, *rest = entries(await editing.pages("/app", **asked))
-                assert not top.locked and len(rest) == 3, asked
-                assert all(entry.locked and entry.data is None for entry in rest), asked
+            assert mirrored.tree.get("/app/pw").data == b"s3cret"
+            for options in ({}, {"acl": False}, {"data": False}):
+                root, *rest = entries(await subtrees.pages("/app", **options))
+                assert not root.locked and len(rest) == 3, options
+                assert all(entry.locked and entry.data is None for entry in rest), options
                 assert [entry.path for entry in rest if entry.acl is not None] in ([], ["/app/admin"])
             client.set_acls("/app/pw", OPEN_ACL_UNSAFE)
-            (pw,) = entries(await editing.pages("/app/pw"))
+            (pw,) = entries(await subtrees.pages("/app/pw"))
             assert pw.data == b"s3cret" and pw.acl == [AclEntry("world", "anyone", "cdrwa")]
 
 
-async def test_what_may_not_be_listed_is_counted_as_such(ensemble: RunningEnsemble) -> None:
+async def test_unlistable_children_are_counted(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.add_auth("digest", BOB_CREDENTIALS)
         client.create("/app/mid/open/below", b"for all", makepath=True)
         client.create("/app/mid/other")
         client.set_acls("/app/mid", BOB_ONLY_ACL)
-        async with mirroring(ensemble.hosts) as found:
-            await found.live()
-            editing = Editing(found)
-            counted = await editing.count("/app")
-            assert (counted.znodes, counted.locked, counted.unlisted) == (2, 1, 2)
-            assert [entry.unlisted for entry in entries(await editing.pages("/app"))] == [0, 2]
-            assert [entry.path for entry in entries(await editing.pages("/app/mid/open"))] == [
+        async with mirroring(ensemble.hosts) as mirrored:
+            await mirrored.live()
+            subtrees = SubtreeClient(mirrored)
+            count = await subtrees.count("/app")
+            assert (count.znodes, count.locked, count.unlisted) == (2, 1, 2)
+            assert [entry.unlisted for entry in entries(await subtrees.pages("/app"))] == [0, 2]
+            assert [entry.path for entry in entries(await subtrees.pages("/app/mid/open"))] == [
                 "/app/mid/open",
                 "/app/mid/open/below",
             ]
-            named = await editing.call("subtree.names", path="/app/mid")
-            assert (named.names, named.unlisted) == (["open"], 1)
-            client.create("/app/hers", b"x", acl=BOB_ONLY_ACL)
-            assert "/app/hers" in [entry.path for entry in entries(await editing.pages("/app"))]
+            listing = await subtrees.call("subtree.names", path="/app/mid")
+            assert (listing.names, listing.unlisted) == (["open"], 1)
+            client.create("/app/private", b"x", acl=BOB_ONLY_ACL)
+            assert "/app/private" in [entry.path for entry in entries(await subtrees.pages("/app"))]

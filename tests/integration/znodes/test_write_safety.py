@@ -41,7 +41,7 @@ class Commands:
         client = CommandClient(self.session, lambda: Status("live", 0, "tested", 1), clock)
         state = ClusterState(mirrored.tree, ChangeLog(), "tested", None, clock(), chroot=self.session.hosts.chroot)
         self._sessions = state.session_topics
-        expiring = SessionExpiryCommands(
+        expiry_commands = SessionExpiryCommands(
             client,
             self._sessions,
             mirrored.tree,
@@ -50,7 +50,7 @@ class Commands:
             lambda: ensemble.plan.members,
         )
         self._dispatcher = make_dispatcher(
-            ZnodeCommands(client, allow_changes=True), BatchWriteCommands(client), expiring
+            ZnodeCommands(client, allow_changes=True), BatchWriteCommands(client), expiry_commands
         )
 
     async def call(self, method: str, **params: Any) -> Any:
@@ -60,9 +60,9 @@ class Commands:
         return await self._dispatcher.execute(method, msgspec.to_builtins(params))
 
     async def refusal(self, method: str, **params: Any) -> Problem:
-        with pytest.raises(CommandError) as caught:
+        with pytest.raises(CommandError) as raised:
             await self.call(method, **params)
-        return caught.value.problem
+        return raised.value.problem
 
 
 @asynccontextmanager
