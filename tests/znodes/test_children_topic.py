@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.simulated_cluster import SimulatedCluster
-from tests.znodes import windows
+from tests.znodes import children_fixture
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import InvalidTopicError, format_topic, parse_topic
@@ -155,4 +155,6 @@ def test_large_list_is_not_resorted_for_each_change() -> None:
 
 def test_front_end_fixture_is_up_to_date() -> None:
     file = Path(__file__).parents[2] / "static/test/lib/windows.json"
-    assert json.loads(file.read_text()) == windows.build_fixture(), f"regenerate the fixture: {windows.__doc__}"
+    assert json.loads(file.read_text()) == children_fixture.build_fixture(), (
+        f"regenerate the fixture: {children_fixture.__doc__}"
+    )
