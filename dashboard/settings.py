@@ -71,7 +71,7 @@ try:
 except clusters.ConfigError as error:
     raise ImproperlyConfigured(str(error)) from None
 
-# Public URL. Every path starts with PREFIX, which `dashboard.asgi` restores if a reverse proxy has stripped it.
+# Public URL. Every path starts with PREFIX, which `dashboard.core.proxies` restores if a proxy strips it.
 _origin = _general.url.origin if _general.url else ""
 PREFIX = _general.url.prefix if _general.url else ""
 URL = _origin + PREFIX
@@ -123,17 +123,17 @@ if OIDC:
     SOCIALACCOUNT_LOGIN_ON_GET = True
     SOCIALACCOUNT_PROVIDERS = {"openid_connect": {"OAUTH_PKCE_ENABLED": True, "APPS": [OIDC]}}
 MIDDLEWARE = [
-    "dashboard.core.middleware.Security",
-    "dashboard.core.middleware.ContentSecurityPolicy",
-    "dashboard.core.middleware.headers",
-    "dashboard.core.middleware.health",
-    "dashboard.core.middleware.Common",
-    "dashboard.core.middleware.verbs",
-    "dashboard.core.middleware.bodies",
-    "dashboard.core.middleware.Session",
-    "dashboard.core.middleware.Csrf",
-    "dashboard.core.middleware.Authentication",
-    *(["dashboard.core.middleware.remote_user"] if REMOTE_USER else []),
+    "django.middleware.security.SecurityMiddleware",
+    "csp.middleware.CSPMiddleware",
+    "dashboard.core.middleware.default_headers_middleware",
+    "dashboard.core.middleware.health_check_middleware",
+    "django.middleware.common.CommonMiddleware",
+    "dashboard.core.middleware.method_not_allowed_middleware",
+    "dashboard.core.middleware.body_limit_middleware",
+    "django.contrib.sessions.middleware.SessionMiddleware",
+    "dashboard.core.csrf.CsrfMiddleware",
+    "django.contrib.auth.middleware.AuthenticationMiddleware",
+    *(["dashboard.core.middleware.proxy_auth_middleware"] if REMOTE_USER else []),
     *(["allauth.account.middleware.AccountMiddleware"] if OIDC else []),
 ]
 TEMPLATES = [
@@ -143,7 +143,6 @@ TEMPLATES = [
         "OPTIONS": {"context_processors": ["dashboard.core.clusters.url_prefixes"]},
     }
 ]
-CHANNEL_LAYERS = {"default": {"BACKEND": "channels.layers.InMemoryChannelLayer"}}
 LANGUAGE_CODE = "en"
 USE_I18N = False
 USE_TZ = True

@@ -34,7 +34,8 @@ BRIDGE = (
 
 WEB = (
     "dashboard.management",
-    "dashboard.asgi_server",
+    "dashboard.server",
+    "dashboard.web_settings",
     "dashboard.asgi",
     "dashboard.urls",
     "dashboard.core.middleware",

@@ -9,6 +9,7 @@ import logging
 from collections.abc import Callable, Collection
 from datetime import timedelta
 
+from channels.db import aclose_old_connections
 from django.contrib.auth import get_user_model
 from django.http import HttpRequest
 from django.utils import timezone
@@ -59,6 +60,7 @@ class SocketRegistry:
             usernames = self._active_usernames
             self._active_usernames = set()
             try:
+                await aclose_old_connections()
                 current_revision = await revision.aget_current()
                 if usernames and current_revision == self.last_revision:
                     await update_last_seen(usernames)

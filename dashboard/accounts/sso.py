@@ -43,7 +43,7 @@ logger = logging.getLogger(__name__)
 def read_proxy_identity(scope: Mapping[str, Any]) -> tuple[str, frozenset[str]]:
     """Return the username ("" if there is none) and the groups from a proxy's identity headers.
 
-    `dashboard.asgi` has already removed these headers unless a trusted proxy sent them.
+    `dashboard.core.proxies` has already removed these headers unless a trusted proxy sent them.
     """
     headers = dict(scope.get("headers", ()))
     name = headers.get(settings.REMOTE_USER.lower().encode(), b"").decode("utf-8", "replace")

@@ -1,39 +1,70 @@
-"""Checks that a change comes from a page of this dashboard, in a browser that has logged in.
+"""CSRF protection with a token that is bound to the session and is not stored in any cookie.
 
-Browsers send the cookies of a host to all its ports, so another web server on this host gets them too. But
-``localStorage`` belongs to one port. So each session has a CSRF token that is in no cookie. Only the answer to the
-login has it. That page stores it (``static/src/lib/csrf.ts``), and every change must send it.
+Browsers send a host's cookies to all its ports, so any other web server on the same host receives them. That server
+could pass Django's check, whose secret is a cookie. ``localStorage``, however, is separate for each port. Only the
+response to a sign-in contains the session's token. That page stores it (``static/src/lib/csrf.ts``), and every write
+must include it. The cookies alone therefore never authorize a write.
 """
 
+from collections.abc import Callable
+from typing import Any
+
+from django.conf import settings
 from django.contrib.auth import SESSION_KEY
 from django.http import HttpRequest, HttpResponse
-from django.middleware.csrf import CsrfViewMiddleware, RejectRequest
+from django.middleware.csrf import CsrfViewMiddleware
 from django.utils.crypto import constant_time_compare, get_random_string, salted_hmac
 
 from dashboard.core import errors
 
+# The token is an HMAC of this session value. The seed is not secret: a viewer's session is readable in its cookie.
 SEED_SESSION_KEY = "csrf_seed"
-"""The part of a session from which its token is made. It is not a secret: a viewer's session can be read in the
-cookie."""
+SEED_LENGTH = 12
 
+# These forms use Django's token even within a session, so that a user without the session's token can sign in again.
 SIGN_IN_PATHS = ("/login", "/invite")
-"""Addresses whose forms need no session, so they have Django's own token. Somebody who is logged in can use them to log
-in as somebody else."""
+
+SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
 
 
-def render_signed_in(request: HttpRequest, next_url: str) -> HttpResponse:
-    """The answer to a login: a page that stores the session's new token and continues ``onward``."""
-    return _tell(request, get_random_string(12), next_url)
+class CsrfMiddleware(CsrfViewMiddleware):
+    """Require the session's token from signed-in users, and Django's token from everyone else."""
 
-
-def deliver_missing_token(request: HttpRequest) -> HttpResponse | None:
-    """Deliver the CSRF token to a session that a proxy's identity header created, which has no sign-in page.
-
-    Pages that are opened concurrently receive the same token.
-    """
-    if SEED_SESSION_KEY in request.session or request.method != "GET":
+    def process_view(
+        self, request: HttpRequest, view: Callable[..., Any], args: Any, kwargs: Any
+    ) -> HttpResponse | None:
+        if (
+            request.method in SAFE_METHODS
+            or getattr(view, "csrf_exempt", False)
+            or request.path_info in SIGN_IN_PATHS
+            or SESSION_KEY not in request.session
+        ):
+            return super().process_view(request, view, args, kwargs)
+        try:
+            verify_request(request)
+        except errors.RequestError as error:
+            return errors.csrf_failure(request, error.problem.message)
         return None
-    return _tell(request, request.session.session_key or "", request.get_full_path())
+
+
+def verify_request(request: HttpRequest) -> None:
+    """Check the origin and the session's token.
+
+    API views are exempt from the middleware, and call this unless the request has an API token.
+
+    Raises:
+        RequestError: The request failed a check.
+    """
+    origin = request.headers.get("Origin")
+    if origin is not None and origin not in (
+        f"{request.scheme}://{request.get_host()}",
+        *settings.CSRF_TRUSTED_ORIGINS,
+    ):
+        raise errors.RequestError(errors.CSRF_BAD_ORIGIN)
+    token = request.headers.get("X-CSRFToken") or request.POST.get("csrfmiddlewaretoken", "")
+    seed = request.session.get(SEED_SESSION_KEY)
+    if not seed or not constant_time_compare(token, derive_token(seed)):
+        raise errors.RequestError(errors.CSRF_BAD_TOKEN)
 
 
 def derive_token(seed: str) -> str:
@@ -41,35 +72,29 @@ def derive_token(seed: str) -> str:
 
 
 def issue_token(request: HttpRequest) -> str:
-    """Give a new session its token. The answer must pass it on to the page."""
-    request.session[SEED_SESSION_KEY] = seed = get_random_string(12)
+    """Give the session a new token. The caller must include it in the response."""
+    seed = get_random_string(SEED_LENGTH)
+    request.session[SEED_SESSION_KEY] = seed
     return derive_token(seed)
 
 
-def _tell(request: HttpRequest, seed: str, next_url: str) -> HttpResponse:
+def render_signed_in(request: HttpRequest, next_url: str) -> HttpResponse:
+    """Return the response to a sign-in: a page that stores a new token and redirects to ``next_url``."""
+    return _render_token_page(request, issue_token(request), next_url)
+
+
+def deliver_missing_token(request: HttpRequest) -> HttpResponse | None:
+    """Deliver the token to a session that a proxy's identity header created, which has no sign-in page.
+
+    The seed is the session key, so that pages that are opened concurrently receive the same token.
+    """
+    if SEED_SESSION_KEY in request.session or request.method != "GET":
+        return None
+    seed = request.session.session_key or ""
     request.session[SEED_SESSION_KEY] = seed
-    shown = {"token": derive_token(seed), "onward": next_url}
-    return errors.render_public_page(request, "signed_in.html", shown, status=200, page="signed_in")
+    return _render_token_page(request, derive_token(seed), request.get_full_path())
 
 
-class CsrfMiddleware(CsrfViewMiddleware):
-    """Django's own, with the session's token for people who are logged in."""
-
-    def _check_token(self, request: HttpRequest) -> None:
-        if SESSION_KEY not in request.session or request.path_info in SIGN_IN_PATHS:
-            super()._check_token(request)
-            return
-        shown = request.headers.get("X-CSRFToken") or request.POST.get("csrfmiddlewaretoken", "")
-        seed = request.session.get(SEED_SESSION_KEY)
-        if not seed or not constant_time_compare(shown, derive_token(seed)):
-            raise RejectRequest(errors.CSRF_BAD_TOKEN.message)
-
-
-class _Api(CsrfMiddleware):
-    def _reject(self, request: HttpRequest, reason: str) -> HttpResponse:
-        raise errors.RequestError(errors.forged(reason))
-
-
-def verify_request(request: HttpRequest) -> None:
-    """The same check for the API. Scripts with a token do not need it. Raise `dashboard.core.errors.RequestError`."""
-    _Api(lambda _: HttpResponse()).process_view(request, None, (), {})
+def _render_token_page(request: HttpRequest, token: str, next_url: str) -> HttpResponse:
+    context = {"token": token, "onward": next_url}
+    return errors.render_public_page(request, "signed_in.html", context, status=200, page="signed_in")

@@ -153,13 +153,8 @@ def server_error(request: HttpRequest) -> HttpResponse:
     return error_response(request, "database-unavailable" if broken else "failed")
 
 
-def forged(reason: str) -> Problem:
-    """The problem for a request that `dashboard.core.csrf` refused because of ``reason``."""
-    return CSRF_BAD_TOKEN if reason == CSRF_BAD_TOKEN.message else CSRF_BAD_ORIGIN
-
-
 def csrf_failure(request: HttpRequest, reason: str = "") -> HttpResponse:
-    trouble = forged(reason)
+    trouble = CSRF_BAD_TOKEN if reason == CSRF_BAD_TOKEN.message else CSRF_BAD_ORIGIN
     logger.warning("CSRF check failed for a %s request: %.200r %s", request.method, reason, trouble.hint)
     response = error_response(request, trouble)
     if reason == CSRF_BAD_TOKEN.message and request.path_info == "/logout":

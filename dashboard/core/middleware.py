@@ -1,32 +1,21 @@
-"""For every request: headers, and limits for bodies.
-
-Django would change the thread twice for each of its own middlewares, which costs more than they do. Here they run in
-the event loop, because they wait for nothing.
-"""
+"""Django middleware: response headers, health checks, body size limits and proxy authentication."""
 
 import logging
 from collections.abc import Awaitable, Callable
-from typing import Any
 
 from asgiref.sync import sync_to_async
-from csp.middleware import CSPMiddleware
 from django.conf import settings
-from django.contrib.auth.middleware import AuthenticationMiddleware
-from django.contrib.sessions.middleware import SessionMiddleware
 from django.http import HttpRequest, HttpResponseBase
-from django.middleware.common import CommonMiddleware
-from django.middleware.security import SecurityMiddleware
 from django.utils.decorators import async_only_middleware
-from django.utils.deprecation import MiddlewareMixin
 
 from dashboard.accounts import open_sockets, sso
 from dashboard.core import errors
-from dashboard.core.csrf import SIGN_IN_PATHS, CsrfMiddleware
+from dashboard.core.csrf import SIGN_IN_PATHS
 from dashboard.pages.health import HEALTH_VIEWS
 
 logger = logging.getLogger(__name__)
 
-Next = Callable[[HttpRequest], Awaitable[HttpResponseBase]]
+Handler = Callable[[HttpRequest], Awaitable[HttpResponseBase]]
 
 PERMISSIONS_POLICY = ", ".join(
     f"{feature}=()"
@@ -34,50 +23,9 @@ PERMISSIONS_POLICY = ", ".join(
 )
 
 
-class Direct(MiddlewareMixin):
-    """Runs one of Django's middlewares in the event loop."""
-
-    async def __acall__(self, request: HttpRequest) -> HttpResponseBase:
-        response = self.process_request(request) or await self.get_response(request)
-        return self.process_response(request, response)
-
-    def process_response(self, request: HttpRequest, response: HttpResponseBase) -> HttpResponseBase:
-        return response
-
-
-class Security(SecurityMiddleware, Direct): ...
-
-
-class ContentSecurityPolicy(CSPMiddleware, Direct): ...
-
-
-class Common(CommonMiddleware, Direct): ...
-
-
-class Csrf(CsrfMiddleware, Direct):
-    async def process_view(self, request: HttpRequest, *view: Any) -> HttpResponseBase | None:
-        """Needs the database only for requests that change something."""
-        check = super().process_view
-        return check(request, *view) if request.method == "GET" else await sync_to_async(check)(request, *view)
-
-
-class Authentication(AuthenticationMiddleware, Direct): ...
-
-
-class Session(SessionMiddleware):
-    """Needs the database only if the session has changed."""
-
-    async def __acall__(self, request: HttpRequest) -> HttpResponseBase:
-        self.process_request(request)
-        response = await self.get_response(request)
-        if request.session.modified:
-            return await sync_to_async(self.process_response)(request, response)
-        return self.process_response(request, response)
-
-
 @async_only_middleware
-def headers(get_response: Next) -> Next:
-    """Forbid access to devices for all pages, and allow caching only for files with a hash in their name."""
+def default_headers_middleware(get_response: Handler) -> Handler:
+    """Disable device access and caching, unless the view sets these headers itself."""
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         response = await get_response(request)
@@ -89,9 +37,8 @@ def headers(get_response: Next) -> Next:
 
 
 @async_only_middleware
-def health(get_response: Next) -> Next:
-    """Answer /healthz and the like before the host is checked, because load balancers use addresses that nobody has
-    listed."""
+def health_check_middleware(get_response: Handler) -> Handler:
+    """Serve health checks before the Host header is validated, because load balancers use unlisted addresses."""
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         return await HEALTH_VIEWS.get(request.path_info, get_response)(request)
@@ -100,53 +47,27 @@ def health(get_response: Next) -> Next:
 
 
 @async_only_middleware
-def verbs(get_response: Next) -> Next:
-    """Explain that an address does not accept this method. Django and ninja would send an empty answer."""
+def method_not_allowed_middleware(get_response: Handler) -> Handler:
+    """Add an error message to the empty 405 responses of Django and django-ninja."""
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         response = await get_response(request)
         if response.status_code != 405:
             return response
-        refusal = errors.error_response(request, "method-not-allowed")
-        refusal["Allow"] = response.get("Allow", "")
-        return refusal
-
-    return middleware
-
-
-@async_only_middleware
-def remote_user(get_response: Next) -> Next:
-    """Log in the person whom a proxy names. Django's own middleware does not read the groups, and would replace the
-    session of somebody who came by a link."""
-
-    async def middleware(request: HttpRequest) -> HttpResponseBase:
-        before = request.session.session_key
-        try:
-            await sync_to_async(sso.sync_proxy_session)(request)
-        except errors.RequestError as refusal:
-            logger.warning(
-                "Rejected the proxy identity %.150r: %s",
-                sso.read_proxy_identity(request.scope)[0],
-                refusal.problem.message,
-            )
-            # The owner of a local account must still be able to reach the password form through the proxy.
-            if request.path_info not in SIGN_IN_PATHS:
-                return errors.error_response(request, refusal.problem)
-        finally:
-            open_sockets.close_session_sockets(request, before)
-        return await get_response(request)
+        error_response = errors.error_response(request, "method-not-allowed")
+        error_response["Allow"] = response.get("Allow", "")
+        return error_response
 
     return middleware
 
 
 def get_max_body_bytes(path: str) -> int:
-    """Bytes of the largest body for an address."""
     return settings.MAX_UPLOAD if path in settings.UPLOADS else settings.MAX_BODIES.get(path, settings.MAX_BODY)
 
 
 @async_only_middleware
-def bodies(get_response: Next) -> Next:
-    """Refuse a body that is too large, or that does not say its length, before it is read."""
+def body_limit_middleware(get_response: Handler) -> Handler:
+    """Reject a body that is too large or has no declared length, before it is read."""
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:
         if "Transfer-Encoding" in request.headers:
@@ -155,12 +76,35 @@ def bodies(get_response: Next) -> Next:
             length = int(request.headers.get("Content-Length") or 0)
         except ValueError:
             return errors.error_response(request, "length-required")
-        most = get_max_body_bytes(request.path_info)
-        if length > most:
-            hint = f"Send at most {most // 1024:,} KiB."
-            return errors.error_response(
-                request, errors.make_problem("too-large", "The request body is too large.", hint)
-            )
+        max_bytes = get_max_body_bytes(request.path_info)
+        if length > max_bytes:
+            hint = f"Send at most {max_bytes // 1024:,} KiB."
+            problem = errors.make_problem("too-large", "The request body is too large.", hint)
+            return errors.error_response(request, problem)
+        return await get_response(request)
+
+    return middleware
+
+
+@async_only_middleware
+def proxy_auth_middleware(get_response: Handler) -> Handler:
+    """Sign in the user from the proxy's identity headers.
+
+    Django's ``RemoteUserMiddleware`` does not read groups, and would replace sessions that were created by a link.
+    """
+
+    async def middleware(request: HttpRequest) -> HttpResponseBase:
+        previous_session_key = request.session.session_key
+        try:
+            await sync_to_async(sso.sync_proxy_session)(request)
+        except errors.RequestError as error:
+            username, _ = sso.read_proxy_identity(request.scope)
+            logger.warning("Rejected the proxy identity %.150r: %s", username, error.problem.message)
+            # The owner of a local account must still be able to reach the password form through the proxy.
+            if request.path_info not in SIGN_IN_PATHS:
+                return errors.error_response(request, error.problem)
+        finally:
+            open_sockets.close_session_sockets(request, previous_session_key)
         return await get_response(request)
 
     return middleware

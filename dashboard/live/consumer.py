@@ -1,274 +1,245 @@
-"""The WebSocket of a page. It knows the user and the subscriptions, but nothing about the cluster. It only reads;
-changes use HTTP."""
+"""The WebSocket consumer for browsers. It only subscribes to topics; all writes use the REST API."""
 
 from __future__ import annotations
 
 import asyncio
 import logging
-import re
 import time
-from collections.abc import Collection
+from enum import Enum, auto
 from typing import Any
 
 import msgspec
 from channels.consumer import get_handler_name
+from channels.db import aclose_old_connections
 from channels.generic.websocket import AsyncWebsocketConsumer
-from django.conf import settings
 
 from dashboard.accounts import permissions, sso
+from dashboard.accounts.open_sockets import SocketRegistry
 from dashboard.accounts.viewers import SessionStore
-from dashboard.core import addresses, clusters, errors
+from dashboard.core import addresses, errors
 from dashboard.core.sharing import CapacityError
+from dashboard.live.browser_connection import BrowserConnection
 from dashboard.live.hub import CLOSE_CONNECTION_LIMIT, Hub
-from dashboard.live.open_page import BrowserConnection
 from zkbridge.protocol.base import Problem
+from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import MAX_BROWSER_FRAME_BYTES, Ack, ClientFrame, ErrorFrame, Subscribe
 from zkbridge.protocol.topics import InvalidTopicError
 
-
-class TokenBucket:
-    """Limits how many frames a page can send. No I/O; the clock is an argument. It has up to ``size`` frames, and gets
-    ``rate`` more each second."""
-
-    def __init__(self, size: float, rate: float) -> None:
-        self._size = size
-        self._rate = rate
-        self._left = size
-        self._at = 0.0
-
-    def take(self, now: float) -> bool:
-        """Take one; False if it is empty."""
-        self._left = min(self._size, self._left + (now - self._at) * self._rate)
-        self._at = now
-        if self._left < 1:
-            return False
-        self._left -= 1
-        return True
-
-
+# Sessions expire without a permission change, so users are also checked periodically.
 REAUTHORIZE_INTERVAL_SECONDS = 30.0
-"""Seconds after which a page's user is checked again, even if no rights have changed, because sessions expire."""
-
+# A WebSocket is closed if database errors prevent the check for this long.
 MAX_UNVERIFIED_SECONDS = 60.0
-"""Seconds after which a page is closed if this was not possible."""
 
 MAX_MALFORMED_FRAMES = 8
-"""Malformed frames that a socket can send. The next one closes it."""
 
-CLOSE_NOT_AUTHENTICATED, CLOSE_MALFORMED_FRAMES, CLOSE_FRAME_TOO_LARGE, CLOSE_RATE_LIMITED = 4401, 4400, 4009, 4029
-CLOSE_FORBIDDEN_ORIGIN = CLOSE_FORBIDDEN = 4403
-"""The close code for a page at a wrong address, or on a cluster that its user may not look at."""
 CLOSE_INTERNAL_ERROR = 1011
+CLOSE_FRAME_TOO_LARGE = 4009
+CLOSE_RATE_LIMITED = 4029
+CLOSE_MALFORMED_FRAMES = 4400
+CLOSE_NOT_AUTHENTICATED = 4401
+CLOSE_FORBIDDEN = 4403
 
 logger = logging.getLogger(__name__)
 
 _decoder: msgspec.json.Decoder[ClientFrame] = msgspec.json.Decoder(ClientFrame)
-_encoder = msgspec.json.Encoder()
 
 
-class LiveConsumer(AsyncWebsocketConsumer):  # type: ignore[misc]
-    """One page. The hub does the rest (`dashboard.live.hub`)."""
+class Access(Enum):
+    GRANTED = auto()
+    NOT_AUTHENTICATED = auto()
+    FORBIDDEN = auto()
 
-    channel_layer_alias = None
-    """Not used, because the hub sends frames to many pages."""
 
-    page: BrowserConnection | None = None
+class TokenBucket:
+    """A rate limiter that allows bursts of ``capacity``."""
+
+    def __init__(self, capacity: float, tokens_per_second: float) -> None:
+        self._capacity = capacity
+        self._tokens_per_second = tokens_per_second
+        self._tokens = capacity
+        self._updated_at = 0.0
+
+    def try_acquire(self, now: float) -> bool:
+        self._tokens = min(self._capacity, self._tokens + (now - self._updated_at) * self._tokens_per_second)
+        self._updated_at = now
+        if self._tokens < 1:
+            return False
+        self._tokens -= 1
+        return True
+
+
+class LiveConsumer(AsyncWebsocketConsumer):
+    """Authorize a browser, validate its frames, and pass them to the cluster's `Hub`."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.browser = BrowserConnection(self.send, self.close)
+        self.subscription_bucket = TokenBucket(capacity=600, tokens_per_second=20)
+        self.ack_bucket = TokenBucket(capacity=400, tokens_per_second=50)
+        self.malformed_frame_count = 0
+        self.has_joined = False
+        self.known_revision = -1
+        self.verified_at = time.monotonic()
+        self.tasks: list[asyncio.Task[None]] = []
 
     async def dispatch(self, message: dict[str, Any]) -> None:
-        """Call the handler of a message. Unlike Channels, this starts no thread for each message to close old database
-        connections."""
+        """Call the handler directly.
+
+        Channels first closes old connections in the database thread. Acknowledgements would then queue behind the
+        queries of all other WebSockets, and stall during a database outage. `authorize` does that cleanup instead.
+        """
         await getattr(self, get_handler_name(message))(message)
 
     async def connect(self) -> None:
+        self.cluster: Cluster = self.scope["cluster"]
         self.hub: Hub = self.scope["hub"]
-        self.asking = TokenBucket(600, 20)
-        self.acking = TokenBucket(400, 50)
-        self.bad = 0
-        self.checked = time.monotonic()
-        self.tasks: list[asyncio.Task[None]] = []
+        self.registry: SocketRegistry = self.scope["sockets"]
+        self.session_key: str = self.scope["session"].session_key or ""
+        self.client_address: str = self.scope["client"][0] if self.scope["client"] else "an unknown address"
+        self.browser.address = addresses.get_client_network(self.client_address)
+
+        # Browsers cannot read the response to a failed handshake, so rejections are sent as frames.
         await self.accept()
-        page = BrowserConnection(self.send, self.close)
-        if not await self.identify(page):
-            problem = Problem(
-                "not-authenticated",
-                "You are not signed in, or your session has expired.",
-                "Sign in or open an invite link.",
-            )
-            await self.turn_away(problem, CLOSE_NOT_AUTHENTICATED)
+        access = await self.authorize() if self.scope["user"].is_authenticated else Access.NOT_AUTHENTICATED
+        if access is Access.NOT_AUTHENTICATED:
+            await self.reject(errors.make_problem("not-authenticated"), CLOSE_NOT_AUTHENTICATED)
             return
-        if not self.sees(page):
-            await self.turn_away(permissions.no_access_problem(clusters.get_scope_cluster(self.scope)), CLOSE_FORBIDDEN)
+        if access is Access.FORBIDDEN:
+            await self.reject(permissions.no_access_problem(self.cluster), CLOSE_FORBIDDEN)
             return
-        page.address = addresses.get_client_network(self.address())
         try:
-            self.hub.join(page)
-        except CapacityError as full:
-            words = (
-                "You have too many tabs open."
-                if full.user_limit_reached
-                else "The server has reached its connection limit."
-            )
-            await self.turn_away(
-                Problem("too-many", words, "Close some tabs, or try again later."), CLOSE_CONNECTION_LIMIT
-            )
+            self.hub.join(self.browser)
+        except CapacityError as error:
+            if error.user_limit_reached:
+                message = "You have too many tabs open."
+            else:
+                message = "The server has reached its connection limit."
+            problem = Problem("too-many", message, "Close some tabs, or try again later.")
+            await self.reject(problem, CLOSE_CONNECTION_LIMIT)
             return
-        self.page = page
-        self.scope["sockets"].add(self.session(), self.signed_out)
-        self.tasks = [asyncio.create_task(self.write(page)), asyncio.create_task(self.keep_checking(page))]
-        logger.info("WebSocket of %s connected from %s", page.user, self.address())
 
-    async def write(self, page: BrowserConnection) -> None:
-        """Send the page's frames. If this fails, close the socket, so that the page reconnects at once."""
-        try:
-            await page.run()
-        except Exception:
-            logger.exception("Cannot send a frame to a WebSocket of %s", page.user)
-            await self.close(CLOSE_INTERNAL_ERROR)
-
-    async def turn_away(self, problem: Problem, code: int) -> None:
-        logger.info("Rejected a WebSocket from %s: %s", self.address(), problem.code)
-        await self.send(_encoder.encode(ErrorFrame(problem)).decode())
-        await self.close(code)
+        self.has_joined = True
+        self.registry.add(self.session_key, self.on_signed_out)
+        self.tasks = [asyncio.create_task(self.write_frames()), asyncio.create_task(self.reauthorize_forever())]
+        logger.info("WebSocket of %s connected from %s", self.browser.user, self.client_address)
 
     async def disconnect(self, code: int) -> None:
         for task in self.tasks:
             task.cancel()
-        if self.page is not None:
-            self.scope["sockets"].discard(self.session(), self.signed_out)
-            self.hub.leave(self.page)
-            logger.info("WebSocket of %s closed with code %s", self.page.user, code)
+        if self.has_joined:
+            self.registry.discard(self.session_key, self.on_signed_out)
+            self.hub.leave(self.browser)
+            logger.info("WebSocket of %s closed with code %s", self.browser.user, code)
 
     async def receive(self, text_data: str | None = None, bytes_data: bytes | None = None) -> None:
-        page = self.page
-        if page is None or page.close_code is not None:
+        if not self.has_joined or self.browser.is_closing:
             return
         size = len((text_data or "").encode()) if bytes_data is None else len(bytes_data)
         if size > MAX_BROWSER_FRAME_BYTES:
-            self.refuse(page, "too-large", f"The frame has {size} bytes, but the limit is {MAX_BROWSER_FRAME_BYTES}.")
-            self.end(page, CLOSE_FRAME_TOO_LARGE, "frame too large")
+            message = f"The frame has {size} bytes, but the limit is {MAX_BROWSER_FRAME_BYTES}."
+            self.send_protocol_error("too-large", message)
+            self.terminate(CLOSE_FRAME_TOO_LARGE, "frame too large")
             return
         try:
             if text_data is None:
                 raise msgspec.DecodeError("binary frames are not supported")
-            frame = _decoder.decode(text_data)
-            bucket = self.acking if isinstance(frame, Ack) else self.asking
-            if not bucket.take(time.monotonic()):
-                self.refuse(page, "too-many", "The client is sending frames too fast.")
-                self.end(page, CLOSE_RATE_LIMITED, "too many frames")
-            elif isinstance(frame, Ack):
-                self.hub.ack(page, frame.n)
-            elif isinstance(frame, Subscribe):
-                self.subscribe(page, frame.topic)
-            else:
-                self.hub.unsubscribe(page, frame.topic)
+            self.handle_frame(_decoder.decode(text_data))
         except (msgspec.DecodeError, ValueError, RecursionError) as error:
-            self.bad += 1
-            self.refuse(page, "bad-frame", f"The frame is not valid: {error}.")
-            if self.bad > MAX_MALFORMED_FRAMES:
-                self.end(page, CLOSE_MALFORMED_FRAMES, "too many malformed frames")
+            self.malformed_frame_count += 1
+            self.send_protocol_error("bad-frame", f"The frame is not valid: {error}.")
+            if self.malformed_frame_count > MAX_MALFORMED_FRAMES:
+                self.terminate(CLOSE_MALFORMED_FRAMES, "too many malformed frames")
 
-    def subscribe(self, page: BrowserConnection, topic: str) -> None:
+    def handle_frame(self, frame: ClientFrame) -> None:
+        bucket = self.ack_bucket if isinstance(frame, Ack) else self.subscription_bucket
+        if not bucket.try_acquire(time.monotonic()):
+            self.send_protocol_error("too-many", "The client is sending frames too fast.")
+            self.terminate(CLOSE_RATE_LIMITED, "too many frames")
+        elif isinstance(frame, Ack):
+            self.hub.ack(self.browser, frame.n)
+        elif isinstance(frame, Subscribe):
+            try:
+                self.hub.subscribe(self.browser, frame.topic)
+            except InvalidTopicError as error:
+                self.hub.send_error(self.browser, error.problem, frame.topic)
+        else:
+            self.hub.unsubscribe(self.browser, frame.topic)
+
+    async def write_frames(self) -> None:
         try:
-            self.hub.subscribe(page, topic)
-        except InvalidTopicError as bad:
-            self.hub.send_error(page, bad.problem, topic)
-
-    async def keep_checking(self, page: BrowserConnection) -> None:
-        while page.close_code is None:
-            await self.scope["sockets"].wait_for_revision_change(page.user, self.number, REAUTHORIZE_INTERVAL_SECONDS)
-            async with self.scope["sockets"].recheck_slots:
-                await self.check(page)
-
-    async def check(self, page: BrowserConnection) -> None:
-        """Read the user again. Close the socket if the session has ended, and tell the page about new rights."""
-        before = (page.role, page.user, page.permission_names, page.clusters)
-        try:
-            joined = await self.identify(page)
+            await self.browser.run()
         except Exception:
-            logger.exception("Cannot revalidate the session of %s", page.user)
-            if time.monotonic() - self.checked > MAX_UNVERIFIED_SECONDS:
-                self.end(page, CLOSE_NOT_AUTHENTICATED, "session validation failed")
-            return
-        self.checked = time.monotonic()
-        if not joined:
-            self.signed_out()
-        elif not self.sees(page):
-            self.hub.send_error(page, permissions.no_access_problem(clusters.get_scope_cluster(self.scope)))
-            self.end(page, CLOSE_FORBIDDEN, "access to this cluster was revoked")
-        elif before != (page.role, page.user, page.permission_names, page.clusters):
-            self.hub.send_hello(page)
+            logger.exception("Cannot send a frame to a WebSocket of %s", self.browser.user)
+            self.terminate(CLOSE_INTERNAL_ERROR, "internal error")
+            await self.close(CLOSE_INTERNAL_ERROR)
 
-    def signed_out(self) -> None:
-        """The session has ended. Tell the page, and close its socket."""
-        if self.page is not None and self.page.close_code is None:
-            self.hub.send_error(
-                self.page,
-                Problem("not-authenticated", "You have been signed out.", "Sign in again or open an invite link."),
-            )
-            self.end(self.page, CLOSE_NOT_AUTHENTICATED, "signed out")
+    async def authorize(self) -> Access:
+        """Read the user's current permissions from the database, and store them in the browser connection.
 
-    def sees(self, page: BrowserConnection) -> bool:
-        """Whether the page's user may look at this cluster, according to `identify`."""
-        return clusters.get_scope_cluster(self.scope).name in page.clusters
-
-    def session(self) -> str:
-        return str(self.scope["cookies"].get(settings.SESSION_COOKIE_NAME, ""))
-
-    async def identify(self, page: BrowserConnection) -> bool:
-        """Read the current user of the page; False if there is none."""
-        self.number = self.scope["sockets"].last_revision
-        cluster, known = clusters.get_scope_cluster(self.scope), [known for known, _ in self.scope["hubs"]]
-        user, rights, visible = await permissions.load_session_access(SessionStore(self.session()), cluster, known)
-        if not sso.matches_proxy_identity(user, self.scope):
-            return False
-        role = permissions.get_role(user, rights)
-        if role:
-            page.role, page.user, page.permission_names = role, user.get_username(), tuple(rights.names)
-            page.clusters, page.read_only = visible, not cluster.allow_changes
-        return bool(role)
-
-    def refuse(self, page: BrowserConnection, code: str, text: str) -> None:
-        self.hub.send_error(page, Problem(code, text, "See docs/reference/protocol.md."))
-
-    def end(self, page: BrowserConnection, code: int, why: str) -> None:
-        logger.warning("Closing the WebSocket of %s from %s: %s", page.user, self.address(), why)
-        self.hub.leave(page)
-        page.close(code, why)
-
-    def address(self) -> str:
-        client = self.scope.get("client")
-        return str(client[0]) if client else "an unknown address"
-
-
-class OwnPages:
-    """Passes sockets from our own pages to ``application``. Others get the reason, and are closed."""
-
-    def __init__(self, application: Any, known: Collection[str]) -> None:
-        self._application, self._known = application, known
-
-    async def __call__(self, scope: dict[str, Any], receive: Any, send: Any) -> None:
-        found = {name: value.decode("latin1") for name, value in scope["headers"] if name in (b"origin", b"host")}
-        origin = found.get(b"origin", "")
-        if is_allowed_origin(origin, found.get(b"host", ""), self._known):
-            await self._application(scope, receive, send)
-            return
-        logger.warning(
-            "Rejected a WebSocket from the origin %.100r, which is in neither ZOOSCOPE_URL nor ZOOSCOPE_ORIGINS", origin
+        The session is loaded again, because ``scope["session"]`` and ``scope["user"]`` are fixed at connection time.
+        """
+        # Read the revision first, so that a change during the query triggers another check.
+        self.known_revision = self.registry.last_revision
+        await aclose_old_connections()
+        all_clusters = [cluster for cluster, _ in self.scope["hubs"]]
+        user, granted, visible_clusters = await permissions.load_session_access(
+            SessionStore(self.session_key), self.cluster, all_clusters
         )
-        await receive()
-        await send({"type": "websocket.accept"})
-        await send({"type": "websocket.send", "text": msgspec.json.encode(ErrorFrame(errors.UNKNOWN_HOST)).decode()})
-        await send({"type": "websocket.close", "code": CLOSE_FORBIDDEN_ORIGIN})
+        role = permissions.get_role(user, granted)
+        if not role or not sso.matches_proxy_identity(user, self.scope):
+            return Access.NOT_AUTHENTICATED
+        self.browser.role = role
+        self.browser.user = user.get_username()
+        self.browser.permission_names = tuple(granted.names)
+        self.browser.clusters = visible_clusters
+        self.browser.read_only = not self.cluster.allow_changes
+        return Access.GRANTED if self.cluster.name in visible_clusters else Access.FORBIDDEN
 
+    async def reauthorize_forever(self) -> None:
+        while not self.browser.is_closing:
+            await self.registry.wait_for_revision_change(
+                self.browser.user, self.known_revision, REAUTHORIZE_INTERVAL_SECONDS
+            )
+            async with self.registry.recheck_slots:
+                await self.reauthorize()
 
-def is_allowed_origin(origin: str, host: str, known: Collection[str]) -> bool:
-    """Whether a page of ``origin`` that connects to ``host`` belongs to one of the ``known`` origins.
+    async def reauthorize(self) -> None:
+        """Close the WebSocket if the user has lost access, or notify the browser of changed permissions."""
+        browser = self.browser
+        previous = (browser.role, browser.user, browser.permission_names, browser.clusters)
+        try:
+            access = await self.authorize()
+        except Exception:
+            logger.exception("Cannot revalidate the session of %s", browser.user)
+            if time.monotonic() - self.verified_at > MAX_UNVERIFIED_SECONDS:
+                self.terminate(CLOSE_NOT_AUTHENTICATED, "session validation failed")
+            return
+        self.verified_at = time.monotonic()
+        if access is Access.NOT_AUTHENTICATED:
+            self.on_signed_out()
+        elif access is Access.FORBIDDEN:
+            self.hub.send_error(browser, permissions.no_access_problem(self.cluster))
+            self.terminate(CLOSE_FORBIDDEN, "access to this cluster was revoked")
+        elif previous != (browser.role, browser.user, browser.permission_names, browser.clusters):
+            self.hub.send_hello(browser)
 
-    Its port can be different if ``host`` has the same port, as with a tunnel. A foreign page cannot do this, because
-    the browser writes both headers.
-    """
-    return origin in known or (origin == f"http://{host}" and _portless(origin) in map(_portless, known))
+    def on_signed_out(self) -> None:
+        if not self.browser.is_closing:
+            problem = Problem("not-authenticated", "You have been signed out.", "Sign in again or open an invite link.")
+            self.hub.send_error(self.browser, problem)
+            self.terminate(CLOSE_NOT_AUTHENTICATED, "signed out")
 
+    def send_protocol_error(self, code: str, message: str) -> None:
+        self.hub.send_error(self.browser, Problem(code, message, "See docs/reference/protocol.md."))
 
-def _portless(origin: str) -> str:
-    return re.sub(r":\d+$", "", origin)
+    async def reject(self, problem: Problem, close_code: int) -> None:
+        """Close a WebSocket that has not joined the hub."""
+        logger.info("Rejected a WebSocket from %s: %s", self.client_address, problem.code)
+        await self.send(msgspec.json.encode(ErrorFrame(problem)).decode())
+        await self.close(close_code)
+
+    def terminate(self, close_code: int, reason: str) -> None:
+        """Leave the hub immediately, and close the WebSocket after the queued frames."""
+        logger.warning("Closing the WebSocket of %s from %s: %s", self.browser.user, self.client_address, reason)
+        self.hub.leave(self.browser)
+        self.browser.close(close_code, reason)

@@ -14,7 +14,7 @@ import msgspec
 from dashboard.accounts import viewers
 from dashboard.core.sharing import CapacityError, Claimant, FairPool, FairQueue
 from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, CallFailed
-from dashboard.live.open_page import BrowserConnection, HubCounters
+from dashboard.live.browser_connection import BrowserConnection, HubCounters
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.calls import ALLOWED, READS
@@ -363,7 +363,7 @@ class Hub:
         """Send the whole value to a page. If there is no value yet, it is sent when it comes. If the page is behind, it
         is sent when the page has caught up."""
         topic = self._cache[key]
-        if browser.behind_since is not None:
+        if browser.is_behind:
             browser.missed_topics.add(key)
         elif topic.value is not None:
             if not topic.snapshot:
@@ -452,7 +452,7 @@ class Hub:
     def _broadcast(self, key: str, topic: CachedTopic, text: str) -> None:
         now = time.monotonic()
         for browser in topic.subscribers:
-            if browser.behind_since is None:
+            if not browser.is_behind:
                 browser.push(text, now)
             else:
                 browser.missed_topics.add(key)
@@ -498,7 +498,7 @@ class Hub:
             if topic.unused_since is not None and now - topic.unused_since > grace:
                 self._close_topic(key)
         for browser in self._browsers:
-            if browser.seconds_without_ack(now) > ACK_TIMEOUT_SECONDS and browser.close_code is None:
+            if browser.seconds_without_ack(now) > ACK_TIMEOUT_SECONDS and not browser.is_closing:
                 logger.warning("Closing a WebSocket of %s that stopped reading", browser.user or "an anonymous user")
                 self.counters.closed_as_slow += 1
                 browser.close(CLOSE_TOO_SLOW, "frames are not being acknowledged")

@@ -19,7 +19,7 @@ from prometheus_client.registry import Collector
 from dashboard.accounts import audit_log, permissions, token_auth
 from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
-from dashboard.live.open_page import OTHER, HubCounters
+from dashboard.live.browser_connection import HubCounters
 from dashboard.pages import cluster_metrics
 from zkbridge.protocol.calls import PERMISSIONS, PROBLEM_STATUS, READS
 from zkbridge.protocol.clusters import Cluster
@@ -67,10 +67,10 @@ def collect_process_families(hubs: Hubs) -> Iterator[Metric]:
 
 
 def _count_calls(counters: HubCounters) -> dict[tuple[str, str], int]:
-    """Count calls by method and outcome, grouping unknown values under `OTHER` to bound label cardinality."""
+    """Count calls by method and outcome, grouping unknown values under `"other"` to bound label cardinality."""
     counts: dict[tuple[str, str], int] = {}
     for (method, outcome), count in sorted(counters.calls.items()):
-        key = (method if method in METHODS else OTHER, outcome if outcome in OUTCOMES else OTHER)
+        key = (method if method in METHODS else "other", outcome if outcome in OUTCOMES else "other")
         counts[key] = counts.get(key, 0) + count
     return counts
 

@@ -6,6 +6,8 @@ import os
 
 from django.core.asgi import get_asgi_application
 
+from dashboard import server
+
 os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.settings"
 get_asgi_application()  # what follows needs the settings
 
@@ -22,3 +24,6 @@ class Consumer(AsyncWebsocketConsumer):  # type: ignore[misc]
 
 
 application = AuthMiddlewareStack(Consumer.as_asgi())
+
+if __name__ == "__main__":
+    server.main("__main__.application")

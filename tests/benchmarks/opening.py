@@ -88,7 +88,7 @@ def rounds(web_processes: int) -> Rounds:
             stack.start(bridge=False)
             cookies = sessions(stack, PEOPLE)
             ours = Processes(stack, ports[:web_processes])
-            stack.application = "tests.benchmarks.entry:application"
+            stack.server_module = "tests.benchmarks.entry"
             theirs = Processes(stack, ports[web_processes:])
             (seconds, each), (beside, each_beside) = ours.open(cookies), theirs.open(cookies)
             whole, each_whole = asyncio.run(beside_bridge(stack, partial(open_whole, ours, cookies)))

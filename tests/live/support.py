@@ -14,7 +14,7 @@ import msgspec
 from websockets.asyncio.server import Server, ServerConnection, unix_serve
 from websockets.exceptions import ConnectionClosed
 
-from dashboard.live.open_page import BrowserConnection
+from dashboard.live.browser_connection import BrowserConnection
 from zkbridge.protocol.base import Message
 from zkbridge.protocol.frames import Call, Heartbeat, Hello, HubFrame, Result, Subscribe, Unsubscribe
 from zkbridge.protocol.patch import apply_patch

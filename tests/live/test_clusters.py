@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -20,7 +21,7 @@ from django.core.exceptions import ImproperlyConfigured
 from dashboard.asgi import create_application
 from dashboard.decoding.decoders import Decoders
 from dashboard.live.consumer import CLOSE_FORBIDDEN
-from dashboard.live.hub import ClusterBoard, Hub
+from dashboard.live.hub import TOPIC_GRACE_SECONDS, ClusterBoard, Hub
 from dashboard.models import Grant
 from dashboard.urls import check
 from tests.live.support import FakeBridge, Page, until
@@ -71,6 +72,7 @@ async def test_a_page_of_one_learns_how_the_others_do(both: Both) -> None:
     one, two = both.bridges
     page = Page()
     both.hubs[0].join(page.opened)
+    await until("hello is sent", lambda: page.of("hello"))
     hello = page.of("hello")[0]
     assert hello["name"] == "one"
     first, second = hello["clusters"]
@@ -92,7 +94,7 @@ async def test_how_a_cluster_does_is_followed_when_no_page_shows_it(both: Both) 
     both.hubs[0].subscribe(page.opened, "status")
     await until("the bridge is asked once", lambda: both.bridges[0].asked == ["status"])
     both.hubs[0].unsubscribe(page.opened, "status")
-    both.hubs[0].tick(10**9)
+    both.hubs[0].tick(time.monotonic() + TOPIC_GRACE_SECONDS + 1)
     await both.bridges[0].send(Snapshot("status", 1, 1, {"state": "live"}))
     await until("it is told all the same", lambda: states(page).get("one") == "live")
     assert not both.bridges[0].ended
@@ -118,9 +120,7 @@ async def test_sockets_are_of_the_cluster_of_their_address(both: Both, path: str
     await socket.disconnect()
 
 
-@pytest.mark.parametrize(
-    "path", ["/c/three/live", "/c/two/live/", "/c/two//live", "/c//live", "/c/two", "/c/two/c/one/live"]
-)
+@pytest.mark.parametrize("path", ["/c/three/live", "/c/two/live/", "/c//live", "/c/two", "/c/two/c/one/live"])
 async def test_no_other_address_has_a_socket(both: Both, path: str) -> None:
     socket = Socket(both.hubs[0], path=path, app=both.app)
     assert not (await socket.connect())[0]

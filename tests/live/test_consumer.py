@@ -24,8 +24,9 @@ from dashboard.core import csrf
 from dashboard.core.sharing import FairPool
 from dashboard.decoding.decoders import Decoders
 from dashboard.live import consumer
-from dashboard.live.consumer import CLOSE_FORBIDDEN, CLOSE_FORBIDDEN_ORIGIN, is_allowed_origin
+from dashboard.live.consumer import CLOSE_FORBIDDEN
 from dashboard.live.hub import Hub
+from dashboard.live.origins import CLOSE_FORBIDDEN_ORIGIN, is_allowed_origin
 from tests.live.support import SCALE, FakeBridge, until
 from zkbridge.protocol.calls import METHODS, VIEW
 from zkbridge.protocol.frames import Delta, Snapshot

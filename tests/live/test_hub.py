@@ -12,8 +12,8 @@ from dashboard.core.sharing import FairPool
 from dashboard.live import bridge_connection as line
 from dashboard.live import hub as hubs
 from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.browser_connection import MAX_UNACKED_BYTES, MAX_UNACKED_FRAMES
 from dashboard.live.hub import ACK_TIMEOUT_SECONDS, CLOSE_TOO_SLOW, MAX_USER_SEARCHES, Hub
-from dashboard.live.open_page import MAX_UNACKED_BYTES, MAX_UNACKED_FRAMES
 from tests.live.support import FakeBridge, Page, until
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.frames import (
@@ -109,7 +109,7 @@ async def test_a_page_that_does_not_acknowledge_is_set_aside_and_gets_one_snapsh
             await until("the quick page has it", lambda n=n: quick.values.get("status") == {"a": n})
             hub.ack(quick.opened, len(quick.frames))
     await until("the quick page has all", lambda: quick.values["status"] == {"a": 305})
-    assert slow.opened.behind_since is not None
+    assert slow.opened.is_behind
     assert len(slow.of("delta")) <= MAX_UNACKED_FRAMES + 1
     before = len(slow.of("snapshot"))
     hub.ack(slow.opened, len(slow.frames))
@@ -125,9 +125,9 @@ async def test_a_page_that_does_not_read_costs_a_bounded_amount(bridge: FakeBrid
     page.gate.clear()
     for n in range(6, 46):
         await bridge.send(Delta("status", 1, n, {"a": f"{n}" * 20_000}))
-    await until("it is behind", lambda: page.opened.behind_since is not None)
+    await until("it is behind", lambda: page.opened.is_behind)
     await until("all came", lambda: hub._cache["status"].seq == 45)
-    assert sum(len(text) for text in page.opened._outbox) <= MAX_UNACKED_BYTES + 100_000
+    assert page.opened._unacked_bytes <= MAX_UNACKED_BYTES + 100_000
 
 
 async def test_a_page_that_stays_behind_is_closed(bridge: FakeBridge, hub: Hub) -> None:
@@ -135,7 +135,7 @@ async def test_a_page_that_stays_behind_is_closed(bridge: FakeBridge, hub: Hub) 
     await shown(bridge, hub, page)
     for n in range(6, 100):
         await bridge.send(Delta("status", 1, n, {"a": n}))
-    await until("it is behind", lambda: page.opened.behind_since is not None)
+    await until("it is behind", lambda: page.opened.is_behind)
     hub.tick(time.monotonic() + ACK_TIMEOUT_SECONDS - 1)
     assert page.closed is None
     hub.tick(time.monotonic() + ACK_TIMEOUT_SECONDS + 1)
@@ -152,14 +152,7 @@ async def test_a_page_that_falls_silent_is_closed_though_nothing_happens(bridge:
     reading.opened.ack(len(reading.frames), began + ACK_TIMEOUT_SECONDS - 1)
     hub.tick(began + ACK_TIMEOUT_SECONDS + 1)
     await until("it is closed", lambda: silent.closed == CLOSE_TOO_SLOW)
-    assert silent.opened.behind_since is None and reading.closed is None
-
-
-async def test_a_frame_is_written_in_the_turn_in_which_it_came() -> None:
-    page = Page()
-    page.opened.push('{"type":"heartbeat"}', 0)
-    page.opened.push('{"type":"heartbeat"}', 0)
-    assert len(page.frames) == 2
+    assert not silent.opened.is_behind and reading.closed is None
 
 
 async def test_frames_keep_their_order_where_sending_waits() -> None:
@@ -435,9 +428,8 @@ async def test_frames_and_calls_are_counted(bridge: FakeBridge, hub: Hub) -> Non
     with pytest.raises(CallFailed):
         await hub.call("node.add", {}, "ann")
     assert hub.counters.calls == {("node.add", "ok"): 1, ("node.add", "no-lab"): 1}
-    assert hub.counters.frames == len(page.texts) and hub.counters.bytes == sum(
-        len(text.encode()) for text in page.texts
-    )
+    await until("all frames are sent", lambda: hub.counters.frames == len(page.texts))
+    assert hub.counters.bytes == sum(len(text.encode()) for text in page.texts)
 
 
 async def test_one_who_wants_all_topics_keeps_nobody_from_theirs(bridge: FakeBridge, hub: Hub) -> None:

@@ -10,7 +10,7 @@ import msgspec
 import pytest
 
 from dashboard.core.errors import HTTP_STATUS
-from dashboard.live import consumer, hub, open_page
+from dashboard.live import browser_connection, consumer, hub
 from zkbridge.protocol import topics
 from zkbridge.protocol.calls import METHODS
 from zkbridge.protocol.frames import (
@@ -101,8 +101,14 @@ def test_reference_matches_close_codes_and_limits() -> None:
         assert re.search(rf"^\| {code} \|", SECTIONS["Codes"], re.MULTILINE), code
     rules = SECTIONS["Rules"]
     assert f"{MAX_BROWSER_FRAME_BYTES:,} bytes" in rules
-    assert f"more than {open_page.MAX_UNACKED_FRAMES} frames or {open_page.MAX_UNACKED_BYTES // 1024} KiB" in rules
-    assert f"all but {open_page.CAUGHT_UP_FRAMES} frames" in rules and f"After {hub.ACK_TIMEOUT_SECONDS:g} s" in rules
+    assert (
+        f"more than {browser_connection.MAX_UNACKED_FRAMES} frames or {browser_connection.MAX_UNACKED_BYTES // 1024} KiB"
+        in rules
+    )
+    assert (
+        f"all but {browser_connection.CAUGHT_UP_FRAMES} frames" in rules
+        and f"After {hub.ACK_TIMEOUT_SECONDS:g} s" in rules
+    )
     for process_limit, user_limit, resource in (
         (hub.MAX_CONNECTIONS, hub.MAX_USER_CONNECTIONS, "connections"),
         (hub.MAX_TOPICS, hub.MAX_USER_TOPICS, "topics with parameters"),

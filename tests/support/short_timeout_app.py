@@ -1,12 +1,17 @@
-"""The ASGI application with a short acknowledgement timeout, so that tests need not wait for 30 seconds.
+"""Run the web process with a short acknowledgement timeout, so that tests need not wait for 30 seconds."""
 
-Run it in its own process, because importing it modifies the hub.
-"""
+import os
 
-from dashboard.asgi_server import application
-from dashboard.live import hub
+import django
+
+from dashboard import server
 from tests.support.timeouts import SHORT_ACK_TIMEOUT_SECONDS
 
-__all__ = ["application"]
+if __name__ == "__main__":
+    os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.web_settings"
+    django.setup()
 
-hub.ACK_TIMEOUT_SECONDS = SHORT_ACK_TIMEOUT_SECONDS
+    from dashboard.live import hub
+
+    hub.ACK_TIMEOUT_SECONDS = SHORT_ACK_TIMEOUT_SECONDS
+    server.main()

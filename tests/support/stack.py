@@ -26,7 +26,6 @@ from websockets.exceptions import ConnectionClosed
 
 from tests.support.ensemble import TIMEOUT_SCALE, Running, wait_for
 from zkbridge.launcher.readiness import free_ports
-from zkbridge.launcher.site import MAX_WEBSOCKET_MESSAGE_BYTES
 from zkbridge.protocol.patch import apply_patch
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -51,7 +50,7 @@ class Stack(Running):
             "ZOOSCOPE_NAME": "tested",
             "ZOOSCOPE_ALLOW_CHANGES": "true",
         }
-        self.application = "dashboard.asgi_server:application"
+        self.server_module = "dashboard.server"
         self.links: dict[str, str] = {}
         self.cookie = ""
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
@@ -81,19 +80,7 @@ class Stack(Running):
     def launch_web(self, port: int = 0) -> subprocess.Popen[bytes]:
         """Start the web process at ``origin``, or an additional one on ``port``."""
         return self._launch(
-            f"web-{port}" if port else "web",
-            sys.executable,
-            "-m",
-            "daphne",
-            "-b",
-            "127.0.0.1",
-            "-p",
-            str(port or self.port),
-            "-v",
-            "0",
-            "--websocket-max-message-size",
-            str(MAX_WEBSOCKET_MESSAGE_BYTES),
-            self.application,
+            f"web-{port}" if port else "web", sys.executable, "-m", self.server_module, "--port", str(port or self.port)
         )
 
     def process(self, name: str) -> subprocess.Popen[bytes]:

@@ -2,20 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
 import importlib.util
 import os
 import subprocess
 import sys
-import threading
 from pathlib import Path
-from typing import Any
 
 import pytest
-from asgiref.sync import sync_to_async
 from django.core.exceptions import ImproperlyConfigured
 
-from dashboard.core.connections import KeptThreads
 from dashboard.environment import configure_database
 from tests.support import postgres
 from tests.support.postgres import TIMEOUT_SCALE
@@ -80,49 +75,6 @@ def test_a_driver_that_is_missing_is_named(monkeypatch: pytest.MonkeyPatch) -> N
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: None)
     with pytest.raises(ImproperlyConfigured, match=r"pip install 'zooscope\[postgres\]'"):
         configure_database("postgres://a@b/c", "", RUN)
-
-
-async def test_requests_share_threads_but_no_request_waits_for_another() -> None:
-    """To start a thread and to open a connection costs more than most requests."""
-    both = threading.Barrier(2, timeout=20 * TIMEOUT_SCALE)
-
-    async def request(scope: dict[str, Any], receive: Any, send: Any) -> None:
-        await sync_to_async(scope["work"])()
-
-    kept, threads = KeptThreads(request), set[int]()
-    for _ in range(3):
-        await kept({"work": lambda: threads.add(threading.get_ident())}, None, None)
-    assert len(threads) == 1
-    await asyncio.gather(*(kept({"work": both.wait}, None, None) for _ in range(2)))
-
-
-async def test_no_request_waits_for_one_whose_client_has_gone() -> None:
-    """Its thread may still be busy."""
-    busy, over = asyncio.Event(), threading.Event()
-    loop = asyncio.get_running_loop()
-
-    def work() -> None:
-        loop.call_soon_threadsafe(busy.set)
-        over.wait(60 * TIMEOUT_SCALE)
-
-    async def request(scope: dict[str, Any], receive: Any, send: Any) -> None:
-        working = asyncio.create_task(sync_to_async(scope["work"])())
-        if scope["leaves"]:  # as Django does it
-            await busy.wait()
-            assert (await receive())["type"] == "http.disconnect"
-            working.cancel()
-        await asyncio.wait([working])
-
-    async def leave() -> dict[str, str]:
-        return {"type": "http.disconnect"}
-
-    kept = KeptThreads(request)
-    await kept({"work": work, "leaves": True}, leave, None)
-    try:
-        async with asyncio.timeout(10 * TIMEOUT_SCALE):
-            await kept({"work": lambda: None, "leaves": False}, None, None)
-    finally:
-        over.set()
 
 
 @pytest.mark.thorough

@@ -18,7 +18,7 @@ from django.http import HttpResponse
 from prometheus_client.parser import text_string_to_metric_families
 
 from dashboard.accounts.viewers import VIEWERS
-from dashboard.live.open_page import HubCounters
+from dashboard.live.browser_connection import HubCounters
 from dashboard.models import Grant
 from dashboard.pages import cluster_metrics
 from tests.web.support import HERE, Browser, FakeHub, Person

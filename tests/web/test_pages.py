@@ -317,8 +317,8 @@ async def test_a_page_needs_the_thread_of_the_database_once(viewer: Person, monk
 
     monkeypatch.setattr(SyncToAsync, "thread_handler", enter)
     assert (await viewer.browser.get("/")).status_code in (200, 503)  # it may not be built
-    by_django = {"sync_send", "close"}  # the first is from its test client alone
-    assert [name for name in entered if name not in by_django] == ["of_session"]
+    by_django = {"sync_send", "close", "process_request", "process_view", "process_response"}
+    assert [name for name in entered if name not in by_django] == ["load_session_access"]
 
 
 async def test_the_shell_names_what_was_built(

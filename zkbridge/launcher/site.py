@@ -83,10 +83,6 @@ STEP_TIMEOUT_SECONDS = 60.0
 MAX_CRASHES = 3
 CRASH_WINDOW_SECONDS = 15
 
-# daphne applies this limit in both directions, and snapshots can be large. The consumer applies a much lower limit to
-# messages from browsers.
-MAX_WEBSOCKET_MESSAGE_BYTES = 16 * 1024 * 1024
-
 WILDCARD_HOSTS = ("0.0.0.0", "::")
 LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "::1")
 
@@ -374,10 +370,8 @@ class Site(ABC):
 
 
 def build_web_command(*listen_options: str) -> list[str]:
-    """Return the daphne command line. It must run in the directory of ``manage.py``."""
-    limits = ("--websocket-max-message-size", str(MAX_WEBSOCKET_MESSAGE_BYTES), "--websocket_timeout", "-1")
-    quiet = ("-v", "0", "--no-server-name")
-    return [sys.executable, "-m", "daphne", *listen_options, *quiet, *limits, "dashboard.asgi_server:application"]
+    """Return the command line of the web process. It must run in the directory of ``manage.py``."""
+    return [sys.executable, "-m", "dashboard.server", *listen_options]
 
 
 def listen(

@@ -32,14 +32,14 @@ class Command(ZooscopeCommand):
             raise CommandError("--socket cannot be used with --host or --port.")
         try:
             if socket:
-                daphne_arguments = ("-u", os.path.abspath(socket))
+                server_arguments = ("--socket", os.path.abspath(socket))
             else:
-                daphne_arguments = ("-b", start.read_host(host), "-p", str(start.read_port(port)))
+                server_arguments = ("--host", start.read_host(host), "--port", str(start.read_port(port)))
             for cluster in settings.CLUSTERS:
                 clusters.resolve_redis_url(cluster)
             database.check()
         except (OptionError, clusters.ConfigError, database.Unusable) as error:
             raise CommandError(str(error)) from None
-        command = build_web_command(*daphne_arguments)
+        command = build_web_command(*server_arguments)
         os.chdir(settings.BASE_DIR)
         os.execv(command[0], command)  # noqa: S606 - Runs this interpreter, without a shell.

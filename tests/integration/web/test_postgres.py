@@ -20,7 +20,7 @@ from urllib.request import urlopen
 import psycopg
 import pytest
 
-from dashboard.core.connections import POOL
+from dashboard.web_settings import POSTGRES_POOL
 from tests.support import postgres
 from tests.support.ensemble import TIMEOUT_SCALE, wait_for
 from tests.support.signed_in_user import SignedInUser
@@ -89,7 +89,7 @@ async def test_many_share_few_connections(stack: Stack) -> None:
         with ThreadPoolExecutor(16) as pool:
             assert {*pool.map(begin, range(5))} == {202}
             assert all(pool.map(lambda _: person.get("/api/me"), range(200)))
-        assert 0 < told(stack, "*") <= POOL["max_size"]
+        assert 0 < told(stack, "*") <= POSTGRES_POOL["max_size"]
 
 
 @pytest.mark.thorough

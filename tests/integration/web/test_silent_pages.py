@@ -14,7 +14,7 @@ import psutil
 import pytest
 import pytest_asyncio
 
-from dashboard.live.open_page import MAX_UNACKED_BYTES
+from dashboard.live.browser_connection import MAX_UNACKED_BYTES
 from tests.benchmarks.crowd import Page as Plain
 from tests.live.support import FakeBridge, until
 from tests.support import latency_targets
@@ -32,7 +32,7 @@ EVERY = 0.05
 @pytest.fixture
 def stack() -> Iterator[Stack]:
     stack = Stack("")
-    stack.application = "tests.support.short_timeout_app:application"
+    stack.server_module = "tests.support.short_timeout_app"
     try:
         stack.start(bridge=False)
         yield stack

@@ -1,0 +1,138 @@
+"""The hub's state for one browser WebSocket: the send queue, and backpressure based on acknowledgements."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter, deque
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import Literal
+
+from dashboard.accounts import permissions, viewers
+from dashboard.core.sharing import Claimant
+from dashboard.live.bridge_connection import CallFailed
+
+# Beyond either limit, a browser is behind, and gets no topic updates until it has caught up.
+MAX_UNACKED_FRAMES = 64
+MAX_UNACKED_BYTES = 512 * 1024
+CAUGHT_UP_FRAMES = 8
+
+
+class HubCounters:
+    """Monotonic counters of one hub, for ``/metrics``."""
+
+    def __init__(self) -> None:
+        self.frames = 0
+        self.bytes = 0
+        self.fell_behind = 0
+        self.closed_as_slow = 0
+        # Keyed by method and outcome, which is "ok" or a problem code.
+        self.calls: Counter[tuple[str, str]] = Counter()
+
+    @contextmanager
+    def count_call(self, method: str) -> Iterator[None]:
+        outcome = "unknown"
+        try:
+            yield
+            outcome = "ok"
+        except CallFailed as error:
+            outcome = error.problem.code
+            raise
+        finally:
+            self.calls[method, outcome] += 1
+
+
+@dataclass(frozen=True)
+class CloseFrame:
+    code: int
+    reason: str
+
+
+class BrowserConnection:
+    """An ordered queue of frames for one browser. The hub calls `push`, and the consumer awaits `run`.
+
+    Attributes:
+        clusters: The names of all clusters that the user can read.
+        missed_topics: The topics that changed while the browser was behind, and that need a new snapshot.
+    """
+
+    def __init__(self, send: Callable[[str], Awaitable[None]], close: Callable[[int, str], Awaitable[None]]) -> None:
+        self.role: Literal["", "viewer", "operator", "admin"] = ""
+        self.user = ""
+        self.address = ""
+        self.permission_names: tuple[str, ...] = ()
+        self.read_only = False
+        self.clusters: frozenset[str] = frozenset()
+        # The hub replaces these with its own counters.
+        self.counters = HubCounters()
+        self.topics: set[str] = set()
+        self.missed_topics: set[str] = set()
+        self.is_behind = False
+        self.is_closing = False
+        self._send = send
+        self._close = close
+        self._outbox: asyncio.Queue[str | CloseFrame] = asyncio.Queue()
+        self._unacked_sizes: deque[int] = deque()
+        self._unacked_bytes = 0
+        self._acked_count = 0
+        self._awaiting_ack_since = 0.0
+
+    @property
+    def claimant(self) -> Claimant:
+        can_write = not permissions.READ_PERMISSIONS.issuperset(self.permission_names)
+        return viewers.get_quota_identity(self.user, self.address, can_write)
+
+    def push(self, text: str, now: float) -> None:
+        """Queue a frame, even if the browser is behind."""
+        if not self._unacked_sizes:
+            self._awaiting_ack_since = now
+        self.counters.frames += 1
+        self.counters.bytes += len(text) if text.isascii() else len(text.encode())
+        self._unacked_sizes.append(len(text))
+        self._unacked_bytes += len(text)
+        self._outbox.put_nowait(text)
+        is_over_limit = len(self._unacked_sizes) > MAX_UNACKED_FRAMES or self._unacked_bytes > MAX_UNACKED_BYTES
+        if is_over_limit and not self.is_behind:
+            self.is_behind = True
+            self.counters.fell_behind += 1
+
+    def ack(self, frame_count: int, now: float) -> bool:
+        """Record that the browser has processed ``frame_count`` frames in total.
+
+        Returns:
+            Whether the browser was behind and has now caught up.
+
+        Raises:
+            ValueError: The count is below an earlier one, or above the number of frames sent.
+        """
+        sent_count = self._acked_count + len(self._unacked_sizes)
+        if not self._acked_count <= frame_count <= sent_count:
+            raise ValueError(
+                f"cannot acknowledge {frame_count} frames: {sent_count} were sent and {self._acked_count} acknowledged"
+            )
+        for _ in range(frame_count - self._acked_count):
+            self._unacked_bytes -= self._unacked_sizes.popleft()
+        if frame_count > self._acked_count:
+            self._awaiting_ack_since = now
+        self._acked_count = frame_count
+        if self.is_behind and len(self._unacked_sizes) <= CAUGHT_UP_FRAMES:
+            self.is_behind = False
+            return True
+        return False
+
+    def seconds_without_ack(self, now: float) -> float:
+        """Return how long the browser has had unacknowledged frames without acknowledging any."""
+        return now - self._awaiting_ack_since if self._unacked_sizes else 0.0
+
+    def close(self, code: int, reason: str) -> None:
+        """Close the WebSocket after the queued frames. Later calls have no effect."""
+        if not self.is_closing:
+            self.is_closing = True
+            self._outbox.put_nowait(CloseFrame(code, reason))
+
+    async def run(self) -> None:
+        """Send the queued frames until the connection is closed."""
+        while isinstance(frame := await self._outbox.get(), str):
+            await self._send(frame)
+        await self._close(frame.code, frame.reason)

@@ -1,0 +1,65 @@
+"""The origin check that prevents cross-site WebSocket hijacking.
+
+Channels' ``OriginValidator`` is not used because it rejects SSH tunnels and mapped ports, and because it fails the
+handshake, which gives the browser no reason to display.
+"""
+
+import logging
+import re
+from collections.abc import Collection
+from typing import Any
+
+import msgspec
+from channels.generic.websocket import AsyncWebsocketConsumer
+from channels.middleware import BaseMiddleware
+
+from dashboard.core import errors
+from zkbridge.protocol.frames import ErrorFrame
+
+CLOSE_FORBIDDEN_ORIGIN = 4403
+
+logger = logging.getLogger(__name__)
+
+
+class OriginMiddleware(BaseMiddleware):
+    """Reject WebSockets that were opened by a page of another origin."""
+
+    def __init__(self, inner: Any, allowed_origins: Collection[str]) -> None:
+        super().__init__(inner)
+        self._allowed_origins = allowed_origins
+
+    async def __call__(self, scope: dict[str, Any], receive: Any, send: Any) -> None:
+        headers = dict(scope["headers"])
+        origin = headers.get(b"origin", b"").decode("latin1")
+        host = headers.get(b"host", b"").decode("latin1")
+        if is_allowed_origin(origin, host, self._allowed_origins):
+            await self.inner(scope, receive, send)
+            return
+        logger.warning(
+            "Rejected a WebSocket from the origin %.100r, which is in neither ZOOSCOPE_URL nor ZOOSCOPE_ORIGINS", origin
+        )
+        await ForbiddenOriginConsumer()(scope, receive, send)
+
+
+class ForbiddenOriginConsumer(AsyncWebsocketConsumer):
+    """Explain the rejection, and close the WebSocket."""
+
+    async def connect(self) -> None:
+        await self.accept()
+        await self.send(msgspec.json.encode(ErrorFrame(errors.UNKNOWN_HOST)).decode())
+        await self.close(CLOSE_FORBIDDEN_ORIGIN)
+
+
+def is_allowed_origin(origin: str, host: str, allowed_origins: Collection[str]) -> bool:
+    """Return whether a page at ``origin`` may connect to ``host``.
+
+    The port can differ from the allowed origin's if the request is same-origin, as it is through a tunnel. Another site
+    cannot fake that, because the browser sets both headers.
+    """
+    if origin in allowed_origins:
+        return True
+    return origin == f"http://{host}" and _strip_port(origin) in map(_strip_port, allowed_origins)
+
+
+def _strip_port(origin: str) -> str:
+    return re.sub(r":\d+$", "", origin)

@@ -1,0 +1,455 @@
+"""Run daphne with limits for untrusted clients: ``python -m dashboard.server --port 8000``.
+
+This is the only module that depends on the internals of daphne and Twisted. They have no settings or hooks for these
+problems, so the classes below override their methods:
+
+- daphne stores a request body of any size before it calls the application, and so before authentication.
+- Twisted keeps a connection open as long as one byte arrives per minute, and accepts any number of connections.
+- daphne buffers responses without limit, however slowly the client reads (django/daphne#170).
+- daphne leaves the connection open if the application fails after the response has started.
+- daphne cannot send the WebSocket close codes 1011 and 1012.
+
+``pyproject.toml`` has upper bounds for daphne, Twisted and autobahn. Run ``tests/core/test_server.py`` before you raise
+them: it checks the overridden methods, and each limit against a real server.
+"""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import gc
+import math
+import os
+import resource
+from collections.abc import AsyncIterator
+from contextlib import suppress
+from enum import Enum, auto
+from functools import partial
+from http import HTTPStatus
+from io import BytesIO
+from typing import Any
+
+# daphne.server installs Twisted's asyncio reactor, so it must be imported before twisted.internet.reactor.
+import daphne.server
+from daphne.endpoints import build_endpoint_description_strings
+from daphne.http_protocol import WebRequest
+from daphne.ws_protocol import WebSocketProtocol
+from django.conf import settings
+from django.utils.module_loading import import_string
+from twisted.internet import reactor
+from twisted.internet.defer import Deferred, DeferredList
+from twisted.web.http import HTTPChannel
+
+from dashboard.core import addresses, errors
+from zkbridge.protocol.base import Problem
+
+# A request must arrive at 0.4 Mbit/s or faster, and can fall behind that rate by the grace period. Headers therefore
+# have about 30 seconds, and a 1 GB upload has five and a half hours.
+MIN_BYTES_PER_SECOND = 50_000
+REQUEST_GRACE_SECONDS = 30.0
+
+# A connection is aborted if its send buffer does not drain within this time.
+WRITE_TIMEOUT_SECONDS = 60.0
+
+# Each pending connection can use about 80 KB for its request.
+MAX_PENDING_CONNECTIONS = 10_000
+# Enough for 300 users behind one NAT, with six connections per browser.
+MAX_PENDING_CONNECTIONS_PER_ADDRESS = 2_000
+
+# daphne applies this limit in both directions, and snapshots can be large. The consumer accepts much less.
+MAX_WEBSOCKET_MESSAGE_BYTES = 16 * 1024 * 1024
+WEBSOCKET_HANDSHAKE_TIMEOUT_SECONDS = 5
+
+# On this close code, browsers reconnect after a random delay rather than all at once.
+CLOSE_SERVICE_RESTART = 1012
+# The launcher kills the process 1.5 seconds after SIGTERM.
+SHUTDOWN_TIMEOUT_SECONDS = 1.0
+
+
+class PendingConnections:
+    """Limit the HTTP connections on which the server is waiting for the client to send or to read.
+
+    Over a limit, the oldest connection of the address with the most connections is aborted. New connections are never
+    rejected. A browser sends its request immediately, so it gets through even if it shares an attacker's address.
+    """
+
+    def __init__(self, max_size: int) -> None:
+        self._max_size = max_size
+        self._addresses: dict[LimitedChannel, str] = {}
+        # The inner dictionaries are ordered sets, oldest first.
+        self._by_address: dict[str, dict[LimitedChannel, None]] = {}
+
+    def add(self, channel: LimitedChannel, request: WebRequest | None = None) -> None:
+        """Add a connection, or make it the newest. Behind a proxy, the headers of ``request`` identify the client."""
+        self.discard(channel)
+        peer = getattr(channel.getPeer(), "host", "")
+        forwarded = request.requestHeaders.getRawHeaders(b"X-Forwarded-For", []) if request is not None else []
+        client = addresses.get_client_address(peer, forwarded, settings.PROXIES)
+        is_proxy = not client or addresses.is_trusted(client, settings.PROXIES)
+        address = addresses.get_client_network(client)
+
+        self._addresses[channel] = address
+        channels = self._by_address.setdefault(address, {})
+        channels[channel] = None
+        if len(channels) > MAX_PENDING_CONNECTIONS_PER_ADDRESS and not is_proxy:
+            self._abort_oldest(channels)
+        elif len(self._addresses) > self._max_size:
+            self._abort_oldest(max(self._by_address.values(), key=len))
+
+    def discard(self, channel: LimitedChannel) -> None:
+        address = self._addresses.pop(channel, None)
+        if address is not None:
+            del self._by_address[address][channel]
+            if not self._by_address[address]:
+                del self._by_address[address]
+
+    def _abort_oldest(self, channels: dict[LimitedChannel, None]) -> None:
+        oldest = next(iter(channels))
+        self.discard(oldest)
+        oldest.transport.abortConnection()
+
+
+class ChannelState(Enum):
+    IDLE = auto()  # Waiting for the first byte of a request.
+    RECEIVING = auto()
+    PAUSED = auto()  # Waiting for the application to read more of a large body.
+    RESPONDING = auto()
+
+
+# ruff: noqa: N802 - Overrides keep Twisted's camel-case names.
+class LimitedChannel(HTTPChannel):
+    """An HTTP connection with deadlines, which calls the application before it reads a large body."""
+
+    def __init__(self, pending: PendingConnections) -> None:
+        super().__init__()
+        self._pending = pending
+        self._state = ChannelState.IDLE
+        self._request_line = b""
+        # How long the client could stay silent, as of _budget_updated_at.
+        self._budget_seconds = REQUEST_GRACE_SECONDS
+        self._budget_updated_at = 0.0
+        self._discard_deadline = math.inf
+        self._writable = asyncio.Event()
+        self._writable.set()
+
+    def connectionMade(self) -> None:
+        self.requestFactory = StreamingRequest
+        super().connectionMade()
+        self._pending.add(self)
+
+    def connectionLost(self, reason: Any) -> None:
+        self._pending.discard(self)
+        self._writable.set()
+        super().connectionLost(reason)
+
+    def dataReceived(self, data: bytes) -> None:
+        """Extend the deadline in proportion to the amount of data."""
+        if self._state is ChannelState.IDLE:
+            self._start_receiving(REQUEST_GRACE_SECONDS)
+        elif self._state is ChannelState.RECEIVING:
+            self._start_receiving(self._get_remaining_seconds() + len(data) / MIN_BYTES_PER_SECOND)
+        super().dataReceived(data)
+
+    def lineReceived(self, line: bytes) -> None:
+        request_count = len(self.requests)
+        super().lineReceived(line)
+        if len(self.requests) > request_count:
+            self._request_line = line
+
+    def lineLengthExceeded(self, line: bytes) -> None:
+        """Send an error response. Twisted would close the connection without one."""
+        message = f"The URL or a header is longer than {self.MAX_LENGTH:,} bytes."
+        self._write_error(errors.make_problem("uri-too-long", message, "Send a shorter request."))
+        self.loseConnection()
+
+    def allHeadersReceived(self) -> None:
+        """Call the application immediately if the body is large or has an unknown length."""
+        request = self.requests[-1]
+        if self.length is not None and self.length <= settings.MAX_BODY:
+            super().allHeadersReceived()
+            if self.length:
+                self._pending.add(self, request)
+            return
+
+        request.body = BodyStream(self, expects_continue=request.requestHeaders.hasHeader(b"Expect"))
+        # Twisted would send "100 Continue" now, and daphne would hand the unread body to the WebSocket protocol.
+        request.requestHeaders.removeHeader(b"Expect")
+        request.requestHeaders.removeHeader(b"Upgrade")
+        super().allHeadersReceived()
+        self.persistent = False
+        request.responseHeaders.setRawHeaders(b"Connection", [b"close"])
+        self.pause_body()
+        self._pending.discard(self)
+        # Twisted has already validated the request line.
+        request.requestReceived(*self._request_line.split(b" "))
+
+    def allContentReceived(self) -> None:
+        self.resume_body()
+        self._state = ChannelState.RESPONDING
+        self.setTimeout(None)
+        self._pending.discard(self)
+        super().allContentReceived()
+
+    def requestDone(self, request: WebRequest) -> None:
+        """Start the idle timeout, extended by the time that a slow client needs to read the response."""
+        buffered_bytes = 0 if request.chunked else request.sentLength
+        self._state = ChannelState.IDLE
+        self.setTimeout(self.factory.timeOut + buffered_bytes / MIN_BYTES_PER_SECOND)
+        self._pending.add(self)
+        super().requestDone(request)
+
+    def timeoutConnection(self) -> None:
+        self.setTimeout(None)
+        if self.transport.disconnecting:
+            # An orderly close waits until the client has read the response.
+            self.transport.abortConnection()
+            return
+        if self._state is ChannelState.RECEIVING and not any(request.startedWriting for request in self.requests):
+            self._write_error(errors.make_problem("request-timeout"))
+        super().timeoutConnection()
+
+    def pauseProducing(self) -> None:
+        """Record that the send buffer is full."""
+        self._writable.clear()
+        super().pauseProducing()
+
+    def resumeProducing(self) -> None:
+        """Record that the send buffer is empty."""
+        self._writable.set()
+        super().resumeProducing()
+
+    async def wait_until_writable(self, request: WebRequest) -> None:
+        """Wait until the send buffer has drained or the connection is closed."""
+        if self._writable.is_set():
+            return
+        self._pending.add(self, request)
+        try:
+            async with asyncio.timeout(WRITE_TIMEOUT_SECONDS):
+                await self._writable.wait()
+        except TimeoutError:
+            self.transport.abortConnection()
+        finally:
+            self._pending.discard(self)
+
+    def pause_body(self) -> None:
+        """Stop reading. The pause does not count against the client."""
+        if self._state is ChannelState.RECEIVING:
+            self._budget_seconds = self._get_remaining_seconds()
+            self._state = ChannelState.PAUSED
+            self.setTimeout(None)
+        # Unconditional, because Twisted resumes reading whenever the send buffer drains.
+        self.transport.pauseProducing()
+
+    def resume_body(self) -> None:
+        if self._state is ChannelState.PAUSED:
+            self._start_receiving(self._budget_seconds)
+            self.transport.resumeProducing()
+
+    def discard_body(self, request: WebRequest) -> None:
+        """Keep reading for a limited time after an early response.
+
+        Many clients read the response only after they have sent the whole body, and would otherwise see a reset.
+        """
+        self._discard_deadline = self._now() + REQUEST_GRACE_SECONDS
+        self._pending.add(self, request)
+        self.resume_body()
+
+    def _start_receiving(self, budget_seconds: float) -> None:
+        now = self._now()
+        self._state = ChannelState.RECEIVING
+        self._budget_seconds = max(0.0, min(budget_seconds, REQUEST_GRACE_SECONDS, self._discard_deadline - now))
+        self._budget_updated_at = now
+        self.setTimeout(self._budget_seconds)
+
+    def _get_remaining_seconds(self) -> float:
+        return self._budget_seconds - (self._now() - self._budget_updated_at)
+
+    def _now(self) -> float:
+        return float(self.factory.reactor.seconds())
+
+    def _write_error(self, problem: Problem) -> None:
+        response = errors.json_response(problem)
+        status = HTTPStatus(response.status_code)
+        headers = [
+            (b"Content-Type", b"application/json"),
+            (b"Content-Length", b"%d" % len(response.content)),
+            (b"Connection", b"close"),
+        ]
+        self.writeHeaders(b"HTTP/1.1", b"%d" % status, status.phrase.encode(), headers)
+        self.write(response.content)
+
+
+class BodyStream:
+    """A large request body, which is read from the socket only as the application iterates over it.
+
+    Views find it in ``scope["body"]``, and read it after authentication. Django itself sees an empty body.
+    """
+
+    def __init__(self, channel: LimitedChannel, expects_continue: bool) -> None:
+        self.is_complete = False
+        self._channel = channel
+        self._expects_continue = expects_continue
+        self._chunks: asyncio.Queue[bytes | None] = asyncio.Queue()
+
+    async def __aiter__(self) -> AsyncIterator[bytes]:
+        if self._expects_continue:
+            self._channel.write(b"HTTP/1.1 100 Continue\r\n\r\n")
+        while True:
+            if self._chunks.empty():
+                self._channel.resume_body()
+            chunk = await self._chunks.get()
+            if chunk is None:
+                return
+            yield chunk
+
+    def feed_data(self, chunk: bytes) -> None:
+        self._chunks.put_nowait(chunk)
+        self._channel.pause_body()
+
+    def feed_eof(self) -> None:
+        self.is_complete = True
+        self._chunks.put_nowait(None)
+
+
+class StreamingRequest(WebRequest):
+    """A request that streams its body if the body is large. Small bodies are buffered as usual."""
+
+    channel: LimitedChannel
+    body: BodyStream | None = None
+    _has_response = False
+    _is_discarding_body = False
+
+    def gotLength(self, length: int | None) -> None:
+        """Buffer in memory. Twisted would open a temporary file for each large body."""
+        self.content = BytesIO()
+
+    def handleContentChunk(self, data: bytes) -> None:
+        if self.body is None:
+            super().handleContentChunk(data)
+        elif not self._is_discarding_body:
+            self.body.feed_data(data)
+
+    def requestReceived(self, command: bytes, path: bytes, version: bytes) -> None:
+        """Start the application. For a large body, a second call marks the end of the body."""
+        if self.path is None:
+            super().requestReceived(command, path, version)
+        elif self.body is not None:
+            self.body.feed_eof()
+            if self._is_discarding_body:
+                self.finish()
+
+    def finish(self) -> None:
+        """Finish the response, after discarding any part of the body that the application has not read."""
+        if self.body is None or self.body.is_complete:
+            super().finish()
+        elif not self._is_discarding_body:
+            self._is_discarding_body = True
+            self.channel.discard_body(self)
+
+    def handle_reply(self, message: dict[str, Any]) -> None:
+        super().handle_reply(message)
+        self._has_response = True
+
+    def handle_exception(self, exception: Exception) -> None:
+        """Send a 500 response, or abort the connection if it is too late for that."""
+        if not self._has_response:
+            super().handle_exception(exception)
+        elif not self.finished and self.channel is not None:
+            self.transport.abortConnection()
+
+
+class AnyCloseCodeProtocol(WebSocketProtocol):
+    """A WebSocket that can send standard close codes. autobahn's ``sendClose`` accepts only 1000 and 3000-4999."""
+
+    def serverClose(self, code: int | None = None) -> None:
+        if self.state == self.STATE_OPEN:
+            self.sendCloseFrame(code or 1000)
+
+
+class Server(daphne.server.Server):
+    """daphne with the protocol classes of this module."""
+
+    def __init__(self, application: Any, endpoints: list[str], max_pending_connections: int) -> None:
+        super().__init__(
+            application,
+            endpoints,
+            ready_callable=self._install_protocols,
+            server_name="",
+            verbosity=0,
+            websocket_connect_timeout=WEBSOCKET_HANDSHAKE_TIMEOUT_SECONDS,
+            websocket_max_message_size=MAX_WEBSOCKET_MESSAGE_BYTES,
+            websocket_timeout=-1,
+        )
+        self._pending = PendingConnections(max_pending_connections)
+
+    def run(self) -> None:
+        # Triggers run in the order of registration, so this one runs before daphne cancels the consumers.
+        reactor.addSystemEventTrigger("before", "shutdown", self._close_websockets)
+        super().run()
+
+    def create_application(self, protocol: Any, scope: dict[str, Any]) -> Any:
+        if isinstance(protocol, StreamingRequest):
+            scope["body"] = protocol.body
+        return super().create_application(protocol, scope)
+
+    async def handle_reply(self, protocol: Any, message: dict[str, Any]) -> None:
+        """Apply backpressure to HTTP responses, including those to pipelined requests.
+
+        WebSockets need none here, because `dashboard.live.browser_connection` limits unacknowledged frames.
+        """
+        if isinstance(protocol, StreamingRequest) and not protocol.finished and protocol.channel is not None:
+            await protocol.channel.wait_until_writable(protocol)
+        await super().handle_reply(protocol, message)
+
+    def _install_protocols(self) -> None:
+        """Configure the factories. daphne calls this after creating them, and before accepting connections."""
+        self.http_factory.protocol = partial(LimitedChannel, self._pending)
+        self.ws_factory.protocol = AnyCloseCodeProtocol
+
+    def _close_websockets(self) -> Deferred[Any]:
+        """Notify all browsers of the restart, and wait briefly for their closing handshakes."""
+        websockets = [
+            protocol
+            for protocol in self.connections
+            if isinstance(protocol, WebSocketProtocol) and protocol.state == protocol.STATE_OPEN
+        ]
+        for websocket in websockets:
+            websocket.serverClose(CLOSE_SERVICE_RESTART)
+        closed = DeferredList([websocket.is_closed for websocket in websockets])
+        return closed.addTimeout(SHUTDOWN_TIMEOUT_SECONDS, reactor).addErrback(lambda timeout: None)
+
+
+def raise_open_file_limit() -> int:
+    """Raise the soft limit, which is often 1,024, to the hard limit. Return the new limit."""
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    with suppress(OSError, ValueError):  # macOS reports an unlimited hard limit, but rejects that value.
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
+    return resource.getrlimit(resource.RLIMIT_NOFILE)[0]
+
+
+def main(application_path: str = "dashboard.asgi.application") -> None:
+    parser = argparse.ArgumentParser(description="Run the Zooscope web process.")
+    parser.add_argument("--host", default="127.0.0.1")
+    listener = parser.add_mutually_exclusive_group(required=True)
+    listener.add_argument("--port", type=int)
+    listener.add_argument("--socket", help="the path of a Unix socket")
+    listener.add_argument("--fd", type=int, help="an inherited listening socket")
+    options = parser.parse_args()
+    host = None if options.port is None else options.host
+    endpoints = build_endpoint_description_strings(host, options.port, options.socket, options.fd)
+
+    os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.web_settings"
+    application = import_string(application_path)
+    # Exclude the loaded modules from garbage collection, which shortens its pauses.
+    gc.collect()
+    gc.freeze()
+
+    # Pending connections can use at most half of the file descriptors.
+    server = Server(application, endpoints, min(raise_open_file_limit() // 2, MAX_PENDING_CONNECTIONS))
+    server.run()
+    if server.abort_start:
+        raise SystemExit(1)
+
+
+if __name__ == "__main__":
+    main()

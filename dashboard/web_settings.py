@@ -1,0 +1,14 @@
+"""Settings of the web process, which adds a PostgreSQL connection pool to `dashboard.settings`.
+
+Commands use no pool. They need only one connection, and a pool would report a wrong password as a timeout.
+"""
+
+from dashboard.settings import *  # noqa: F403
+from dashboard.settings import DATABASES
+
+# A small pool is enough, because `dashboard.core.database_threads` returns the connection after each operation.
+POSTGRES_POOL = {"min_size": 0, "max_size": 8, "timeout": 10.0}
+
+if DATABASES["default"]["ENGINE"] == "django.db.backends.postgresql":
+    _database = DATABASES["default"]
+    DATABASES = {"default": _database | {"OPTIONS": _database["OPTIONS"] | {"pool": POSTGRES_POOL}}}
