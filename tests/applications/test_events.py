@@ -1,4 +1,4 @@
-"""What the story says of failovers in declared systems: in the words of each, and nothing of how it went about it."""
+"""The summary describes failovers in each application's own terms, and omits its internal activity."""
 
 from __future__ import annotations
 
@@ -20,75 +20,77 @@ from zkbridge.overview import timeline
 from zkbridge.protocol.groups import Group
 
 
-def lay(*cases: Case) -> SimulatedCluster:
-    """An ensemble on which these run when Zooscope comes."""
-    world = SimulatedCluster(lab=False, live=False)
+def start_cluster(*cases: Case) -> SimulatedCluster:
+    """Return a cluster on which these applications were already running when the bridge started."""
+    cluster = SimulatedCluster(lab=False, live=False)
     for case in cases:
         for path, (owner, data) in case.before.items():
-            world.put(path, data, owner, notify=False)
-    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
-    return world.advance(20_000)
+            cluster.put(path, data, owner, notify=False)
+    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+    return cluster.advance(20_000)
 
 
-def take_over(world: SimulatedCluster, case: Case) -> None:
+def take_over(cluster: SimulatedCluster, case: Case) -> None:
     for path, (owner, data) in case.after.items():
         if owner < 0:
-            world.delete(path)
+            cluster.delete(path)
         else:
-            world.put(path, data, owner)
+            cluster.put(path, data, owner)
 
 
-def group(world: SimulatedCluster, case: Case) -> Group:
-    found = world.value("groups").groups[case.path]
-    assert isinstance(found, Group)
-    return found
+def get_group(cluster: SimulatedCluster, case: Case) -> Group:
+    value = cluster.value("groups").groups[case.path]
+    assert isinstance(value, Group)
+    return value
 
 
-def hear(world: SimulatedCluster, *sessions: ClientConnection) -> None:
-    """The only server tells which sessions it has."""
-    one = Probe(Member("1", "127.0.0.1", 2181), world.now, "standalone", sessions=sessions)
-    world.cluster_state.on_probes((one,), world.now)
+def probe_sessions(cluster: SimulatedCluster, *sessions: ClientConnection) -> None:
+    """Report a probe of a standalone server with these connections."""
+    probe = Probe(Member("1", "127.0.0.1", 2181), cluster.now, "standalone", sessions=sessions)
+    cluster.cluster_state.on_probes((probe,), cluster.now)
 
 
-LED = [case for case in CASES if any(name.startswith("*") for name in case.members)]
+LEADER_CASES = [case for case in CASES if any(name.startswith("*") for name in case.members)]
 
 
-@pytest.mark.parametrize("case", LED, ids=[case.title for case in LED])
-def test_a_failover_is_told_in_the_words_of_the_system(case: Case) -> None:
-    world = lay(case)
-    before = group(world, case).leader_name
-    world.delete(*sorted(world.tree.owners[A]))
-    later = "" if group(world, case).leader_name else " 1.2 s later"
-    world.advance(1_200)
-    take_over(world, case)
-    known = group(world.advance(20_000), case)
-    end = f"(1) and {known.leader_name} became the {known.role} of {known.name}{later} (2)."
+@pytest.mark.parametrize("case", LEADER_CASES, ids=[case.title for case in LEADER_CASES])
+def test_failover_is_described_in_the_terms_of_the_application(case: Case) -> None:
+    cluster = start_cluster(case)
+    before = get_group(cluster, case).leader_name
+    cluster.delete(*sorted(cluster.tree.owners[A]))
+    later = "" if get_group(cluster, case).leader_name else " 1.2 s later"
+    cluster.advance(1_200)
+    take_over(cluster, case)
+    current = get_group(cluster.advance(20_000), case)
+    end = f"(1) and {current.leader_name} became the {current.role} of {current.name}{later} (2)."
     if later:
         end += " The election took 1.2 s. If the previous leader crashed, detection took additional time,"
         end += " which is unknown and not included."
     before = capitalize_name(before)
-    assert world.summary[1:] in ([f"{before}'s session ended {end}"], [f"{before} left {known.name} {end}"])
+    assert cluster.summary[1:] in ([f"{before}'s session ended {end}"], [f"{before} left {current.name} {end}"])
 
 
-def test_a_primary_that_makes_its_member_anew_is_not_said_to_lead_again() -> None:
-    """As the real one does right after a failover, so that others see its new role."""
-    (case,) = (case for case in LED if case.title == "Patroni")
-    world = lay(case)
-    member = next(one.path for one in group(world, case).members if one.path == group(world, case).leader)
+def test_primary_that_recreates_its_member_znode_is_not_reelected() -> None:
+    """Patroni does this right after a failover, so that the other members see its new role."""
+    (case,) = (case for case in LEADER_CASES if case.title == "Patroni")
+    cluster = start_cluster(case)
+    member = next(
+        member.path for member in get_group(cluster, case).members if member.path == get_group(cluster, case).leader
+    )
     data = case.before[member][1]
-    world.delete(member)
-    world.put(member, data, owner=A)
-    world.advance(20_000)
-    assert group(world, case).leader == member
-    assert not any("became" in told for told in world.summary), world.summary
-    assert len(world.value("groups").leader_history[case.path]) == 1
+    cluster.delete(member)
+    cluster.put(member, data, owner=A)
+    cluster.advance(20_000)
+    assert get_group(cluster, case).leader == member
+    assert not any("became" in entry for entry in cluster.summary), cluster.summary
+    assert len(cluster.value("groups").leader_history[case.path]) == 1
 
 
 @pytest.mark.parametrize("owner", [B, C], ids=["with its session", "with another session"])
-def test_a_restart_is_one_thing(owner: int) -> None:
-    """Patroni deletes its member's znode at each start, and makes it anew."""
+def test_leave_and_rejoin_is_reported_as_a_restart(owner: int) -> None:
+    """Patroni deletes and recreates its member znode on every start."""
     (patroni,) = (case for case in CASES if case.title == "Patroni")
-    for away, told in (
+    for absence_ms, expected in (
         (300, ["pg2 joined orders-db again (1). pg1 is still the primary of orders-db."]),
         (
             20_000,
@@ -98,117 +100,123 @@ def test_a_restart_is_one_thing(owner: int) -> None:
             ],
         ),
     ):
-        world, member = lay(patroni), f"{patroni.path}/members/pg2"
-        world.delete(member)
-        world.advance(away)
-        world.put(member, patroni.before[member][1], owner=owner)
-        world.advance(10_000)
-        assert world.summary[1:] == told
+        cluster = start_cluster(patroni)
+        member = f"{patroni.path}/members/pg2"
+        cluster.delete(member)
+        cluster.advance(absence_ms)
+        cluster.put(member, patroni.before[member][1], owner=owner)
+        cluster.advance(10_000)
+        assert cluster.summary[1:] == expected
 
 
-def test_another_leader_under_the_same_path_is_told() -> None:
-    world, lock = SimulatedCluster(lab=False), "/hadoop-ha/ns/ActiveStandbyElectorLock"
-    world.put(lock, b"\x0a\x03nn1", owner=7)
-    world.advance(10_000)
-    gone = world.delete(lock, notify=False)
-    world.notify_changes([*gone, world.put(lock, b"\x0a\x03nn2", owner=8, notify=False)])
-    world.advance(1_000)
-    assert world.value("diagram").leader == "0x8"
-    assert world.headline.startswith("nn1 left ns (1) and nn2 became the active"), world.headline
+def test_new_leader_at_the_same_path_is_reported() -> None:
+    cluster = SimulatedCluster(lab=False)
+    lock = "/hadoop-ha/ns/ActiveStandbyElectorLock"
+    cluster.put(lock, b"\x0a\x03nn1", owner=7)
+    cluster.advance(10_000)
+    deletions = cluster.delete(lock, notify=False)
+    cluster.notify_changes([*deletions, cluster.put(lock, b"\x0a\x03nn2", owner=8, notify=False)])
+    cluster.advance(1_000)
+    assert cluster.value("diagram").leader == "0x8"
+    assert cluster.headline.startswith("nn1 left ns (1) and nn2 became the active"), cluster.headline
 
 
-def calls(run: Callable[[], object]) -> int:
-    """How many functions are called: the same number on every machine."""
-    counted = 0
+def count_calls(run: Callable[[], object]) -> int:
+    """Count function calls, which unlike time is the same on every machine."""
+    total = 0
 
-    def count(frame: FrameType, event: str, more: object) -> None:
-        nonlocal counted
-        counted += event in ("call", "c_call")
+    def count(frame: FrameType, event: str, argument: object) -> None:
+        nonlocal total
+        total += event in ("call", "c_call")
 
     sys.setprofile(count)
     try:
         run()
     finally:
         sys.setprofile(None)
-    return counted
+    return total
 
 
-def flap(world: SimulatedCluster, changes: int) -> None:
+def flap(cluster: SimulatedCluster, changes: int) -> None:
     """Another broker becomes Kafka's controller every 10 ms."""
     for number in range(changes):
-        world.delete("/kafka/controller")
-        world.put("/kafka/controller", owner=(A, B)[number % 2])
-        world.now += 10
+        cluster.delete("/kafka/controller")
+        cluster.put("/kafka/controller", owner=(A, B)[number % 2])
+        cluster.now += 10
         if number % 20 == 0:
-            world.cluster_state.tick(world.now)
+            cluster.cluster_state.tick(cluster.now)
 
 
-def test_a_leader_that_keeps_changing_costs_as_much_each_time() -> None:
-    """However much is already told of it."""
+def test_cost_of_a_leader_change_does_not_grow_with_history() -> None:
     (kafka,) = (case for case in CASES if case.title == "Kafka")
-    world = lay(kafka)
-    first = calls(lambda: flap(world, 100))
-    flap(world, 500)
-    assert calls(lambda: flap(world, 100)) < 1.5 * first
+    cluster = start_cluster(kafka)
+    first = count_calls(lambda: flap(cluster, 100))
+    flap(cluster, 500)
+    assert count_calls(lambda: flap(cluster, 100)) < 1.5 * first
 
 
-def test_what_members_write_for_themselves_costs_the_same_however_many_there_are() -> None:
-    """Pulsar's brokers write their load every few seconds, and nothing is told of that."""
+def test_cost_of_a_member_write_does_not_grow_with_the_group() -> None:
+    """Pulsar's brokers write their load every few seconds."""
 
-    def written(members: int) -> int:
-        world = SimulatedCluster(lab=False)
+    def count_write_calls(members: int) -> int:
+        cluster = SimulatedCluster(lab=False)
         for session in range(1, members + 1):
-            world.put(f"/loadbalance/brokers/b{session}:8080", b"{}", owner=session)
-        world.put("/loadbalance/leader", b"{}", owner=1)
-        world.advance(20_000)
-        return calls(lambda: [world.put(f"/loadbalance/brokers/b{one}:8080", b"{1}", owner=one) for one in range(1, 9)])
+            cluster.put(f"/loadbalance/brokers/b{session}:8080", b"{}", owner=session)
+        cluster.put("/loadbalance/leader", b"{}", owner=1)
+        cluster.advance(20_000)
+        return count_calls(
+            lambda: [
+                cluster.put(f"/loadbalance/brokers/b{session}:8080", b"{1}", owner=session) for session in range(1, 9)
+            ]
+        )
 
-    assert written(200) < 1.5 * written(10)
+    assert count_write_calls(200) < 1.5 * count_write_calls(10)
 
 
-def test_who_comes_and_goes_is_told_where_a_group_is_not_read_at_each_change(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_joins_and_leaves_are_reported_for_a_throttled_group(monkeypatch: pytest.MonkeyPatch) -> None:
     (patroni,) = (case for case in CASES if case.title == "Patroni")
     monkeypatch.setattr(detector, "_THROTTLE_THRESHOLD_ZNODES", 1)
-    world, members = lay(patroni), [f"{patroni.path}/members/pg{number}" for number in (5, 6)]
+    cluster = start_cluster(patroni)
+    members = [f"{patroni.path}/members/pg{number}" for number in (5, 6)]
     for owner, path in enumerate(members, 50):
-        world.put(path, b"{}", owner=owner)
-    world.advance(10_000)
+        cluster.put(path, b"{}", owner=owner)
+    cluster.advance(10_000)
     for path in members:
-        world.delete(path)
-    world.advance(10_000)
-    assert world.summary[1:] == [
+        cluster.delete(path)
+    cluster.advance(10_000)
+    assert cluster.summary[1:] == [
         "pg5 joined orders-db (1) and pg6 joined orders-db (2).",
         "pg5 left orders-db (1) and pg6 left orders-db (2). pg1 is still the primary of orders-db.",
     ]
 
 
-def test_of_a_large_system_not_each_change_is_read() -> None:
+def test_large_application_is_not_evaluated_on_every_change() -> None:
     (patroni,) = (case for case in CASES if case.title == "Patroni")
-    world = lay(patroni)
+    cluster = start_cluster(patroni)
     for number in range(900):
-        world.put(f"{patroni.path}/members/m{number}", b"{}", owner=100 + number, notify=False)
-    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
+        cluster.put(f"{patroni.path}/members/m{number}", b"{}", owner=100 + number, notify=False)
+    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
 
     def write(times: int) -> None:
         for number in range(times):
-            world.put(f"{patroni.path}/members/m{number}", b'{"state":"running"}', owner=100 + number)
-            world.now += 10
+            cluster.put(f"{patroni.path}/members/m{number}", b'{"state":"running"}', owner=100 + number)
+            cluster.now += 10
 
-    world.advance(10_000)
-    assert calls(lambda: write(50)) < 5 * calls(lambda: world.advance(1_000) and write(1))
+    cluster.advance(10_000)
+    assert count_calls(lambda: write(50)) < 5 * count_calls(lambda: cluster.advance(1_000) and write(1))
 
 
-def test_the_timeline_begins_where_all_that_it_shows_is_known(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_timeline_starts_after_the_last_evicted_span(monkeypatch: pytest.MonkeyPatch) -> None:
     (kafka,) = (case for case in CASES if case.title == "Kafka")
     monkeypatch.setattr(timeline, "MAX_CLOSED_SPANS", 20)
-    world = lay(kafka)
-    began = world.now
-    flap(world, 400)
-    leading = sorted(span.start for span in world.timeline.spans.values() if span.kind == "leading")
-    assert began < world.timeline.start <= leading[1] < world.timeline.start + 20
+    cluster = start_cluster(kafka)
+    started_at = cluster.now
+    flap(cluster, 400)
+    leading = sorted(span.start for span in cluster.timeline.spans.values() if span.kind == "leading")
+    assert started_at < cluster.timeline.start <= leading[1] < cluster.timeline.start + 20
 
 
-LOST = {
+LOSS_MESSAGES = {
     "Patroni": "pg1 is the primary of orders-db. Patroni will elect a successor, which cannot be predicted.",
     "Kafka": "Broker 1 is the controller of kafka. Kafka will elect a successor, which cannot be predicted.",
     "Storm": "n1:6627 is the leading Nimbus of storm. n2:6627 is on standby.",
@@ -217,120 +225,121 @@ LOST = {
 }
 
 
-@pytest.mark.parametrize("case", [case for case in CASES if case.title in LOST], ids=lambda case: case.title)
-def test_the_end_of_a_session_says_what_the_system_loses(case: Case) -> None:
-    world = lay(case)
-    world.probe()
-    assert [loss.message for loss in world.value(f"session?id={A:#x}").losses] == [LOST[case.title]]
+@pytest.mark.parametrize("case", [case for case in CASES if case.title in LOSS_MESSAGES], ids=lambda case: case.title)
+def test_expiry_impact_describes_the_loss_of_the_leader(case: Case) -> None:
+    cluster = start_cluster(case)
+    cluster.probe()
+    assert [loss.message for loss in cluster.value(f"session?id={A:#x}").losses] == [LOSS_MESSAGES[case.title]]
 
 
-def test_no_failover_is_promised_where_patroni_is_paused() -> None:
+def test_expiry_impact_mentions_that_patroni_is_paused() -> None:
     case = next(case for case in CASES if case.title == "Patroni")
-    world = lay(case)
-    world.put(f"{case.path}/config", b'{"pause": true}')
-    world.advance(1_000)
-    (loss,) = world.value(f"session?id={A:#x}").losses
+    cluster = start_cluster(case)
+    cluster.put(f"{case.path}/config", b'{"pause": true}')
+    cluster.advance(1_000)
+    (loss,) = cluster.value(f"session?id={A:#x}").losses
     assert loss.message == "pg1 is the primary of orders-db. Patroni is paused: it will not fail over."
 
 
-def test_what_is_wrong_elsewhere_takes_back_no_promise() -> None:
+def test_unrelated_problem_does_not_change_the_expiry_impact() -> None:
     case = next(case for case in CASES if case.title == "Kafka")
-    world = lay(case)
-    world.put("/kafka/brokers/topics/t/partitions/0/state", b'{"leader": 1, "isr": [1]}')
-    world.advance(1_000)
-    assert group(world, case).problems == ["1 partition is under-replicated."]
-    (loss,) = world.value(f"session?id={A:#x}").losses
-    assert loss.message == LOST["Kafka"]
+    cluster = start_cluster(case)
+    cluster.put("/kafka/brokers/topics/t/partitions/0/state", b'{"leader": 1, "isr": [1]}')
+    cluster.advance(1_000)
+    assert get_group(cluster, case).problems == ["1 partition is under-replicated."]
+    (loss,) = cluster.value(f"session?id={A:#x}").losses
+    assert loss.message == LOSS_MESSAGES["Kafka"]
 
 
-def test_how_a_session_ended_is_told_where_servers_tell_of_sessions() -> None:
-    """A znode that is deleted says nothing of its session, and the deletion of all of them not why."""
+def test_connection_lists_distinguish_close_from_expiry() -> None:
+    """The deletions alone do not show why a session ended."""
     patroni, hbase = (next(case for case in CASES if case.title == title) for title in ("Patroni", "HBase"))
     for case, title in ((patroni, "orders-db"), (hbase, "hbase")):
-        for silent, words in ((0, "{} closed its session (1)"), (SESSION_TIMEOUT_MS, "{}'s session expired (1)")):
-            world = lay(case)
-            name = group(world, case).leader_name
-            heard = world.now
-            hear(world, make_session_seen(A, heard))
-            world.now += silent
-            hear(world, make_session_seen(A, heard))
-            world.delete(*sorted(world.tree.owners[A]))
-            world.advance(100)
-            hear(world)
-            assert world.headline.startswith(words.format(name)), (title, world.headline)
+        for idle_ms, template in ((0, "{} closed its session (1)"), (SESSION_TIMEOUT_MS, "{}'s session expired (1)")):
+            cluster = start_cluster(case)
+            name = get_group(cluster, case).leader_name
+            last_seen = cluster.now
+            probe_sessions(cluster, make_session_seen(A, last_seen))
+            cluster.now += idle_ms
+            probe_sessions(cluster, make_session_seen(A, last_seen))
+            cluster.delete(*sorted(cluster.tree.owners[A]))
+            cluster.advance(100)
+            probe_sessions(cluster)
+            assert cluster.headline.startswith(template.format(name)), (title, cluster.headline)
 
 
-def test_what_may_not_be_read_any_more_is_said_nowhere() -> None:
-    """Nor in chapters of the story that are over, nor who led."""
-    world = SimulatedCluster(lab=False)
-    line = [f"/jobs/_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-000000000{number}" for number in range(2)]
-    for owner, path in enumerate(line, 7):
-        world.put(path, b"secret-%d" % owner, owner=owner)
-    world.advance(20_000)
-    world.delete(line[0])
-    world.advance(20_000)
-    shown = ("summary", "groups", "timeline", "diagram", "sessions")
-    assert all("secret-8" in str(world.value(topic)) for topic in shown[:4])
-    assert line[1] in world.cluster_state.used
-    znode = world.tree.get(line[1])
+def test_name_from_unreadable_data_is_removed_from_all_topics() -> None:
+    """This includes final summary entries and the leader history."""
+    cluster = SimulatedCluster(lab=False)
+    candidates = [f"/jobs/_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-000000000{number}" for number in range(2)]
+    for owner, path in enumerate(candidates, 7):
+        cluster.put(path, b"secret-%d" % owner, owner=owner)
+    cluster.advance(20_000)
+    cluster.delete(candidates[0])
+    cluster.advance(20_000)
+    topics = ("summary", "groups", "timeline", "diagram", "sessions")
+    assert all("secret-8" in str(cluster.value(topic)) for topic in topics[:4])
+    assert candidates[1] in cluster.cluster_state.used
+    znode = cluster.tree.get(candidates[1])
     assert znode is not None
-    world.tree.apply({line[1]: msgspec.structs.replace(znode, data=b"", is_unreadable=True)})
-    world.notify_changes([Entry("acl", line[1], world.now)])
-    assert not [topic for topic in shown if "secret-8" in str(world.value(topic))]
-    assert "session 0x8" in world.headline
+    cluster.tree.apply({candidates[1]: msgspec.structs.replace(znode, data=b"", is_unreadable=True)})
+    cluster.notify_changes([Entry("acl", candidates[1], cluster.now)])
+    assert not [topic for topic in topics if "secret-8" in str(cluster.value(topic))]
+    assert "session 0x8" in cluster.headline
 
 
-def test_sentences_go_no_further_than_the_right_to_read_what_they_are_made_of() -> None:
+def test_problem_is_dropped_when_its_source_becomes_unreadable() -> None:
     (patroni,) = (case for case in CASES if case.title == "Patroni")
-    world, config = lay(patroni), f"{patroni.path}/config"
-    world.put(config, b'{"pause": true}')
-    assert group(world, patroni).problems == ["Patroni is paused: it will not fail over."]
-    assert config in world.cluster_state.used
-    world.tree.apply({config: Znode(is_unreadable=True)})
-    world.notify_changes([Entry("acl", config, world.now)])
-    assert group(world, patroni).problems == []
-    assert group(world, patroni).state == "unknown"
+    cluster = start_cluster(patroni)
+    config = f"{patroni.path}/config"
+    cluster.put(config, b'{"pause": true}')
+    assert get_group(cluster, patroni).problems == ["Patroni is paused: it will not fail over."]
+    assert config in cluster.cluster_state.used
+    cluster.tree.apply({config: Znode(is_unreadable=True)})
+    cluster.notify_changes([Entry("acl", config, cluster.now)])
+    assert get_group(cluster, patroni).problems == []
+    assert get_group(cluster, patroni).state == "unknown"
 
 
-MISSED = {"Kafka": (B, "broker 2"), "SolrCloud": (C, "solr-3"), "HBase": (C, "rs1"), "Pinot": (C, "Server_1")}
+MISSING_MEMBERS = {"Kafka": (B, "broker 2"), "SolrCloud": (C, "solr-3"), "HBase": (C, "rs1"), "Pinot": (C, "Server_1")}
 
 
-@pytest.mark.parametrize("case", [case for case in CASES if case.title in MISSED], ids=lambda case: case.title)
-def test_after_a_restart_those_are_missed_whom_the_tree_names(case: Case) -> None:
-    session, name = MISSED[case.title]
-    assert not group(lay(case), case).missing
-    there = {path: (owner, data) for path, (owner, data) in case.before.items() if owner != session}
+@pytest.mark.parametrize("case", [case for case in CASES if case.title in MISSING_MEMBERS], ids=lambda case: case.title)
+def test_members_listed_in_the_tree_are_missing_after_a_bridge_restart(case: Case) -> None:
+    session, name = MISSING_MEMBERS[case.title]
+    assert not get_group(start_cluster(case), case).missing
+    remaining = {path: (owner, data) for path, (owner, data) in case.before.items() if owner != session}
     parents = {path.rpartition("/")[0]: (0, b"") for path, (owner, _) in case.before.items() if owner == session}
-    found = group(lay(case._replace(before=parents | there)), case)
-    assert [(one.name, one.since) for one in found.missing] == [(name, None)]
-    assert found.state == "attention" and f"{capitalize_name(name)} is missing." in found.problems
+    group = get_group(start_cluster(case._replace(before=parents | remaining)), case)
+    assert [(member.name, member.since) for member in group.missing] == [(name, None)]
+    assert group.state == "attention" and f"{capitalize_name(name)} is missing." in group.problems
 
 
-def test_a_replica_is_missed_whose_slot_patroni_keeps() -> None:
+def test_replica_with_a_retained_slot_is_missing() -> None:
     (patroni,) = (case for case in CASES if case.title == "Patroni")
-    world = lay(patroni)
-    world.put(f"{patroni.path}/status", b'{"optime": 5, "retain_slots": ["pg1", "pg2", "pg3", "pg_4"]}')
-    assert [one.name for one in group(world, patroni).missing] == ["pg3"], "pg_4 may be pg-4"
+    cluster = start_cluster(patroni)
+    cluster.put(f"{patroni.path}/status", b'{"optime": 5, "retain_slots": ["pg1", "pg2", "pg3", "pg_4"]}')
+    assert [member.name for member in get_group(cluster, patroni).missing] == ["pg3"], "pg_4 may be pg-4"
 
 
-def test_who_writes_no_name_is_called_by_the_host_that_servers_list() -> None:
-    """And keeps that name. Two on one host cannot be told apart by it."""
+def test_unnamed_member_is_named_after_its_host() -> None:
+    """A second member on the same host is shown by its session ID."""
     (spark,) = (case for case in CASES if case.title == "Spark")
-    world = lay(spark)
+    cluster = start_cluster(spark)
     sessions = [
         ClientConnection(A, "10.0.0.7:50122", SESSION_TIMEOUT_MS),
         ClientConnection(B, "10.0.0.8:50122", SESSION_TIMEOUT_MS),
     ]
-    hear(world, *sessions)
-    world.advance(200)
-    assert group(world, spark).message == "10.0.0.7 is the leading master, 10.0.0.8 is next in line. 1 worker."
-    assert [one.name for one in world.value("sessions").sessions.values()] == ["10.0.0.7", "10.0.0.8"]
-    line = f"{spark.path}/leader_election/_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-0000000003"
-    world.put(line, owner=C)
-    hear(world, *sessions, ClientConnection(C, "10.0.0.8:50123", SESSION_TIMEOUT_MS))
-    world.advance(200)
-    names = [one.display_name for one in group(world, spark).members]
+    probe_sessions(cluster, *sessions)
+    cluster.advance(200)
+    assert get_group(cluster, spark).message == "10.0.0.7 is the leading master, 10.0.0.8 is next in line. 1 worker."
+    assert [row.name for row in cluster.value("sessions").sessions.values()] == ["10.0.0.7", "10.0.0.8"]
+    candidate = f"{spark.path}/leader_election/_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-0000000003"
+    cluster.put(candidate, owner=C)
+    probe_sessions(cluster, *sessions, ClientConnection(C, "10.0.0.8:50123", SESSION_TIMEOUT_MS))
+    cluster.advance(200)
+    names = [member.display_name for member in get_group(cluster, spark).members]
     assert names == ["10.0.0.7", "10.0.0.8", f"session {format_hex(C)}"]
-    world.delete(*sorted(world.tree.owners[A]))
-    world.advance(10_000)
-    assert world.headline.endswith("10.0.0.7 left spark (2), and 10.0.0.8 became the leading master of spark (3).")
+    cluster.delete(*sorted(cluster.tree.owners[A]))
+    cluster.advance(10_000)
+    assert cluster.headline.endswith("10.0.0.7 left spark (2), and 10.0.0.8 became the leading master of spark (3).")

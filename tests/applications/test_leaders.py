@@ -6,34 +6,34 @@ from itertools import permutations
 
 import pytest
 
-from tests.applications.test_declarations import CASES, A, Case, json_of
+from tests.applications.test_declarations import CASES, A, Case, to_json
 from tests.support.simulated_cluster import SimulatedCluster, make_session_seen
 from zkbridge.model.observations import Member, Probe, SessionStatus
 from zkbridge.protocol.groups import Group
 
 FIXED_NAMES = {"leader", "LEADER", "controller", "master", "ActiveStandbyElectorLock"}
-SOLR_LEADER = json_of(id="-72057594037927937-solr-1:8983_solr-n_0000000001")
+SOLR_LEADER = to_json(id="-72057594037927937-solr-1:8983_solr-n_0000000001")
 
 
 def is_leader_znode(path: str) -> bool:
     return path.rpartition("/")[2] in FIXED_NAMES
 
 
-def start_world(case: Case) -> SimulatedCluster:
-    """Return a world in which the application runs, except for the leader's session."""
-    world = SimulatedCluster(lab=False, live=False)
+def start_without_leader(case: Case) -> SimulatedCluster:
+    """Return a cluster in which the application runs, except for the leader's session."""
+    cluster = SimulatedCluster(lab=False, live=False)
     for path, (owner, data) in case.before.items():
         if owner != A:
-            world.put(path, data, owner, notify=False)
-        elif world.tree.get(parent := path.rpartition("/")[0]) is None:
-            world.put(parent, b"", 0, notify=False)
-    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
-    return world
+            cluster.put(path, data, owner, notify=False)
+        elif cluster.tree.get(parent := path.rpartition("/")[0]) is None:
+            cluster.put(parent, b"", 0, notify=False)
+    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+    return cluster
 
 
-def list_names(world: SimulatedCluster, case: Case) -> tuple[set[str], set[str]]:
+def list_names(cluster: SimulatedCluster, case: Case) -> tuple[set[str], set[str]]:
     """Return the names of the present and of the missing members."""
-    group: Group | None = world.value("groups").groups.get(case.path)
+    group: Group | None = cluster.value("groups").groups.get(case.path)
     if group is None:
         return set(), set()
     return {member.display_name for member in group.members}, {member.name for member in group.missing}
@@ -50,21 +50,24 @@ def test_leader_znode_never_becomes_a_member(case: Case, has_data: bool) -> None
         znodes[path] = b"" if not has_data else SOLR_LEADER if case.title == "SolrCloud" else znodes[path]
     real_names = {member.removeprefix("*") for member in case.members}
     for creation_order in permutations(znodes):
-        world = start_world(case)
+        cluster = start_without_leader(case)
         for deletion_order in permutations(znodes):
             steps = [*((path, True) for path in creation_order), *((path, False) for path in deletion_order)]
             for path, is_creation in steps:
                 if is_creation:
-                    world.put(path, znodes[path], A)
+                    cluster.put(path, znodes[path], A)
                 else:
-                    world.delete(path)
+                    cluster.delete(path)
                 # Servers list the session's host, which is the fallback name for other members.
                 probe = Probe(
-                    Member("1", "127.0.0.1", 2181), world.now, "standalone", sessions=(make_session_seen(A, world.now),)
+                    Member("1", "127.0.0.1", 2181),
+                    cluster.now,
+                    "standalone",
+                    sessions=(make_session_seen(A, cluster.now),),
                 )
-                world.cluster_state.on_probes((probe,), world.now)
-                world.advance(200)
-                present, missing = list_names(world, case)
+                cluster.cluster_state.on_probes((probe,), cluster.now)
+                cluster.advance(200)
+                present, missing = list_names(cluster, case)
                 assert not present & FIXED_NAMES, steps
                 assert all(any(real.startswith(name) for real in real_names) for name in missing), (missing, steps)
 
@@ -75,9 +78,9 @@ def test_leader_znode_never_becomes_a_member(case: Case, has_data: bool) -> None
 )
 def test_leader_keeps_its_name_without_a_member_znode(title: str, name: str) -> None:
     case = next(case for case in CASES if case.title == title)
-    world = start_world(case)
+    cluster = start_without_leader(case)
     path = next(
         path for path, (owner, _) in case.before.items() if owner == A and (is_leader_znode(path) or "latch" in path)
     )
-    world.put(path, SOLR_LEADER if title == "SolrCloud" else case.before[path][1], A)
-    assert world.value("groups").groups[case.path].leader_name == name
+    cluster.put(path, SOLR_LEADER if title == "SolrCloud" else case.before[path][1], A)
+    assert cluster.value("groups").groups[case.path].leader_name == name

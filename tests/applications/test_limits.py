@@ -13,8 +13,8 @@ from urllib.parse import quote, unquote
 
 import pytest
 
-from tests.applications.test_declarations import A, B, json_of, replicas
-from tests.applications.test_detector import build, find, grow, grown
+from tests.applications.test_declarations import A, B, solr_state, to_json
+from tests.applications.test_detector import build_tree, create_znode, put_znode, run_detector
 from zkbridge.applications import budget, decoding, dependencies, service_discovery
 from zkbridge.applications.declarations import ApplicationStatus, Declaration, ZnodeView
 from zkbridge.applications.detector import MAX_DEFERRAL_MS, MAX_DEPTH_LEVELS, ApplicationDetector, OrderedGroupDetector
@@ -26,7 +26,7 @@ from zkbridge.protocol.znodes import Change
 
 TICK_MS = 200.0
 TOPIC = "/k/brokers/topics/t"
-HEALTHY_PARTITION = json_of(leader=1, isr=[1])
+HEALTHY_PARTITION = to_json(leader=1, isr=[1])
 
 
 def make_bomb(lists: int, salt: int = 0) -> bytes:
@@ -35,11 +35,11 @@ def make_bomb(lists: int, salt: int = 0) -> bytes:
 
 def build_kafka(znodes: dict[str, bytes]) -> Tree:
     entries = ((path, 0, data) for path, data in znodes.items())
-    return build(("/k/brokers/ids/1", A, b"{}"), ("/k/controller", A, b"{}"), *entries)
+    return build_tree(("/k/brokers/ids/1", A, b"{}"), ("/k/controller", A, b"{}"), *entries)
 
 
-def get_group(finder: ApplicationDetector, path: str) -> Group:
-    group = finder.get(path)
+def get_group(detector: ApplicationDetector, path: str) -> Group:
+    group = detector.get(path)
     assert group is not None
     return group
 
@@ -71,81 +71,83 @@ UNUSABLE_DATA: dict[str, Callable[[], bytes]] = {
 
 @pytest.mark.parametrize("kind", UNUSABLE_DATA)
 def test_unusable_data_makes_the_status_incomplete(kind: str) -> None:
-    finder = find(build_kafka({f"{TOPIC}/partitions/0/state": UNUSABLE_DATA[kind]()}))
-    group = get_group(finder, "/k")
+    detector = run_detector(build_kafka({f"{TOPIC}/partitions/0/state": UNUSABLE_DATA[kind]()}))
+    group = get_group(detector, "/k")
     assert (group.state, group.incomplete) == ("unknown", True)
     assert group.message.endswith("malformed or too large to analyze.")
-    assert finder.next_fetches(0.0, 8) == [], "reading it again would not help"
+    assert detector.next_fetches(0.0, 8) == [], "reading it again would not help"
 
 
 def test_status_recovers_when_the_hostile_znode_is_repaired(parsed_sizes: list[int]) -> None:
     path = f"{TOPIC}/partitions/0/state"
     tree = build_kafka({path: make_bomb(320_000)})
-    finder = find(tree)
+    detector = run_detector(tree)
     assert max(parsed_sizes) < 100
-    grow(tree, path, Znode(data=HEALTHY_PARTITION))
-    finder.on_changes([Change(1, 0.0, "data", path)])
-    finder.refresh(0.0)
-    assert get_group(finder, "/k").state == "ok"
+    put_znode(tree, path, Znode(data=HEALTHY_PARTITION))
+    detector.on_changes([Change(1, 0.0, "data", path)])
+    detector.refresh(0.0)
+    assert get_group(detector, "/k").state == "ok"
 
 
 def test_members_share_one_decoding_budget(parsed_sizes: list[int]) -> None:
     tree = build_kafka({})
     for number in range(2, 20):
-        grow(tree, f"/k/brokers/ids/{number}", Znode(owner=number, data=make_bomb(100_000, number)))
-    group = get_group(find(tree), "/k")
+        put_znode(tree, f"/k/brokers/ids/{number}", Znode(owner=number, data=make_bomb(100_000, number)))
+    group = get_group(run_detector(tree), "/k")
     assert (group.state, len(group.members)) == ("unknown", 19)
     assert sum(size > 100 for size in parsed_sizes) <= 2
 
 
 def test_too_many_members_make_the_status_incomplete(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.applications.declarations.MAX_LISTED_ZNODES", 1)
-    tree = build(("/d/shop/consumers/c%3A%2F%2Fa", A, b""), ("/d/shop/providers/p%3A%2F%2Fb", B, b""))
-    group = get_group(find(tree), "/d")
+    tree = build_tree(("/d/shop/consumers/c%3A%2F%2Fa", A, b""), ("/d/shop/providers/p%3A%2F%2Fb", B, b""))
+    group = get_group(run_detector(tree), "/d")
     assert (group.state, group.problems) == ("unknown", []), "the provider was cut off, not missing"
 
 
 def test_time_travel_does_not_decode_large_documents(parsed_sizes: list[int]) -> None:
-    finder = OrderedGroupDetector(build_kafka({f"{TOPIC}/partitions/0/state": make_bomb(100_000)}))
-    finder.rescan()
-    finder.refresh(0.0)
+    detector = OrderedGroupDetector(build_kafka({f"{TOPIC}/partitions/0/state": make_bomb(100_000)}))
+    detector.rescan()
+    detector.refresh(0.0)
     assert max(parsed_sizes) < 100
 
 
 def test_topic_is_parsed_once_for_all_its_partitions(parsed_sizes: list[int]) -> None:
     znodes = {}
     for topic in range(8):
-        znodes[f"{TOPIC}{topic}"] = gzip.compress(json_of(partitions={}, padding=" " * (100_000 + topic)))
+        znodes[f"{TOPIC}{topic}"] = gzip.compress(to_json(partitions={}, padding=" " * (100_000 + topic)))
         znodes |= {f"{TOPIC}{topic}/partitions/{number}/state": HEALTHY_PARTITION for number in range(20)}
-    assert get_group(find(build_kafka(znodes)), "/k").state == "ok"
+    assert get_group(run_detector(build_kafka(znodes)), "/k").state == "ok"
     assert sum(size > 100 for size in parsed_sizes) == 8
 
 
 def test_topic_with_50000_partitions_fits_the_budget() -> None:
-    data = json_of(partitions={str(number): [101, 102, 103] for number in range(50_000)})
+    data = to_json(partitions={str(number): [101, 102, 103] for number in range(50_000)})
     assert decoding.JsonDecoder().decode(data, decoding.MAX_DECODED_BYTES).document is not None
 
 
 @pytest.mark.parametrize("encode", [bytes, zlib.compress], ids=["plain", "zlib"])
 def test_large_solr_state_is_analyzed(encode: Callable[[bytes], bytes]) -> None:
-    data = replicas({f"node-{number}": "active" for number in range(9_000)} | {"a": "down"})
+    data = solr_state({f"node-{number}": "active" for number in range(9_000)} | {"a": "down"})
     assert len(data) > 600_000
-    tree = build(
+    tree = build_tree(
         ("/solr/live_nodes/a:8983_solr", A, b""),
         ("/solr/overseer_elect/leader", A, b""),
         ("/solr/collections/products/state.json", 0, encode(data)),
     )
-    group = get_group(find(tree), "/solr")
+    group = get_group(run_detector(tree), "/solr")
     assert not group.incomplete
     assert "9,000 replicas are on nodes that are not live." in group.problems
 
 
-@pytest.mark.parametrize("limit", ["reading.MAX_TALLY_BYTES", "finder.MAX_TOTAL_TALLY_BYTES", "reading.MAX_TALLY_KEYS"])
+@pytest.mark.parametrize(
+    "limit", ["dependencies.MAX_TALLY_BYTES", "detector.MAX_TOTAL_TALLY_BYTES", "dependencies.MAX_TALLY_KEYS"]
+)
 def test_counts_that_exceed_a_memory_limit_are_dropped(limit: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(f"zkbridge.applications.{limit}", 50)
     brokers = list(range(dependencies.SMALL_COUNTS_BYTES))
-    znodes = {TOPIC: json_of(partitions={"0": brokers}), f"{TOPIC}/partitions/0/state": HEALTHY_PARTITION}
-    group = get_group(find(build_kafka(znodes)), "/k")
+    znodes = {TOPIC: to_json(partitions={"0": brokers}), f"{TOPIC}/partitions/0/state": HEALTHY_PARTITION}
+    group = get_group(run_detector(build_kafka(znodes)), "/k")
     assert (group.state, group.missing) == ("unknown", [])
 
 
@@ -160,24 +162,24 @@ def test_counts_that_exceed_a_memory_limit_are_dropped(limit: str, monkeypatch: 
     ids=["Dubbo pattern", "Dubbo address", "Solr pattern", "Patroni slot"],
 )
 def test_crafted_names_are_processed_quickly(path: str) -> None:
-    tree = build((path, A, b""), persistent=("/db/initialize",))
+    tree = build_tree((path, A, b""), persistent=("/db/initialize",))
     started = time.thread_time()
-    find(tree)
+    run_detector(tree)
     assert time.thread_time() - started < 0.15
 
 
 def test_applications_are_detected_down_to_the_maximum_depth() -> None:
     roots = ["/a" * depth for depth in range(1, MAX_DEPTH_LEVELS + 10)]
-    finder = find(build(*((f"{root}/lock-0000000001", A, b"") for root in roots)))
-    assert {group.path for group in finder.groups()} == set(roots[:MAX_DEPTH_LEVELS])
+    detector = run_detector(build_tree(*((f"{root}/lock-0000000001", A, b"") for root in roots)))
+    assert {group.path for group in detector.groups()} == set(roots[:MAX_DEPTH_LEVELS])
 
 
 def test_finding_the_application_around_a_deep_znode_takes_bounded_work() -> None:
     root = "/a" * MAX_DEPTH_LEVELS
-    finder = find(build((f"{root}/brokers/ids/1", A, b"{}"), (f"{root}/controller", A, b"{}")))
-    assert finder.enclosing_application(f"{root}/brokers" + "/b" * 1_500) == root
-    with mock.patch.object(finder, "_nested_declaration", return_value=None) as lookup:
-        finder.enclosing_application("/b" * 1_500)
+    detector = run_detector(build_tree((f"{root}/brokers/ids/1", A, b"{}"), (f"{root}/controller", A, b"{}")))
+    assert detector.enclosing_application(f"{root}/brokers" + "/b" * 1_500) == root
+    with mock.patch.object(detector, "_nested_declaration", return_value=None) as lookup:
+        detector.enclosing_application("/b" * 1_500)
     assert lookup.call_count < 2 * MAX_DEPTH_LEVELS
 
 
@@ -185,7 +187,7 @@ def test_finding_the_application_around_a_deep_znode_takes_bounded_work() -> Non
 def test_only_the_address_of_a_dubbo_url_is_decoded(suffix: str) -> None:
     name = quote(f"dubbo://[::1]:20880{suffix}", safe="")
     with mock.patch.object(service_discovery, "unquote", side_effect=unquote) as decode:
-        group = get_group(find(build((f"/d/shop/providers/{name}", A, b""))), "/d")
+        group = get_group(run_detector(build_tree((f"/d/shop/providers/{name}", A, b""))), "/d")
     assert [member.label for member in group.members] == ["[::1]:20880"]
     decode.assert_called_with(quote("[::1]:20880"))
 
@@ -198,37 +200,37 @@ class SlowApplications:
     def __init__(self, applications: int, znodes: int) -> None:
         self.now = 1_000_000.0
         self.cpu_ms = 0.0
-        self.tree = build(("/z/c_0000000001", A, b""))
+        self.tree = build_tree(("/z/c_0000000001", A, b""))
         self.roots = [f"/slow{number}" for number in range(applications)]
         for root in self.roots:
-            grown(self.tree, f"{root}/nodes/a", A)
+            create_znode(self.tree, f"{root}/nodes/a", A)
             for number in range(znodes):
-                grown(self.tree, f"{root}/jobs/{number}", 0)
-        system = Declaration("Slow", "nodes/.+", "membership", self._read, counters={"jobs/.+": self._count})
-        self.finder = ApplicationDetector(
-            self.tree, declarations=(system, *DECLARATIONS), cpu_clock=lambda: self.cpu_ms / 1000
+                create_znode(self.tree, f"{root}/jobs/{number}", 0)
+        declaration = Declaration("Slow", "nodes/.+", "membership", self._read, counters={"jobs/.+": self._count})
+        self.detector = ApplicationDetector(
+            self.tree, declarations=(declaration, *DECLARATIONS), cpu_clock=lambda: self.cpu_ms / 1000
         )
-        self.finder.rescan()
+        self.detector.rescan()
 
     def refresh(self, after_ms: float = TICK_MS) -> float:
         """Return the CPU time that one refresh takes, in ms."""
         self.now += after_ms
         started_ms = self.cpu_ms
-        self.finder.refresh(self.now)
+        self.detector.refresh(self.now)
         return self.cpu_ms - started_ms
 
     def list_states(self) -> set[str]:
-        return {get_group(self.finder, root).state for root in self.roots}
+        return {get_group(self.detector, root).state for root in self.roots}
 
     def touch_all(self) -> None:
-        self.finder.on_changes([Change(1, 0.0, "data", f"{root}/jobs/0") for root in self.roots])
+        self.detector.on_changes([Change(1, 0.0, "data", f"{root}/jobs/0") for root in self.roots])
 
     def _count(self, job: ZnodeView) -> dict[str, int]:
         self.cpu_ms += self.STEP_MS
         return {"jobs": 1}
 
-    def _read(self, at: ZnodeView, nodes: list[ZnodeView]) -> ApplicationStatus:
-        return ApplicationStatus([(node, node.name) for node in nodes], message=f"{at.totals.get('jobs')} jobs.")
+    def _read(self, root: ZnodeView, nodes: list[ZnodeView]) -> ApplicationStatus:
+        return ApplicationStatus([(node, node.name) for node in nodes], message=f"{root.totals.get('jobs')} jobs.")
 
 
 @pytest.mark.parametrize(("applications", "znodes"), [(1, 100), (100, 1)])
@@ -243,17 +245,17 @@ def test_frequent_refreshes_share_one_budget_and_serve_cheap_applications_first(
     slow = SlowApplications(1, 1_000)
     assert sum(slow.refresh(after_ms=10) for _ in range(300)) < 1_200
     assert slow.list_states() == {"unknown"}
-    slow.finder.on_changes([grown(slow.tree, "/z/c_0000000000", B)])
+    slow.detector.on_changes([create_znode(slow.tree, "/z/c_0000000000", B)])
     slow.refresh(after_ms=0)
-    assert get_group(slow.finder, "/z").leader == "/z/c_0000000000"
+    assert get_group(slow.detector, "/z").leader == "/z/c_0000000000"
 
 
 def test_new_application_is_not_starved_by_an_expensive_one() -> None:
     slow = SlowApplications(1, 1_000)
     slow.refresh()
-    slow.finder.on_changes([grown(slow.tree, "/y/c_0000000000", B)])
+    slow.detector.on_changes([create_znode(slow.tree, "/y/c_0000000000", B)])
     slow.refresh(after_ms=10_000)
-    assert slow.finder.get("/y") is not None
+    assert slow.detector.get("/y") is not None
 
 
 def test_deferred_application_is_not_reported_as_healthy() -> None:
@@ -270,7 +272,7 @@ def test_deferred_application_is_not_reported_as_healthy() -> None:
     assert slow.list_states() == {"ok"}
 
 
-SOLR_STATE = json_of(c={"shards": {"s": {"replicas": {"r": {"node_name": "n", "state": "active", "leader": "true"}}}}})
+SOLR_STATE = to_json(c={"shards": {"s": {"replicas": {"r": {"node_name": "n", "state": "active", "leader": "true"}}}}})
 
 
 @pytest.mark.parametrize(
@@ -282,17 +284,17 @@ SOLR_STATE = json_of(c={"shards": {"s": {"replicas": {"r": {"node_name": "n", "s
     ],
 )
 def test_unreadable_znode_makes_the_status_unknown_rather_than_healthy_or_broken(path: str) -> None:
-    tree = build(
+    tree = build_tree(
         *(("/k/brokers/ids/1", A, b"{}"), ("/k/controller", A, b"{}")),
         (f"{TOPIC}/partitions/0/state", 0, HEALTHY_PARTITION),
         *(("/s/live_nodes/n", B, b""), ("/s/overseer_elect/leader", B, b"{}")),
         ("/s/collections/c/state.json", 0, SOLR_STATE),
     )
-    finder = find(tree)
-    assert get_group(finder, path[:2]).state == "ok"
+    detector = run_detector(tree)
+    assert get_group(detector, path[:2]).state == "ok"
     removed = tree.apply({f"{path}/{name}": None for name in tree.names(path)} | {path: Znode(is_unreadable=True)})
-    finder.on_changes(Change(1, 0.0, "acl" if change.new else "deleted", change.path) for change in removed)
-    finder.refresh(0.0)
-    for group in (get_group(finder, path[:2]), get_group(find(tree), path[:2])):
+    detector.on_changes(Change(1, 0.0, "acl" if change.new else "deleted", change.path) for change in removed)
+    detector.refresh(0.0)
+    for group in (get_group(detector, path[:2]), get_group(run_detector(tree), path[:2])):
         assert (group.state, group.incomplete, group.problems) == ("unknown", True, [])
         assert "ACL" in group.message

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.applications.test_declarations import A, B, json_of
-from tests.applications.test_detector import build, find
+from tests.applications.test_declarations import A, B, to_json
+from tests.applications.test_detector import build_tree, run_detector
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.protocol.groups import Group
 
@@ -21,18 +21,18 @@ def make_state(leader: str, shard_state: str = "active", **options: object) -> b
         f"core_{node}": {"node_name": f"{node}:8983_solr", "state": "active", "leader": str(node == leader).lower()}
         for node in "ab"
     }
-    return json_of(products={"shards": {"shard1": {"state": shard_state, "replicas": replicas}}, **options})
+    return to_json(products={"shards": {"shard1": {"state": shard_state, "replicas": replicas}}, **options})
 
 
 def evaluate(state: bytes, *replica_states: str) -> Group:
     """Evaluate a cluster in which only node a is live."""
-    tree = build(
+    tree = build_tree(
         ("/solr/live_nodes/a:8983_solr", A, b""),
         ("/solr/overseer_elect/leader", A, b""),
         (STATE_PATH, 0, state),
         *((f"{STATE_PATH}/{name}", 0, b"") for name in replica_states),
     )
-    group = find(tree).get("/solr")
+    group = run_detector(tree).get("/solr")
     assert group is not None
     return group
 
@@ -63,23 +63,23 @@ def test_per_replica_state_counts_each_replica_once(replica_states: list[str], p
 @pytest.mark.parametrize(("root", "group_path"), [("", "/live_nodes"), ("/solr", "/solr")])
 def test_shard_elections_belong_to_solr(root: str, group_path: str) -> None:
     election = f"{root}/collections/products/leader_elect/shard1/election"
-    tree = build(
+    tree = build_tree(
         (f"{root}/live_nodes/a:8983_solr", A, b""),
         (f"{root}/overseer_elect/leader", A, b""),
         (f"{election}/1-core_a-n_0000000001", A, b""),
         (f"{election}/2-core_b-n_0000000002", B, b""),
     )
-    assert [group.path for group in find(tree).groups()] == [group_path]
+    assert [group.path for group in run_detector(tree).groups()] == [group_path]
 
 
 def test_leaderless_shard_raises_a_critical_alert_by_default() -> None:
-    world = SimulatedCluster(lab=False)
-    world.put("/solr/live_nodes/a:8983_solr", b"", A)
-    world.put("/solr/overseer_elect/leader", b"", A)
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/solr/live_nodes/a:8983_solr", b"", A)
+    cluster.put("/solr/overseer_elect/leader", b"", A)
 
     def list_alerts_after(state: bytes, wait_ms: int) -> list[tuple[str, str]]:
-        world.put(STATE_PATH, state)
-        return [(alert.severity, alert.message) for alert in world.advance(wait_ms).value("alerts").firing.values()]
+        cluster.put(STATE_PATH, state)
+        return [(alert.severity, alert.message) for alert in cluster.advance(wait_ms).value("alerts").firing.values()]
 
     firing = [("critical", f"SolrCloud at /solr: {NO_LEADER}")]
     assert list_alerts_after(make_state("b"), 5_000) == [], "an election takes a few seconds"

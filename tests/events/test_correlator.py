@@ -1,4 +1,4 @@
-"""Order of arrival does not matter within a burst, nothing unknown is mentioned, and nothing raises."""
+"""The summary does not depend on the order of observations, and arbitrary input never breaks it."""
 
 from __future__ import annotations
 
@@ -16,129 +16,131 @@ from zkbridge.events.sentence import format_plain
 from zkbridge.model.observations import SessionStatus
 
 
-def failover(order: random.Random) -> str:
-    """The burst at the end of a killed leader's session, its facts in any order that is possible."""
-    world = SimulatedCluster().start_nodes(5)
-    kill(world, "node-1")
-    world.advance(4200)
-    gone = world.now
-    entries = world.expire("node-1", at=gone + 4, notify=False)
-    by_node: dict[str, list[Callable[[], None]]] = {
-        # What one process says stays in its order.
+def summarize_shuffled_failover(order: random.Random) -> str:
+    """Kill the leader, deliver the resulting observations in a random order, and return the headline."""
+    cluster = SimulatedCluster().start_nodes(5)
+    kill(cluster, "node-1")
+    cluster.advance(4200)
+    expired_at = cluster.now
+    entries = cluster.expire("node-1", at=expired_at + 4, notify=False)
+    by_source: dict[str, list[Callable[[], None]]] = {
+        # The records of each process stay in order.
         "node-2": [
-            lambda: world.report("node-2", "fired", path=world.candidates["node-1"], at=gone + 2),
-            lambda: world.report("node-2", "elected", path=world.candidates["node-2"], at=gone + 6),
+            lambda: cluster.report("node-2", "fired", path=cluster.candidates["node-1"], at=expired_at + 2),
+            lambda: cluster.report("node-2", "elected", path=cluster.candidates["node-2"], at=expired_at + 6),
         ],
-        "node-3": [lambda: world.report("node-3", "acknowledged", path=world.candidates["node-2"], at=gone + 20)],
-        "tree": [lambda: world.notify_changes(entries)],
-        "servers": [world.probe],
+        "node-3": [
+            lambda: cluster.report("node-3", "acknowledged", path=cluster.candidates["node-2"], at=expired_at + 20)
+        ],
+        "tree": [lambda: cluster.notify_changes(entries)],
+        "servers": [cluster.probe],
     }
-    while by_node:
-        who = order.choice(sorted(by_node))
-        by_node[who].pop(0)()
-        if not by_node[who]:
-            del by_node[who]
-        world.cluster_state.tick(world.now)
-    return world.advance(100).headline
+    while by_source:
+        source = order.choice(sorted(by_source))
+        by_source[source].pop(0)()
+        if not by_source[source]:
+            del by_source[source]
+        cluster.cluster_state.tick(cluster.now)
+    return cluster.advance(100).headline
 
 
 @settings(max_examples=60)
 @given(st.randoms())
-def test_any_order_of_arrival_tells_the_same(order: random.Random) -> None:
-    assert failover(order) == (
+def test_failover_summary_is_independent_of_arrival_order(order: random.Random) -> None:
+    assert summarize_shuffled_failover(order) == (
         "node-1 was killed by ada (1), its session expired 4.2 s later (2), node-2's watch fired (3), and it leads "
         "/election (4)."
     )
 
 
-def middle(order: random.Random) -> str:
-    world = SimulatedCluster().start_nodes(4)
-    world.report("node-3", "asked", action="node.stop")
-    world.advance(2)
-    entries = world.expire("node-3", at=world.now + 5, notify=False)
-    by_node: dict[str, list[Callable[[], None]]] = {
+def summarize_shuffled_stop(order: random.Random) -> str:
+    cluster = SimulatedCluster().start_nodes(4)
+    cluster.report("node-3", "asked", action="node.stop")
+    cluster.advance(2)
+    entries = cluster.expire("node-3", at=cluster.now + 5, notify=False)
+    by_source: dict[str, list[Callable[[], None]]] = {
         "node-3": [
-            lambda: world.report("node-3", "stopping", at=world.now + 1),
-            lambda: world.report("node-3", "exited", code=0, at=world.now + 30),
+            lambda: cluster.report("node-3", "stopping", at=cluster.now + 1),
+            lambda: cluster.report("node-3", "exited", code=0, at=cluster.now + 30),
         ],
         "node-4": [
-            lambda: world.report("node-4", "fired", path=world.candidates["node-3"], at=world.now + 4),
-            lambda: world.report("node-4", "watching", path=world.candidates["node-2"], at=world.now + 7),
+            lambda: cluster.report("node-4", "fired", path=cluster.candidates["node-3"], at=cluster.now + 4),
+            lambda: cluster.report("node-4", "watching", path=cluster.candidates["node-2"], at=cluster.now + 7),
         ],
-        "tree": [lambda: world.notify_changes(entries)],
+        "tree": [lambda: cluster.notify_changes(entries)],
     }
-    while by_node:
-        who = order.choice(sorted(by_node))
-        by_node[who].pop(0)()
-        if not by_node[who]:
-            del by_node[who]
-    return world.advance(100).headline
+    while by_source:
+        source = order.choice(sorted(by_source))
+        by_source[source].pop(0)()
+        if not by_source[source]:
+            del by_source[source]
+    return cluster.advance(100).headline
 
 
 @settings(max_examples=60)
 @given(st.randoms())
-def test_a_stop_in_any_order_tells_the_same(order: random.Random) -> None:
-    assert middle(order) == (
+def test_stop_summary_is_independent_of_arrival_order(order: random.Random) -> None:
+    assert summarize_shuffled_stop(order) == (
         "node-3 was stopped (1), closed its session (2), node-4's watch fired (3), and it now watches node-2 (4). "
         "node-1 still leads /election."
     )
 
 
-def test_the_opening_is_not_open_once_zooscope_is_live() -> None:
-    world = SimulatedCluster(live=False)
-    world.probe()
-    assert world.summary_entries[0].open
-    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
-    assert not world.summary_entries[0].open
-    world.start_node("node-1")
-    world.advance(12_000)
-    world.join("node-1")
-    assert not world.summary_entries[0].open
-    assert world.summary[0].startswith("node-1 leads /election (1); it is the only candidate.")
+def test_initial_entry_closes_once_the_mirror_is_live() -> None:
+    cluster = SimulatedCluster(live=False)
+    cluster.probe()
+    assert cluster.summary_entries[0].open
+    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+    assert not cluster.summary_entries[0].open
+    cluster.start_node("node-1")
+    cluster.advance(12_000)
+    cluster.join("node-1")
+    assert not cluster.summary_entries[0].open
+    assert cluster.summary[0].startswith("node-1 leads /election (1); it is the only candidate.")
 
 
-def test_a_registry_of_persistent_services_opens_the_story() -> None:
-    world = SimulatedCluster(lab=False, live=False)
-    world.put("/base/db/one", b'{"name":"db","id":"one","address":"10.0.0.9","port":5432}', notify=False)
-    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
-    assert world.summary == ["1 member is in /base/db."]
-    assert world.diagram.nodes == {}
-    assert world.value("groups").groups["/base/db"].members[0].session == ""
+def test_initial_entry_includes_a_registry_of_persistent_services() -> None:
+    cluster = SimulatedCluster(lab=False, live=False)
+    cluster.put("/base/db/one", b'{"name":"db","id":"one","address":"10.0.0.9","port":5432}', notify=False)
+    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+    assert cluster.summary == ["1 member is in /base/db."]
+    assert cluster.diagram.nodes == {}
+    assert cluster.value("groups").groups["/base/db"].members[0].session == ""
 
 
-def lost_servers(world: SimulatedCluster) -> list[str]:
-    """Two of three servers are killed within two seconds; the newest sentence after each step."""
-    told = []
+def kill_two_servers(cluster: SimulatedCluster) -> list[str]:
+    """Kill two of three servers within two seconds, and return the headline after each step."""
+    headlines = []
     for server, modes in (("1", {"s1": ""}), ("3", {"s3": "", "s2": "looking"})):
-        world.report(f"server-{server}", "asked", action="server.kill")
-        world.report(f"server-{server}", "exited", signal=9)
-        world.advance(300)
-        world.probe(**modes)
+        cluster.report(f"server-{server}", "asked", action="server.kill")
+        cluster.report(f"server-{server}", "exited", signal=9)
+        cluster.advance(300)
+        cluster.probe(**modes)
         if server == "3":
-            world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
-        told.append(world.headline)
-        world.advance(1700)
-        told.append(world.headline)
-    told.append(world.advance(3000).headline)
-    return told
+            cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+        headlines.append(cluster.headline)
+        cluster.advance(1700)
+        headlines.append(cluster.headline)
+    headlines.append(cluster.advance(3000).headline)
+    return headlines
 
 
-def test_when_two_servers_are_lost_the_newest_chapter_reads_well_alone() -> None:
+def test_headline_is_self_contained_when_two_servers_are_lost() -> None:
     first = "Server 1 was killed (1). Server 2 still leads the ensemble."
-    lost = "Server 3 was killed (1). There is no quorum (2): 1 of 3 servers responds, and 2 are needed."
-    assert lost_servers(SimulatedCluster().start_nodes(2)) == [first, first, lost, lost, lost]
+    outage = "Server 3 was killed (1). There is no quorum (2): 1 of 3 servers responds, and 2 are needed."
+    assert kill_two_servers(SimulatedCluster().start_nodes(2)) == [first, first, outage, outage, outage]
 
 
-@pytest.mark.parametrize(("role", "told"), [("follower", "was seen following"), ("observer", "resumed serving")])
-def test_a_server_that_looks_for_the_leader_first_is_told_to_be_back(role: str, told: str) -> None:
-    """Else the newest sentence would be that it does not answer, for as long as nothing else happens."""
-    world = SimulatedCluster(lab=False)
-    world.probe(s3=role)
-    world.advance(10_000).probe(s3="")
-    assert world.advance(30_000).headline.startswith("Server 3 stopped responding")
-    world.probe(s3="looking")
-    world.advance(2_000).probe(s3=role)
-    assert world.advance(30_000).headline == f"Server 3 {told} (1). Server 2 still leads the ensemble."
+@pytest.mark.parametrize(("role", "phrase"), [("follower", "was seen following"), ("observer", "resumed serving")])
+def test_server_recovery_is_reported_after_a_looking_phase(role: str, phrase: str) -> None:
+    """Otherwise the headline would keep saying that the server stopped responding."""
+    cluster = SimulatedCluster(lab=False)
+    cluster.probe(s3=role)
+    cluster.advance(10_000).probe(s3="")
+    assert cluster.advance(30_000).headline.startswith("Server 3 stopped responding")
+    cluster.probe(s3="looking")
+    cluster.advance(2_000).probe(s3=role)
+    assert cluster.advance(30_000).headline == f"Server 3 {phrase} (1). Server 2 still leads the ensemble."
 
 
 STEPS = st.lists(
@@ -184,71 +186,73 @@ STEPS = st.lists(
 
 @settings(max_examples=150)
 @given(STEPS)
-def test_whatever_happens_it_tells_something_true_and_never_raises(steps: list[tuple[str, int]]) -> None:
-    world = SimulatedCluster().start_nodes(3)
-    known: set[str] = {"node-1", "node-2", "node-3"}
+def test_arbitrary_observations_yield_well_formed_entries(steps: list[tuple[str, int]]) -> None:
+    cluster = SimulatedCluster().start_nodes(3)
+    node_ids: set[str] = {"node-1", "node-2", "node-3"}
     fired = False
     for step, number in steps:
-        who = f"node-{number}"
-        act(world, step, who, number)
-        known.add(who)
+        node_id = f"node-{number}"
+        apply_step(cluster, step, node_id, number)
+        node_ids.add(node_id)
         fired = fired or step == "fired"
-        world.value("diagram")
-        world.value("timeline")
-        world.value("ensemble")
-        world.value("status")
-    for chapter in world.summary_entries:
-        sentence = format_plain(chapter.parts)
+        cluster.value("diagram")
+        cluster.value("timeline")
+        cluster.value("ensemble")
+        cluster.value("status")
+    for entry in cluster.summary_entries:
+        sentence = format_plain(entry.parts)
         assert sentence.endswith((".", ": connection refused")), sentence
         assert "  " not in sentence and " ." not in sentence and ".." not in sentence, sentence
-        numbers = list(dict.fromkeys(mark.n for mark in chapter.marks))
+        numbers = list(dict.fromkeys(mark.n for mark in entry.marks))
         assert numbers == list(range(1, len(numbers) + 1)) and len(numbers) <= 4, sentence
         assert re.findall(r"\((\d+)\)", sentence) == list(map(str, numbers)), sentence
         assert not re.search(r"\bNone\b|nan|-\d+(\.\d)? m?s\b", sentence), sentence
-        assert {part.ref for part in chapter.parts if part.kind == "node"} <= known
+        assert {part.ref for part in entry.parts if part.kind == "node"} <= node_ids
         if not fired:
             assert "watch fired" not in sentence
-        if chapter.end is not None:
-            assert not chapter.open
-    assert [chapter.id for chapter in world.summary_entries] == list(
-        dict.fromkeys(chapter.id for chapter in world.summary_entries)
+        if entry.end is not None:
+            assert not entry.open
+    assert [entry.id for entry in cluster.summary_entries] == list(
+        dict.fromkeys(entry.id for entry in cluster.summary_entries)
     )
 
 
-def act(world: SimulatedCluster, step: str, who: str, number: int) -> None:
-    path = world.candidates.get(who, f"/election/c_00000000{number}0")
-    session = world.sessions.get(who)
-    owned = sorted(world.tree.owners.get(session, ())) if session else []
+def apply_step(cluster: SimulatedCluster, step: str, node_id: str, number: int) -> None:
+    path = cluster.candidates.get(node_id, f"/election/c_00000000{number}0")
+    session = cluster.sessions.get(node_id)
+    ephemerals = sorted(cluster.tree.owners.get(session, ())) if session else []
     match step.split("-")[0]:
         case "asked":
-            world.report(who, "asked", action="node." + step.partition("-")[2])
+            cluster.report(node_id, "asked", action="node." + step.partition("-")[2])
         case "exited":
-            world.report(who, "exited", signal=9) if number % 2 else world.report(who, "exited", code=number)
+            cluster.report(node_id, "exited", signal=9) if number % 2 else cluster.report(
+                node_id, "exited", code=number
+            )
         case "stopping" | "lost" | "suspended" | "spawned" | "starting":
-            world.report(who, step)
+            cluster.report(node_id, step)
         case "connected" | "again":
-            world.connect(who, is_new_session=step == "again")
+            cluster.connect(node_id, is_new_session=step == "again")
         case "join":
-            if session and not owned:
-                world.join(who)
+            if session and not ephemerals:
+                cluster.join(node_id)
         case "fired" | "elected" | "watching" | "acknowledged":
-            world.report(who, step, path=path)
+            cluster.report(node_id, step, path=path)
         case "expire":
-            if owned:
-                world.expire(who)
+            if ephemerals:
+                cluster.expire(node_id)
         case "delete":
-            if owned:
-                world.delete(owned[0])
+            if ephemerals:
+                cluster.delete(ephemerals[0])
         case "put" | "data":
-            world.put(f"/plain/{number}", b"x")
+            cluster.put(f"/plain/{number}", b"x")
         case "server":
             kind = "exited" if step.endswith("exit") else "spawned"
-            world.report(f"server-{min(number, 3)}", kind, pid=number, signal=9)
+            cluster.report(f"server-{min(number, 3)}", kind, pid=number, signal=9)
         case "probe":
-            world.probe(**{f"s{min(number, 3)}": "" if step.endswith("down") else "follower"})
+            cluster.probe(**{f"s{min(number, 3)}": "" if step.endswith("down") else "follower"})
         case "stale" | "live":
-            world.cluster_state.on_session(SessionStatus(step, world.now, number), world.now)  # type: ignore[arg-type]
+            cluster.cluster_state.on_session(SessionStatus(step, cluster.now, number), cluster.now)  # type: ignore[arg-type]
         case "dismiss":
-            world.cluster_state.dismiss(who, world.now)
+            cluster.cluster_state.dismiss(node_id, cluster.now)
         case _:
-            world.advance(number * 700)
+            cluster.advance(number * 700)

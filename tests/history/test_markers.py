@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.overview.test_outage import lose, regain
+from tests.overview.test_outage import lose_quorum, restore_quorum
 from tests.overview.test_summary import kill
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.protocol.classroom import Classroom, Phone
@@ -25,7 +25,7 @@ def test_a_leader_is_killed_and_another_node_leads() -> None:
 
 
 def test_the_quorum_is_lost_and_comes_back() -> None:
-    world = regain(lose(SimulatedCluster())).advance(20_000)
+    world = restore_quorum(lose_quorum(SimulatedCluster())).advance(20_000)
     marks = told(world)
     quorum = [("quorum", "The ensemble lost its quorum"), ("quorum", "The quorum was restored after 1 min 7 s")]
     assert [mark for mark in marks if mark[0] == "quorum"] == quorum

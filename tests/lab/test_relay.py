@@ -15,7 +15,7 @@ import pytest
 from kazoo.protocol.serialization import Connect, Exists, write_string
 
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.tracing.test_parser import answered, asked, framed
+from tests.tracing.test_parser import framed, reply_frame, request_frame
 from zkbridge.lab import relay
 from zkbridge.lab.links import HOST, LinkState, RelayPlan, Route, link_key, node_address, peer_address
 from zkbridge.lab.relay import Relay, rewrite_election_address
@@ -341,12 +341,12 @@ async def test_it_reads_along_what_a_node_asks_of_a_server(net: Net) -> None:
     client, server = await net.pair()
     asks = framed(Connect(0, 0, 6000, 0, b"\0" * 16, False).serialize())
     grants = framed(struct.pack("!iiq", 0, 6000, 42) + write_string("x" * 16))
-    watches = asked(1, Exists("/c_1", print))
+    watches = request_frame(1, Exists("/c_1", print))
     for one, other, data in (
         (client, server, asks),
         (server, client, grants),
         (client, server, watches),
-        (server, client, answered(1)),
+        (server, client, reply_frame(1)),
     ):
         one.send(data)
         await other.hears(data)

@@ -1,99 +1,103 @@
-"""Writes that the storage rejected because another led already: told where, and by which token."""
+"""The summary and the timeline report writes that the storage rejected because of a stale fencing token."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.overview.test_summary import inherit, pause_leader_too_long
+from tests.overview.test_summary import pause_leader_too_long, take_over
 from tests.support.simulated_cluster import SimulatedCluster
 
-OLD, NEW = "0x500000003", "0x500000009"
+OLD_ZXID = "0x500000003"
+NEW_ZXID = "0x500000009"
 
 
-def store(world: SimulatedCluster, who: str, token: str) -> None:
-    world.report("storage", "stored", path=world.candidates[who], by=who, token=token, held=token)
+def store(cluster: SimulatedCluster, node_id: str, token: str) -> None:
+    cluster.report("storage", "stored", path=cluster.candidates[node_id], by=node_id, token=token, held=token)
 
 
-def refuse(world: SimulatedCluster, who: str, at: float | None = None) -> None:
-    world.report("storage", "refused", at, path=world.candidates[who], by=who, token=OLD, held=NEW)
-
-
-def zombie() -> SimulatedCluster:
-    world = SimulatedCluster()
-    pause_leader_too_long(world)
-    store(world, "node-2", NEW)
-    world.report("node-1", "asked", action="node.resume")
-    world.advance(5)
-    return world
-
-
-def lose(world: SimulatedCluster) -> None:
-    world.report("node-1", "lost")
-    world.advance(20)
-    world.connect("node-1", is_new_session=True)
-    world.join("node-1")
-
-
-REFUSED = f"The storage rejected node-1's write: fencing token {OLD} is lower than node-2's, {NEW}"
-
-
-def test_a_zombie_that_writes_before_it_knows() -> None:
-    world = zombie()
-    refuse(world, "node-1")
-    world.advance(7)
-    lose(world)
-    world.advance(20_000)
-    assert world.headline == (
-        f"node-1 was paused by ada (1), node-2 leads /election (2), node-1 was resumed 3.0 s later (3). {REFUSED} (4)."
+def refuse(cluster: SimulatedCluster, node_id: str, at: float | None = None) -> None:
+    cluster.report(
+        "storage", "refused", at, path=cluster.candidates[node_id], by=node_id, token=OLD_ZXID, held=NEW_ZXID
     )
-    at = [mark.at for mark in world.summary_entries[-1].marks]
-    assert at == sorted(at), "numerals are in the order of time"
+
+
+def resume_expired_leader() -> SimulatedCluster:
+    cluster = SimulatedCluster()
+    pause_leader_too_long(cluster)
+    store(cluster, "node-2", NEW_ZXID)
+    cluster.report("node-1", "asked", action="node.resume")
+    cluster.advance(5)
+    return cluster
+
+
+def rejoin_with_new_session(cluster: SimulatedCluster) -> None:
+    cluster.report("node-1", "lost")
+    cluster.advance(20)
+    cluster.connect("node-1", is_new_session=True)
+    cluster.join("node-1")
+
+
+REJECTION = f"The storage rejected node-1's write: fencing token {OLD_ZXID} is lower than node-2's, {NEW_ZXID}"
+
+
+def test_rejected_write_before_the_zombie_notices_its_expiry() -> None:
+    cluster = resume_expired_leader()
+    refuse(cluster, "node-1")
+    cluster.advance(7)
+    rejoin_with_new_session(cluster)
+    cluster.advance(20_000)
+    assert cluster.headline == (
+        f"node-1 was paused by ada (1), node-2 leads /election (2), node-1 was resumed 3.0 s later (3). {REJECTION} (4)."
+    )
+    timestamps = [mark.at for mark in cluster.summary_entries[-1].marks]
+    assert timestamps == sorted(timestamps), "marks must be in chronological order"
 
 
 @pytest.mark.parametrize("first", ["lost", "refused"])
-def test_a_zombie_whose_write_comes_after_it_knows(first: str) -> None:
-    """Whichever the bridge reads first: what counts is when it was."""
-    world = zombie()
-    old, now = world.candidates["node-1"], world.now
+def test_rejected_write_after_the_zombie_notices_its_expiry(first: str) -> None:
+    """The timestamps decide the order, regardless of which record the bridge reads first."""
+    cluster = resume_expired_leader()
+    old_candidate = cluster.candidates["node-1"]
+    now = cluster.now
     if first == "refused":
-        world.report("storage", "refused", now + 30, path=old, by="node-1", token=OLD, held=NEW)
-    lose(world)
+        cluster.report("storage", "refused", now + 30, path=old_candidate, by="node-1", token=OLD_ZXID, held=NEW_ZXID)
+    rejoin_with_new_session(cluster)
     if first == "lost":
-        world.report("storage", "refused", now + 30, path=old, by="node-1", token=OLD, held=NEW)
-    world.advance(20_000)
-    assert world.headline.endswith(f"node-1 was resumed 3.0 s later (3). {REFUSED} (4).")
+        cluster.report("storage", "refused", now + 30, path=old_candidate, by="node-1", token=OLD_ZXID, held=NEW_ZXID)
+    cluster.advance(20_000)
+    assert cluster.headline.endswith(f"node-1 was resumed 3.0 s later (3). {REJECTION} (4).")
 
 
-def test_whose_token_is_held_is_left_out_where_it_is_not_known() -> None:
-    world = SimulatedCluster()
-    pause_leader_too_long(world)
-    world.report("node-1", "asked", action="node.resume")
-    refuse(world, "node-1")
-    assert world.advance(500).headline.endswith(
-        f" The storage rejected node-1's write: fencing token {OLD} is lower than the highest accepted token, {NEW} "
+def test_unknown_token_holder_is_omitted() -> None:
+    cluster = SimulatedCluster()
+    pause_leader_too_long(cluster)
+    cluster.report("node-1", "asked", action="node.resume")
+    refuse(cluster, "node-1")
+    assert cluster.advance(500).headline.endswith(
+        f" The storage rejected node-1's write: fencing token {OLD_ZXID} is lower than the highest accepted token, {NEW_ZXID} "
         "(4)."
     )
 
 
-def test_a_leader_that_is_cut_off_is_refused_before_its_link_is_healed() -> None:
-    """The storage is not behind the link: that leader's writes go on arriving."""
-    world = SimulatedCluster().start_nodes(3)
-    world.report("node-1", "fault", fault="f1", action="link.cut", to="ensemble", by="ada")
-    world.advance(4_300)
-    world.expire("node-1")
-    inherit(world, "node-2", "node-1")
-    store(world, "node-2", NEW)
-    world.advance(400)
-    refuse(world, "node-1")
-    world.advance(2_000)
-    assert world.headline.endswith(f"node-2 leads /election (3). {REFUSED} (4).")
-    world.report("node-1", "healed", fault="f1", action="link.cut", to="ensemble", by="ada")
-    assert f"{REFUSED} (3). node-1's link was healed by ada 2.0 s later (4)" in world.headline
+def test_partitioned_leader_is_rejected_before_its_link_is_healed() -> None:
+    """The partition does not affect the storage, so the old leader's writes still arrive."""
+    cluster = SimulatedCluster().start_nodes(3)
+    cluster.report("node-1", "fault", fault="f1", action="link.cut", to="ensemble", by="ada")
+    cluster.advance(4_300)
+    cluster.expire("node-1")
+    take_over(cluster, "node-2", "node-1")
+    store(cluster, "node-2", NEW_ZXID)
+    cluster.advance(400)
+    refuse(cluster, "node-1")
+    cluster.advance(2_000)
+    assert cluster.headline.endswith(f"node-2 leads /election (3). {REJECTION} (4).")
+    cluster.report("node-1", "healed", fault="f1", action="link.cut", to="ensemble", by="ada")
+    assert f"{REJECTION} (3). node-1's link was healed by ada 2.0 s later (4)" in cluster.headline
 
 
-def test_it_is_on_the_lane_of_whose_write_it_was() -> None:
-    world = zombie()
-    refuse(world, "node-1")
-    found = next(one for one in world.timeline.events.values() if "rejected" in one.label)
-    assert (found.lane, found.label) == ("node-1", REFUSED.replace("The", "the"))
-    assert found.id in [mark.event for mark in world.summary_entries[-1].marks]
+def test_rejection_is_drawn_in_the_writers_lane() -> None:
+    cluster = resume_expired_leader()
+    refuse(cluster, "node-1")
+    event = next(event for event in cluster.timeline.events.values() if "rejected" in event.label)
+    assert (event.lane, event.label) == ("node-1", REJECTION.replace("The", "the"))
+    assert event.id in [mark.event for mark in cluster.summary_entries[-1].marks]

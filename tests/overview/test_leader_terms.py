@@ -1,4 +1,4 @@
-"""Who led, from when to when, and between which bounds nobody did."""
+"""The ensemble's leader terms, with lower and upper bounds for the gaps between them."""
 
 from __future__ import annotations
 
@@ -11,99 +11,119 @@ from zkbridge.model.observations import Member, MetricSummary, Probe, ServerMetr
 from zkbridge.protocol.ensemble import LeaderTerm
 
 
-def answer(ident: str, at: float, epoch: int = 5, mode: str = "leader") -> Probe:
-    return Probe(Member(ident, f"host-{ident}", 2181), at, mode, zxid=epoch << 32)  # type: ignore[arg-type]
+def make_probe(server_id: str, at: float, epoch: int = 5, mode: str = "leader") -> Probe:
+    return Probe(Member(server_id, f"host-{server_id}", 2181), at, mode, zxid=epoch << 32)  # type: ignore[arg-type]
 
 
-class Watch:
-    """Rounds a second apart, unless told otherwise."""
+class ProbeRounds:
+    """Feed probe rounds to a `LeaderHistory`, one second apart by default."""
 
     def __init__(self) -> None:
         self.now = 1_000.0
-        self.reigns = LeaderHistory(0.0)
+        self.history = LeaderHistory(0.0)
 
-    def leads(self, ident: str, epoch: int, why: str = "", ended: float | None = None, after: float = 1_000) -> Watch:
-        self.now += after
-        before = answer(self.reigns.leader, self.now, mode="follower") if self.reigns.leader else None
-        self.reigns.add_round(answer(ident, self.now, epoch), before, self.now, why, ended)
+    def with_leader(
+        self, server_id: str, epoch: int, reason: str = "", exited_at: float | None = None, after_ms: float = 1_000
+    ) -> ProbeRounds:
+        self.now += after_ms
+        before = make_probe(self.history.leader, self.now, mode="follower") if self.history.leader else None
+        self.history.add_round(make_probe(server_id, self.now, epoch), before, self.now, reason, exited_at)
         return self
 
-    def nobody(self, why: str = "", ended: float | None = None, after: float = 1_000) -> Watch:
-        self.now += after
-        self.reigns.add_round(None, answer(self.reigns.leader, self.now, mode=""), self.now, why, ended)
+    def without_leader(self, reason: str = "", exited_at: float | None = None, after_ms: float = 1_000) -> ProbeRounds:
+        self.now += after_ms
+        self.history.add_round(None, make_probe(self.history.leader, self.now, mode=""), self.now, reason, exited_at)
         return self
 
     @property
-    def all(self) -> list[LeaderTerm]:
-        return list(self.reigns.value().values())
+    def terms(self) -> list[LeaderTerm]:
+        return list(self.history.value().values())
 
 
-def test_the_one_that_is_found_leading() -> None:
-    watch = Watch().leads("2", 5).leads("2", 5)
-    (reign,) = watch.all
-    assert (reign.leader, reign.epoch, reign.since, reign.until) == ("2", 5, 2_000, None)
-    assert reign.first_observed and reign.gap_low is None and reign.gap_high is None
+def test_initial_leader_has_no_gap() -> None:
+    rounds = ProbeRounds().with_leader("2", 5).with_leader("2", 5)
+    (term,) = rounds.terms
+    assert (term.leader, term.epoch, term.since, term.until) == ("2", 5, 2_000, None)
+    assert term.first_observed and term.gap_low is None and term.gap_high is None
 
 
-def test_bounds_of_an_election_that_took_some_rounds() -> None:
-    watch = Watch().leads("2", 5).leads("2", 5).nobody("connection refused").nobody("connection refused").leads("3", 6)
-    old, new = watch.all
+def test_gap_bounds_for_an_election_that_spans_several_rounds() -> None:
+    rounds = (
+        ProbeRounds()
+        .with_leader("2", 5)
+        .with_leader("2", 5)
+        .without_leader("connection refused")
+        .without_leader("connection refused")
+        .with_leader("3", 6)
+    )
+    old, new = rounds.terms
     assert (old.until, old.reason) == (4_000, "connection refused")
     assert (new.leader, new.epoch, new.since, new.first_observed, new.exact) == ("3", 6, 6_000, False, False)
-    # Lost between 3,000 and 4,000; found between 5,000 and 6,000.
+    # The leader was lost between 3,000 and 4,000 ms, and its successor was elected between 5,000 and 6,000 ms.
     assert (new.gap_low, new.gap_high) == (1_000, 3_000)
 
 
-def test_an_election_between_two_rounds() -> None:
-    _, new = Watch().leads("2", 5).leads("3", 6).all
+def test_gap_bounds_for_an_election_between_two_rounds() -> None:
+    _, new = ProbeRounds().with_leader("2", 5).with_leader("3", 6).terms
     assert (new.gap_low, new.gap_high) == (0, 1_000)
 
 
-def test_the_same_server_elected_anew() -> None:
-    old, new = Watch().leads("2", 5).leads("2", 6).all
+def test_reelection_starts_a_new_term() -> None:
+    old, new = ProbeRounds().with_leader("2", 5).with_leader("2", 6).terms
     assert (old.reason, new.leader, new.epoch) == ("it was reelected", "2", 6)
 
 
-def test_a_server_that_gets_its_number_leads_on() -> None:
-    watch = Watch()
-    watch.reigns.add_round(Probe(Member("h:2182", "h", 2182), 2_000.0, "leader", zxid=5 << 32), None, 2_000.0)
-    watch.reigns.add_round(Probe(Member("2", "h", 2182), 3_000.0, "leader", zxid=5 << 32), None, 3_000.0)
-    (reign,) = watch.all
-    assert (reign.leader, reign.until, reign.since) == ("2", None, 2_000)
+def test_term_continues_when_the_server_id_becomes_known() -> None:
+    rounds = ProbeRounds()
+    rounds.history.add_round(Probe(Member("h:2182", "h", 2182), 2_000.0, "leader", zxid=5 << 32), None, 2_000.0)
+    rounds.history.add_round(Probe(Member("2", "h", 2182), 3_000.0, "leader", zxid=5 << 32), None, 3_000.0)
+    (term,) = rounds.terms
+    assert (term.leader, term.until, term.since) == ("2", None, 2_000)
 
 
-def test_a_leader_that_was_not_heard_for_a_round_leads_on() -> None:
-    watch = Watch().leads("2", 5).nobody("no response within 1 s")
-    assert watch.all[0].until == 3_000
-    watch.leads("2", 5)
-    (reign,) = watch.all
-    assert (reign.until, reign.reason) == (None, "")
+def test_term_continues_after_one_missed_probe() -> None:
+    rounds = ProbeRounds().with_leader("2", 5).without_leader("no response within 1 s")
+    assert rounds.terms[0].until == 3_000
+    rounds.with_leader("2", 5)
+    (term,) = rounds.terms
+    assert (term.until, term.reason) == (None, "")
 
 
-def test_the_record_of_a_killed_process_tells_the_moment_of_the_loss() -> None:
-    watch = Watch().leads("2", 5).nobody("its process was killed", ended=2_100.0).leads("3", 6)
-    old, new = watch.all
+def test_process_exit_dates_the_end_of_the_term() -> None:
+    rounds = (
+        ProbeRounds()
+        .with_leader("2", 5)
+        .without_leader("its process was killed", exited_at=2_100.0)
+        .with_leader("3", 6)
+    )
+    old, new = rounds.terms
     assert old.reason == "its process was killed"
     assert (new.gap_low, new.gap_high) == (3_000 - 2_100, 4_000 - 2_100)
 
 
-def test_an_end_long_ago_is_of_another_process() -> None:
-    watch = Watch().leads("2", 5, after=60_000).nobody("", ended=500.0).leads("3", 6)
-    assert watch.all[1].gap_high == 2_000
+def test_exit_of_an_earlier_process_is_ignored() -> None:
+    rounds = ProbeRounds().with_leader("2", 5, after_ms=60_000).without_leader("", exited_at=500.0).with_leader("3", 6)
+    assert rounds.terms[1].gap_high == 2_000
 
 
-def details(
-    ident: str, at: float, leading: float | None, elections: MetricSummary, outages: MetricSummary | None = None
+def make_report(
+    server_id: str,
+    at: float,
+    leading_since: float | None,
+    elections: MetricSummary,
+    outages: MetricSummary | None = None,
 ) -> ServerMetricsReport:
-    return ServerMetricsReport(ident, at, "mntr", leading_since=leading, elections=elections, outages=outages)
+    return ServerMetricsReport(server_id, at, "mntr", leading_since=leading_since, elections=elections, outages=outages)
 
 
-def test_a_leader_tells_since_when_it_leads_and_how_long_it_took() -> None:
-    watch = Watch().leads("2", 5)
-    watch.reigns.add_details(details("3", watch.now, None, MetricSummary(2, 700.0), MetricSummary(1, 500.0)))
-    watch.nobody("its process was killed", ended=2_100.0).leads("3", 6)
-    watch.reigns.add_details(details("3", watch.now + 200, 3_450.0, MetricSummary(3, 960.0), MetricSummary(2, 1_100.0)))
-    new = watch.all[1]
+def test_leader_metrics_make_the_term_exact() -> None:
+    rounds = ProbeRounds().with_leader("2", 5)
+    rounds.history.add_details(make_report("3", rounds.now, None, MetricSummary(2, 700.0), MetricSummary(1, 500.0)))
+    rounds.without_leader("its process was killed", exited_at=2_100.0).with_leader("3", 6)
+    rounds.history.add_details(
+        make_report("3", rounds.now + 200, 3_450.0, MetricSummary(3, 960.0), MetricSummary(2, 1_100.0))
+    )
+    new = rounds.terms[1]
     assert (new.exact, new.since, new.election, new.outage) == (True, 3_450, 260, 600)
     assert (new.gap_low, new.gap_high) == (1_350, 1_350)
 
@@ -118,40 +138,42 @@ def test_a_leader_tells_since_when_it_leads_and_how_long_it_took() -> None:
         (MetricSummary(2, 500.0), MetricSummary(2, 500.0), None),
     ],
 )
-def test_one_vote_is_told_from_those_before_it(
+def test_election_time_is_derived_from_cumulative_metrics(
     before: MetricSummary | None, after: MetricSummary, election: float | None
 ) -> None:
-    watch = Watch().leads("2", 5)
+    rounds = ProbeRounds().with_leader("2", 5)
     if before is not None:
-        watch.reigns.add_details(details("3", watch.now, None, before))
-    watch.leads("3", 6)
-    watch.reigns.add_details(details("3", watch.now, None, after))
-    assert watch.all[1].election == election
+        rounds.history.add_details(make_report("3", rounds.now, None, before))
+    rounds.with_leader("3", 6)
+    rounds.history.add_details(make_report("3", rounds.now, None, after))
+    assert rounds.terms[1].election == election
 
 
-def test_what_cannot_be_is_not_believed() -> None:
-    watch = Watch().leads("2", 5).nobody().leads("3", 6)
-    watch.reigns.add_details(details("3", watch.now, watch.now - 60_000, MetricSummary(1, 1.0)))
-    assert not watch.all[1].exact and watch.all[1].since == watch.now
+def test_implausible_leader_uptime_is_ignored() -> None:
+    rounds = ProbeRounds().with_leader("2", 5).without_leader().with_leader("3", 6)
+    rounds.history.add_details(make_report("3", rounds.now, rounds.now - 60_000, MetricSummary(1, 1.0)))
+    assert not rounds.terms[1].exact and rounds.terms[1].since == rounds.now
 
 
-rounds = st.lists(st.tuples(st.sampled_from(["", "1", "2", "3"]), st.booleans(), st.integers(50, 5_000)), max_size=120)
+ROUNDS = st.lists(st.tuples(st.sampled_from(["", "1", "2", "3"]), st.booleans(), st.integers(50, 5_000)), max_size=120)
 
 
-@given(rounds)
-def test_whatever_happens_bounds_are_bounds_and_the_past_is_bounded(history: list[tuple[str, bool, int]]) -> None:
-    watch, epoch, leader = Watch(), 1, ""
-    for ident, anew, after in history:
-        if not ident:
-            watch.nobody("no answer", after=after)
+@given(ROUNDS)
+def test_arbitrary_rounds_yield_consistent_and_bounded_terms(history: list[tuple[str, bool, int]]) -> None:
+    rounds = ProbeRounds()
+    epoch = 1
+    leader = ""
+    for server_id, is_reelected, after_ms in history:
+        if not server_id:
+            rounds.without_leader("no response", after_ms=after_ms)
         else:
-            epoch += bool(leader) and (anew or ident != leader)
-            leader = ident
-            watch.leads(ident, epoch, after=after)
-    reigns = watch.all
-    assert len(reigns) <= MAX_LEADER_TERMS
-    assert [r.epoch for r in reigns] == sorted({r.epoch for r in reigns}), "one reign an epoch"
-    for one, following in zip(reigns, reigns[1:], strict=False):
-        assert one.until is not None and one.since <= one.until <= following.since
+            epoch += bool(leader) and (is_reelected or server_id != leader)
+            leader = server_id
+            rounds.with_leader(server_id, epoch, after_ms=after_ms)
+    terms = rounds.terms
+    assert len(terms) <= MAX_LEADER_TERMS
+    assert [term.epoch for term in terms] == sorted({term.epoch for term in terms}), "one term per epoch"
+    for term, following in zip(terms, terms[1:], strict=False):
+        assert term.until is not None and term.since <= term.until <= following.since
         assert following.gap_low is not None and following.gap_high is not None
-        assert 0 <= following.gap_low <= following.gap_high <= following.since - one.since
+        assert 0 <= following.gap_low <= following.gap_high <= following.since - term.since

@@ -1,103 +1,105 @@
-"""What is said of sessions while nobody leads the ensemble, and of those that did not outlive that."""
+"""Session states while the ensemble has no leader."""
 
 from __future__ import annotations
 
-from tests.overview.test_outage import lose
-from tests.overview.test_summary import ask, kill
+from tests.overview.test_outage import lose_quorum
+from tests.overview.test_summary import kill, request_action
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
 from zkbridge.model.observations import Member, Probe, SessionStatus, format_hex
 
 
-def stop(world: SimulatedCluster, who: str) -> None:
-    """It wants to close its session, cannot, and ends."""
-    ask(world, who, "stop")
-    world.report(who, "stopping")
-    world.advance(200)
-    world.report(who, "exited", code=0)
+def stop(cluster: SimulatedCluster, node_id: str) -> None:
+    """Stop a node that exits without being able to close its session."""
+    request_action(cluster, node_id, "stop")
+    cluster.report(node_id, "stopping")
+    cluster.advance(200)
+    cluster.report(node_id, "exited", code=0)
 
 
 def without_leader() -> SimulatedCluster:
-    world = SimulatedCluster().start_nodes(3)
-    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
-    world.probe(0, s1="looking", s2="", s3="")
-    return world.advance(250)
+    cluster = SimulatedCluster().start_nodes(3)
+    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.probe(0, s1="looking", s2="", s3="")
+    return cluster.advance(250)
 
 
-def test_no_session_is_counted_down_while_nobody_leads() -> None:
-    world = without_leader()
-    kill(world, "node-2")
-    world.advance(10_000)
-    stage = world.diagram
-    assert stage.leaderless
-    assert stage.nodes["node-2"].state == "silent"
-    assert (stage.nodes["node-2"].expires_at, stage.nodes["node-2"].expiry) == (None, "")
+def test_sessions_have_no_expiry_time_without_a_leader() -> None:
+    cluster = without_leader()
+    kill(cluster, "node-2")
+    cluster.advance(10_000)
+    diagram = cluster.diagram
+    assert diagram.leaderless
+    assert diagram.nodes["node-2"].state == "silent"
+    assert (diagram.nodes["node-2"].expires_at, diagram.nodes["node-2"].expiry) == (None, "")
 
 
-def test_a_new_leader_gives_each_session_its_whole_timeout() -> None:
-    world = without_leader()
-    kill(world, "node-2")
-    world.advance(10_000)
-    world.probe(6, s1="leader", s2="follower")
-    stage = world.diagram
-    assert not stage.leaderless
-    due = stage.nodes["node-2"].expires_at
-    assert due is not None and world.now + SESSION_TIMEOUT_MS <= due <= world.now + SESSION_TIMEOUT_MS + 1_000
-    listed = world.value("sessions").sessions[format_hex(world.sessions["node-2"])]
-    assert (listed.expires_at, listed.expiry) == (due, "estimated"), (
-        "the list of sessions counts down to the same moment"
+def test_new_leader_restarts_session_timeouts() -> None:
+    cluster = without_leader()
+    kill(cluster, "node-2")
+    cluster.advance(10_000)
+    cluster.probe(6, s1="leader", s2="follower")
+    diagram = cluster.diagram
+    assert not diagram.leaderless
+    expires_at = diagram.nodes["node-2"].expires_at
+    assert (
+        expires_at is not None
+        and cluster.now + SESSION_TIMEOUT_MS <= expires_at <= cluster.now + SESSION_TIMEOUT_MS + 1_000
     )
+    listed = cluster.value("sessions").sessions[format_hex(cluster.sessions["node-2"])]
+    assert (listed.expires_at, listed.expiry) == (expires_at, "estimated"), "the sessions topic must agree"
 
 
-def test_a_node_is_no_silent_one_while_nobody_leads() -> None:
-    world = without_leader()
+def test_node_is_not_marked_silent_without_a_leader() -> None:
+    cluster = without_leader()
     probe = Probe(
         Member("1", "127.0.0.1", 2181),
-        world.now,
+        cluster.now,
         "looking",
-        sessions=(make_session_seen(world.sessions["node-2"], world.now - 5_000),),
+        sessions=(make_session_seen(cluster.sessions["node-2"], cluster.now - 5_000),),
     )
-    world.cluster_state.on_probes((probe,), world.now)
-    assert world.diagram.nodes["node-2"].state == "alive"
+    cluster.cluster_state.on_probes((probe,), cluster.now)
+    assert cluster.diagram.nodes["node-2"].state == "alive"
 
 
-def test_a_word_that_is_old_makes_nobody_silent() -> None:
-    """One server that does not answer keeps a round of probes waiting: of the others it tells what was then."""
-    world = SimulatedCluster().start_nodes(2)
-    said = world.now
-    sessions = (make_session_seen(world.sessions["node-2"], said - 1_200),)
-    probe = Probe(Member("2", "127.0.0.1", 2182), said, "leader", zxid=5 << 32, sessions=sessions)
-    world.now += 2_000
-    world.cluster_state.on_probes((probe,), world.now)
-    assert world.diagram.nodes["node-2"].state == "alive"
+def test_delayed_probe_does_not_mark_a_node_silent() -> None:
+    """An unresponsive server delays the whole round, so the other servers' results are old when they arrive."""
+    cluster = SimulatedCluster().start_nodes(2)
+    probed_at = cluster.now
+    sessions = (make_session_seen(cluster.sessions["node-2"], probed_at - 1_200),)
+    probe = Probe(Member("2", "127.0.0.1", 2182), probed_at, "leader", zxid=5 << 32, sessions=sessions)
+    cluster.now += 2_000
+    cluster.cluster_state.on_probes((probe,), cluster.now)
+    assert cluster.diagram.nodes["node-2"].state == "alive"
 
 
-def test_of_two_servers_the_one_that_heard_a_session_last_is_believed() -> None:
-    world = SimulatedCluster().start_nodes(2)
-    session = world.sessions["node-2"]
-    heard, earlier = (make_session_seen(session, world.now),), (make_session_seen(session, world.now - 9_000),)
-    told = (
-        Probe(Member("1", "127.0.0.1", 2181), world.now, "leader", zxid=5 << 32, sessions=heard),
-        Probe(Member("2", "127.0.0.1", 2182), world.now, "follower", zxid=5 << 32, sessions=earlier),
+def test_most_recent_heartbeat_across_servers_wins() -> None:
+    cluster = SimulatedCluster().start_nodes(2)
+    session = cluster.sessions["node-2"]
+    recent = (make_session_seen(session, cluster.now),)
+    earlier = (make_session_seen(session, cluster.now - 9_000),)
+    probes = (
+        Probe(Member("1", "127.0.0.1", 2181), cluster.now, "leader", zxid=5 << 32, sessions=recent),
+        Probe(Member("2", "127.0.0.1", 2182), cluster.now, "follower", zxid=5 << 32, sessions=earlier),
     )
-    world.cluster_state.on_probes(told, world.now)
-    assert world.diagram.nodes["node-2"].state == "alive"
+    cluster.cluster_state.on_probes(probes, cluster.now)
+    assert cluster.diagram.nodes["node-2"].state == "alive"
 
 
-def test_of_a_node_that_ends_without_a_quorum_it_is_told_that_its_session_stands() -> None:
-    world = lose(SimulatedCluster())
-    stop(world, "node-3")
-    told = "node-3 was stopped by ada (1). Its session cannot expire without a quorum."
-    assert world.advance(20_000).summary[-2] == told
-    assert world.headline.endswith("There is no quorum (2): 1 of 3 servers responds, and 2 are needed.")
+def test_summary_says_that_a_session_cannot_expire_without_a_quorum() -> None:
+    cluster = lose_quorum(SimulatedCluster())
+    stop(cluster, "node-3")
+    expected = "node-3 was stopped by ada (1). Its session cannot expire without a quorum."
+    assert cluster.advance(20_000).summary[-2] == expected
+    assert cluster.headline.endswith("There is no quorum (2): 1 of 3 servers responds, and 2 are needed.")
 
 
-def test_a_session_that_could_not_be_closed_has_expired() -> None:
-    world = SimulatedCluster().start_nodes(3)
-    stop(world, "node-3")
-    world.advance(51_000)
-    world.expire("node-3")
-    world.advance(1_000)
-    assert world.headline.startswith("node-3 was stopped by ada (1), its session expired 51.2 s later (2), ")
-    labels = [moment.label for moment in world.timeline.events.values() if moment.lane == "node-3"]
+def test_session_that_was_not_closed_is_reported_as_expired() -> None:
+    cluster = SimulatedCluster().start_nodes(3)
+    stop(cluster, "node-3")
+    cluster.advance(51_000)
+    cluster.expire("node-3")
+    cluster.advance(1_000)
+    assert cluster.headline.startswith("node-3 was stopped by ada (1), its session expired 51.2 s later (2), ")
+    labels = [event.label for event in cluster.timeline.events.values() if event.lane == "node-3"]
     assert "session expired" in labels
     assert "closed its session" not in labels

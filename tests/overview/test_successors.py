@@ -1,4 +1,4 @@
-"""Several fall together: what a sentence may claim, at which moment, and of whom."""
+"""The summary names the correct leader when several nodes fail together."""
 
 from __future__ import annotations
 
@@ -6,125 +6,128 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.overview.test_summary import ask, inherit, kill, relink
+from tests.overview.test_summary import kill, request_action, take_over, watch_new_predecessor
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from zkbridge.model.observations import SessionStatus
 
 
-def kill_both(world: SimulatedCluster, first: str, second: str) -> SimulatedCluster:
-    kill(world.start_nodes(5), first)
-    world.advance(50)
-    kill(world, second)
-    return world.advance(4000)
+def kill_both(cluster: SimulatedCluster, first: str, second: str) -> SimulatedCluster:
+    kill(cluster.start_nodes(5), first)
+    cluster.advance(50)
+    kill(cluster, second)
+    return cluster.advance(4000)
 
 
-def newest(world: SimulatedCluster, count: int = 2) -> list[str]:
-    return world.advance(20_000).summary[-count:]
+def latest_entries(cluster: SimulatedCluster, count: int = 2) -> list[str]:
+    return cluster.advance(20_000).summary[-count:]
 
 
-def leader_first(w: SimulatedCluster) -> list[str]:
-    kill_both(w, "node-1", "node-2")
-    w.expire("node-1")
-    w.advance(100)
-    w.expire("node-2")
-    inherit(w, "node-3", "node-2")
-    return newest(w)
+def leader_expires_first(cluster: SimulatedCluster) -> list[str]:
+    kill_both(cluster, "node-1", "node-2")
+    cluster.expire("node-1")
+    cluster.advance(100)
+    cluster.expire("node-2")
+    take_over(cluster, "node-3", "node-2")
+    return latest_entries(cluster)
 
 
-def leader_first_so_far(w: SimulatedCluster) -> list[str]:
-    kill_both(w, "node-1", "node-2")
-    w.expire("node-1")
-    return w.advance(500).summary[-2:]
+def only_leader_has_expired(cluster: SimulatedCluster) -> list[str]:
+    kill_both(cluster, "node-1", "node-2")
+    cluster.expire("node-1")
+    return cluster.advance(500).summary[-2:]
 
 
-def next_first_and_watched(w: SimulatedCluster) -> list[str]:
-    kill_both(w, "node-1", "node-2")
-    w.expire("node-2")
-    relink(w, "node-3", "node-2", "node-1")
-    w.advance(500)
-    w.expire("node-1")
-    inherit(w, "node-3", "node-1")
-    return newest(w)
+def successor_expires_first(cluster: SimulatedCluster) -> list[str]:
+    kill_both(cluster, "node-1", "node-2")
+    cluster.expire("node-2")
+    watch_new_predecessor(cluster, "node-3", "node-2", "node-1")
+    cluster.advance(500)
+    cluster.expire("node-1")
+    take_over(cluster, "node-3", "node-1")
+    return latest_entries(cluster)
 
 
-def the_whole_line(w: SimulatedCluster) -> list[str]:
-    kill(w.start_nodes(2), "node-1")
-    kill(w, "node-2")
-    w.advance(4000)
-    w.expire("node-1")
-    w.expire("node-2")
-    return newest(w)
+def all_candidates_expire(cluster: SimulatedCluster) -> list[str]:
+    kill(cluster.start_nodes(2), "node-1")
+    kill(cluster, "node-2")
+    cluster.advance(4000)
+    cluster.expire("node-1")
+    cluster.expire("node-2")
+    return latest_entries(cluster)
 
 
-def middle_two(w: SimulatedCluster) -> list[str]:
-    kill_both(w, "node-2", "node-3")
-    w.expire("node-2")
-    w.expire("node-3")
-    relink(w, "node-4", "node-3", "node-1")
-    return newest(w)
+def middle_two(cluster: SimulatedCluster) -> list[str]:
+    kill_both(cluster, "node-2", "node-3")
+    cluster.expire("node-2")
+    cluster.expire("node-3")
+    watch_new_predecessor(cluster, "node-4", "node-3", "node-1")
+    return latest_entries(cluster)
 
 
-def last_and_leader(w: SimulatedCluster) -> list[str]:
-    kill_both(w, "node-5", "node-1")
-    w.expire("node-5")
-    w.advance(100)
-    w.expire("node-1")
-    inherit(w, "node-2", "node-1")
-    return newest(w)
+def last_and_leader(cluster: SimulatedCluster) -> list[str]:
+    kill_both(cluster, "node-5", "node-1")
+    cluster.expire("node-5")
+    cluster.advance(100)
+    cluster.expire("node-1")
+    take_over(cluster, "node-2", "node-1")
+    return latest_entries(cluster)
 
 
-def heir_dies_before_it_takes_over(w: SimulatedCluster) -> list[str]:
-    kill(w.start_nodes(5), "node-1")
-    w.advance(4000)
-    w.expire("node-1")
-    w.report("node-2", "fired", path=w.candidates["node-1"])
-    w.advance(5)
-    w.report("node-2", "exited", signal=9)
-    return w.advance(1000).summary[-2:]
+def successor_dies_before_taking_over(cluster: SimulatedCluster) -> list[str]:
+    kill(cluster.start_nodes(5), "node-1")
+    cluster.advance(4000)
+    cluster.expire("node-1")
+    cluster.report("node-2", "fired", path=cluster.candidates["node-1"])
+    cluster.advance(5)
+    cluster.report("node-2", "exited", signal=9)
+    return cluster.advance(1000).summary[-2:]
 
 
-def heir_killed_after_50_ms(w: SimulatedCluster) -> list[str]:
-    kill(w.start_nodes(5), "node-1")
-    w.advance(4000)
-    w.expire("node-1")
-    inherit(w, "node-2", "node-1")
-    w.advance(47)
-    kill(w, "node-2")
-    w.advance(4200)
-    w.expire("node-2")
-    inherit(w, "node-3", "node-2")
-    return newest(w)
+def successor_killed_after_50_ms(cluster: SimulatedCluster) -> list[str]:
+    kill(cluster.start_nodes(5), "node-1")
+    cluster.advance(4000)
+    cluster.expire("node-1")
+    take_over(cluster, "node-2", "node-1")
+    cluster.advance(47)
+    kill(cluster, "node-2")
+    cluster.advance(4200)
+    cluster.expire("node-2")
+    take_over(cluster, "node-3", "node-2")
+    return latest_entries(cluster)
 
 
-def heir_is_paused(w: SimulatedCluster) -> list[str]:
-    ask(w.start_nodes(5), "node-2", "pause")
-    kill(w, "node-1")
-    w.advance(3000)
-    w.expire("node-1")
-    return w.advance(900).summary[-2:]
+def successor_is_paused(cluster: SimulatedCluster) -> list[str]:
+    request_action(cluster.start_nodes(5), "node-2", "pause")
+    kill(cluster, "node-1")
+    cluster.advance(3000)
+    cluster.expire("node-1")
+    return cluster.advance(900).summary[-2:]
 
 
-def heir_is_paused_and_wakes(w: SimulatedCluster) -> list[str]:
-    heir_is_paused(w)
-    w.report("node-2", "asked", action="node.resume")
-    inherit(w, "node-2", "node-1")
-    return newest(w)
+def successor_is_paused_and_resumed(cluster: SimulatedCluster) -> list[str]:
+    successor_is_paused(cluster)
+    cluster.report("node-2", "asked", action="node.resume")
+    take_over(cluster, "node-2", "node-1")
+    return latest_entries(cluster)
 
 
-def died_with_its_heir_in_a_gap(w: SimulatedCluster) -> list[str]:
-    w.start_nodes(5).cluster_state.on_session(SessionStatus("stale", w.now, 1), w.now)
-    kill(w, "node-1")
-    kill(w, "node-2")
-    w.advance(6000)
-    entries = [*w.expire("node-1", notify=False, inferred=True), *w.expire("node-2", notify=False, inferred=True)]
-    w.cluster_state.on_session(SessionStatus("live", w.now, 2), w.now)
-    w.notify_changes(entries)
-    return newest(w)
+def leader_and_successor_die_during_a_gap(cluster: SimulatedCluster) -> list[str]:
+    cluster.start_nodes(5).cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    kill(cluster, "node-1")
+    kill(cluster, "node-2")
+    cluster.advance(6000)
+    entries = [
+        *cluster.expire("node-1", notify=False, inferred=True),
+        *cluster.expire("node-2", notify=False, inferred=True),
+    ]
+    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.notify_changes(entries)
+    return latest_entries(cluster)
 
 
-TOLD: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
+SCENARIOS: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
     (
-        leader_first_so_far,
+        only_leader_has_expired,
         [
             "node-1 was killed by ada (1), its session expired 4.1 s later (2), and ZooKeeper deleted c_0000000000 "
             "(3). First in line at /election is node-2, which was killed.",
@@ -133,7 +136,7 @@ TOLD: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         ],
     ),
     (
-        leader_first,
+        leader_expires_first,
         [
             "node-1 was killed by ada (1), its session expired 4.1 s later (2), and ZooKeeper deleted c_0000000000 "
             "(3). node-3 now leads /election.",
@@ -142,7 +145,7 @@ TOLD: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         ],
     ),
     (
-        next_first_and_watched,
+        successor_expires_first,
         [
             "node-1 was killed by ada (1), its session expired 4.6 s later (2), node-3's watch fired (3), and it "
             "leads /election (4).",
@@ -151,7 +154,7 @@ TOLD: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         ],
     ),
     (
-        the_whole_line,
+        all_candidates_expire,
         [
             "node-1 was killed by ada (1), its session expired 4.0 s later (2), and ZooKeeper deleted c_0000000000 "
             "(3). /election has no leader.",
@@ -178,7 +181,7 @@ TOLD: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         ],
     ),
     (
-        heir_dies_before_it_takes_over,
+        successor_dies_before_taking_over,
         [
             "node-1 was killed by ada (1), its session expired 4.0 s later (2), ZooKeeper deleted c_0000000000 (3), "
             "and node-2's watch fired (4). First in line at /election is node-2, which was killed.",
@@ -187,7 +190,7 @@ TOLD: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         ],
     ),
     (
-        heir_killed_after_50_ms,
+        successor_killed_after_50_ms,
         [
             "node-1 was killed by ada (1), its session expired 4.0 s later (2), node-2's watch fired (3), and it "
             "leads /election (4). node-3 now leads /election.",
@@ -196,7 +199,7 @@ TOLD: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         ],
     ),
     (
-        heir_is_paused,
+        successor_is_paused,
         [
             "node-2 was paused by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper "
             "deletes c_0000000001 and 1 more znode.",
@@ -205,7 +208,7 @@ TOLD: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         ],
     ),
     (
-        heir_is_paused_and_wakes,
+        successor_is_paused_and_resumed,
         [
             "node-1 was killed by ada (1), its session expired 3.0 s later (2), node-2's watch fired (3), and it "
             "leads /election (4).",
@@ -213,7 +216,7 @@ TOLD: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         ],
     ),
     (
-        died_with_its_heir_in_a_gap,
+        leader_and_successor_die_during_a_gap,
         [
             "node-1 was killed by ada (1), its session ended while Zooscope was disconnected (2), and ZooKeeper "
             "deleted c_0000000000 (3). node-3 now leads /election.",
@@ -224,40 +227,40 @@ TOLD: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
 ]
 
 
-@pytest.mark.parametrize(("scenario", "sentences"), TOLD, ids=[scenario.__name__ for scenario, _ in TOLD])
-def test_who_leads_is_said_only_of_the_living(
+@pytest.mark.parametrize(("scenario", "sentences"), SCENARIOS, ids=[scenario.__name__ for scenario, _ in SCENARIOS])
+def test_only_live_nodes_are_reported_as_leader(
     scenario: Callable[[SimulatedCluster], list[str]], sentences: list[str]
 ) -> None:
     assert scenario(SimulatedCluster()) == sentences
 
 
-def test_a_foreign_leader_that_led_briefly_is_not_said_to_lead() -> None:
-    world = SimulatedCluster(lab=False)
-    world.probe()
+def test_short_term_of_an_external_leader_is_reported_with_its_departure() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.probe()
     for number in range(3):
-        world.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, notify=False)
-    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
-    world.advance(5000)
-    world.delete("/app/leader/c_0000000000")
-    world.advance(1500)
-    world.delete("/app/leader/c_0000000001")
-    world.advance(1000)
-    assert world.summary[1:] == [
+        cluster.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, notify=False)
+    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.advance(5000)
+    cluster.delete("/app/leader/c_0000000000")
+    cluster.advance(1500)
+    cluster.delete("/app/leader/c_0000000001")
+    cluster.advance(1000)
+    assert cluster.summary[1:] == [
         "host-0:80 left /app/leader (1), host-1:80 leads /app/leader (2), left /app/leader (3), and host-2:80 leads "
         "/app/leader (4)."
     ]
 
 
-def test_in_a_long_line_the_sentences_stay_short() -> None:
-    world = SimulatedCluster().start_nodes(14)
+def test_entries_stay_short_when_many_nodes_fail() -> None:
+    cluster = SimulatedCluster().start_nodes(14)
     for number in range(1, 13):
-        kill(world, f"node-{number}")
-    world.advance(4000)
+        kill(cluster, f"node-{number}")
+    cluster.advance(4000)
     for number in range(1, 13):
-        world.expire(f"node-{number}")
-    inherit(world, "node-13", "node-12")
-    sentences = newest(world, 13)
+        cluster.expire(f"node-{number}")
+    take_over(cluster, "node-13", "node-12")
+    sentences = latest_entries(cluster, 13)
     assert max(map(len, sentences)) < 220
     assert sentences[1].endswith("and ZooKeeper deleted c_0000000000 (3). node-13 now leads /election.")
     assert sentences[-1].endswith("node-13's watch fired (3), and it leads /election (4).")
-    assert world.now > START_MS
+    assert cluster.now > START_MS

@@ -1,4 +1,4 @@
-"""A `zooscope trace`, and somebody who asks it what clients do."""
+"""Runs `zooscope trace` and queries its API."""
 
 from __future__ import annotations
 
@@ -13,38 +13,44 @@ from tests.support.signed_in_user import SignedInUser
 from tests.support.students import Student
 
 
-class Lens:
+class TracingApi:
     def __init__(self, command: Command) -> None:
-        self.person = SignedInUser(command.link("Viewers"))
-        self.address = str(self.ask()["address"])
+        self.user = SignedInUser(command.link("Viewers"))
+        self.address = str(self.fetch()["address"])
 
-    def ask(self) -> dict[str, Any]:
-        return self.person.get("/api/tracing")
+    def fetch(self) -> dict[str, Any]:
+        return self.user.get("/api/tracing")
 
     def client(self, session: str) -> dict[str, Any]:
-        return next((one for one in self.ask()["clients"] if one["session"] == session), {"verdict": "", "message": ""})
+        return next(
+            (client for client in self.fetch()["clients"] if client["session"] == session),
+            {"verdict": "", "message": ""},
+        )
 
-    def says(self, one: Student, verdict: str, words: str) -> None:
-        told: dict[str, Any] = {}
+    def wait_for_verdict(self, student: Student, verdict: str, message: str) -> None:
+        latest: dict[str, Any] = {}
 
-        def said() -> bool:
-            told.update(self.client(one.session))
-            return told["verdict"] == verdict and words in told["message"]
+        def has_verdict() -> bool:
+            latest.update(self.client(student.session))
+            return latest["verdict"] == verdict and message in latest["message"]
 
         try:
-            wait_for(f"it is {verdict}: {words}", said)
-        except AssertionError as late:
-            late.add_note(str(told))
+            wait_for(f"the verdict is {verdict}: {message}", has_verdict)
+        except AssertionError as error:
+            error.add_note(str(latest))
             raise
 
 
 @contextmanager
-def running(home: Path, hosts: str) -> Iterator[Lens]:
+def run_tracing(home: Path, hosts: str) -> Iterator[TracingApi]:
     command = Command(home, "trace", "--zookeeper", hosts, "--trace-port", "18700")
     try:
         command.wait_until_ready()
         assert "'ip:' ACLs and maxClientCnxns" in command.output
-        wait_for("the bridge is told", lambda: SignedInUser(command.link("Viewers")).get("/api/tracing")["address"])
-        yield Lens(command)
+        wait_for(
+            "the proxy's address is published",
+            lambda: SignedInUser(command.link("Viewers")).get("/api/tracing")["address"],
+        )
+        yield TracingApi(command)
     finally:
         command.destroy()

@@ -1,4 +1,4 @@
-"""What the bridge and the process that reads along tell each other."""
+"""The feed between the tracing proxy and the bridge."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from tests.support.listening import until
 from zkbridge.tracing.feed import ClientFeed, ProxyCommand, send_command
 
 
-async def test_an_order_arrives_while_many_clients_are_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(tmp_path)  # the path of a socket must be short
-    taken: list[ProxyCommand] = []
-    clients = ClientFeed(lambda: 0, taken.append)
+async def test_command_is_delivered_during_a_large_snapshot(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)  # Unix socket paths have a length limit.
+    commands: list[ProxyCommand] = []
+    feed = ClientFeed(lambda: 0, commands.append)
     for number in range(1, 900):
-        clients.get_or_create(number, "127.0.0.1:1").state.data_watches = {f"/{number}/{'a' * 900}"}
-    serving = asyncio.create_task(clients.serve(Path("socket")))
-    await until("it listens", Path("socket").exists)
+        feed.get_or_create(number, "127.0.0.1:1").state.data_watches = {f"/{number}/{'a' * 900}"}
+    server_task = asyncio.create_task(feed.serve(Path("socket")))
+    await until("the feed listens", Path("socket").exists)
     await send_command(Path("socket"), ProxyCommand(disconnect_session=7))
-    assert taken == [ProxyCommand(disconnect_session=7)]
-    serving.cancel()
+    assert commands == [ProxyCommand(disconnect_session=7)]
+    server_task.cancel()

@@ -1,4 +1,4 @@
-"""Frames may be cut anywhere, long, unknown or hostile: then a client is unknown, and never judged wrongly."""
+"""Fragmented frames are parsed, and invalid ones make a client untraceable instead of causing a wrong verdict."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ def framed(body: bytes) -> bytes:
     return int_struct.pack(len(body)) + body
 
 
-def asked(xid: int, request: object) -> bytes:
+def request_frame(xid: int, request: object) -> bytes:
     return framed(int_struct.pack(xid) + int_struct.pack(request.type) + request.serialize())  # type: ignore[attr-defined]
 
 
-def answered(xid: int, body: bytes = b"", error: int = 0) -> bytes:
+def reply_frame(xid: int, body: bytes = b"", error: int = 0) -> bytes:
     return framed(struct.pack("!iqi", xid, 7, error) + body)
 
 
@@ -32,118 +32,124 @@ def create(data: bytes) -> Create:
     return Create("/election/c_", data, OPEN_ACL_UNSAFE, 3)
 
 
-def greeting() -> bytes:
+def connect_frame() -> bytes:
     return framed(Connect(0, 0, 6000, 0, b"\0" * 16, False).serialize())
 
 
 class Client:
-    """What a `ConnectionTracer` knows after these bytes, which come in such pieces."""
+    """A `ConnectionTracer` together with the sessions that it creates."""
 
     def __init__(self) -> None:
         self.sessions: dict[int, SessionTracker] = {}
-        self.reader = ConnectionTracer("10.0.0.1:5", self._session, lambda: 1.0)
+        self.tracer = ConnectionTracer("10.0.0.1:5", self._session, lambda: 1.0)
 
     def _session(self, session: int, address: str) -> SessionTracker:
         return self.sessions.setdefault(session, SessionTracker(session, address, 1.0))
 
-    def greet(self) -> None:
-        self.reader.on_client_data(greeting())
-        self.grant()
+    def handshake(self) -> None:
+        self.tracer.on_client_data(connect_frame())
+        self.accept_session()
 
-    def grant(self) -> None:
-        self.reader.on_server_data(framed(struct.pack("!iiq", 0, 6000, 42) + write_string("x" * 16)))
+    def accept_session(self) -> None:
+        self.tracer.on_server_data(framed(struct.pack("!iiq", 0, 6000, 42) + write_string("x" * 16)))
 
 
 @given(st.lists(st.integers(1, 40), min_size=1, max_size=30), st.sampled_from([b"", b"x" * (MAX_RETAINED_BYTES + 5)]))
-def test_frames_are_read_however_they_are_cut(sizes: list[int], data: bytes) -> None:
+def test_frames_are_parsed_regardless_of_fragmentation(sizes: list[int], data: bytes) -> None:
     client = Client()
-    client.greet()
-    there = asked(1, create(data)) + asked(2, GetChildren("/election", None)) + asked(3, Exists("/election/c_1", print))
-    at = 0
-    for size in (*sizes, len(there)):
-        client.reader.on_client_data(there[at : at + size])
-        at += size
-    back = answered(1, write_string("/election/c_0000000002")) + answered(2, struct.pack("!i", 0)) + answered(3)
-    for byte in back:
-        client.reader.on_server_data(bytes([byte]))
-    seen = client.sessions[42].state
-    assert seen.data_watches == {"/election/c_1"} and not seen.untraceable_reason
-    assert seen.queues["/election"].own_znodes == {"/election/c_0000000002": "ephemeral"}
-    assert seen.queues["/election"].last_read_at and not seen.queues["/election"].pending_requests
+    client.handshake()
+    client_bytes = (
+        request_frame(1, create(data))
+        + request_frame(2, GetChildren("/election", None))
+        + request_frame(3, Exists("/election/c_1", print))
+    )
+    offset = 0
+    for size in (*sizes, len(client_bytes)):
+        client.tracer.on_client_data(client_bytes[offset : offset + size])
+        offset += size
+    server_bytes = (
+        reply_frame(1, write_string("/election/c_0000000002")) + reply_frame(2, struct.pack("!i", 0)) + reply_frame(3)
+    )
+    for byte in server_bytes:
+        client.tracer.on_server_data(bytes([byte]))
+    state = client.sessions[42].state
+    assert state.data_watches == {"/election/c_1"} and not state.untraceable_reason
+    assert state.queues["/election"].own_znodes == {"/election/c_0000000002": "ephemeral"}
+    assert state.queues["/election"].last_read_at and not state.queues["/election"].pending_requests
 
 
 @pytest.mark.parametrize(
-    "bytes_",
+    "data",
     [
         framed(struct.pack("!ii", 9, 110) + b"of a newer version"),
         framed(struct.pack("!iii", 9, 1, 1 << 30)),
         struct.pack("!i", -5),
-        asked(9, create(b"")) * 2,
-        asked(9, Exists("/" + "x" * MAX_PATH_CHARS, None)),
+        request_frame(9, create(b"")) * 2,
+        request_frame(9, Exists("/" + "x" * MAX_PATH_CHARS, None)),
     ],
 )
-def test_what_cannot_be_read_makes_a_client_unknown(bytes_: bytes) -> None:
+def test_invalid_request_makes_the_client_untraceable(data: bytes) -> None:
     client = Client()
-    client.greet()
-    client.reader.on_client_data(bytes_)
-    client.reader.on_server_data(b"more" * 100)
-    seen = client.sessions[42].state
-    assert seen.untraceable_reason and not seen.queues
+    client.handshake()
+    client.tracer.on_client_data(data)
+    client.tracer.on_server_data(b"more" * 100)
+    state = client.sessions[42].state
+    assert state.untraceable_reason and not state.queues
 
 
 @given(st.binary(max_size=300), st.binary(max_size=300))
-def test_no_bytes_make_it_fail(there: bytes, back: bytes) -> None:
+def test_arbitrary_bytes_never_raise(client_bytes: bytes, server_bytes: bytes) -> None:
     client = Client()
-    client.greet()
-    for data in (there, framed(there)):
-        client.reader.on_client_data(data)
-        client.reader.on_server_data(back)
-        client.reader.on_server_data(framed(back))
+    client.handshake()
+    for data in (client_bytes, framed(client_bytes)):
+        client.tracer.on_client_data(data)
+        client.tracer.on_server_data(server_bytes)
+        client.tracer.on_server_data(framed(server_bytes))
 
 
-def test_names_in_a_list_are_counted_unless_it_is_cut_or_hostile() -> None:
+def test_count_predecessors_rejects_truncated_and_malformed_replies() -> None:
     names = b"".join(map(write_string, ["c_0000000002", "c_0000000007", "x", "", "other-name", "0000000003"]))
     assert count_predecessors(5, int_struct.pack(6) + names) == 2
     assert count_predecessors(5, int_struct.pack(7) + names) == -1
     assert count_predecessors(5, struct.pack("!ii", (1 << 31) - 1, -4)) == -1
 
 
-def test_a_client_that_speaks_tls_is_listed_as_such() -> None:
+def test_tls_client_is_reported_as_untraceable() -> None:
     client = Client()
-    client.reader.on_client_data(b"\x16\x03\x01\x02\x00\x01")
+    client.tracer.on_client_data(b"\x16\x03\x01\x02\x00\x01")
     assert "TLS" in client.sessions[0].state.untraceable_reason
 
 
-def test_passwords_are_not_kept() -> None:
+def test_passwords_are_not_retained() -> None:
     client = Client()
-    client.greet()
-    client.reader.on_client_data(asked(-4, Auth(0, "digest", PASSWORD.decode())))
-    seen = client.sessions[42].state
-    assert seen.last_seen and not seen.untraceable_reason
-    parts = [vars(part) for part in (client.reader, client.reader._request_splitter, client.sessions[42])]
+    client.handshake()
+    client.tracer.on_client_data(request_frame(-4, Auth(0, "digest", PASSWORD.decode())))
+    state = client.sessions[42].state
+    assert state.last_seen and not state.untraceable_reason
+    parts = [vars(part) for part in (client.tracer, client.tracer._request_splitter, client.sessions[42])]
     assert PASSWORD.decode() not in str(parts)
 
 
 def set_watches(count: int) -> bytes:
-    """For the data of so many znodes, each with a path of 100 characters."""
+    """Return a setWatches request with ``count`` data watches, each on a path of 100 characters."""
     paths = b"".join(write_string(f"/{number:099}") for number in range(count))
     return framed(struct.pack("!iiqi", -8, 101, 0, count) + paths + struct.pack("!ii", 0, 0))
 
 
 @pytest.mark.parametrize("early", [True, False])
-def test_only_so_many_watches_are_kept_and_none_after_the_connection(early: bool) -> None:
-    """``early``: before the session is granted."""
+def test_watches_are_limited_and_cleared_on_disconnect(early: bool) -> None:
+    """With ``early``, the watches are set before the connect response arrives."""
     for count in (MAX_WATCHED_PATH_CHARS // 100, MAX_WATCHED_PATH_CHARS // 100 + 1):
         client = Client()
         if early:
-            client.reader.on_client_data(greeting() + set_watches(count))
-            client.grant()
+            client.tracer.on_client_data(connect_frame() + set_watches(count))
+            client.accept_session()
         else:
-            client.greet()
-            client.reader.on_client_data(set_watches(count))
-        seen = client.sessions[42].state
-        assert (len(seen.data_watches), bool(seen.untraceable_reason)) == (
+            client.handshake()
+            client.tracer.on_client_data(set_watches(count))
+        state = client.sessions[42].state
+        assert (len(state.data_watches), bool(state.untraceable_reason)) == (
             (count, False) if count * 100 <= MAX_WATCHED_PATH_CHARS else (0, True)
         )
-        client.reader.on_closed()
-        assert not seen.data_watches
+        client.tracer.on_closed()
+        assert not state.data_watches

@@ -1,4 +1,4 @@
-"""Verdicts on whole clients: their frames, and the tree, over some seconds. Each client asks as a real one does."""
+"""Verdicts for simulated clients that send real request frames over several seconds."""
 
 from __future__ import annotations
 
@@ -17,496 +17,538 @@ from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.tracing import TracedClient
 from zkbridge.tracing.client import ConnectionTracer, SessionTracker
 
-EPHEMERAL, PERSISTENT, TTL = 3, 2, 6
-PING = 2_000
-"""ms between two pings of a client that asks for nothing."""
+EPHEMERAL = 3
+PERSISTENT = 2
+TTL = 6
+PING_INTERVAL_MS = 2_000
 
 
-class Ensemble:
-    """Answers clients, and keeps their watches."""
+class FakeEnsemble:
+    """Reply to clients and fire their watches."""
 
     def __init__(self) -> None:
-        self.world = SimulatedCluster(lab=False)
+        self.cluster = SimulatedCluster(lab=False)
         self.clients: list[Client] = []
-        self.blamed: list[str] = []
-        """Whatever any client was blamed for at any moment."""
+        # Every 'wrong' verdict that any client had at any time.
+        self.reported_mistakes: list[str] = []
 
     def wait(self, seconds: float) -> None:
-        """Clients send pings meanwhile."""
-        for _ in range(int(seconds * 1000 / PING)):
+        """Advance the clock while the clients send pings."""
+        for _ in range(int(seconds * 1000 / PING_INTERVAL_MS)):
             for client in self.clients:
                 if client.connected:
                     client.send(-2, struct.pack("!i", 11))
-                    client.answer(-2)
-            self.world.advance(PING)
-            self.tell()
+                    client.reply(-2)
+            self.cluster.advance(PING_INTERVAL_MS)
+            self.publish()
 
-    def tell(self) -> None:
+    def publish(self) -> None:
         for client in self.clients:
-            seen = msgspec.json.decode(msgspec.json.encode(client.session.state), type=ClientTrace)
-            self.world.cluster_state.on_client(seen)
-        self.world.advance(1)
-        self.blamed += [one.message for one in self.world.value("tracing").clients if one.verdict == "wrong"]
+            trace = msgspec.json.decode(msgspec.json.encode(client.session.state), type=ClientTrace)
+            self.cluster.cluster_state.on_client(trace)
+        self.cluster.advance(1)
+        self.reported_mistakes += [
+            client.message for client in self.cluster.value("tracing").clients if client.verdict == "wrong"
+        ]
 
     def delete(self, path: str) -> None:
-        self.world.delete(path)
+        self.cluster.delete(path)
         for client in self.clients:
-            for watches, kind, watched in ((client.single, 2, path), (client.all, 4, parent_of(path))):
+            for watches, kind, watched in ((client.data_watches, 2, path), (client.child_watches, 4, parent_of(path))):
                 if watched in watches:
                     watches.remove(watched)
-                    client.back(struct.pack("!iqi", -1, -1, 0) + struct.pack("!ii", kind, 3) + write_string(watched))
-        self.tell()
+                    client.receive(struct.pack("!iqi", -1, -1, 0) + struct.pack("!ii", kind, 3) + write_string(watched))
+        self.publish()
 
 
 class Client:
-    """One session. What it asks is answered at once."""
+    """One session, whose requests are answered immediately."""
 
-    def __init__(self, ensemble: Ensemble, path: str = "/election", prefix: str = "c_", host: str = "10.0.0.1") -> None:
-        self.ensemble, self.path, self.prefix, self.host = ensemble, path, prefix, host
+    def __init__(
+        self, ensemble: FakeEnsemble, path: str = "/election", prefix: str = "c_", host: str = "10.0.0.1"
+    ) -> None:
+        self.ensemble = ensemble
+        self.path = path
+        self.prefix = prefix
+        self.host = host
         self.number = len(ensemble.clients) + 1
-        self.session = SessionTracker(self.number, f"{host}:{self.number}", ensemble.world.now)
-        self.single, self.all = set[str](), set[str]()
+        self.session = SessionTracker(self.number, f"{host}:{self.number}", ensemble.cluster.now)
+        self.data_watches = set[str]()
+        self.child_watches = set[str]()
         ensemble.clients.append(self)
         self.connect()
 
     def connect(self) -> None:
-        """Also again, with the same session and without its watches."""
-        self.single, self.all, self.connected = set[str](), set[str](), True
-        self.reader = ConnectionTracer(
-            f"{self.host}:{self.number}", lambda *_: self.session, lambda: self.ensemble.world.now
+        """Connect or reconnect. The session stays the same, and its watches are lost."""
+        self.data_watches = set[str]()
+        self.child_watches = set[str]()
+        self.connected = True
+        self.tracer = ConnectionTracer(
+            f"{self.host}:{self.number}", lambda *_: self.session, lambda: self.ensemble.cluster.now
         )
-        greeting = Connect(0, 0, 6000, 0, b"\0" * 16, False).serialize()
-        self.reader.on_client_data(int_struct.pack(len(greeting)) + greeting)
-        self.back(struct.pack("!iiq", 0, 6000, self.number) + write_string("x" * 16))
+        connect_request = Connect(0, 0, 6000, 0, b"\0" * 16, False).serialize()
+        self.tracer.on_client_data(int_struct.pack(len(connect_request)) + connect_request)
+        self.receive(struct.pack("!iiq", 0, 6000, self.number) + write_string("x" * 16))
 
     def crash(self) -> None:
         self.connected = False
-        self.reader.on_closed()
-        self.single, self.all = set(), set()
-        self.ensemble.tell()
+        self.tracer.on_closed()
+        self.data_watches = set()
+        self.child_watches = set()
+        self.ensemble.publish()
 
     def send(self, xid: int, body: bytes) -> None:
-        self.reader.on_client_data(int_struct.pack(len(body) + 4) + int_struct.pack(xid) + body)
+        self.tracer.on_client_data(int_struct.pack(len(body) + 4) + int_struct.pack(xid) + body)
 
-    def back(self, body: bytes) -> None:
-        self.reader.on_server_data(int_struct.pack(len(body)) + body)
+    def receive(self, body: bytes) -> None:
+        self.tracer.on_server_data(int_struct.pack(len(body)) + body)
 
-    def answer(self, xid: int, body: bytes = b"", error: int = 0) -> None:
-        self.back(struct.pack("!iqi", xid, 7, error) + body)
+    def reply(self, xid: int, body: bytes = b"", error: int = 0) -> None:
+        self.receive(struct.pack("!iqi", xid, 7, error) + body)
 
-    def ask(self, request: Create | Delete | Exists | GetChildren, body: bytes = b"", error: int = 0) -> None:
+    def request_and_reply(
+        self, request: Create | Delete | Exists | GetChildren, body: bytes = b"", error: int = 0
+    ) -> None:
         self.send(1, int_struct.pack(request.type) + request.serialize())
-        self.ensemble.world.now += 1
-        self.answer(1, body, error)
-        self.ensemble.tell()
+        self.ensemble.cluster.now += 1
+        self.reply(1, body, error)
+        self.ensemble.publish()
 
     def join(self, data: bytes = b"", flags: int = EPHEMERAL) -> str:
-        """Create a znode in line. Returns its name."""
+        """Create a candidate and return its name."""
         owner = self.number if flags == EPHEMERAL else 0
-        path = self.ensemble.world.create_sequential(self.path, self.prefix, data, owner)
+        path = self.ensemble.cluster.create_sequential(self.path, self.prefix, data, owner)
         request = Create(f"{self.path}/{self.prefix}", data, OPEN_ACL_UNSAFE, flags)
         if flags == TTL:
             body = int_struct.pack(21) + request.serialize() + struct.pack("!q", 60_000)
             self.send(1, body)
-            self.answer(1, write_string(path) + bytes(68))
+            self.reply(1, write_string(path) + bytes(68))
         else:
-            self.ask(request, write_string(path))
+            self.request_and_reply(request, write_string(path))
         return name_of(path)
 
-    def line(self, *, watch: bool = False) -> list[str]:
-        """Who stands in line, by number."""
-        names = sorted(self.ensemble.world.tree.names(self.path), key=lambda name: name[-10:])
+    def list_candidates(self, *, watch: bool = False) -> list[str]:
+        """Return the candidates' names in sequence order."""
+        names = sorted(self.ensemble.cluster.tree.names(self.path), key=lambda name: name[-10:])
         if watch:
-            self.all.add(self.path)
+            self.child_watches.add(self.path)
         body = int_struct.pack(len(names)) + b"".join(map(write_string, names))
-        self.ask(GetChildren(self.path, print if watch else None), body)
+        self.request_and_reply(GetChildren(self.path, print if watch else None), body)
         return names
 
     def exists(self, name: str, *, watch: bool = True) -> bool:
         path = join(self.path, name)
-        there = self.ensemble.world.tree.get(path) is not None
-        if watch and there:
-            self.single.add(path)
-        self.ask(Exists(path, print if watch else None), bytes(68) if there else b"", 0 if there else -101)
-        return there
+        is_present = self.ensemble.cluster.tree.get(path) is not None
+        if watch and is_present:
+            self.data_watches.add(path)
+        self.request_and_reply(
+            Exists(path, print if watch else None), bytes(68) if is_present else b"", 0 if is_present else -101
+        )
+        return is_present
 
     def leave(self, name: str) -> None:
         self.ensemble.delete(join(self.path, name))
 
-    def chain(self, own: str) -> None:
-        """Look who is in line, and watch the one just ahead."""
-        line = self.line()
-        if at := line.index(own):
-            self.exists(line[at - 1])
+    def watch_predecessor(self, own_name: str) -> None:
+        """List the candidates and watch the predecessor."""
+        names = self.list_candidates()
+        if position := names.index(own_name):
+            self.exists(names[position - 1])
 
     @property
-    def judged(self) -> TracedClient:
-        clients = self.ensemble.world.value("tracing").clients
-        return next(one for one in clients if one.session == f"0x{self.number:x}")
+    def traced(self) -> TracedClient:
+        clients = self.ensemble.cluster.value("tracing").clients
+        return next(client for client in clients if client.session == f"0x{self.number:x}")
 
-    def says(self, verdict: str, words: str = "") -> None:
-        judged = self.judged
-        assert (judged.verdict, words in judged.message) == (verdict, True), judged.message
-
-
-@pytest.fixture
-def ensemble() -> Ensemble:
-    return Ensemble()
+    def assert_verdict(self, verdict: str, message: str = "") -> None:
+        traced = self.traced
+        assert (traced.verdict, message in traced.message) == (verdict, True), traced.message
 
 
 @pytest.fixture
-def right(ensemble: Ensemble) -> Iterator[Ensemble]:
-    """Where nobody may ever be blamed."""
+def ensemble() -> FakeEnsemble:
+    return FakeEnsemble()
+
+
+@pytest.fixture
+def faultless(ensemble: FakeEnsemble) -> Iterator[FakeEnsemble]:
+    """An ensemble in which no client may ever get a 'wrong' verdict."""
     yield ensemble
-    assert not ensemble.blamed
+    assert not ensemble.reported_mistakes
 
 
-def queue(ensemble: Ensemble, count: int, path: str = "/election", prefix: str = "c_") -> list[tuple[Client, str]]:
-    """Right clients in line, and their znodes."""
-    found = []
+def create_candidates(
+    ensemble: FakeEnsemble, count: int, path: str = "/election", prefix: str = "c_"
+) -> list[tuple[Client, str]]:
+    """Create correct clients, and return each with the name of its candidate."""
+    candidates = []
     for _ in range(count):
         client = Client(ensemble, path, prefix, host="10.0.0.9")
-        found.append((client, client.join()))
-        client.chain(found[-1][1])
-    return found
+        candidates.append((client, client.join()))
+        client.watch_predecessor(candidates[-1][1])
+    return candidates
 
 
-# Right
+# Correct clients
 
 
-def test_a_client_may_wait_before_it_looks(right: Ensemble) -> None:
-    """After it has joined, after it was woken, and after its connection broke."""
-    (first, one), (second, two) = queue(right, 2)
-    slow = Client(right)
-    own = slow.join()
-    right.wait(6)
-    slow.says("unknown", f"Unless it polls, it will not notice when {two} is deleted")
-    slow.chain(own)
-    slow.says("right", two)
-    second.leave(two)
-    right.wait(6)
-    slow.says("unknown", "has not listed the candidates yet")
-    slow.chain(own)
-    slow.says("right", one)
+def test_client_may_delay_listing_the_candidates(faultless: FakeEnsemble) -> None:
+    """The delay can follow a join, a watch event or a reconnection."""
+    (first, candidate), (second, second_candidate) = create_candidates(faultless, 2)
+    slow = Client(faultless)
+    own_name = slow.join()
+    faultless.wait(6)
+    slow.assert_verdict("unknown", f"Unless it polls, it will not notice when {second_candidate} is deleted")
+    slow.watch_predecessor(own_name)
+    slow.assert_verdict("right", second_candidate)
+    second.leave(second_candidate)
+    faultless.wait(6)
+    slow.assert_verdict("unknown", "has not listed the candidates yet")
+    slow.watch_predecessor(own_name)
+    slow.assert_verdict("right", candidate)
     slow.connect()
-    right.wait(6)
-    slow.chain(own)
-    first.leave(one)
-    right.wait(6)
-    slow.chain(own)
-    slow.says("right", "leads")
+    faultless.wait(6)
+    slow.watch_predecessor(own_name)
+    first.leave(candidate)
+    faultless.wait(6)
+    slow.watch_predecessor(own_name)
+    slow.assert_verdict("right", "leads")
 
 
 @pytest.mark.parametrize("pause", [2, 10, 14])
-def test_who_asks_again_and_again_is_not_said_to_learn_nothing(ensemble: Ensemble, pause: int) -> None:
-    ((first, one),) = queue(ensemble, 1)
+def test_polling_client_is_not_reported_as_wrong(ensemble: FakeEnsemble, pause: int) -> None:
+    ((first, candidate),) = create_candidates(ensemble, 1)
     client = Client(ensemble)
     client.join()
     for _ in range(3):
-        client.line()
+        client.list_candidates()
         ensemble.wait(pause)
     if pause > 10:
-        ensemble.blamed.clear()  # before its second look, nobody knows that one who looks so rarely will look again
+        ensemble.reported_mistakes.clear()  # Such slow polling is recognized only from the second poll on.
     for _ in range(5):
-        client.line()
-        client.says("unknown", f"Polls instead of watching, so it will be slow to notice when {one} is deleted")
+        client.list_candidates()
+        client.assert_verdict(
+            "unknown", f"Polls instead of watching, so it will be slow to notice when {candidate} is deleted"
+        )
         ensemble.wait(pause)
-    first.leave(one)
-    client.line()
-    client.says("right", "leads")
-    assert not ensemble.blamed
+    first.leave(candidate)
+    client.list_candidates()
+    client.assert_verdict("right", "leads")
+    assert not ensemble.reported_mistakes
 
 
-def test_a_session_may_have_several_znodes_in_line(right: Ensemble) -> None:
-    """As threads have that share a client: also after their connection broke."""
-    queue(right, 1)
-    client = Client(right)
+def test_session_may_have_several_candidates(faultless: FakeEnsemble) -> None:
+    """This happens when threads share a client, and must still be accepted after a reconnection."""
+    create_candidates(faultless, 1)
+    client = Client(faultless)
     names = [client.join(), client.join()]
     for _ in range(2):
-        for own in names:
-            client.chain(own)
-        right.wait(10)
-        client.says("right")
+        for own_name in names:
+            client.watch_predecessor(own_name)
+        faultless.wait(10)
+        client.assert_verdict("right")
         client.connect()
         names.append(client.join())
-    right.wait(4)
+    faultless.wait(4)
 
 
-def test_another_session_may_watch_for_it(right: Ensemble) -> None:
-    ((first, one),) = queue(right, 1)
-    holder, watcher = Client(right), Client(right)
-    own = holder.join()
-    holder.line()
-    watcher.chain(own)
-    right.wait(20)
-    holder.says("unknown", f"another session from the same host watches {one}")
-    first.leave(one)
-    watcher.line()
-    right.wait(20)
+def test_another_session_may_watch_on_behalf_of_a_candidate(faultless: FakeEnsemble) -> None:
+    ((first, candidate),) = create_candidates(faultless, 1)
+    holder = Client(faultless)
+    watcher = Client(faultless)
+    own_name = holder.join()
+    holder.list_candidates()
+    watcher.watch_predecessor(own_name)
+    faultless.wait(20)
+    holder.assert_verdict("unknown", f"another session from the same host watches {candidate}")
+    first.leave(candidate)
+    watcher.list_candidates()
+    faultless.wait(20)
 
 
 @pytest.mark.parametrize(
     ("path", "write", "read"), [("/a/lock", "w_", "r_"), ("/x", "write-", "read-"), ("/x", "W", "S")]
 )
-def test_readers_wait_only_for_a_writer(right: Ensemble, path: str, write: str, read: str) -> None:
-    """Also where nothing but their names tells that they share a lock."""
-    ((writer, one),) = queue(right, 1, path, write)
-    readers = [Client(right, path, read) for _ in range(3)]
-    for reader in readers:
-        reader.join()
-        reader.line()
-        reader.exists(one)
-    right.wait(20)
+def test_readers_wait_only_for_a_writer(faultless: FakeEnsemble, path: str, write: str, read: str) -> None:
+    """Only the znode names show that this is a read-write lock."""
+    ((writer, candidate),) = create_candidates(faultless, 1, path, write)
+    readers = [Client(faultless, path, read) for _ in range(3)]
+    for tracer in readers:
+        tracer.join()
+        tracer.list_candidates()
+        tracer.exists(candidate)
+    faultless.wait(20)
 
 
-def test_who_also_wants_to_know_who_is_there_is_right(right: Ensemble) -> None:
-    """The chain has requests of its own."""
-    for client, _ in queue(right, 3):
-        client.line(watch=True)
-        right.wait(4)
-        client.says("right", "It also watches all children")
+def test_additional_child_watch_for_membership_is_correct(faultless: FakeEnsemble) -> None:
+    """The election itself lists the children without a watch."""
+    for client, _ in create_candidates(faultless, 3):
+        client.list_candidates(watch=True)
+        faultless.wait(4)
+        client.assert_verdict("right", "It also watches all children")
 
 
-def test_a_registry_is_no_election(right: Ensemble) -> None:
-    """Nor if somebody watches the data of all others there."""
-    clients = [Client(right, "/app/workers", "worker-") for _ in range(3)]
+def test_registry_is_not_an_election(faultless: FakeEnsemble) -> None:
+    """This holds even if one member watches the data of all others."""
+    clients = [Client(faultless, "/app/workers", "worker-") for _ in range(3)]
     names = [client.join() for client in clients]
-    for name in clients[2].line(watch=True):
+    for name in clients[2].list_candidates(watch=True):
         clients[2].exists(name)
-    right.wait(20)
-    clients[0].says("unknown", "do not look like an election")
-    clients[2].says("unknown", "That is a mistake in an election")
+    faultless.wait(20)
+    clients[0].assert_verdict("unknown", "do not look like an election")
+    clients[2].assert_verdict("unknown", "That is a mistake in an election")
     assert len(names) == 3
 
 
 @pytest.mark.parametrize(("path", "prefix"), [("/chat", "n_"), ("/master/tasks", "task-"), ("/leaderboard", "n_")])
-def test_a_queue_is_no_election(right: Ensemble, path: str, prefix: str) -> None:
-    client = Client(right, path, prefix)
+def test_queue_is_not_an_election(faultless: FakeEnsemble, path: str, prefix: str) -> None:
+    client = Client(faultless, path, prefix)
     for _ in range(3):
         client.join(flags=PERSISTENT)
-    client.line(watch=True)
-    right.wait(12)
-    client.says("unknown")
+    client.list_candidates(watch=True)
+    faultless.wait(12)
+    client.assert_verdict("unknown")
 
 
-def test_a_znode_with_a_time_to_live_is_not_persistent(right: Ensemble) -> None:
-    queue(right, 1)
-    client = Client(right)
-    client.chain(client.join(flags=TTL))
-    right.wait(4)
-    client.says("right")
+def test_ttl_znode_is_not_reported_as_persistent(faultless: FakeEnsemble) -> None:
+    create_candidates(faultless, 1)
+    client = Client(faultless)
+    client.watch_predecessor(client.join(flags=TTL))
+    faultless.wait(4)
+    client.assert_verdict("right")
 
 
-def test_who_writes_the_same_as_others_is_not_taken_for_one_that_crashed(right: Ensemble) -> None:
-    clients = [Client(right) for _ in range(3)]
+def test_data_shared_by_several_clients_does_not_prove_a_stale_znode(faultless: FakeEnsemble) -> None:
+    clients = [Client(faultless) for _ in range(3)]
     for client in clients:
-        client.chain(client.join(b"host-7"))
+        client.watch_predecessor(client.join(b"host-7"))
     clients[1].crash()
-    late = Client(right)
-    late.chain(late.join(b"host-7"))
-    right.wait(4)
-    late.says("unknown", "may be its own stale znode")
+    late = Client(faultless)
+    late.watch_predecessor(late.join(b"host-7"))
+    faultless.wait(4)
+    late.assert_verdict("unknown", "may be its own stale znode")
 
 
-def test_who_deletes_its_old_znode_after_it_came_back_is_right(right: Ensemble) -> None:
-    queue(right, 1)
-    before = Client(right)
+def test_deleting_the_stale_znode_after_a_restart_is_correct(faultless: FakeEnsemble) -> None:
+    create_candidates(faultless, 1)
+    before = Client(faultless)
     old = before.join(b"ann")
     before.crash()
-    after = Client(right)
-    own = after.join(b"ann")
+    after = Client(faultless)
+    own_name = after.join(b"ann")
     after.leave(old)
-    after.chain(own)
-    right.wait(4)
-    after.says("right")
+    after.watch_predecessor(own_name)
+    faultless.wait(4)
+    after.assert_verdict("right")
 
 
-def test_who_counts_down_its_own_list_knows_that_it_leads(right: Ensemble) -> None:
-    line = queue(right, 3)
-    client = Client(right)
+def test_client_may_walk_its_original_list_instead_of_listing_again(faultless: FakeEnsemble) -> None:
+    candidates = create_candidates(faultless, 3)
+    client = Client(faultless)
     client.join()
-    client.line()
-    for other, name in reversed(line):
+    client.list_candidates()
+    for other, name in reversed(candidates):
         client.exists(name)
-        right.wait(4)
-        client.says("right", name)
+        faultless.wait(4)
+        client.assert_verdict("right", name)
         other.leave(name)
-    right.wait(20)
-    client.says("unknown", "That is correct if it had seen no other candidate ahead")
+    faultless.wait(20)
+    client.assert_verdict("unknown", "That is correct if it had seen no other candidate ahead")
 
 
-class Person:
-    """A right client that takes its time for each step, up to ``slow`` seconds. It is woken by the znode just ahead."""
+class SlowClient:
+    """A correct client that waits for a random time before each step."""
 
-    def __init__(self, ensemble: Ensemble, path: str, random: Random) -> None:
+    def __init__(self, ensemble: FakeEnsemble, path: str, random: Random) -> None:
         self.client = Client(ensemble, path, host=f"10.0.0.{random.randint(1, 2)}")
-        self.random, self.slow, self.curious = random, random.choice([0, 3, 9]), random.random() < 0.3
-        self.own, self.ahead, self.step = "", "", self.join
-        self.at = 0.0
+        self.random = random
+        self.max_delay_seconds = random.choice([0, 3, 9])
+        self.watches_children = random.random() < 0.3
+        self.own_name = ""
+        self.predecessor = ""
+        self.step = self.join
+        self.next_step_at = 0.0
 
     def join(self) -> None:
-        self.own, self.step = self.client.join(b"the same"), self.look
+        self.own_name = self.client.join(b"the same")
+        self.step = self.list_candidates
 
-    def look(self) -> None:
-        line = self.client.line()
-        at = line.index(self.own)
-        self.ahead, self.step = (line[at - 1], self.watch) if at else ("", self.rest)
-        if self.curious:
-            self.client.line(watch=True)
+    def list_candidates(self) -> None:
+        names = self.client.list_candidates()
+        position = names.index(self.own_name)
+        self.predecessor, self.step = (names[position - 1], self.watch) if position else ("", self.idle)
+        if self.watches_children:
+            self.client.list_candidates(watch=True)
 
     def watch(self) -> None:
-        self.step = self.rest if self.client.exists(self.ahead) else self.look
+        self.step = self.idle if self.client.exists(self.predecessor) else self.list_candidates
 
-    def rest(self) -> None:
+    def idle(self) -> None:
         pass
 
     def act(self, now: float) -> None:
-        """Do whatever it does by now."""
-        if self.step == self.rest and self.ahead and join(self.client.path, self.ahead) not in self.client.single:
-            self.wait(self.look, now)
-        while self.step != self.rest and self.at <= now:
+        """Run the steps that are due."""
+        if (
+            self.step == self.idle
+            and self.predecessor
+            and join(self.client.path, self.predecessor) not in self.client.data_watches
+        ):
+            self.schedule(self.list_candidates, now)
+        while self.step != self.idle and self.next_step_at <= now:
             self.step()
-            self.wait(self.step, now)
+            self.schedule(self.step, now)
 
-    def wait(self, step: Callable[[], None], now: float) -> None:
-        self.step, self.at = step, now + self.random.random() * self.slow
+    def schedule(self, step: Callable[[], None], now: float) -> None:
+        self.step = step
+        self.next_step_at = now + self.random.random() * self.max_delay_seconds
 
-    def suffer(self, now: float) -> None:
-        """Perhaps lose the connection, leave and join again, or crash and come back with a new session."""
-        fate = self.random.random()
-        if self.own and fate < 0.02:
+    def maybe_inject_fault(self, now: float) -> None:
+        """Occasionally reconnect, leave and rejoin, or crash and restart with a new session."""
+        roll = self.random.random()
+        if self.own_name and roll < 0.02:
             self.client.connect()
-            self.wait(self.look, now)
-        elif self.own and fate < 0.06:
-            if fate > 0.04:
+            self.schedule(self.list_candidates, now)
+        elif self.own_name and roll < 0.06:
+            if roll > 0.04:
                 self.client.crash()
                 self.client = Client(self.client.ensemble, self.client.path, host=self.client.host)
-            self.client.leave(self.own)
-            self.own, self.ahead = "", ""
-            self.wait(self.join, now)
+            self.client.leave(self.own_name)
+            self.own_name = ""
+            self.predecessor = ""
+            self.schedule(self.join, now)
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_right_clients_are_never_blamed_whatever_happens(right: Ensemble, seed: int) -> None:
+def test_correct_clients_are_never_reported_under_random_faults(faultless: FakeEnsemble, seed: int) -> None:
     random = Random(seed)
-    people = [Person(right, random.choice(["/election", "/app/x"]), random) for _ in range(4)]
+    slow_clients = [SlowClient(faultless, random.choice(["/election", "/app/x"]), random) for _ in range(4)]
     for now in range(0, 60, 2):
-        for person in people:
-            person.act(now)
-            person.suffer(now)
-        right.wait(2)
+        for slow_client in slow_clients:
+            slow_client.act(now)
+            slow_client.maybe_inject_fault(now)
+        faultless.wait(2)
     for now in range(60, 120, 2):
-        for person in people:
-            person.act(now)
-        right.wait(2)
-    for person in people:
-        person.client.says("right")
+        for slow_client in slow_clients:
+            slow_client.act(now)
+        faultless.wait(2)
+    for slow_client in slow_clients:
+        slow_client.client.assert_verdict("right")
 
 
-# Wrong
+# Incorrect clients
 
 
-def herd(client: Client, own: str, line: list[str]) -> None:
-    client.line(watch=True)
+def watch_all_children(client: Client, own_name: str, names: list[str]) -> None:
+    client.list_candidates(watch=True)
 
 
-def herd_in_chain(client: Client, own: str, line: list[str]) -> None:
-    """Its election is woken by each change, though it also watches the one ahead."""
-    client.exists(client.line(watch=True)[-2])
+def watch_all_children_and_predecessor(client: Client, own_name: str, names: list[str]) -> None:
+    """Every change wakes the election, although the client also watches its predecessor."""
+    client.exists(client.list_candidates(watch=True)[-2])
 
 
-def first(client: Client, own: str, line: list[str]) -> None:
-    client.exists(client.line()[0])
+def watch_first_candidate(client: Client, own_name: str, names: list[str]) -> None:
+    client.exists(client.list_candidates()[0])
 
 
-def nobody(client: Client, own: str, line: list[str]) -> None:
-    client.line()
+def set_no_watch(client: Client, own_name: str, names: list[str]) -> None:
+    client.list_candidates()
 
 
-def itself(client: Client, own: str, line: list[str]) -> None:
-    client.line()
-    client.exists(own)
+def watch_own_znode(client: Client, own_name: str, names: list[str]) -> None:
+    client.list_candidates()
+    client.exists(own_name)
 
 
-def never_looks(client: Client, own: str, line: list[str]) -> None:
+def never_list(client: Client, own_name: str, names: list[str]) -> None:
     pass
 
 
-def too_late(client: Client, own: str, line: list[str]) -> None:
-    """The one ahead went after it had listed all: it waits for what is gone."""
-    client.line()
-    client.leave(line[-1])
-    client.exists(line[-1])
+def watch_deleted_predecessor(client: Client, own_name: str, names: list[str]) -> None:
+    """The predecessor is deleted between the listing and the watch, so the watch never fires."""
+    client.list_candidates()
+    client.leave(names[-1])
+    client.exists(names[-1])
 
 
-def blind(client: Client, own: str, line: list[str]) -> None:
-    client.chain(own)
-    client.leave(line[-1])
+def ignore_watch_event(client: Client, own_name: str, names: list[str]) -> None:
+    client.watch_predecessor(own_name)
+    client.leave(names[-1])
 
 
-def lucky(client: Client, own: str, line: list[str]) -> None:
-    """It did not look, though the other one had gone before."""
-    client.chain(own)
-    for name in line:
+def assume_leadership(client: Client, own_name: str, names: list[str]) -> None:
+    """The client does become first, but never lists the candidates to confirm it."""
+    client.watch_predecessor(own_name)
+    for name in names:
         client.leave(name)
 
 
-def joins_again(client: Client, own: str, line: list[str]) -> None:
-    client.chain(own)
+def joins_again(client: Client, own_name: str, names: list[str]) -> None:
+    client.watch_predecessor(own_name)
     client.connect()
-    client.chain(client.join())
+    client.watch_predecessor(client.join())
 
 
 @pytest.mark.parametrize(
-    ("mistake", "words"),
+    ("mistake", "message"),
     [
-        (herd, "Watches all children, which causes a herd effect. Watch only the predecessor."),
-        (herd_in_chain, "Watches all children, which causes a herd effect."),
-        (first, "Watches c_0000000000 instead of its predecessor, c_0000000002. Watch only the predecessor."),
+        (watch_all_children, "Watches all children, which causes a herd effect. Watch only the predecessor."),
+        (watch_all_children_and_predecessor, "Watches all children, which causes a herd effect."),
         (
-            nobody,
+            watch_first_candidate,
+            "Watches c_0000000000 instead of its predecessor, c_0000000002. Watch only the predecessor.",
+        ),
+        (
+            set_no_watch,
             "Has no watch, so it will never notice when c_0000000002 is deleted. "
             "It must not act as the leader: c_0000000000",
         ),
-        (itself, "Watches only c_0000000003, so it will never notice when c_0000000002 is deleted."),
-        (never_looks, "Has no watch, so it will never notice when c_0000000002 is deleted."),
+        (watch_own_znode, "Watches only c_0000000003, so it will never notice when c_0000000002 is deleted."),
+        (never_list, "Has no watch, so it will never notice when c_0000000002 is deleted."),
         (
-            too_late,
+            watch_deleted_predecessor,
             "c_0000000002 was deleted, without listing the candidates again, although c_0000000000 is still ahead",
         ),
-        (blind, "c_0000000002 was deleted, without listing the candidates again, although c_0000000000 is still ahead"),
         (
-            lucky,
+            ignore_watch_event,
+            "c_0000000002 was deleted, without listing the candidates again, although c_0000000000 is still ahead",
+        ),
+        (
+            assume_leadership,
             "c_0000000002 was deleted, without listing the candidates again, although it had seen others ahead. List",
         ),
         (joins_again, "Reconnected or restarted, and left its stale znode c_0000000003 in the election. Check for"),
     ],
 )
-def test_a_mistake_is_told(ensemble: Ensemble, mistake: Callable[[Client, str, list[str]], None], words: str) -> None:
-    line = queue(ensemble, 3)
+def test_mistake_is_reported(
+    ensemble: FakeEnsemble, mistake: Callable[[Client, str, list[str]], None], message: str
+) -> None:
+    candidates = create_candidates(ensemble, 3)
     client = Client(ensemble)
-    mistake(client, client.join(), [name for _, name in line])
+    mistake(client, client.join(), [name for _, name in candidates])
     ensemble.wait(14)
-    client.says("wrong", words)
-    assert {client.judged.message} >= set(ensemble.blamed), "the others are right"
-    marked = [node.problem for node in ensemble.world.value("diagram?group=%2Felection").nodes.values() if node.problem]
-    assert marked == [client.judged.message]
+    client.assert_verdict("wrong", message)
+    assert {client.traced.message} >= set(ensemble.reported_mistakes), "no other client may be flagged"
+    problems = [
+        node.problem for node in ensemble.cluster.value("diagram?group=%2Felection").nodes.values() if node.problem
+    ]
+    assert problems == [client.traced.message]
 
 
-def test_a_mistake_is_not_mended_by_others(ensemble: Ensemble) -> None:
-    """It watches the first, which becomes the one just ahead when all between them go."""
-    line = queue(ensemble, 3)
+def test_mistake_stays_reported_when_other_clients_leave(ensemble: FakeEnsemble) -> None:
+    """The client watches the first candidate, which becomes its predecessor when those in between leave."""
+    candidates = create_candidates(ensemble, 3)
     client = Client(ensemble)
-    first(client, client.join(), [])
+    watch_first_candidate(client, client.join(), [])
     ensemble.wait(6)
-    for other, name in line[1:]:
+    for other, name in candidates[1:]:
         other.leave(name)
     ensemble.wait(4)
-    client.says("wrong", "instead of its predecessor, c_0000000002")
+    client.assert_verdict("wrong", "instead of its predecessor, c_0000000002")
 
 
 @pytest.mark.parametrize(
-    ("prefixes", "gone", "words"),
+    ("prefixes", "deleted_count", "message"),
     [
         (
             ["m_", "z_", "n_"],
@@ -524,33 +566,35 @@ def test_a_mistake_is_not_mended_by_others(ensemble: Ensemble) -> None:
         (["c_"] * 11, 9, "It may be sorting names as text, which would put it first."),
     ],
 )
-def test_who_compares_names_as_text_is_told(ensemble: Ensemble, prefixes: list[str], gone: int, words: str) -> None:
-    """Whole names, or numbers without their zeros."""
-    line = [name for prefix in prefixes[:-1] for _, name in queue(ensemble, 1, prefix=prefix)]
+def test_sorting_names_as_text_is_reported(
+    ensemble: FakeEnsemble, prefixes: list[str], deleted_count: int, message: str
+) -> None:
+    """The client sorts either by full name or by unpadded sequence number."""
+    others = [name for prefix in prefixes[:-1] for _, name in create_candidates(ensemble, 1, prefix=prefix)]
     client = Client(ensemble, prefix=prefixes[-1])
-    own = client.join()
-    for name in line[:gone]:
+    own_name = client.join()
+    for name in others[:deleted_count]:
         client.leave(name)
-    whole = len(set(prefixes)) > 1
-    names = sorted(client.line(), key=lambda name: name if whole else str(int(name[-10:])))
-    if at := names.index(own):
-        client.exists(names[at - 1])
+    sorts_full_names = len(set(prefixes)) > 1
+    names = sorted(client.list_candidates(), key=lambda name: name if sorts_full_names else str(int(name[-10:])))
+    if position := names.index(own_name):
+        client.exists(names[position - 1])
     ensemble.wait(14)
-    client.says("wrong", words)
-    client.says("wrong", "Sort by the ten-digit sequence number.")
+    client.assert_verdict("wrong", message)
+    client.assert_verdict("wrong", "Sort by the ten-digit sequence number.")
 
 
-def test_a_client_that_was_killed_is_known_by_what_it_alone_writes(ensemble: Ensemble) -> None:
-    line = queue(ensemble, 1)
+def test_stale_znode_is_attributed_by_unique_data(ensemble: FakeEnsemble) -> None:
+    candidates = create_candidates(ensemble, 1)
     before = Client(ensemble)
     old = before.join(b"ann")
-    before.chain(old)
+    before.watch_predecessor(old)
     before.crash()
     after = Client(ensemble)
-    after.chain(after.join(b"ann"))
+    after.watch_predecessor(after.join(b"ann"))
     ensemble.wait(4)
-    after.says("wrong", f"left its stale znode {old} in the election")
+    after.assert_verdict("wrong", f"left its stale znode {old} in the election")
     before.leave(old)
-    after.line()
-    after.exists(line[0][1])
-    after.says("right", line[0][1])
+    after.list_candidates()
+    after.exists(candidates[0][1])
+    after.assert_verdict("right", candidates[0][1])

@@ -15,7 +15,7 @@ import pytest
 
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.stack import ROOT
-from tests.support.tracing import Lens, running
+from tests.support.tracing import TracingApi, run_tracing
 from zkbridge.lab.java import find
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
@@ -45,13 +45,13 @@ Start = Callable[..., subprocess.Popen[str]]
 
 
 @pytest.fixture(scope="module")
-def lens(shared_ensemble: RunningEnsemble, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lens]:
-    with running(tmp_path_factory.mktemp("lens"), shared_ensemble.hosts) as lens:
+def lens(shared_ensemble: RunningEnsemble, tmp_path_factory: pytest.TempPathFactory) -> Iterator[TracingApi]:
+    with run_tracing(tmp_path_factory.mktemp("lens"), shared_ensemble.hosts) as lens:
         yield lens
 
 
 @pytest.fixture
-def start(lens: Lens, tmp_path: Path) -> Iterator[Start]:
+def start(lens: TracingApi, tmp_path: Path) -> Iterator[Start]:
     """``start(program, path)`` runs a program as the page says."""
     started: list[subprocess.Popen[str]] = []
 
@@ -82,9 +82,9 @@ def says(one: subprocess.Popen[str], expected: str) -> None:
     assert re.fullmatch(expected, printed), printed
 
 
-def line(lens: Lens, path: str) -> list[dict[str, Any]]:
+def line(lens: TracingApi, path: str) -> list[dict[str, Any]]:
     """What Zooscope says of the clients that take part in this election now."""
-    return [one for one in lens.ask()["clients"] if one.get("group") == path and not one.get("ended")]
+    return [one for one in lens.fetch()["clients"] if one.get("group") == path and not one.get("ended")]
 
 
 @pytest.mark.parametrize(
@@ -95,7 +95,7 @@ def line(lens: Lens, path: str) -> list[dict[str, Any]]:
     ],
 )
 def test_a_starting_point_connects_and_its_solution_is_right(
-    lens: Lens, ensemble: RunningEnsemble, start: Start, point: str, solution: str
+    lens: TracingApi, ensemble: RunningEnsemble, start: Start, point: str, solution: str
 ) -> None:
     assert point.count("\n") < 40
     begun, first = start(point, "/election-begun"), start(with_look(SOLUTION), "/election")
@@ -109,7 +109,7 @@ def test_a_starting_point_connects_and_its_solution_is_right(
     assert not line(lens, "/election-begun")
 
 
-def test_each_mistake_is_told(lens: Lens, start: Start) -> None:
+def test_each_mistake_is_told(lens: TracingApi, start: Start) -> None:
     assert len(MISTAKES) == 3
     path, right = "/election-wrong", with_look(SOLUTION)
     for number in (1, 2):

@@ -1,4 +1,4 @@
-"""The cluster state on a real ensemble with real nodes: what happens is told in these words."""
+"""The summary text for a real ensemble with real node processes."""
 
 from __future__ import annotations
 
@@ -28,34 +28,36 @@ from zkbridge.zookeeper.probes import ServerProbes
 pytestmark = pytest.mark.ensemble
 
 
-class Watching:
-    """A cluster state that is fed as the bridge feeds it."""
+class ObservedCluster:
+    """A `ClusterState` that receives the same inputs as in the bridge."""
 
-    def __init__(self, made: Mirroring, ensemble: RunningEnsemble, nodes: Nodes) -> None:
-        self.made, self.nodes = made, nodes
-        self.cluster_state = ClusterState(made.tree, made.log, "demo", LabInfo(TICK_TIME_MS), clock())
-        self._tail, self._writer = ProcessLogReader(nodes.records), ProcessLogWriter(nodes.records)
-        self._ended: set[str] = set()
-        made.mirror.on_session = lambda facts: self.cluster_state.on_session(facts, clock())
-        made.mirror.on_changes = self._changed
+    def __init__(self, harness: Mirroring, ensemble: RunningEnsemble, nodes: Nodes) -> None:
+        self.harness = harness
+        self.nodes = nodes
+        self.cluster_state = ClusterState(harness.tree, harness.log, "demo", LabInfo(TICK_TIME_MS), clock())
+        self._reader = ProcessLogReader(nodes.records)
+        self._writer = ProcessLogWriter(nodes.records)
+        self._exited: set[str] = set()
+        harness.mirror.on_session = lambda status: self.cluster_state.on_session(status, clock())
+        harness.mirror.on_changes = self._on_changes
         members = {(member.host, member.port): member for member in ensemble.plan.members}
         self.server_probes = ServerProbes(
-            lambda: tuple(members.get((one.host, one.port), one) for one in made.mirror.members), clock
+            lambda: tuple(members.get((member.host, member.port), member) for member in harness.mirror.members), clock
         )
 
-    def _changed(self, changes: list) -> None:  # type: ignore[type-arg]
-        self.follow()
+    def _on_changes(self, changes: list) -> None:  # type: ignore[type-arg]
+        self.read_records()
         self.cluster_state.on_changes(changes, clock())
 
-    def follow(self) -> None:
-        for record in self._tail.read_new():
+    def read_records(self) -> None:
+        for record in self._reader.read_new():
             self.cluster_state.on_record(record, clock())
 
     async def run(self) -> None:
         while True:
             for name, process in self.nodes.processes.items():
-                if name not in self._ended and process.poll() is not None:
-                    self._ended.add(name)
+                if name not in self._exited and process.poll() is not None:
+                    self._exited.add(name)
                     code = process.returncode
                     self._writer.write(
                         ProcessRecord(
@@ -66,121 +68,123 @@ class Watching:
                             signal=-code if code < 0 else None,
                         )
                     )
-            self.follow()
+            self.read_records()
             self.cluster_state.tick(clock())
             await asyncio.sleep(0.02)
 
-    def act(self, name: str, action: str, number: signal.Signals) -> None:
+    def send_signal(self, name: str, action: str, signal_number: signal.Signals) -> None:
         self._writer.write(ProcessRecord(clock(), name, "asked", action=f"node.{action}"))
-        self.nodes.signal(name, number)
+        self.nodes.signal(name, signal_number)
 
     @property
-    def told(self) -> list[str]:
-        story = self.cluster_state.value(parse_topic("summary"), clock())
-        assert isinstance(story, Summary)
-        return [format_plain(story.entries[ident].parts) for ident in story.order]
+    def summary(self) -> list[str]:
+        value = self.cluster_state.value(parse_topic("summary"), clock())
+        assert isinstance(value, Summary)
+        return [format_plain(value.entries[entry_id].parts) for entry_id in value.order]
 
-    async def tells(self, pattern: str) -> None:
+    async def wait_for_headline(self, pattern: str) -> None:
         try:
-            await self.made.until(f"{pattern!r} is told", lambda: re.fullmatch(pattern, self.told[-1]), 15)
-        except AssertionError as late:
-            late.add_note("\n".join(["Told is:", *self.told]))
+            await self.harness.until(
+                f"the headline matches {pattern!r}", lambda: re.fullmatch(pattern, self.summary[-1]), 15
+            )
+        except AssertionError as error:
+            error.add_note("\n".join(["The summary is:", *self.summary]))
             raise
 
 
 @pytest.fixture
-async def watching(ensemble: RunningEnsemble, nodes: Nodes) -> AsyncIterator[Watching]:
-    # First of all: a node that is slow to start would be an arrival, and no part of how things stood.
+async def observed(ensemble: RunningEnsemble, nodes: Nodes) -> AsyncIterator[ObservedCluster]:
+    # Start the nodes first, so that a slow one is still part of the initial state.
     await asyncio.to_thread(nodes.start_in_turn, 4)
-    async with watched(ensemble, nodes) as watching:
-        yield watching
+    async with observe(ensemble, nodes) as observed:
+        yield observed
 
 
 @contextlib.asynccontextmanager
-async def watched(ensemble: RunningEnsemble, nodes: Nodes) -> AsyncIterator[Watching]:
-    async with mirroring(ensemble.hosts) as made:
-        watching = Watching(made, ensemble, nodes)
-        running = [
-            asyncio.create_task(watching.run()),
+async def observe(ensemble: RunningEnsemble, nodes: Nodes) -> AsyncIterator[ObservedCluster]:
+    async with mirroring(ensemble.hosts) as harness:
+        observed = ObservedCluster(harness, ensemble, nodes)
+        tasks = [
+            asyncio.create_task(observed.run()),
             asyncio.create_task(
-                watching.server_probes.run(lambda probes: watching.cluster_state.on_probes(probes, clock()))
+                observed.server_probes.run(lambda probes: observed.cluster_state.on_probes(probes, clock()))
             ),
         ]
-        await made.live()
+        await harness.live()
         try:
-            yield watching
+            yield observed
         finally:
-            for task in running:
+            for task in tasks:
                 task.cancel()
-            outcomes = await asyncio.gather(*running, return_exceptions=True)
+            outcomes = await asyncio.gather(*tasks, return_exceptions=True)
             assert not [error for error in outcomes if isinstance(error, Exception)], outcomes
 
 
 @pytest.mark.thorough
-async def test_a_stand_alone_server_is_said_neither_to_elect_nor_to_lead(tmp_path: Path) -> None:
-    alone = RunningEnsemble(tmp_path, 1, standaloneEnabled="true")
+async def test_standalone_server_is_never_described_as_leader(tmp_path: Path) -> None:
+    standalone = RunningEnsemble(tmp_path, 1, standaloneEnabled="true")
     try:
-        await asyncio.to_thread(alone.start)
-        assert alone.mode("1") == "standalone"
-        async with watched(alone, Nodes(alone.hosts, tmp_path)) as watching:
-            alone.kill("1")
-            await watching.tells(r".* Nothing can be read or written \(2\)\.")
-            status = watching.cluster_state.value(parse_topic("status"), clock())
+        await asyncio.to_thread(standalone.start)
+        assert standalone.mode("1") == "standalone"
+        async with observe(standalone, Nodes(standalone.hosts, tmp_path)) as observed:
+            standalone.kill("1")
+            await observed.wait_for_headline(r".* Nothing can be read or written \(2\)\.")
+            status = observed.cluster_state.value(parse_topic("status"), clock())
             assert isinstance(status, Status) and status.problem is not None
             assert status.problem.message == "The only server is not serving requests."
-            alone.launch("1")
-            await watching.tells(r".* resumed serving.*")
-            timeline = watching.cluster_state.value(parse_topic("timeline"), clock())
+            standalone.launch("1")
+            await observed.wait_for_headline(r".* resumed serving.*")
+            timeline = observed.cluster_state.value(parse_topic("timeline"), clock())
             assert isinstance(timeline, Timeline)
-            said = [*watching.told[1:], *(moment.label for moment in timeline.events.values())]
-            assert not [words for words in said if re.search("lead|elect", words)], said
+            texts = [*observed.summary[1:], *(event.label for event in timeline.events.values())]
+            assert not [text for text in texts if re.search("lead|elect", text)], texts
     finally:
-        alone.stop()
+        standalone.stop()
 
 
-async def test_a_life_of_four_nodes_is_told(watching: Watching) -> None:
-    await watching.tells(
+async def test_kill_pause_and_stop_are_summarized(observed: ObservedCluster) -> None:
+    await observed.wait_for_headline(
         r"node-1 leads /election \(1\); 3 more are in line\. 3 members are in /service_registry\. The ensemble of 3 "
         r"servers is led by server \d \(2\)\."
     )
-    watching.act("node-1", "kill", signal.SIGKILL)
-    await watching.tells(
+    observed.send_signal("node-1", "kill", signal.SIGKILL)
+    await observed.wait_for_headline(
         r"node-1 was killed \(1\), its session expired \d\.\d s later \(2\), node-2's watch fired \(3\), and it leads "
         r"/election \(4\)\."
     )
-    watching.act("node-3", "pause", signal.SIGSTOP)
+    observed.send_signal("node-3", "pause", signal.SIGSTOP)
     await asyncio.sleep(1)
-    watching.act("node-3", "resume", signal.SIGCONT)
-    await watching.tells(
+    observed.send_signal("node-3", "resume", signal.SIGCONT)
+    await observed.wait_for_headline(
         r"node-3 was paused \(1\) and was resumed \d\.\d s later \(2\)\. node-3's session is still alive\."
     )
-    watching.act("node-3", "stop", signal.SIGTERM)
-    await watching.tells(
+    observed.send_signal("node-3", "stop", signal.SIGTERM)
+    await observed.wait_for_headline(
         r"node-3 was stopped \(1\), closed its session \(2\), node-4's watch fired \(3\), and it now watches node-2 "
         r"\(4\)\. node-2 still leads /election\."
     )
-    watching.act("node-2", "pause", signal.SIGSTOP)
+    observed.send_signal("node-2", "pause", signal.SIGSTOP)
     zombie = r"node-2 was paused \(1\), its session expired \d\.\d s later \(2\), "
-    await watching.tells(zombie + r"node-4's watch fired \(3\), and it leads /election \(4\)\.")
-    watching.act("node-2", "resume", signal.SIGCONT)
-    await watching.tells(zombie + r"node-4 leads /election \(3\), and node-2 was resumed .* later \(4\)\.")
-    assert len(watching.told) == 5, watching.told
+    await observed.wait_for_headline(zombie + r"node-4's watch fired \(3\), and it leads /election \(4\)\.")
+    observed.send_signal("node-2", "resume", signal.SIGCONT)
+    await observed.wait_for_headline(zombie + r"node-4 leads /election \(3\), and node-2 was resumed .* later \(4\)\.")
+    assert len(observed.summary) == 5, observed.summary
 
 
 @pytest.mark.thorough
-async def test_a_leader_and_its_heir_that_die_together_are_never_said_to_lead(watching: Watching) -> None:
-    await watching.tells(r"node-1 leads .* is led by server .*")
-    # The nodes join one after the other, so whose session ends first depends on when each was heard last.
-    watching.act("node-1", "kill", signal.SIGKILL)
-    watching.act("node-2", "kill", signal.SIGKILL)
-    await watching.made.until(
-        "both chapters say who leads",
-        lambda: len(watching.told) == 3 and all("node-3" in told for told in watching.told[1:]),
+async def test_leader_and_successor_killed_together_are_never_named_as_leader(observed: ObservedCluster) -> None:
+    await observed.wait_for_headline(r"node-1 leads .* is led by server .*")
+    # The order in which the sessions expire depends on each node's last heartbeat.
+    observed.send_signal("node-1", "kill", signal.SIGKILL)
+    observed.send_signal("node-2", "kill", signal.SIGKILL)
+    await observed.harness.until(
+        "both entries name the leader",
+        lambda: len(observed.summary) == 3 and all("node-3" in entry for entry in observed.summary[1:]),
         20,
     )
     await asyncio.sleep(1)
-    first, second = sorted(watching.told[1:])
-    for told, name in ((first, "node-1"), (second, "node-2")):
-        assert told.startswith(f"{name} was killed (1), its session expired "), told
-        assert not re.search(r"node-[12] (now |still )?leads|nobody leads", told), told
-        assert re.search(r"(node-3's watch fired \(3\), and it|node-3( now)?) leads /election", told), told
+    first, second = sorted(observed.summary[1:])
+    for entry, name in ((first, "node-1"), (second, "node-2")):
+        assert entry.startswith(f"{name} was killed (1), its session expired "), entry
+        assert not re.search(r"node-[12] (now |still )?leads|nobody leads", entry), entry
+        assert re.search(r"(node-3's watch fired \(3\), and it|node-3( now)?) leads /election", entry), entry

@@ -1,4 +1,4 @@
-"""Real systems on a real ensemble: what Zooscope says of each is compared with what the system says of itself.
+"""Run real applications on a real ensemble, and compare Zooscope's view with each application's own.
 
-`make test-applications` installs them and runs these tests; `make test` leaves them out.
+`make test-applications` installs the applications and runs these tests. `make test` skips them.
 """

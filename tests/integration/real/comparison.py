@@ -1,4 +1,4 @@
-"""What Zooscope says of a system, beside what the system says of itself."""
+"""Compares Zooscope's view of an application with the application's own."""
 
 from __future__ import annotations
 
@@ -12,57 +12,65 @@ from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import LiveClient
 
 
-class Told(NamedTuple):
-    system: str
+class ApplicationState(NamedTuple):
+    layout: str
     name: str
+    # The leader's member name, or '' if there is no leader.
     leader: str
-    """A member's name; '' where nobody leads."""
     members: frozenset[str]
 
 
-def told(page: LiveClient, path: str, called: Callable[[str], str]) -> Told | None:
-    """What Zooscope says of the system at ``path``. ``called``: from its session the name of a member that does not
-    write it into ZooKeeper."""
+def get_shown_state(page: LiveClient, path: str, name_session: Callable[[str], str]) -> ApplicationState | None:
+    """Return Zooscope's view of the application. ``name_session`` names the members that have no label."""
     group = page.values.get("groups", {}).get("groups", {}).get(path)
     if group is None:
         return None
-    name = group["name"].rpartition("/")[2]  # before a common one, such as 'lock', stands its parent's
-    names = {one["session"]: one.get("label") or called(one["session"]) for one in group["members"]}
-    return Told(group["layout"], name, names.get(group.get("leader_session"), ""), frozenset(names.values()))
+    name = group["name"].rpartition("/")[2]  # A generic name such as 'lock' is prefixed with its parent's.
+    names = {member["session"]: member.get("label") or name_session(member["session"]) for member in group["members"]}
+    return ApplicationState(
+        group["layout"], name, names.get(group.get("leader_session"), ""), frozenset(names.values())
+    )
 
 
-async def agree(
-    page: LiveClient, path: str, truth: Callable[[], Told | None], called: Callable[[str], str] = str
-) -> Told:
-    """Wait until Zooscope says what ``truth`` does, which answers None until the system is as the test wants it."""
+async def wait_for_agreement(
+    page: LiveClient,
+    path: str,
+    fetch_state: Callable[[], ApplicationState | None],
+    name_session: Callable[[str], str] = str,
+) -> ApplicationState:
+    """Wait until Zooscope matches ``fetch_state``, which returns None until the application is in the expected state."""
     deadline = time.monotonic() + 90 * TIMEOUT_SCALE
     while True:
-        true = await asyncio.to_thread(truth)
-        said = told(page, path, called)
-        if true is not None and said == true:
-            return true
-        assert time.monotonic() < deadline, f"the system says {true}, Zooscope {said}"
+        actual = await asyncio.to_thread(fetch_state)
+        shown = get_shown_state(page, path, name_session)
+        if actual is not None and shown == actual:
+            return actual
+        assert time.monotonic() < deadline, f"The application reports {actual}, Zooscope {shown}."
         await asyncio.sleep(0.2)
 
 
-async def says(page: LiveClient, path: str, pattern: str) -> None:
-    """Wait until what is said of the system fits."""
-    await _until(page, pattern, lambda: [page.values["groups"]["groups"][path]["message"]])
+async def wait_for_message(page: LiveClient, path: str, pattern: str) -> None:
+    """Wait until the application's status message matches."""
+    await _wait_for_match(page, pattern, lambda: [page.values["groups"]["groups"][path]["message"]])
 
 
-async def tells(page: LiveClient, pattern: str) -> None:
-    """Wait until a chapter of the story fits."""
+async def wait_for_summary(page: LiveClient, pattern: str) -> None:
+    """Wait until a summary entry matches."""
 
-    def chapters() -> list[str]:
-        story = page.values["summary"]
-        return ["".join(part["text"] for part in story["entries"][one]["parts"]) for one in story["order"]]
+    def entries() -> list[str]:
+        summary = page.values["summary"]
+        return [
+            "".join(part["text"] for part in summary["entries"][entry_id]["parts"]) for entry_id in summary["order"]
+        ]
 
-    await _until(page, pattern, chapters)
+    await _wait_for_match(page, pattern, entries)
 
 
-async def _until(page: LiveClient, pattern: str, said: Callable[[], list[str]]) -> None:
+async def _wait_for_match(page: LiveClient, pattern: str, get_texts: Callable[[], list[str]]) -> None:
     try:
-        await page.until(f"{pattern!r} is said", lambda: any(re.fullmatch(pattern, one) for one in said()))
-    except AssertionError as late:
-        late.add_note("\n".join(["What is said:", *said()]))
+        await page.until(
+            f"a text matches {pattern!r}", lambda: any(re.fullmatch(pattern, text) for text in get_texts())
+        )
+    except AssertionError as error:
+        error.add_note("\n".join(["The texts are:", *get_texts()]))
         raise

@@ -1,4 +1,4 @@
-"""Starts the programs of a system, and ends them with all that they started."""
+"""Starts an application's processes, and kills them together with their children."""
 
 from __future__ import annotations
 
@@ -18,45 +18,48 @@ import pytest
 from tests.support.ensemble import RunningEnsemble, wait_for
 
 
-def program(name: str, package: str) -> str:
-    """Its path; the test fails, and says what to install, where it is missing."""
-    found = shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
-    if found is None:
+def find_program(name: str, package: str) -> str:
+    """Return the path of an executable, or fail the test with installation instructions."""
+    path = shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
+    if path is None:
         pytest.fail(f"{name} is not installed; on Debian: apt-get install {package}", pytrace=False)
-    return found
+    return path
 
 
-def package(name: str) -> Path:
-    """The folder of a Python package that brings a system's jars; the test fails where it is missing."""
-    found = importlib.util.find_spec(name)
-    if found is None or not found.submodule_search_locations:
+def find_package(name: str) -> Path:
+    """Return the directory of a Python package that bundles an application's JARs, or fail the test."""
+    spec = importlib.util.find_spec(name)
+    if spec is None or not spec.submodule_search_locations:
         pytest.fail(f"The Python package {name} is not installed", pytrace=False)
-    return Path(found.submodule_search_locations[0])
+    return Path(spec.submodule_search_locations[0])
 
 
 class Programs:
-    """Each runs in a folder of its own. That is how its children are found, which may have left its process group. All
-    are killed in the end.
+    """Run each program in its own directory, and kill all of them on exit.
 
-    ``user``: whom they run as, where that is not us.
+    The working directory identifies a program's children, which may have left its process group.
+
+    Args:
+        user: The user to run the programs as. Defaults to the current one.
     """
 
     def __init__(self, user: str | None = None) -> None:
-        self.folder, self._user = Path(tempfile.mkdtemp(prefix="zs")), user
-        self._holders: dict[str, str] = {}
-        self._started: dict[str, subprocess.Popen[bytes]] = {}
-        self._own(self.folder)
+        self.directory = Path(tempfile.mkdtemp(prefix="zs"))
+        self._user = user
+        self._session_owners: dict[str, str] = {}
+        self._processes: dict[str, subprocess.Popen[bytes]] = {}
+        self._chown(self.directory)
 
     def home(self, name: str) -> Path:
-        home = self.folder / name
+        home = self.directory / name
         home.mkdir(exist_ok=True)
         return home
 
     def start(self, name: str, *command: str, **environment: str) -> None:
         home = self.home(name)
-        self._own(home, *home.rglob("*"))
-        with (self.folder / f"{name}.log").open("ab") as log:
-            self._started[name] = subprocess.Popen(
+        self._chown(home, *home.rglob("*"))
+        with (self.directory / f"{name}.log").open("ab") as log:
+            self._processes[name] = subprocess.Popen(
                 command,
                 cwd=home,
                 env=os.environ | environment,
@@ -67,53 +70,53 @@ class Programs:
             )
 
     def kill(self, name: str) -> None:
-        """kill -9 of the program and its children."""
-        wait_for(f"{name} has ended", lambda: not _kill(self.home(name)))
-        self._started[name].wait()
+        """Send SIGKILL to the program and its children."""
+        wait_for(f"{name} has exited", lambda: not _kill_all(self.home(name)))
+        self._processes[name].wait()
 
     def stop(self, name: str) -> None:
         """Send SIGTERM, and wait until the program has exited."""
-        self._started[name].terminate()
-        wait_for(f"{name} has exited", lambda: self._started[name].poll() is not None)
+        self._processes[name].terminate()
+        wait_for(f"{name} has exited", lambda: self._processes[name].poll() is not None)
 
-    def holder(self, session: str, ensemble: RunningEnsemble) -> str:
-        """The program that has a session, or had it when it was first asked for; '' for none."""
+    def find_session_owner(self, session: str, ensemble: RunningEnsemble) -> str:
+        """Return the program that owns a session, or ''. The result is cached, so it outlives the session."""
         # Servers list the port that each session comes from.
-        found = re.search(rf"^ /[\d.]+:(\d+)\[.*\bsid={session}\b", ensemble.four_letter_word("cons"), re.MULTILINE)
-        if found and session not in self._holders:
-            for process in _running(self.folder):
-                if int(found[1]) in {one.laddr.port for one in process.net_connections("tcp")}:
-                    self._holders[session] = Path(process.cwd()).relative_to(self.folder).parts[0]
-        return self._holders.get(session, "")
+        match = re.search(rf"^ /[\d.]+:(\d+)\[.*\bsid={session}\b", ensemble.four_letter_word("cons"), re.MULTILINE)
+        if match and session not in self._session_owners:
+            for process in _processes_in(self.directory):
+                if int(match[1]) in {connection.laddr.port for connection in process.net_connections("tcp")}:
+                    self._session_owners[session] = Path(process.cwd()).relative_to(self.directory).parts[0]
+        return self._session_owners.get(session, "")
 
     def log(self, name: str) -> str:
-        return (self.folder / f"{name}.log").read_text(errors="replace")
+        return (self.directory / f"{name}.log").read_text(errors="replace")
 
     def __enter__(self) -> Programs:
         return self
 
     def __exit__(self, *exception: object) -> None:
-        wait_for("all have ended", lambda: not _kill(self.folder))
-        for process in self._started.values():
+        wait_for("all programs have exited", lambda: not _kill_all(self.directory))
+        for process in self._processes.values():
             process.wait()
-        shutil.rmtree(self.folder)
+        shutil.rmtree(self.directory)
 
-    def _own(self, *paths: Path) -> None:
+    def _chown(self, *paths: Path) -> None:
         if self._user is not None:
             for path in paths:
                 shutil.chown(path, self._user)
 
 
-def _running(folder: Path) -> Iterator[psutil.Process]:
+def _processes_in(directory: Path) -> Iterator[psutil.Process]:
     for process in psutil.process_iter(["cwd", "status"]):
-        where = process.info["cwd"]  # None of processes of others
-        if where and Path(where).is_relative_to(folder) and process.info["status"] != psutil.STATUS_ZOMBIE:
+        cwd = process.info["cwd"]  # None for the processes of other users.
+        if cwd and Path(cwd).is_relative_to(directory) and process.info["status"] != psutil.STATUS_ZOMBIE:
             yield process
 
 
-def _kill(folder: Path) -> int:
-    """How many ran there until now."""
-    running = list(_running(folder))
+def _kill_all(directory: Path) -> int:
+    """Kill the processes that run in a directory, and return how many there were."""
+    running = list(_processes_in(directory))
     for process in running:
         with contextlib.suppress(psutil.NoSuchProcess):
             process.kill()

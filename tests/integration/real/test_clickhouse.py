@@ -8,8 +8,8 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.integration.real.comparison import Told, agree, says, tells
-from tests.integration.real.programs import Programs, program
+from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_message, wait_for_summary
+from tests.integration.real.programs import Programs, find_program
 from tests.support.ensemble import RunningEnsemble, wait_for
 from tests.support.stack import LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
@@ -47,13 +47,14 @@ USERS = """<yandex>
 
 class ClickHouse:
     def __init__(self, programs: Programs, hosts: str) -> None:
-        self.programs, self._server = programs, program("clickhouse-server", "clickhouse-server")
-        pairs = [one.split(":") for one in hosts.split(",")]
+        self.programs = programs
+        self._server = find_program("clickhouse-server", "clickhouse-server")
+        pairs = [address.split(":") for address in hosts.split(",")]
         self._nodes = "".join(f"<node><host>{host}</host><port>{port}</port></node>" for host, port in pairs)
         self._ports: dict[str, int] = {}
 
     def start(self, name: str) -> None:
-        """A server with a replica of each table."""
+        """Start a server with a replica of each table."""
         home = self.programs.home(name)
         http, tcp, interserver = free_ports(3)
         (home / "config.xml").write_text(
@@ -62,34 +63,38 @@ class ClickHouse:
         (home / "users.xml").write_text(USERS)
         self._ports[name] = http
         self.programs.start(name, self._server, "--config-file=config.xml")
-        wait_for(f"{name} answers", lambda: self._answers(name))
+        wait_for(f"{name} responds", lambda: self._is_ready(name))
         for table in TABLES:
-            where = f"'/clickhouse/tables/{{shard}}/{table}', '{{replica}}'"
-            self._ask(name, f"CREATE TABLE {table} (d Date, n Int8) ENGINE = ReplicatedMergeTree({where}, d, n, 8192)")
+            zookeeper_arguments = f"'/clickhouse/tables/{{shard}}/{table}', '{{replica}}'"
+            self._query(
+                name,
+                f"CREATE TABLE {table} (d Date, n Int8) ENGINE = ReplicatedMergeTree({zookeeper_arguments}, d, n, 8192)",
+            )
 
     def kill(self, name: str) -> None:
         del self._ports[name]
         self.programs.kill(name)
 
-    def said(self, active: int) -> Told | None:
-        """What ``system.replicas`` says, once each table has so many active replicas."""
-        names, counts = set(), set()
+    def fetch_state(self, active: int) -> ApplicationState | None:
+        """Return the state from ``system.replicas``, or None unless each table has ``active`` active replicas."""
+        names = set()
+        counts = set()
         for server in self._ports:
-            for row in self._ask(server, "SELECT replica_name, active_replicas FROM system.replicas").splitlines():
+            for row in self._query(server, "SELECT replica_name, active_replicas FROM system.replicas").splitlines():
                 name, count = row.split("\t")
                 names.add(name)
                 counts.add(int(count))
-        return Told("ClickHouse", "clickhouse", "", frozenset(names)) if counts == {active} else None
+        return ApplicationState("ClickHouse", "clickhouse", "", frozenset(names)) if counts == {active} else None
 
-    def _answers(self, name: str) -> bool:
+    def _is_ready(self, name: str) -> bool:
         try:
-            return self._ask(name, "SELECT 1") == "1\n"
+            return self._query(name, "SELECT 1") == "1\n"
         except OSError:
             return False
 
-    def _ask(self, name: str, query: str) -> str:
-        with urlopen(f"http://127.0.0.1:{self._ports[name]}/", query.encode(), 30) as answer:
-            return str(answer.read().decode())
+    def _query(self, name: str, query: str) -> str:
+        with urlopen(f"http://127.0.0.1:{self._ports[name]}/", query.encode(), 30) as response:
+            return str(response.read().decode())
 
 
 @pytest.fixture
@@ -102,9 +107,9 @@ async def test_clickhouse(stack: Stack, clickhouse: ClickHouse) -> None:
     for name in ("ch-1", "ch-2"):
         await asyncio.to_thread(clickhouse.start, name)
     async with LiveClient(stack, "groups", "summary") as page:
-        await agree(page, PATH, lambda: clickhouse.said(active=2))
-        await says(page, PATH, r"2 tables, all 4 replicas active\.")
+        await wait_for_agreement(page, PATH, lambda: clickhouse.fetch_state(active=2))
+        await wait_for_message(page, PATH, r"2 tables, all 4 replicas active\.")
         await asyncio.to_thread(clickhouse.kill, "ch-1")
-        await agree(page, PATH, lambda: clickhouse.said(active=1))
-        await says(page, PATH, r"2 tables\. 2 replicas of ch-1 are not active\.")
-        await tells(page, r"ch-1's session (ended|expired).*")
+        await wait_for_agreement(page, PATH, lambda: clickhouse.fetch_state(active=1))
+        await wait_for_message(page, PATH, r"2 tables\. 2 replicas of ch-1 are not active\.")
+        await wait_for_summary(page, r"ch-1's session (ended|expired).*")

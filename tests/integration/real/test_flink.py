@@ -8,8 +8,8 @@ from collections.abc import Iterator
 import pytest
 import yaml
 
-from tests.integration.real.comparison import Told, agree, says, tells
-from tests.integration.real.programs import Programs, package
+from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_message, wait_for_summary
+from tests.integration.real.programs import Programs, find_package
 from tests.support.ensemble import RunningEnsemble
 from tests.support.stack import LiveClient, Stack
 from zkbridge.lab.java import find
@@ -21,17 +21,19 @@ MAIN = "org.apache.flink.runtime.entrypoint.StandaloneSessionClusterEntrypoint"
 
 class Flink:
     def __init__(self, programs: Programs, ensemble: RunningEnsemble) -> None:
-        self.programs, self._ensemble, self._home = programs, ensemble, package("pyflink")
+        self.programs = programs
+        self._ensemble = ensemble
+        self._home = find_package("pyflink")
         self._addresses: dict[str, str] = {}
 
     def start(self, name: str) -> None:
-        """A JobManager."""
+        """Start a JobManager."""
         home = self.programs.home(name)
         rpc, rest, blob = free_ports(3)
         settings = {
             "high-availability.type": "zookeeper",
             "high-availability.cluster-id": "/shop",
-            "high-availability.storageDir": f"file://{self.programs.folder}/stored",
+            "high-availability.storageDir": f"file://{self.programs.directory}/stored",
             "high-availability.zookeeper.quorum": self._ensemble.hosts,
             "high-availability.jobmanager.port": str(rpc),
             "jobmanager.rpc.address": "127.0.0.1",
@@ -42,8 +44,8 @@ class Flink:
         }
         (home / "config.yaml").write_text(yaml.safe_dump(settings))
         options = ("-Xmx192m", "-Dlog4j2.level=INFO", f"-Djava.io.tmpdir={home}")
-        opened = [f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in ("lang", "util")]
-        command = (*options, *opened, "-cp", f"{self._home}/lib/*", MAIN, "--configDir", str(home))
+        add_opens = [f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in ("lang", "util")]
+        command = (*options, *add_opens, "-cp", f"{self._home}/lib/*", MAIN, "--configDir", str(home))
         self._addresses[name] = f"127.0.0.1:{rest}"
         self.programs.start(name, find().java, *command)
 
@@ -51,19 +53,19 @@ class Flink:
         del self._addresses[name]
         self.programs.kill(name)
 
-    def leading(self) -> str:
-        """The JobManager whose log says so, '' for none."""
+    def find_leader(self) -> str:
+        """Return the JobManager that logged its election, or '' if there is none."""
         granted = [name for name in self._addresses if "was granted leadership" in self.programs.log(name)]
         return granted[0] if len(granted) == 1 else ""
 
-    def said(self) -> Told | None:
-        """What the logs say, once somebody leads."""
-        leader = self._addresses.get(self.leading())
-        return Told("Flink", "shop", leader, frozenset(self._addresses.values())) if leader else None
+    def fetch_state(self) -> ApplicationState | None:
+        """Return the state according to the logs, or None while there is no leader."""
+        leader = self._addresses.get(self.find_leader())
+        return ApplicationState("Flink", "shop", leader, frozenset(self._addresses.values())) if leader else None
 
-    def called(self, session: str) -> str:
-        """Only the leader writes into ZooKeeper who it is."""
-        return self._addresses.get(self.programs.holder(session, self._ensemble), "")
+    def name_session(self, session: str) -> str:
+        """Name a session by its process, because only the leader writes its address to ZooKeeper."""
+        return self._addresses.get(self.programs.find_session_owner(session, self._ensemble), "")
 
 
 @pytest.fixture
@@ -76,9 +78,9 @@ async def test_flink(stack: Stack, flink: Flink) -> None:
     for name in ("jobmanager-1", "jobmanager-2"):
         flink.start(name)
     async with LiveClient(stack, "groups", "summary") as page:
-        before = await agree(page, PATH, flink.said, flink.called)
-        await says(page, PATH, rf"{before.leader} is the leading JobManager, .* is next in line\.")
-        await asyncio.to_thread(flink.kill, flink.leading())
-        after = await agree(page, PATH, flink.said, flink.called)
-        await says(page, PATH, rf"{after.leader} is the leading JobManager\.")
-        await tells(page, f"{before.leader}.*{after.leader} became the leading JobManager of shop.*")
+        before = await wait_for_agreement(page, PATH, flink.fetch_state, flink.name_session)
+        await wait_for_message(page, PATH, rf"{before.leader} is the leading JobManager, .* is next in line\.")
+        await asyncio.to_thread(flink.kill, flink.find_leader())
+        after = await wait_for_agreement(page, PATH, flink.fetch_state, flink.name_session)
+        await wait_for_message(page, PATH, rf"{after.leader} is the leading JobManager\.")
+        await wait_for_summary(page, f"{before.leader}.*{after.leader} became the leading JobManager of shop.*")

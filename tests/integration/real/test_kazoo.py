@@ -1,4 +1,4 @@
-"""kazoo's recipes, in which two clients take part; the session of who leads is ended."""
+"""kazoo's recipes with two clients, of which the leader closes its session."""
 
 from __future__ import annotations
 
@@ -12,11 +12,12 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
-from tests.integration.real.comparison import Told, agree, tells
+from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_summary
 from tests.support.ensemble import RunningEnsemble
 from tests.support.stack import LiveClient, Stack
 
 NAMES = ("ann", "bob")
+# The expected layouts. Election and Lock use the same znode names.
 RECIPES = {
     "party": "kazoo Party",
     "readers": "kazoo Lock or Election",
@@ -24,20 +25,19 @@ RECIPES = {
     "lock": "kazoo Lock or Election",
     "election": "kazoo Lock or Election",
 }
-"""What Zooscope calls each: an election and a lock write the same names."""
 
 
 @pytest.fixture
 def clients(ensemble: RunningEnsemble) -> Iterator[dict[str, KazooClient]]:
-    with contextlib.ExitStack() as ending:
-        yield {name: ending.enter_context(ensemble.client()) for name in NAMES}
+    with contextlib.ExitStack() as exit_stack:
+        yield {name: exit_stack.enter_context(ensemble.client()) for name in NAMES}
 
 
-def take_part(client: KazooClient, name: str) -> None:
-    """In each recipe, in a thread where taking part blocks."""
+def join_recipes(client: KazooClient, name: str) -> None:
+    """Join each recipe. Those that block run in threads."""
 
     def wait(*blocking: Callable[[], object]) -> None:
-        with contextlib.suppress(KazooException):  # in the end its client is stopped
+        with contextlib.suppress(KazooException):  # Raised when the test stops the client.
             for step in blocking:
                 step()
 
@@ -54,30 +54,32 @@ def take_part(client: KazooClient, name: str) -> None:
     queue.get()
 
 
-def said(client: KazooClient, recipe: str, members: int) -> Told | None:
-    """What kazoo says of a recipe, once it has so many members."""
+def fetch_state(client: KazooClient, recipe: str, members: int) -> ApplicationState | None:
+    """Return kazoo's view of a recipe, or None unless it has the expected number of members."""
     path = f"/kazoo/{recipe}"
-    ask = {
+    list_members = {
         "party": lambda: client.Party(path),
         "readers": client.ReadLock(path).contenders,
         "semaphore": client.Semaphore(path, max_leases=5).lease_holders,
     }.get(recipe, client.Lock(path).contenders)
-    names = list(ask())
+    names = list(list_members())
     leader = names[0] if names and recipe in ("election", "lock") else ""
-    return Told(RECIPES[recipe], recipe, leader, frozenset(names)) if len(names) == members else None
+    return ApplicationState(RECIPES[recipe], recipe, leader, frozenset(names)) if len(names) == members else None
 
 
 async def test_kazoo(stack: Stack, clients: dict[str, KazooClient]) -> None:
     for name, client in clients.items():
-        await asyncio.to_thread(take_part, client, name)
+        await asyncio.to_thread(join_recipes, client, name)
     async with LiveClient(stack, "groups", "summary") as page:
         for recipe in RECIPES:
-            election = await agree(page, f"/kazoo/{recipe}", partial(said, clients["ann"], recipe, members=2))
+            election = await wait_for_agreement(
+                page, f"/kazoo/{recipe}", partial(fetch_state, clients["ann"], recipe, members=2)
+            )
         groups = page.values["groups"]["groups"]
         for path in ("/kazoo/barrier", "/kazoo/queue/taken"):
-            assert not groups[path]["layout"] and not groups[path].get("leader"), "nobody leads there"
+            assert not groups[path]["layout"] and not groups[path].get("leader"), "this recipe has no leader"
         (other,) = clients.keys() - {election.leader}
         await asyncio.to_thread(clients[election.leader].stop)
         for recipe in RECIPES:
-            await agree(page, f"/kazoo/{recipe}", partial(said, clients[other], recipe, members=1))
-        await tells(page, rf".*{election.leader}'s session .*{other} holds /kazoo/election.*")
+            await wait_for_agreement(page, f"/kazoo/{recipe}", partial(fetch_state, clients[other], recipe, members=1))
+        await wait_for_summary(page, rf".*{election.leader}'s session .*{other} holds /kazoo/election.*")

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 import pytest
 import yaml
 
-from tests.integration.real.comparison import Told, agree, says, tells
-from tests.integration.real.programs import Programs, program
+from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_message, wait_for_summary
+from tests.integration.real.programs import Programs, find_program
 from tests.support import postgres
 from tests.support.ensemble import RunningEnsemble
 from tests.support.stack import LiveClient, Stack
@@ -21,11 +21,14 @@ PATH = "/service/orders-db"
 
 
 class Patroni:
-    """Members on ``hosts``, each with a PostgreSQL of its own."""
+    """Run Patroni members, each with its own PostgreSQL server."""
 
     def __init__(self, programs: Programs, hosts: str) -> None:
-        self.programs, self._hosts = programs, hosts
-        self._daemon, self._control = (program(name, "patroni python3-kazoo") for name in ("patroni", "patronictl"))
+        self.programs = programs
+        self._hosts = hosts
+        self._daemon, self._control = (
+            find_program(name, "patroni python3-kazoo") for name in ("patroni", "patronictl")
+        )
         self._binaries = postgres.find_bin_dir()
         if self._binaries is None:
             pytest.fail(postgres.NOT_INSTALLED_MESSAGE, pytrace=False)
@@ -49,7 +52,7 @@ class Patroni:
                 "data_dir": str(home / "data"),
                 "pgpass": str(home / "pgpass"),
                 "remove_data_directory_on_diverged_timelines": True,
-                "authentication": {who: {"username": who} for who in ("superuser", "replication")},
+                "authentication": {role: {"username": role} for role in ("superuser", "replication")},
                 "pg_hba": [f"host {database} all 127.0.0.1/32 trust" for database in ("all", "replication")],
                 "parameters": {"unix_socket_directories": "", "shared_buffers": "8MB", "fsync": "off"},
             },
@@ -58,18 +61,18 @@ class Patroni:
         self.programs.start(name, self._daemon, "patroni.yml")
 
     def control(self, command: str, *options: str) -> str:
-        """What ``patronictl`` answers."""
-        configuration = next(self.programs.folder.glob("*/patroni.yml"))
-        words = [self._control, "-c", str(configuration), command, *options]
-        return subprocess.run(words, capture_output=True, text=True, timeout=60, check=True).stdout
+        """Run ``patronictl`` and return its output."""
+        configuration = next(self.programs.directory.glob("*/patroni.yml"))
+        arguments = [self._control, "-c", str(configuration), command, *options]
+        return subprocess.run(arguments, capture_output=True, text=True, timeout=60, check=True).stdout
 
-    def said(self, members: int) -> Told | None:
-        """What ``patronictl list`` says, once it lists so many, all of them running, and one leads."""
+    def fetch_state(self, members: int) -> ApplicationState | None:
+        """Return the state from ``patronictl list``, or None until all expected members are running with a leader."""
         rows = json.loads(self.control("list", "--format", "json"))
         leader = next((row["Member"] for row in rows if row["Role"] == "Leader"), None)
         if leader is None or len(rows) != members or any(row["State"] not in ("running", "streaming") for row in rows):
             return None
-        return Told("Patroni", rows[0]["Cluster"], leader, frozenset(row["Member"] for row in rows))
+        return ApplicationState("Patroni", rows[0]["Cluster"], leader, frozenset(row["Member"] for row in rows))
 
 
 @pytest.fixture
@@ -82,15 +85,17 @@ async def test_patroni(stack: Stack, patroni: Patroni) -> None:
     for name in ("pg1", "pg2", "pg3"):
         patroni.start(name)
     async with LiveClient(stack, "groups", "summary") as page:
-        before = await agree(page, PATH, lambda: patroni.said(members=3))
-        await says(page, PATH, rf"{before.leader} is the primary\.")
+        before = await wait_for_agreement(page, PATH, lambda: patroni.fetch_state(members=3))
+        await wait_for_message(page, PATH, rf"{before.leader} is the primary\.")
         await asyncio.to_thread(patroni.programs.kill, before.leader)
-        after = await agree(page, PATH, lambda: patroni.said(members=2))
-        await says(page, PATH, rf"{after.leader} is the primary\. {before.leader} is missing\.")
-        await tells(page, f"{before.leader}.*{after.leader}.* became the primary of orders-db.*")
+        after = await wait_for_agreement(page, PATH, lambda: patroni.fetch_state(members=2))
+        await wait_for_message(page, PATH, rf"{after.leader} is the primary\. {before.leader} is missing\.")
+        await wait_for_summary(page, f"{before.leader}.*{after.leader}.* became the primary of orders-db.*")
         patroni.start(before.leader)
-        await agree(page, PATH, lambda: patroni.said(members=3))
-        await says(page, PATH, rf"{after.leader} is the primary\.")
-        await tells(page, rf"(.*\W)?{before.leader} joined orders-db.*")
+        await wait_for_agreement(page, PATH, lambda: patroni.fetch_state(members=3))
+        await wait_for_message(page, PATH, rf"{after.leader} is the primary\.")
+        await wait_for_summary(page, rf"(.*\W)?{before.leader} joined orders-db.*")
         await asyncio.to_thread(patroni.control, "pause")
-        await says(page, PATH, rf"{after.leader} is the primary\. Patroni is paused: it will not fail over\.")
+        await wait_for_message(
+            page, PATH, rf"{after.leader} is the primary\. Patroni is paused: it will not fail over\."
+        )

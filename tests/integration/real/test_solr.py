@@ -15,7 +15,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.integration.real.programs import Programs, program
+from tests.integration.real.programs import Programs, find_program
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.stack import ROOT, LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
@@ -62,7 +62,7 @@ class Solr:
             "zkClientTimeout": SESSION_TIMEOUT_MS,
             "createZkChroot": "true",
         }
-        java = [program("java", "default-jre-headless"), "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
+        java = [find_program("java", "default-jre-headless"), "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
         options = [f"-D{name}={value}" for name, value in properties.items()]
         self.programs.start(home.name, *java, *options, "-jar", str(server_dir / "start.jar"), "--module=http")
         wait_for(f"{node} responds", lambda: _is_ready(node), 90)

@@ -10,8 +10,8 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.integration.real.comparison import Told, agree, says, tells
-from tests.integration.real.programs import Programs, package
+from tests.integration.real.comparison import ApplicationState, wait_for_agreement, wait_for_message, wait_for_summary
+from tests.integration.real.programs import Programs, find_package
 from tests.support.ensemble import RunningEnsemble
 from tests.support.stack import LiveClient, Stack
 from zkbridge.launcher.readiness import free_ports
@@ -21,7 +21,9 @@ PATH = "/spark"
 
 class Spark:
     def __init__(self, programs: Programs, ensemble: RunningEnsemble) -> None:
-        self.programs, self._ensemble, self._home = programs, ensemble, package("pyspark")
+        self.programs = programs
+        self._ensemble = ensemble
+        self._home = find_package("pyspark")
         settings = {"recoveryMode": "ZOOKEEPER", "zookeeper.url": ensemble.hosts, "zookeeper.dir": PATH}
         self._environment = {
             "SPARK_HOME": str(self._home),
@@ -29,7 +31,7 @@ class Spark:
             "SPARK_DAEMON_MEMORY": "192m",
         }
         self._masters: dict[str, str] = {}
-        self._pages: dict[str, int] = {}
+        self._ui_ports: dict[str, int] = {}
 
     def start_master(self, name: str) -> None:
         self._masters[name] = self._start(name, "master.Master")
@@ -40,29 +42,31 @@ class Spark:
         )
 
     def _start(self, name: str, program: str, *arguments: str) -> str:
-        """Its address."""
-        port, self._pages[name] = free_ports(2)
-        where = ("--host", "127.0.0.1", "--port", str(port), "--webui-port", str(self._pages[name]))
+        """Start a daemon and return its address."""
+        port, self._ui_ports[name] = free_ports(2)
+        addresses = ("--host", "127.0.0.1", "--port", str(port), "--webui-port", str(self._ui_ports[name]))
         command = (str(self._home / "bin/spark-class"), f"org.apache.spark.deploy.{program}")
-        self.programs.start(name, *command, *where, *arguments, **self._environment)
+        self.programs.start(name, *command, *addresses, *arguments, **self._environment)
         return f"127.0.0.1:{port}"
 
-    def said(self, masters: int) -> Told | None:
-        """What the masters' pages say, once so many answer and one leads two workers."""
-        pages = {name: page for name in self._masters if (page := self._page(name))}
-        leaders = [name for name, page in pages.items() if page["status"] == "ALIVE" and page["aliveworkers"] == 2]
-        if len(pages) != masters or len(leaders) != 1:
+    def fetch_state(self, masters: int) -> ApplicationState | None:
+        """Return the masters' own view, or None until the expected number respond and the leader has two workers."""
+        statuses = {name: status for name in self._masters if (status := self._fetch_status(name))}
+        leaders = [
+            name for name, status in statuses.items() if status["status"] == "ALIVE" and status["aliveworkers"] == 2
+        ]
+        if len(statuses) != masters or len(leaders) != 1:
             return None
-        return Told("Spark", "spark", leaders[0], frozenset(pages))
+        return ApplicationState("Spark", "spark", leaders[0], frozenset(statuses))
 
-    def called(self, session: str) -> str:
-        """Masters do not write into ZooKeeper who they are."""
-        return self.programs.holder(session, self._ensemble)
+    def name_session(self, session: str) -> str:
+        """Name a session by its process, because masters do not write their names to ZooKeeper."""
+        return self.programs.find_session_owner(session, self._ensemble)
 
-    def _page(self, name: str) -> dict[str, Any]:
+    def _fetch_status(self, name: str) -> dict[str, Any]:
         try:
-            with urlopen(f"http://127.0.0.1:{self._pages[name]}/json/", timeout=5) as answer:
-                return dict(json.load(answer))
+            with urlopen(f"http://127.0.0.1:{self._ui_ports[name]}/json/", timeout=5) as response:
+                return dict(json.load(response))
         except OSError:
             return {}
 
@@ -79,9 +83,11 @@ async def test_spark(stack: Stack, spark: Spark) -> None:
     for name in ("worker-1", "worker-2"):
         spark.start_worker(name)
     async with LiveClient(stack, "groups", "summary") as page:
-        before = await agree(page, PATH, lambda: spark.said(masters=2), spark.called)
-        await says(page, PATH, r"Session \S+ is the leading master, session \S+ is next in line\. 2 workers\.")
+        before = await wait_for_agreement(page, PATH, lambda: spark.fetch_state(masters=2), spark.name_session)
+        await wait_for_message(
+            page, PATH, r"Session \S+ is the leading master, session \S+ is next in line\. 2 workers\."
+        )
         await asyncio.to_thread(spark.programs.kill, before.leader)
-        await agree(page, PATH, lambda: spark.said(masters=1), spark.called)
-        await says(page, PATH, r"Session \S+ is the leading master\. 2 workers\.")
-        await tells(page, ".* became the leading master of spark.*")
+        await wait_for_agreement(page, PATH, lambda: spark.fetch_state(masters=1), spark.name_session)
+        await wait_for_message(page, PATH, r"Session \S+ is the leading master\. 2 workers\.")
+        await wait_for_summary(page, ".* became the leading master of spark.*")

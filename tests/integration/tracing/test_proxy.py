@@ -1,4 +1,4 @@
-"""Clients that connect through Zooscope: each mistake in an election is told, and whoever makes none is not blamed."""
+"""The tracing proxy reports each election mistake, and never flags a correct client."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ import pytest
 from tests.support import students
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.students import Student
-from tests.support.tracing import Lens, running
+from tests.support.tracing import TracingApi, run_tracing
 from zkbridge.tracing.verdict import SETTLE_MS
 
 pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
@@ -26,21 +26,21 @@ PATH = "/election"
 
 
 @pytest.fixture(scope="module")
-def lens(shared_ensemble: RunningEnsemble, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lens]:
-    with running(tmp_path_factory.mktemp("tracing"), shared_ensemble.hosts) as lens:
-        yield lens
+def tracing(shared_ensemble: RunningEnsemble, tmp_path_factory: pytest.TempPathFactory) -> Iterator[TracingApi]:
+    with run_tracing(tmp_path_factory.mktemp("tracing"), shared_ensemble.hosts) as tracing:
+        yield tracing
 
 
 @pytest.fixture
-def join(lens: Lens, ensemble: RunningEnsemble) -> Iterator[Callable[..., Student]]:
-    """``join(students.chain)`` adds such a client to the line."""
-    with ExitStack() as ending:
+def join(tracing: TracingApi, ensemble: RunningEnsemble) -> Iterator[Callable[..., Student]]:
+    """Return a function that adds a client with the given behavior to the election."""
+    with ExitStack() as exit_stack:
 
-        def join(how: Callable[[Student], None], name: str = "") -> Student:
-            one = Student(lens.address, PATH, name)
-            ending.callback(one.close)
-            how(one)
-            return one
+        def join(behavior: Callable[[Student], None], name: str = "") -> Student:
+            student = Student(tracing.address, PATH, name)
+            exit_stack.callback(student.close)
+            behavior(student)
+            return student
 
         yield join
 
@@ -49,152 +49,168 @@ Join = Callable[..., Student]
 
 
 @pytest.mark.thorough
-def test_a_chain_is_right_also_when_who_leads_goes(lens: Lens, join: Join) -> None:
-    line = [join(students.chain) for _ in range(3)]
-    lens.says(line[0], "right", "leads")
-    lens.says(line[2], "right", f"Watches its predecessor, {line[1].own}")
-    line[0].close()
-    lens.says(line[1], "right", "leads")
-    line[1].close()
-    lens.says(line[2], "right", "leads")
+def test_watch_chain_stays_correct_through_failovers(tracing: TracingApi, join: Join) -> None:
+    candidates = [join(students.chain) for _ in range(3)]
+    tracing.wait_for_verdict(candidates[0], "right", "leads")
+    tracing.wait_for_verdict(candidates[2], "right", f"Watches its predecessor, {candidates[1].own}")
+    candidates[0].close()
+    tracing.wait_for_verdict(candidates[1], "right", "leads")
+    candidates[1].close()
+    tracing.wait_for_verdict(candidates[2], "right", "leads")
 
 
-@pytest.mark.parametrize("how", [students.children, pytest.param(students.curious, marks=pytest.mark.thorough)])
-def test_there_are_several_ways_to_watch_the_one_just_ahead(
-    lens: Lens, join: Join, how: Callable[[Student], None]
+@pytest.mark.parametrize("behavior", [students.children, pytest.param(students.curious, marks=pytest.mark.thorough)])
+def test_alternative_ways_to_watch_the_predecessor_are_correct(
+    tracing: TracingApi, join: Join, behavior: Callable[[Student], None]
 ) -> None:
-    leader, middle, last = join(students.chain), join(students.chain), join(how)
-    lens.says(last, "right", f"Watches its predecessor, {middle.own}")
+    leader = join(students.chain)
+    middle = join(students.chain)
+    last = join(behavior)
+    tracing.wait_for_verdict(last, "right", f"Watches its predecessor, {middle.own}")
     leader.close()
-    lens.says(middle, "right", "leads")
+    tracing.wait_for_verdict(middle, "right", "leads")
     last.client.exists("/elsewhere")
-    time.sleep(SETTLE_MS / 1000)  # the time after which it would be blamed
+    time.sleep(SETTLE_MS / 1000)  # A mistake would be reported after this time.
     last.client.exists("/elsewhere")
-    lens.says(last, "right", f"Watches its predecessor, {middle.own}")
+    tracing.wait_for_verdict(last, "right", f"Watches its predecessor, {middle.own}")
     middle.close()
-    lens.says(last, "right", "leads")
+    tracing.wait_for_verdict(last, "right", "leads")
 
 
-def test_right_clients_with_unusual_ways_are_not_blamed(lens: Lens, ensemble: RunningEnsemble) -> None:
-    """Each in an election of its own, behind one that leads."""
-    ways = [students.slow, students.polling, students.shared]
-    with ExitStack() as ending:
-        lines = [[Student(lens.address, f"/election-{how.__name__}") for _ in range(2)] for how in ways]
-        for one in chain.from_iterable(lines):
-            ending.callback(one.close)
-        for leader, _ in lines:
+def test_unusual_but_correct_clients_are_not_flagged(tracing: TracingApi, ensemble: RunningEnsemble) -> None:
+    """Each client is second in its own election."""
+    behaviors = [students.slow, students.polling, students.shared]
+    with ExitStack() as exit_stack:
+        elections = [
+            [Student(tracing.address, f"/election-{behavior.__name__}") for _ in range(2)] for behavior in behaviors
+        ]
+        for student in chain.from_iterable(elections):
+            exit_stack.callback(student.close)
+        for leader, _ in elections:
             students.chain(leader)
-        works = [threading.Thread(target=how, args=(one,)) for how, (_, one) in zip(ways, lines, strict=True)]
-        for work in works:
-            work.start()
-        while any(work.is_alive() for work in works):
+        threads = [
+            threading.Thread(target=behavior, args=(student,))
+            for behavior, (_, student) in zip(behaviors, elections, strict=True)
+        ]
+        for thread in threads:
+            thread.start()
+        while any(thread.is_alive() for thread in threads):
             verdicts = {
-                one["message"]
-                for one in lens.ask()["clients"]
-                if one["verdict"] == "wrong" and not one.get("disconnected_at")
+                client["message"]
+                for client in tracing.fetch()["clients"]
+                if client["verdict"] == "wrong" and not client.get("disconnected_at")
             }
             assert not verdicts
             time.sleep(0.1)
-        for _, one in lines:
-            lens.says(one, "right", "Watches")
+        for _, student in elections:
+            tracing.wait_for_verdict(student, "right", "Watches")
 
 
-def test_who_has_lost_a_znode_does_not_get_that_of_another_with_the_same_name(
-    lens: Lens, join: Join, ensemble: RunningEnsemble
+def test_recreated_candidate_is_not_attributed_to_its_previous_owner(
+    tracing: TracingApi, join: Join, ensemble: RunningEnsemble
 ) -> None:
     before = join(students.chain)
-    lens.says(before, "right", "leads")
+    tracing.wait_for_verdict(before, "right", "leads")
     with ensemble.client() as client:
         client.delete(PATH, recursive=True)
-    after = Student(lens.address, PATH)
+    after = Student(tracing.address, PATH)
     students.chain(after)
     assert after.own == before.own
-    lens.says(after, "right", "leads")
-    lens.says(before, "unknown", "not in an election")
+    tracing.wait_for_verdict(after, "right", "leads")
+    tracing.wait_for_verdict(before, "unknown", "not in an election")
     after.close()
 
 
 @pytest.mark.parametrize(
-    ("mistake", "words"),
+    ("mistake", "message"),
     [
         (students.herd, "Watches all children, which causes a herd effect"),
         (students.persistent, "Created a persistent znode"),
         *(
-            pytest.param(mistake, words, marks=pytest.mark.thorough)
-            for mistake, words in (
+            pytest.param(mistake, message, marks=pytest.mark.thorough)
+            for mistake, message in (
                 (students.first, "instead of its predecessor, {}"),
                 (students.nobody, "Has no watch, so it will never notice when {} is deleted"),
             )
         ),
     ],
 )
-def test_a_mistake_is_told(lens: Lens, join: Join, mistake: Callable[[Student], None], words: str) -> None:
-    line = [join(students.chain), join(students.chain)]
+def test_mistake_is_reported(tracing: TracingApi, join: Join, mistake: Callable[[Student], None], message: str) -> None:
+    candidates = [join(students.chain), join(students.chain)]
     wrong = join(mistake)
-    lens.says(wrong, "wrong", words.format(line[1].own))
-    assert [lens.client(one.session)["verdict"] for one in line] == ["right", "right"]
+    tracing.wait_for_verdict(wrong, "wrong", message.format(candidates[1].own))
+    assert [tracing.client(student.session)["verdict"] for student in candidates] == ["right", "right"]
     wrong.close()
 
 
 @pytest.mark.thorough
-def test_who_does_not_look_before_it_leads_is_told(lens: Lens, join: Join) -> None:
-    leader, middle, last = join(students.chain), join(students.chain), join(students.blind)
-    lens.says(last, "right", f"Watches its predecessor, {middle.own}")
+def test_taking_over_without_listing_is_reported(tracing: TracingApi, join: Join) -> None:
+    leader = join(students.chain)
+    middle = join(students.chain)
+    last = join(students.blind)
+    tracing.wait_for_verdict(last, "right", f"Watches its predecessor, {middle.own}")
     middle.close()
     assert last.leads.wait(20)
-    lens.says(last, "wrong", f"{middle.own} was deleted, without listing the candidates again")
-    lens.says(leader, "right", "leads")
+    tracing.wait_for_verdict(last, "wrong", f"{middle.own} was deleted, without listing the candidates again")
+    tracing.wait_for_verdict(leader, "right", "leads")
 
 
-def test_an_old_znode_in_line_is_told(lens: Lens, join: Join) -> None:
-    """After the connection broke, and after the whole process did."""
-    one = join(students.again)
-    lens.says(one, "wrong", "restarted, and left its stale znode")
-    command = [sys.executable, "-m", "tests.support.students", "chain", lens.address, PATH, "ann"]
+def test_stale_candidate_is_reported(tracing: TracingApi, join: Join) -> None:
+    """The stale znode is left by a reconnection in the first case, and by a crash in the second."""
+    student = join(students.again)
+    tracing.wait_for_verdict(student, "wrong", "restarted, and left its stale znode")
+    command = [sys.executable, "-m", "tests.support.students", "chain", tracing.address, PATH, "ann"]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as ann:
         assert ann.stdout is not None and ann.stdout.readline() == b"joined\n"
         ann.kill()
-    lens.says(join(students.chain, "ann"), "wrong", "restarted, and left its stale znode")
+    tracing.wait_for_verdict(join(students.chain, "ann"), "wrong", "restarted, and left its stale znode")
 
 
-def test_kazoos_recipes_are_not_blamed(lens: Lens, ensemble: RunningEnsemble) -> None:
-    """While each waits, when it is its turn, and after that."""
+def test_kazoo_recipes_are_not_flagged(tracing: TracingApi, ensemble: RunningEnsemble) -> None:
     recipes = {
         "Election": lambda client, work: client.Election("/kazoo/election", "x").run(work),
-        "Lock": lambda client, work: _held(client.Lock("/kazoo/lock", "x"), work),
-        "ReadLock": lambda client, work: _held(client.ReadLock("/kazoo/readers", "x"), work),
-        "WriteLock": lambda client, work: _held(client.WriteLock("/kazoo/readers", "x"), work),
-        "Semaphore": lambda client, work: _held(client.Semaphore("/kazoo/semaphore", "x"), work),
+        "Lock": lambda client, work: _run_locked(client.Lock("/kazoo/lock", "x"), work),
+        "ReadLock": lambda client, work: _run_locked(client.ReadLock("/kazoo/readers", "x"), work),
+        "WriteLock": lambda client, work: _run_locked(client.WriteLock("/kazoo/readers", "x"), work),
+        "Semaphore": lambda client, work: _run_locked(client.Semaphore("/kazoo/semaphore", "x"), work),
     }
-    ended, blamed = threading.Event(), list[Any]()
+    finished = threading.Event()
+    wrong_clients = list[Any]()
 
-    def look() -> None:
-        while not ended.wait(0.1):
-            blamed.extend(one for one in lens.ask()["clients"] if one["verdict"] == "wrong" and one["session"] in own)
+    def poll_verdicts() -> None:
+        while not finished.wait(0.1):
+            wrong_clients.extend(
+                client
+                for client in tracing.fetch()["clients"]
+                if client["verdict"] == "wrong" and client["session"] in sessions
+            )
 
-    with ExitStack() as ending:
-        people = [Student(lens.address, "/kazoo") for _ in range(3)]
-        own = {one.session for one in people}
-        for one in people:
-            ending.callback(one.close)
-        looks = threading.Thread(target=look)
-        looks.start()
-        ending.callback(looks.join)
-        ending.callback(ended.set)
+    with ExitStack() as exit_stack:
+        participants = [Student(tracing.address, "/kazoo") for _ in range(3)]
+        sessions = {student.session for student in participants}
+        for student in participants:
+            exit_stack.callback(student.close)
+        poller = threading.Thread(target=poll_verdicts)
+        poller.start()
+        exit_stack.callback(poller.join)
+        exit_stack.callback(finished.set)
         for name, recipe in recipes.items():
-            go = threading.Event()
-            works = [threading.Thread(target=recipe, args=(one.client, partial(go.wait, 60))) for one in people]
-            for work in works:
-                work.start()
+            release = threading.Event()
+            threads = [
+                threading.Thread(target=recipe, args=(student.client, partial(release.wait, 60)))
+                for student in participants
+            ]
+            for thread in threads:
+                thread.start()
             if name in ("Election", "Lock"):
-                for one in people:
-                    lens.says(one, "right", "")
-            go.set()
-            for work in works:
-                work.join()
-    assert not blamed, blamed[0]
+                for student in participants:
+                    tracing.wait_for_verdict(student, "right", "")
+            release.set()
+            for thread in threads:
+                thread.join()
+    assert not wrong_clients, wrong_clients[0]
 
 
-def _held(lock: Any, work: Callable[[], object]) -> None:
+def _run_locked(lock: Any, work: Callable[[], object]) -> None:
     with lock:
         work()
