@@ -91,13 +91,13 @@ from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.discovery import Discovery, LeaderCheck
 from zkbridge.zookeeper.filter import SessionFilter
-from zkbridge.zookeeper.learner import Leader, Learner, Refusal
+from zkbridge.zookeeper.learner import LeaderAddress, Learner, LearnerError
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.requests import CONFIG_PATH
 from zkbridge.zookeeper.server_metrics import MetricsReader
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 from zkbridge.zookeeper.tls import TlsContext
-from zkbridge.zookeeper.watches import Round, WatchReader
+from zkbridge.zookeeper.watches import WatchListing, WatchReader
 
 FOLLOW = 0.025
 """Seconds between two reads of the lab's records. They are also read after each change of the tree, before it is
@@ -233,19 +233,19 @@ class Bridge:
             on_probe_session=self._on_probe_session,
         )
         if lab is None:
-            self._session.admission_check = self._discovery.admits
+            self._session.admission_check = self._discovery.check_admission
         self._leader_check = LeaderCheck(
             lambda: self._cluster_state.doubted, self._on_pulse, tls, self._on_probe_session
         )
         self._server_probes = ServerProbes(
             self._members,
             clock,
-            hurry=lambda: not self._mirror.live,
+            needs_fast_probes=lambda: not self._mirror.live,
             tls=tls,
-            own=self._session,
+            session=self._session,
             confirm=self._discovery.confirm if lab is None else None,
         )
-        self._metrics_reader = MetricsReader(lambda: self._server_probes.answering, clock, tls=tls)
+        self._metrics_reader = MetricsReader(lambda: self._server_probes.responding_modes, clock, tls=tls)
         self._filter = SessionFilter(hidden, hosts)
         self._resumes = lab is not None
         """Whether the leader is asked for what happened between two runs. A lab's bridge may read everything."""
@@ -287,7 +287,7 @@ class Bridge:
             wait_for_pending_events=self._mirror.handled,
             is_streaming=self._leader_tells,
             describe_client=self._cluster_state.client,
-            resume_state=lambda: self._learner.place if self._learner is not None and self._resumes else b"",
+            resume_state=lambda: self._learner.checkpoint if self._learner is not None and self._resumes else b"",
         )
         self._unrecorded: dict[str, Problem | None] = {}
         values = Values(self._access_check, self._release, self._access_check.ready)
@@ -338,9 +338,9 @@ class Bridge:
         self._stop = asyncio.Event()
 
     def _learner_for(self, kind: Literal["", "plain", "tls"], tls: TlsContext | None) -> Learner | None:
-        hearing = partial(Learner, self._quorum_port, self._on_heard, self._may_read, troubled=self._on_learner)
+        hearing = partial(Learner, self._quorum_port, self._on_heard, self._may_read, on_problem=self._on_learner)
         if self._lab is not None:
-            return hearing(login=self._lab.read_quorum_login, replays=math.inf)
+            return hearing(create_sasl_exchange=self._lab.read_quorum_login, max_replay_seconds=math.inf)
         return hearing(tls=tls if kind == "tls" else None) if kind else None
 
     def _register_commands(
@@ -355,7 +355,7 @@ class Bridge:
             self._session,
             self._standing,
             clock,
-            lambda: [(member.host, member.port) for member in self._server_probes.answering],
+            lambda: [(member.host, member.port) for member in self._server_probes.responding_modes],
             tls,
             lambda who, zxid: self._recorder.attribute_to_user(who, zxid, self._session.id),
         )
@@ -555,7 +555,7 @@ class Bridge:
             await asyncio.sleep(WATCHES_ASKED)
             if self._cluster_state.strangers:
                 with self._safely():
-                    await self._lists.ask(rest=0)
+                    await self._lists.get_listing(max_age_ms=0)
 
     def _shown_of_clients(self, path: str) -> str | None:
         """A path as pages have it; None if they do not have it."""
@@ -664,12 +664,12 @@ class Bridge:
         with self._safely():
             self._cluster_state.on_transactions(seen, self._session.hosts.chroot, clock())
         assert self._learner is not None
-        self._mirror.hear(seen, self._learner.until)
+        self._mirror.hear(seen, self._learner.complete_zxid)
         self._server.wake()
 
     def _leader_tells(self) -> bool:
         """Whether the leader tells its transactions now."""
-        return self._learner is not None and self._learner.listening
+        return self._learner is not None and self._learner.is_streaming
 
     def _on_learner(self, problem: Problem | None) -> None:
         self._cluster_state.on_learner(problem)
@@ -690,8 +690,8 @@ class Bridge:
             self._cluster_state.on_details(self._hidden.filter_details(details), clock())
         self._server.wake()
 
-    def _on_watches(self, told: Round) -> None:
-        lists = tuple(one.watchers for one in told.told if one.watchers is not None)
+    def _on_watches(self, told: WatchListing) -> None:
+        lists = tuple(one.watchers for one in told.servers if one.watchers is not None)
         with self._safely():
             self._cluster_state.on_watches(ListedWatches(told.at, told.zxid, lists, self._session.hosts.chroot))
         self._server.wake()
@@ -731,28 +731,28 @@ class Bridge:
             return with_admin_port(self._discovery.members, self._admin_port)
         return self._lab.annotate_members(self._discovery.members)
 
-    def _quorum_port(self) -> Leader:
-        """Where the leader listens to other servers. Raise `Refusal`."""
+    def _quorum_port(self) -> LeaderAddress:
+        """Where the leader listens to other servers. Raise `LearnerError`."""
         # With leaderServes=no, or behind a firewall, the leader is known only by inference.
         inferred = (member for member in self._members() if member.id == self._ensemble().leader)
-        leader = self._server_probes.leading or next(inferred, None)
-        if "standalone" in self._server_probes.answering.values():
-            raise Refusal(
+        leader = self._server_probes.leader or next(inferred, None)
+        if "standalone" in self._server_probes.responding_modes.values():
+            raise LearnerError(
                 "learner-refused",
                 "The server is in standalone mode, so it has no quorum port to stream transactions from.",
                 "Set standaloneEnabled=false on the server, or remove Zooscope's learner setting.",
             )
         if leader is None:
-            raise Refusal("no-leader", "The leader is unknown, so Zooscope cannot stream transactions from it.")
+            raise LearnerError("no-leader", "The leader is unknown, so Zooscope cannot stream transactions from it.")
         spec = parse_config(self._mirror.config or "").specs.get(leader.id)
         if spec is None:
-            raise Refusal(
+            raise LearnerError(
                 "learner-unreachable",
                 "The leader's quorum port is unknown.",
                 f"Give Zooscope read access to {CONFIG_PATH}.",
             )
         # In a lab, the names of servers are known to the servers only.
-        return Leader(leader.host if self._lab is not None else spec.host, spec.quorum)
+        return LeaderAddress(leader.host if self._lab is not None else spec.host, spec.quorum)
 
     def _on_discovery(self) -> None:
         """Keep every session of the bridge away from other installations, and report them."""

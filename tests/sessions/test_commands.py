@@ -39,7 +39,7 @@ from zkbridge.zookeeper.close_session import (
     SessionNotClosedError,
 )
 from zkbridge.zookeeper.session import ZooKeeperError
-from zkbridge.zookeeper.watches import Round, ServerWatches
+from zkbridge.zookeeper.watches import ServerWatches, WatchListing
 
 LEADER_IMPACT = GroupImpact("/election", "election", ["/election/c_1"], 2, led=True)
 
@@ -330,9 +330,9 @@ async def test_verdict_depends_on_how_completely_servers_list_sessions(
 
 def watch_commands(watchers: dict[str, list[int]], hosts: str = "a:1", hidden: PathFilter = NO_FILTER) -> WatchCommands:
     class FakeWatchReader:
-        async def ask(self) -> Round:
+        async def ask(self) -> WatchListing:
             failed_server = ServerWatches(Member("2", "b", 2), problem="Not allowed.")
-            return Round(5.0, 1.0, (ServerWatches(Member("1", "a", 1), watchers, "AdminServer"), failed_server))
+            return WatchListing(5.0, 1.0, (ServerWatches(Member("1", "a", 1), watchers, "AdminServer"), failed_server))
 
     tree = build_partial_tree({parse_connect_string(hosts).to_relative(path) or "/": Znode() for path in watchers})
     return WatchCommands(FakeClient(hosts), FakeWatchReader(), FakeRegistry(), Visibility(hidden, tree))  # type: ignore[arg-type]

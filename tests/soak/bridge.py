@@ -31,7 +31,7 @@ from zkbridge.history.change_recorder import HistoryConfig
 from zkbridge.model import connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.protocol.base import Ms
-from zkbridge.zookeeper.learner import Heard
+from zkbridge.zookeeper.learner import StreamItem
 from zkbridge.zookeeper.session import SessionListener
 
 
@@ -75,11 +75,11 @@ class Deaf:
 class DeafLearner:
     """Passes on what the leader tells, but loses every ``every``-th transaction."""
 
-    def __init__(self, tell: Callable[[Sequence[Heard]], None], every: int) -> None:
+    def __init__(self, tell: Callable[[Sequence[StreamItem]], None], every: int) -> None:
         self.dropped = 0
         self._tell, self._every, self._heard = tell, every, 0
 
-    def __call__(self, heard: Sequence[Heard]) -> None:
+    def __call__(self, heard: Sequence[StreamItem]) -> None:
         kept = []
         for one in heard:
             self._heard += 1
@@ -116,7 +116,7 @@ class Watched:
         self._deaf: Deaf | DeafLearner | None = None
         learner = bridge._learner
         if drop and learner is not None:
-            learner._tell = self._deaf = DeafLearner(learner._tell, drop)
+            learner._on_items = self._deaf = DeafLearner(learner._on_items, drop)
         elif drop:
             assert bridge._session.listener is not None
             bridge._session.listener = self._deaf = Deaf(bridge._session.listener, drop)
@@ -179,7 +179,7 @@ def main() -> None:
         )
         bridge._resumes = True  # as in a lab
         if bridge._learner is not None:
-            bridge._learner._replays = math.inf  # the same
+            bridge._learner._max_replay_seconds = math.inf  # the same
         Watched(bridge, given.dump, given.drop, not given.no_self_check).listen()
         await bridge.run()
 

@@ -10,7 +10,7 @@ from tests.support.ensemble import RunningEnsemble, wait_for
 from zkbridge.lab.links import HOST
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.protocol.base import Problem
-from zkbridge.zookeeper.learner import Leader, Learner, Refusal
+from zkbridge.zookeeper.learner import LeaderAddress, Learner, LearnerError
 from zkbridge.zookeeper.tls import TlsContext
 
 
@@ -31,7 +31,7 @@ class Listening:
         self._leader = ""
         self.tell = tell
         self.learner = Learner(
-            self._where, self._hear, self.may_read, troubled=self.problems.append, tls=tls, replays=replays
+            self._where, self._hear, self.may_read, on_problem=self.problems.append, tls=tls, max_replay_seconds=replays
         )
 
     @property
@@ -60,10 +60,10 @@ class Listening:
         self.heard.extend(heard)
         self.tell(heard)
 
-    def _where(self) -> Leader:
+    def _where(self) -> LeaderAddress:
         if not self._leader:
-            raise Refusal("no-leader", "Nobody leads.")
-        return Leader(HOST, self._ensemble.plan.ports[int(self._leader) - 1].quorum)
+            raise LearnerError("no-leader", "Nobody leads.")
+        return LeaderAddress(HOST, self._ensemble.plan.ports[int(self._leader) - 1].quorum)
 
     async def _look(self) -> None:
         while True:

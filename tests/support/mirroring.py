@@ -53,14 +53,14 @@ class Mirroring:
             clock,
             preview=preview,
             parents=coming.get("hidden", NO_FILTER).parents,
-            leader_tells=lambda: listening is not None and listening.learner.listening,
+            leader_tells=lambda: listening is not None and listening.learner.is_streaming,
             may_read=Listening.may_read,
             on_changes=self.changes.extend,
             on_session=self.facts.append,
         )
         if listening is not None:
             learner = listening.learner
-            listening.tell = lambda heard: self.mirror.hear(heard, learner.until)
+            listening.tell = lambda heard: self.mirror.hear(heard, learner.complete_zxid)
 
     async def until(self, what: str, question: Callable[[], object], within: float = 20.0) -> None:
         deadline = time.monotonic() + within * TIMEOUT_SCALE

@@ -101,7 +101,7 @@ async def test_a_server_with_too_many_watches_is_not_asked_for_them() -> None:
 
     async with serving(many) as port:
         lists = WatchReader(lambda: (Member("1", "127.0.0.1", port),), lambda: 0.0)
-        (told,) = (await lists.ask()).told
+        (told,) = (await lists.get_listing()).servers
     assert words == [b"wchs"] and told.watchers is None and "2,000,000 watches" in told.problem
 
 

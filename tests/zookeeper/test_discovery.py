@@ -17,9 +17,9 @@ from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.observations import Member
 from zkbridge.model.znode import Znode
 from zkbridge.zookeeper.discovery import REIDENTIFY_INTERVAL_SECONDS, Discovery, LeaderCheck
-from zkbridge.zookeeper.probe_session import NoSession, SessionTimeout, connect, sample_session
+from zkbridge.zookeeper.probe_session import ProbeSessionError, ProbeSessionTimeoutError, connect, sample_session
 from zkbridge.zookeeper.session import Session
-from zkbridge.zookeeper.srvr import Srvr
+from zkbridge.zookeeper.srvr import SrvrReply
 
 HOST = "127.0.0.1"
 STATIC = "server.1=127.0.0.1:1:2\nserver.2=127.0.0.1:3:4\nserver.3=127.0.0.1:5:6\nversion=0"
@@ -72,7 +72,7 @@ class Rig:
         self.discovery = Discovery(
             lambda: self.config, lambda: hosts, self.session, self.tree, monotonic=lambda: self.now
         )
-        self.session.admission_check = self.discovery.admits
+        self.session.admission_check = self.discovery.check_admission
 
     async def step(self) -> int:
         return len(await asyncio.gather(*self.discovery.step()))
@@ -106,10 +106,10 @@ async def test_session_id_identifies_the_server(server_id: int) -> None:
 @pytest.mark.parametrize("handler", [saying(b""), saying(b"<html>"), saying(struct.pack("!i", 4) + bytes(4))])
 async def test_refused_session_is_not_a_timeout(handler: Handler) -> None:
     async with serving(handler) as port:
-        with pytest.raises(NoSession) as error:
+        with pytest.raises(ProbeSessionError) as error:
             async with connect(HOST, port, 5.0) as wire:
                 await sample_session(wire, HOST, 5.0)
-    assert not isinstance(error.value, SessionTimeout)
+    assert not isinstance(error.value, ProbeSessionTimeoutError)
 
 
 async def test_servers_on_one_host_are_identified_once() -> None:
@@ -139,10 +139,10 @@ async def test_switch_of_the_server_behind_an_address_is_noticed(trigger: str) -
     async with connected(STATIC, lambda reader, writer: installation.server(backend_id)(reader, writer)) as rig:
         await rig.step()
         first = rig.discovery.members[0]
-        assert await rig.discovery.confirm(first, Srvr("follower", received=50)) == first
+        assert await rig.discovery.confirm(first, SrvrReply("follower", received=50)) == first
         backend_id = 3
         if trigger == "counters":
-            assert await rig.discovery.confirm(first, Srvr("follower", received=7)) is None
+            assert await rig.discovery.confirm(first, SrvrReply("follower", received=7)) is None
         else:
             rig.now += REIDENTIFY_INTERVAL_SECONDS
             await rig.step()
@@ -152,7 +152,7 @@ async def test_switch_of_the_server_behind_an_address_is_noticed(trigger: str) -
 async def test_advertised_address_of_a_foreign_server_is_not_used() -> None:
     async with serving(Installation(500).server(2)) as port, connected("", Installation().server(1)) as rig:
         rig.config = f"server.1=zoo1.invalid:1:2;2181\nserver.2={HOST}:3:4;{port}"
-        assert await rig.discovery.confirm(rig.discovery.members[1], Srvr("leader")) is None
+        assert await rig.discovery.confirm(rig.discovery.members[1], SrvrReply("leader")) is None
         assert rig.discovery.foreign_addresses == ()
 
 
@@ -170,7 +170,7 @@ async def test_session_does_not_move_to_an_unverified_server_with_other_znodes()
     async with connected("", Installation().server(1), Installation(500).server(1)) as rig:
         rig.tree.apply({"/": Znode(), "/app": Znode(czxid=1, ctime=1_000)})
         session = Session(ConnectString(((HOST, rig.ports[1]),)), clock)
-        session.admission_check = rig.discovery.admits
+        session.admission_check = rig.discovery.check_admission
         rig.session.min_zxid = 1
         assert not await session.connect_once()
         assert session.problem is not None

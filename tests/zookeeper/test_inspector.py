@@ -19,7 +19,7 @@ from tests.zookeeper.fakes import Handler, saying, serving
 from tests.zookeeper.hostile import MNTR, NOT_SERVING, PAGE, REFUSED, commands, http, words
 from zkbridge.model.observations import Member, MetricSummary, ServerMetricsReport
 from zkbridge.zookeeper import mntr
-from zkbridge.zookeeper.server_metrics import AGAIN, DEADLINE, MetricsReader
+from zkbridge.zookeeper.server_metrics import QUERY_TIMEOUT_SECONDS, REJECTED_RETRY_SECONDS, MetricsReader
 
 NOW = 1_800_000_000_000.0
 SHORT = 0.5 * TIMEOUT_SCALE
@@ -75,24 +75,26 @@ TOLD = ServerMetricsReport(
 
 @contextlib.asynccontextmanager
 async def inspecting(
-    answers: Handler, admin: Handler | None = None, deadline: float = DEADLINE
+    answers: Handler, admin: Handler | None = None, deadline: float = QUERY_TIMEOUT_SECONDS
 ) -> AsyncIterator[tuple[MetricsReader, Member]]:
     async with serving(answers) as port, serving(admin or hostile.hang) as admin_port:
         member = Member("1", "127.0.0.1", port, admin_port=admin_port if admin else None)
-        metrics_reader = MetricsReader(lambda: {member: "leader"}, lambda: NOW, deadline=deadline)
+        metrics_reader = MetricsReader(lambda: {member: "leader"}, lambda: NOW, timeout_seconds=deadline)
         try:
             yield metrics_reader, member
         finally:
             await metrics_reader.close()
 
 
-async def inspect(answers: Handler, admin: Handler | None = None, deadline: float = DEADLINE) -> ServerMetricsReport:
+async def inspect(
+    answers: Handler, admin: Handler | None = None, deadline: float = QUERY_TIMEOUT_SECONDS
+) -> ServerMetricsReport:
     """What is found, within the deadlines and within bounds of memory."""
     async with inspecting(answers, admin, deadline) as (metrics_reader, member):
         tracemalloc.start()
         begun = time.monotonic()
         try:
-            found = await metrics_reader.inspect(member)
+            found = await metrics_reader.fetch_report(member)
             took, (_, peak) = time.monotonic() - begun, tracemalloc.get_traced_memory()
         finally:
             tracemalloc.stop()
@@ -132,7 +134,7 @@ async def test_no_snapshot_yet(zxid: str, timestamp: int) -> None:
 
 async def test_a_server_that_lost_its_leader_meanwhile_tells_nothing() -> None:
     async with inspecting(words(mntr=NOT_SERVING)) as (metrics_reader, member):
-        assert await metrics_reader.inspect(member) is None
+        assert await metrics_reader.fetch_report(member) is None
 
 
 WORDS: dict[str, tuple[Handler | bytes, str]] = {
@@ -151,7 +153,7 @@ WORDS: dict[str, tuple[Handler | bytes, str]] = {
 @pytest.mark.parametrize("kind", WORDS)
 async def test_a_mntr_that(kind: str) -> None:
     handler, reason = WORDS[kind]
-    deadline = SHORT if "within" in reason else DEADLINE
+    deadline = SHORT if "within" in reason else QUERY_TIMEOUT_SECONDS
     found = await inspect(words(mntr=handler), commands(last_snapshot=SNAPSHOT), deadline)
     assert found.source == "" and found.watches is None
     assert found.snapshot_zxid == 0x100000007, "AdminServer is asked all the same"
@@ -186,7 +188,7 @@ MONITORS: dict[str, tuple[Handler, str]] = {
 async def test_an_adminserver_that(kind: str) -> None:
     """The same for monitor and for last_snapshot; what it says of the second one is what people read."""
     handler, reason = MONITORS[kind]
-    deadline = SHORT if "in time" in reason else DEADLINE
+    deadline = SHORT if "in time" in reason else QUERY_TIMEOUT_SECONDS
     found = await inspect(words(mntr=REFUSED), commands(monitor=handler, last_snapshot=handler), deadline)
     assert (found.source, found.watches, found.snapshot_zxid) == ("", None, None)
     if reason:
@@ -252,7 +254,7 @@ async def test_a_snapshot_that_cannot_be(answer: bytes) -> None:
     )
 )
 def test_numbers_that_cannot_be_are_left_out(told: dict[str, object]) -> None:
-    found = mntr.details("1", NOW, "mntr", {"server_state": "leader", **told})
+    found = mntr.build_report("1", NOW, "mntr", {"server_state": "leader", **told})
     assert found.watches is None or 0 <= found.watches < 2**63
     for moment in (found.serving_since, found.leading_since):
         assert moment is None or 0 <= moment <= NOW
@@ -263,9 +265,9 @@ async def test_one_that_hangs_costs_the_others_no_time() -> None:
     told: dict[str, float] = {}
     async with serving(words(mntr=MNTR)) as good, serving(hostile.hang) as bad:
         members = {Member(str(n), "127.0.0.1", bad if n == 2 else good): "follower" for n in range(1, 6)}
-        metrics_reader = MetricsReader(lambda: members, lambda: NOW, deadline=2 * SHORT)
+        metrics_reader = MetricsReader(lambda: members, lambda: NOW, timeout_seconds=2 * SHORT)
         begun = time.monotonic()
-        await metrics_reader.round(lambda details: told.update({details.server: time.monotonic() - begun}))
+        await metrics_reader.poll(lambda details: told.update({details.server: time.monotonic() - begun}))
         await metrics_reader.close()
     assert told.keys() == {"1", "2", "3", "4", "5"}
     assert max(took for server, took in told.items() if server != "2") < 1.5 * SHORT
@@ -285,19 +287,19 @@ async def test_what_is_refused_is_not_asked_again_for_a_while() -> None:
         metrics_reader = MetricsReader(lambda: {member: "leader"} if there else {}, lambda: NOW, monotonic=lambda: now)
         found: list[ServerMetricsReport] = []
         for _ in range(3):
-            await metrics_reader.round(found.append)
+            await metrics_reader.poll(found.append)
         assert (
             asked == 1
             and len({details.missing_metrics for details in found}) == 1
             and found[2].missing_metrics[0].setting
         )
-        now += AGAIN + 1
-        await metrics_reader.round(found.append)
+        now += REJECTED_RETRY_SECONDS + 1
+        await metrics_reader.poll(found.append)
         assert asked == 2
         there = False
-        await metrics_reader.round(found.append)
+        await metrics_reader.poll(found.append)
         there = True
-        await metrics_reader.round(found.append)
+        await metrics_reader.poll(found.append)
         assert asked == 3, "it may have been started with another configuration"
         await metrics_reader.close()
 
@@ -313,7 +315,7 @@ async def test_moments_are_reckoned_from_when_the_answer_came_not_from_when_it_w
     async with serving(words(mntr=late)) as port:
         member = Member("1", "127.0.0.1", port)
         metrics_reader = MetricsReader(lambda: {member: "leader"}, lambda: now)
-        found = await metrics_reader.inspect(member)
+        found = await metrics_reader.fetch_report(member)
         await metrics_reader.close()
     assert found is not None and found.leading_since == NOW + 500 - 59_000, "halfway, for it lies in between"
 
@@ -325,6 +327,6 @@ async def test_those_that_do_not_serve_are_not_asked() -> None:
     async with serving(never) as port:
         metrics_reader = MetricsReader(lambda: {Member("1", "127.0.0.1", port): "looking"}, lambda: NOW)
         found: list[ServerMetricsReport] = []
-        await metrics_reader.round(found.append)
+        await metrics_reader.poll(found.append)
         assert found == []
         await metrics_reader.close()

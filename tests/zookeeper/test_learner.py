@@ -14,9 +14,9 @@ from zkbridge.model.transactions import AclState, Transaction, TransactionGap, W
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.zookeeper import learner as module
-from zkbridge.zookeeper.learner import Leader, Learner
+from zkbridge.zookeeper.learner import LeaderAddress, Learner
 from zkbridge.zookeeper.requests import MalformedReplyError, encode_acl, encode_string
-from zkbridge.zookeeper.transactions import read
+from zkbridge.zookeeper.transactions import parse_transaction
 
 ANN = (AclEntry("digest", "ann:x", "cdrwa"),)
 DIGEST = struct.pack("!iq", 2, 123_456_789)
@@ -70,7 +70,7 @@ def paths(*listed: str) -> bytes:
     ],
 )
 def test_a_record_of_each_type(kind: int, body: bytes, expected: dict[str, Any], digest: bytes) -> None:
-    assert read(record(9, kind, body + digest)) == Transaction(9, 1_009, 7, **expected)
+    assert parse_transaction(record(9, kind, body + digest)) == Transaction(9, 1_009, 7, **expected)
 
 
 @pytest.mark.parametrize(
@@ -85,7 +85,7 @@ def test_a_record_of_each_type(kind: int, body: bytes, expected: dict[str, Any],
 )
 def test_what_cannot_be_read_is_refused(kind: int, body: bytes) -> None:
     with pytest.raises(MalformedReplyError):
-        read(record(9, kind, body))
+        parse_transaction(record(9, kind, body))
 
 
 # Leaders
@@ -149,7 +149,9 @@ async def hear(handler: Handler, count: int) -> tuple[list[Any], list[Problem | 
             enough.set()
 
     async with serving(handler) as port, asyncio.timeout(20):
-        learner = Learner(lambda: Leader("127.0.0.1", port), tell, lambda acl: acl == OPEN_ACL, troubled=troubled)
+        learner = Learner(
+            lambda: LeaderAddress("127.0.0.1", port), tell, lambda acl: acl == OPEN_ACL, on_problem=troubled
+        )
         task = asyncio.create_task(learner.run())
         await enough.wait()
         task.cancel()
@@ -182,12 +184,14 @@ async def test_after_a_snapshot_it_knows_ephemerals_and_what_may_be_read() -> No
 @pytest.mark.parametrize("how", ["other history", "truncated", "older epoch"])
 async def test_an_ensemble_that_was_restored_from_a_backup(how: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """It does not have what was heard, which is told once a snapshot has come."""
-    monkeypatch.setattr(module, "SOONEST", 0.01)
-    monkeypatch.setattr(module, "LATEST", 0.01)
+    monkeypatch.setattr(module, "MIN_BACKOFF_SECONDS", 0.01)
+    monkeypatch.setattr(module, "MAX_BACKOFF_SECONDS", 0.01)
     first, second = 2 << 32 | 6, 2 << 32 | 7
     begin = snapshot(2 << 32 | 5) + establish(record(first, 5, write("/a", 1)), record(second, 5, write("/a", 2)))
     other = packet(13, second) + establish(record(second, 5, write("/a", 2), session=8))
-    turns = {"other history": [other], "truncated": [packet(14, 3)] * (module.DOUBTS + 1), "older epoch": []}[how]
+    turns = {"other history": [other], "truncated": [packet(14, 3)] * (module.MAX_TRUNCATIONS + 1), "older epoch": []}[
+        how
+    ]
     asked: list[int] = []
 
     def next_leader(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> Any:
@@ -213,6 +217,6 @@ async def test_an_ensemble_that_was_restored_from_a_backup(how: str, monkeypatch
     ],
 )
 async def test_what_is_wrong_is_told(handler: Handler, code: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "PATIENCE", 0.0)
+    monkeypatch.setattr(module, "PROBLEM_GRACE_SECONDS", 0.0)
     heard, problems = await hear(handler, 1)
     assert not heard and problems[0] is not None and problems[0].code == code

@@ -36,10 +36,10 @@ PROMETHEUS_PROVIDER = {
 def test_latency_and_session_counters_are_read(metrics: dict[str, str], source: str) -> None:
     if source == "mntr":
         lines = [f"zk_{name}\t{value}\n" for name, value in {"server_state": "leader", **metrics}.items()]
-        values = mntr.of_mntr("".join(lines).encode())
+        values = mntr.parse_mntr("".join(lines).encode())
     else:
         fields = {name: msgspec.Raw(value) for name, value in {"server_state": '"leader"', **metrics}.items()}
-        values = mntr.of_json(fields)
-    details = mntr.details("1", 0, source, values)
+        values = mntr.parse_monitor(fields)
+    details = mntr.build_report("1", 0, source, values)
     assert details.requests == MetricSummary(622, 12_000_050)
     assert details.session_counters == SessionCounters(True, opened=11, closed=22, global_count=0, local_count=0)

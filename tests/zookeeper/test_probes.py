@@ -17,14 +17,16 @@ from tests.zookeeper.fakes import SRVR, Handler, endless, saying, serving, silen
 from zkbridge.model.observations import Member, Probe
 from zkbridge.zookeeper.four_letter_words import FourLetterWordError, rejection_reason
 from zkbridge.zookeeper.probes import ServerProbes
-from zkbridge.zookeeper.srvr import Srvr, parse
+from zkbridge.zookeeper.srvr import SrvrReply, parse_srvr
 
 
 def test_srvr_is_read() -> None:
-    assert parse(SRVR % (b"3.8.0", b"follower")) == Srvr("follower", "3.8.0", 0x100000007, 0.5, 2, 3, 5, 0.0, 9.0, 1)
-    assert parse(b"This ZooKeeper instance is not currently serving requests\n").mode == "looking"
-    assert parse(SRVR % (b"3.5.9", b"leader")).too_old
-    assert not parse(SRVR % (b"3.10.1", b"leader")).too_old
+    assert parse_srvr(SRVR % (b"3.8.0", b"follower")) == SrvrReply(
+        "follower", "3.8.0", 0x100000007, 0.5, 2, 3, 5, 0.0, 9.0, 1
+    )
+    assert parse_srvr(b"This ZooKeeper instance is not currently serving requests\n").mode == "looking"
+    assert parse_srvr(SRVR % (b"3.5.9", b"leader")).is_too_old
+    assert not parse_srvr(SRVR % (b"3.10.1", b"leader")).is_too_old
 
 
 # Hypothesis also tries texts that it finds in the code.
@@ -35,20 +37,20 @@ def test_srvr_is_read() -> None:
 )
 def test_garbage_is_no_answer(garbage: bytes) -> None:
     with pytest.raises(FourLetterWordError):
-        parse(garbage)
+        parse_srvr(garbage)
 
 
 @given(st.sampled_from(["Zxid", "Connections", "Latency min/avg/max", "Node count"]), st.text(max_size=30))
 def test_odd_fields_are_left_out(field: str, value: str) -> None:
     odd = f"Zookeeper version: 3.8.0\nMode: leader\n{field}: {value}\n"
-    assert parse(odd.encode()).mode == "leader"
+    assert parse_srvr(odd.encode()).mode == "leader"
 
 
 async def probe(port: int, admin: int | None) -> tuple[Probe, float]:
     server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", port, admin_port=admin),), clock)
     begun = time.monotonic()
     try:
-        (result,) = await server_probes.round()
+        (result,) = await server_probes.probe_all()
         return result, time.monotonic() - begun
     finally:
         await server_probes.close()
@@ -100,14 +102,14 @@ async def test_a_server_that_serves_the_own_session_keeps_its_role_when_srvr_goe
 
     own = OwnSession()
     async with serving(until_full) as port:
-        server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", port),), clock, own=own)
-        await server_probes.round()
+        server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", port),), clock, session=own)
+        await server_probes.probe_all()
         answers[0] = b""
-        (full,) = await server_probes.round()
+        (full,) = await server_probes.probe_all()
         own.epoch = 2
-        (unsure,) = await server_probes.round()
+        (unsure,) = await server_probes.probe_all()
         own.stands = False
-        (closing,) = await server_probes.round()
+        (closing,) = await server_probes.probe_all()
         await server_probes.close()
     assert (full.mode, full.version, full.zxid) == ("leader", "3.8.0", own.zxid)
     assert full.reason.startswith("it has reached its connection limit")
@@ -141,7 +143,7 @@ async def test_clients_are_those_with_a_session_where_they_are_told_one_by_one()
 
 async def test_one_of_which_nobody_knows_where_it_is_is_asked_nothing() -> None:
     server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", 0, address_certainty="nowhere"),), clock)
-    (result,) = await server_probes.round()
+    (result,) = await server_probes.probe_all()
     await server_probes.close()
     assert result.mode == "" and result.reason.startswith("its client address is unknown")
 
@@ -189,7 +191,7 @@ async def test_a_name_that_no_host_can_have_ends_no_rounds(host: str) -> None:
     async with serving(saying(SRVR % (b"3.8.0", b"leader"))) as port:
         members = (Member("1", "127.0.0.1", port), Member("2", host, 2181, admin_port=8080))
         server_probes = ServerProbes(lambda: members, clock)
-        found = await server_probes.round()
+        found = await server_probes.probe_all()
         await server_probes.close()
     assert [(probe.mode, probe.reason) for probe in found] == [
         ("leader", ""),
@@ -218,10 +220,10 @@ async def test_one_that_hangs_does_not_keep_the_news_of_others() -> None:
         members = (Member("1", "127.0.0.1", port), Member("2", "127.0.0.1", stopping))
         server_probes = ServerProbes(lambda: members, clock)
         try:
-            assert [probe.mode for probe in await server_probes.round()] == ["follower", "leader"]
+            assert [probe.mode for probe in await server_probes.probe_all()] == ["follower", "leader"]
             now_leads.set()
             begun = time.monotonic()
-            last = await server_probes.round(lambda probes: told.append((time.monotonic() - begun, probes)))
+            last = await server_probes.probe_all(lambda probes: told.append((time.monotonic() - begun, probes)))
         finally:
             await server_probes.close()
     ((took, early),) = told
@@ -234,7 +236,7 @@ async def test_a_round_that_all_answer_is_told_once() -> None:
     early: list[tuple[Probe, ...]] = []
     async with serving(saying(SRVR % (b"3.8.0", b"leader"))) as port:
         server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", port),), clock)
-        await server_probes.round(early.append)
-        await server_probes.round(early.append)
+        await server_probes.probe_all(early.append)
+        await server_probes.probe_all(early.append)
         await server_probes.close()
     assert early == []

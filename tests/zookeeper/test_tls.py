@@ -203,7 +203,7 @@ async def test_a_plain_bridge_at_a_port_with_tls(authority: Authority) -> None:
 async def test_probes_verify_too(authority: Authority) -> None:
     async def asked(port: int, host: str = "127.0.0.1") -> tuple[str, str]:
         server_probes = ServerProbes(lambda: (Member("1", host, port),), clock, tls=TlsContext(Tls(str(authority.ca))))
-        (probe,) = await server_probes.round()
+        (probe,) = await server_probes.probe_all()
         await server_probes.close()
         return probe.mode, probe.reason
 

@@ -48,7 +48,7 @@ from zkbridge.zookeeper.requests import (
     WhoAmI,
 )
 from zkbridge.zookeeper.session import ZooKeeperError
-from zkbridge.zookeeper.srvr import ask
+from zkbridge.zookeeper.srvr import query_srvr
 from zkbridge.zookeeper.tls import TlsContext
 
 logger = logging.getLogger(__name__)
@@ -498,7 +498,7 @@ class ReconfigCommands:
         """Send ``srvr`` to a joining server's client port. Its other ports may stay closed until it has joined."""
         host = spec.host if spec.client_host in _WILDCARD_HOSTS else spec.client_host
         try:
-            status = await ask(host, spec.client, PROBE_TIMEOUT_SECONDS, tls=self._tls)
+            status = await query_srvr(host, spec.client, PROBE_TIMEOUT_SECONDS, tls=self._tls)
         except FourLetterWordError as error:
             return JoiningServer(reason=f"{error} at its client port {spec.client}")
         return JoiningServer(status.mode, status.zxid, f"it is {status.mode}")

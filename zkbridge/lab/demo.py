@@ -18,7 +18,7 @@ from zkbridge.launcher.site import DATABASE_VARIABLE, DEFAULT_TRACE_PORT, Addres
 from zkbridge.launcher.supervisor import SERVER_GRACE_SECONDS, Program
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.zookeeper.srvr import mode_of
+from zkbridge.zookeeper.srvr import query_mode
 
 MAX_NODES = 40
 
@@ -127,7 +127,7 @@ class Demo(Site):
             name = f"server-{member.id}"
 
             async def responds(host: str = member.host, port: int = member.port) -> bool:
-                return bool(await mode_of(host, port))
+                return bool(await query_mode(host, port))
 
             await self.wait_for(name, responds)
         ports = ", ".join(str(member.port) for member in members)
@@ -136,7 +136,7 @@ class Demo(Site):
         for member in members:
 
             async def is_serving(host: str = member.host, port: int = member.port, id: str = member.id) -> bool:
-                modes[id] = await mode_of(host, port)
+                modes[id] = await query_mode(host, port)
                 return modes[id] not in ("", "looking")
 
             await self.wait_for(f"server-{member.id}", is_serving)

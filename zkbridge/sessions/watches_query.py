@@ -14,7 +14,7 @@ from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.sessions.commands import parse_session_id
 from zkbridge.sessions.registry import SessionTopics, WatchCounts
 from zkbridge.zookeeper.command_client import CommandClient
-from zkbridge.zookeeper.watches import Round, WatchReader
+from zkbridge.zookeeper.watches import WatchListing, WatchReader
 
 MAX_ENTRIES = 1_000  # Applies to both the list of znodes and the list of sessions.
 MAX_ITEMS_PER_ENTRY = 200  # Sessions per znode, and znodes per session.
@@ -46,14 +46,14 @@ class WatchCommands:
         if request.path:
             validate_path(request.path)
         session_filter = parse_session_id(request.session) if request.session else 0
-        poll = await self._reader.ask()
+        poll = await self._reader.get_listing()
         by_path = await self._merge_servers(poll, request.path, session_filter)
         return await self._build_result(poll, by_path, is_unfiltered=not (request.path or session_filter))
 
-    async def _merge_servers(self, poll: Round, path_filter: Path, session_filter: int) -> dict[Path, set[int]]:
+    async def _merge_servers(self, poll: WatchListing, path_filter: Path, session_filter: int) -> dict[Path, set[int]]:
         """Merge the watches of all servers into the sessions per path. An empty filter matches everything."""
         sessions_by_path: dict[Path, set[int]] = {}
-        for server in poll.told:
+        for server in poll.servers:
             for index, (absolute_path, sessions) in enumerate((server.watchers or {}).items()):
                 if index % YIELD_EVERY_PATHS == 0:
                     await asyncio.sleep(0)
@@ -65,7 +65,7 @@ class WatchCommands:
                     sessions_by_path.setdefault(path, set()).update(watchers)
         return sessions_by_path
 
-    async def _build_result(self, poll: Round, by_path: dict[Path, set[int]], *, is_unfiltered: bool) -> Watches:
+    async def _build_result(self, poll: WatchListing, by_path: dict[Path, set[int]], *, is_unfiltered: bool) -> Watches:
         """Build the result. An unfiltered query also updates the watch counts in the session list."""
         by_session: dict[int, list[Path]] = {}
         for index, path in enumerate(sorted(by_path)):
@@ -74,7 +74,7 @@ class WatchCommands:
             for session in by_path[path]:
                 by_session.setdefault(session, []).append(path)
         if is_unfiltered:
-            reporting_server_ids = frozenset(server.member.id for server in poll.told if server.watchers is not None)
+            reporting_server_ids = frozenset(server.member.id for server in poll.servers if server.watchers is not None)
             counts = {session: len(watched) for session, watched in by_session.items()}
             self._registry.on_watches(WatchCounts(poll.at, reporting_server_ids, counts))
         known_sessions = self._registry.known_sessions(set(by_session))
@@ -88,7 +88,7 @@ class WatchCommands:
             paths[path] = Watchers(len(sessions), [format_hex(session) for session in sessions[:MAX_ITEMS_PER_ENTRY]])
         return Watches(
             poll.at,
-            poll.took,
+            poll.duration_ms,
             self._list_sources(poll),
             paths,
             self._list_sessions(by_session, known_sessions),
@@ -122,15 +122,15 @@ class WatchCommands:
             )
         return entries
 
-    def _list_sources(self, poll: Round) -> list[WatchSource]:
+    def _list_sources(self, poll: WatchListing) -> list[WatchSource]:
         return [
             WatchSource(
                 server.member.id,
-                server.how,
+                server.source,
                 sum(len(sessions) for path, sessions in (server.watchers or {}).items() if self._is_visible(path)),
                 server.problem,
             )
-            for server in poll.told
+            for server in poll.servers
         ]
 
     def _is_visible(self, absolute_path: str) -> bool:

@@ -8,8 +8,8 @@ import aiohttp
 import msgspec
 
 from zkbridge.model.observations import format_address
-from zkbridge.zookeeper.mntr import BadAnswer, of_json
-from zkbridge.zookeeper.srvr import MODES, Srvr
+from zkbridge.zookeeper.mntr import InvalidMetricsError, parse_monitor
+from zkbridge.zookeeper.srvr import MODES, SrvrReply
 
 T = TypeVar("T")
 
@@ -99,7 +99,7 @@ class AdminServerClient:
         except ValueError:
             raise AdminServerError("AdminServer's dump contains non-numeric expiry times") from None
 
-    async def get_srvr(self, host: str, port: int) -> Srvr:
+    async def get_srvr(self, host: str, port: int) -> SrvrReply:
         """Return the equivalent of ``srvr``. This fails if the server is not serving."""
         reply: ServerStatsResponse = await self._get(
             host, port, "server_stats", ServerStatsResponse, MAX_MONITOR_RESPONSE_BYTES
@@ -108,7 +108,7 @@ class AdminServerClient:
         mode = MODES.get(stats.server_state)
         if mode is None:
             raise AdminServerError(f"AdminServer on port {port} returned an unknown server state")
-        return Srvr(
+        return SrvrReply(
             mode,
             reply.version.split("-")[0].split(",")[0].strip()[:40],
             stats.last_processed_zxid,
@@ -126,8 +126,8 @@ class AdminServerClient:
             host, port, "monitor", dict[str, msgspec.Raw], MAX_MONITOR_RESPONSE_BYTES
         )
         try:
-            return of_json(reply)
-        except BadAnswer as error:
+            return parse_monitor(reply)
+        except InvalidMetricsError as error:
             raise AdminServerError(f"the service on port {port} is not AdminServer: {error}") from None
 
     async def get_last_snapshot(self, host: str, port: int) -> tuple[int, float] | None:

@@ -17,7 +17,7 @@ from zkbridge.protocol.base import Problem
 from zkbridge.protocol.status import ACCEPT_HINT, SEPARATE_INSTALLATIONS_HINT
 from zkbridge.zookeeper import tls
 from zkbridge.zookeeper.four_letter_words import KEEPER_BANNER, ZOOKEEPER_BANNER, FourLetterWordError
-from zkbridge.zookeeper.srvr import Srvr, ask
+from zkbridge.zookeeper.srvr import SrvrReply, query_srvr
 from zkbridge.zookeeper.tls import TlsContext
 
 DiagnosisCode = Literal[
@@ -183,7 +183,9 @@ async def diagnose_no_session(
     if tls_context is not None and (tls_attempt := await _diagnose_tls(failure, tls_context)) is not None:
         return tls_attempt
     try:
-        srvr = await ask(failure.address, failure.port, PROBE_TIMEOUT_SECONDS, tls=tls_context, name=failure.host)
+        srvr = await query_srvr(
+            failure.address, failure.port, PROBE_TIMEOUT_SECONDS, tls=tls_context, server_hostname=failure.host
+        )
     except FourLetterWordError as error:
         return await _diagnose_missing_reply(failure, error, tls_context)
 
@@ -193,7 +195,7 @@ async def diagnose_no_session(
     if srvr.mode == "read-only":
         message = "the server has no quorum and cannot open read-only sessions (localSessionsEnabled is off)"
         return attempt("no-quorum", message)
-    if srvr.too_old:
+    if srvr.is_too_old:
         return attempt("too-old", f"this is ZooKeeper {srvr.version}, which is older than 3.6")
     # A server that is merely behind closes the connection at once; only a stalled one lets the request time out.
     if failure.timed_out and (queued := await _count_stalled_requests(failure, srvr, tls_context)):
@@ -217,7 +219,7 @@ async def detect_keeper(host: str, address: str, port: int, tls_context: TlsCont
     it.
     """
     try:
-        await ask(address, port, PROBE_TIMEOUT_SECONDS, tls=tls_context, name=host)
+        await query_srvr(address, port, PROBE_TIMEOUT_SECONDS, tls=tls_context, server_hostname=host)
     except FourLetterWordError as error:
         if error.response.startswith(KEEPER_BANNER):
             return summarize_attempts([Attempt(host, port, "clickhouse-keeper", str(error))])
@@ -246,13 +248,15 @@ async def _diagnose_missing_reply(
     return attempt("no-answer", f"the server accepts connections but does not respond ({error})")
 
 
-async def _count_stalled_requests(failure: NoSessionGranted, first: Srvr, tls_context: TlsContext | None) -> int:
+async def _count_stalled_requests(failure: NoSessionGranted, first: SrvrReply, tls_context: TlsContext | None) -> int:
     """Return the number of outstanding requests if the server commits nothing between two samples, else 0."""
     if not first.outstanding or first.zxid is None:
         return 0
     await asyncio.sleep(STALL_SAMPLE_INTERVAL_SECONDS)
     try:
-        second = await ask(failure.address, failure.port, PROBE_TIMEOUT_SECONDS, tls=tls_context, name=failure.host)
+        second = await query_srvr(
+            failure.address, failure.port, PROBE_TIMEOUT_SECONDS, tls=tls_context, server_hostname=failure.host
+        )
     except FourLetterWordError:
         return 0
     return (second.outstanding or 0) if second.zxid == first.zxid else 0
@@ -268,7 +272,7 @@ async def _diagnose_tls(failure: NoSessionGranted, tls_context: TlsContext) -> A
     if tls_error is not None:
         return Attempt(failure.host, failure.port, *tls_error)
     with contextlib.suppress(FourLetterWordError):
-        await ask(failure.address, failure.port, PROBE_TIMEOUT_SECONDS)
+        await query_srvr(failure.address, failure.port, PROBE_TIMEOUT_SECONDS)
         message = "this port does not use TLS, but Zooscope connected with TLS"
         return Attempt(failure.host, failure.port, "plain-port", message)
     if await _speaks_http(failure.address, failure.port):
@@ -321,7 +325,7 @@ async def _speaks_tls(address: str, port: int) -> bool:
 
 async def _speaks_http(address: str, port: int) -> bool:
     try:
-        await ask(address, port, PROBE_TIMEOUT_SECONDS, word=b"HEAD / HTTP/1.0\r\n\r\n")
+        await query_srvr(address, port, PROBE_TIMEOUT_SECONDS, word=b"HEAD / HTTP/1.0\r\n\r\n")
     except FourLetterWordError as error:
         return error.response.startswith(b"HTTP/")
     return False

@@ -1,6 +1,6 @@
-"""Finds out which server answers at which address, and keeps checking that this still holds.
+"""Discover which server answers at which address, and keep that mapping up to date.
 
-Identifying a server takes a session, so it is done only when there is a reason to.
+Identifying a server requires opening a session, so it is done only when there is a reason to.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ from zkbridge.model.observations import Member, format_address
 from zkbridge.zookeeper import installation
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.connection import WireConnection
-from zkbridge.zookeeper.probe_session import NoSession, SessionTimeout, connect, sample_session
+from zkbridge.zookeeper.probe_session import ProbeSessionError, ProbeSessionTimeoutError, connect, sample_session
 from zkbridge.zookeeper.session import Session
-from zkbridge.zookeeper.srvr import Srvr
+from zkbridge.zookeeper.srvr import SrvrReply
 from zkbridge.zookeeper.tls import TlsContext
 
 POLL_INTERVAL_SECONDS = 0.25
@@ -39,7 +39,7 @@ REIDENTIFY_INTERVAL_SECONDS = 60.0
 # How long a round of probes waits for an identification.
 CONFIRM_TIMEOUT_SECONDS = 1.0
 
-# A load balancer shows itself only over several connections, and a random one may repeat a server for a while.
+# A load balancer is detectable only over several connections, and a random one may repeat a server for a while.
 SAMPLES_PER_CHANGE = 3
 MAX_SAMPLES = 12
 
@@ -53,11 +53,11 @@ logger = logging.getLogger(__name__)
 
 @dataclass
 class _AddressState:
-    # What recent sessions found: the low byte of a server's id, or FOREIGN.
+    # The results of recent probe sessions: the low byte of a server's id, or FOREIGN_SERVER.
     samples: deque[int] = field(default_factory=lambda: deque(maxlen=MAX_SAMPLES))
     # The IP addresses at which a server of the installation was found.
     verified_ips: set[str] = field(default_factory=set)
-    last_reply: Srvr | None = None
+    last_reply: SrvrReply | None = None
     # Whether something suggests that `samples` are out of date.
     is_suspect: bool = False
     identified_at: float = 0.0
@@ -87,7 +87,7 @@ class Discovery:
         session: Session,
         tree: installation.ShownTree,
         tls: TlsContext | None = None,
-        identity: ClusterCredentials | None = None,
+        credentials: ClusterCredentials | None = None,
         monotonic: Callable[[], float] = time.monotonic,
         on_probe_session: Callable[[], None] = lambda: None,
     ) -> None:
@@ -96,14 +96,14 @@ class Discovery:
         self._session = session
         self._tree = tree
         self._tls = tls
-        self._identity = identity
+        self._credentials = credentials
         self._monotonic = monotonic
         self._on_probe_session = on_probe_session
         self._states: dict[Address, _AddressState] = {}
         self._last_config: str | None = None
         self._last_epoch = 0
         # The address of the connect string that the session uses, and the IP address that it resolved to.
-        self._own: tuple[Address, str] | None = None
+        self._session_address: tuple[Address, str] | None = None
         self._standalone_id = ""
         # Concurrent samples would advance the zxid, and so widen the range that another installation has to miss.
         self._sampling = asyncio.Lock()
@@ -112,9 +112,9 @@ class Discovery:
     def members(self) -> tuple[Member, ...]:
         """The servers of the installation, with their addresses as far as they are known."""
         config = self._config()
-        if config is not None and self._own is not None and not parse_config(config).specs:
+        if config is not None and self._session_address is not None and not parse_config(config).specs:
             # Every other address is an alias or another installation. The id stays when the session moves to an alias.
-            address = self._own[0]
+            address = self._session_address[0]
             self._standalone_id = self._standalone_id or format_address(*address)
             return (
                 Member(
@@ -138,7 +138,7 @@ class Discovery:
         return tuple(address for address in self._hosts().servers if self._state(address).server != FOREIGN_SERVER)
 
     async def run(self, on_step: Callable[[], None]) -> None:
-        """Identify servers until cancelled. ``on_step`` is called whenever the results may have changed."""
+        """Identify servers until canceled. ``on_step`` is called whenever the results may have changed."""
         try:
             while True:
                 self.step()
@@ -163,7 +163,7 @@ class Discovery:
         tasks = map(self._identify_if_due, dict.fromkeys([*self._hosts().servers, *advertised]))
         return [task for task in tasks if task is not None]
 
-    async def confirm(self, member: Member, reply: Srvr | None) -> Member | None:
+    async def confirm(self, member: Member, reply: SrvrReply | None) -> Member | None:
         """Check that a reply to ``srvr`` came from ``member``. ``reply`` is None if there was none.
 
         Returns:
@@ -176,7 +176,9 @@ class Discovery:
         if reply is None or reply.mode not in _GRANTS_SESSIONS or not member.has_final_id:
             return member
         if previous is None or not reply.continues(previous):
-            state.is_suspect = state.is_suspect or bool(state.samples) or self._is_rival(address, reply)
+            state.is_suspect = (
+                state.is_suspect or bool(state.samples) or self._suggests_other_installation(address, reply)
+            )
             state.retry_at = 0.0
             state.retry_delay_seconds = 0.0
         if (task := self._identify_if_due(address)) is not None and not state.retry_delay_seconds:
@@ -188,28 +190,28 @@ class Discovery:
             msgspec.structs.replace(member, address_certainty="known") if (member.id, *address) in confirmed else None
         )
 
-    async def admits(self, wire: WireConnection, address: Address, ip: str, resumed: bool) -> bool:
+    async def check_admission(self, connection: WireConnection, address: Address, ip: str, resumed: bool) -> bool:
         """Return whether the session may continue on a new connection without changing the installation.
 
         Raises:
-            Lost: If the connection breaks during the check.
+            ConnectionLostError: If the connection breaks during the check.
         """
-        # Without a floor, nothing has been shown yet, or a user has accepted a different state.
-        if resumed or not self._session.min_zxid or await self._is_same_installation(wire, address, ip):
-            self._own = (address, ip)
+        # If min_zxid is 0, nothing has been shown yet, or a user has accepted a different state.
+        if resumed or not self._session.min_zxid or await self._is_same_installation(connection, address, ip):
+            self._session_address = (address, ip)
             return True
         return False
 
-    async def _is_same_installation(self, wire: WireConnection, address: Address, ip: str) -> bool:
-        is_verified = self._own == (address, ip) or ip in self._state(address).verified_ips
+    async def _is_same_installation(self, connection: WireConnection, address: Address, ip: str) -> bool:
+        is_verified = self._session_address == (address, ip) or ip in self._state(address).verified_ips
         if is_verified and not self._reaches_foreign(address):
             return True
         config = self._config()
-        if config is not None and not await installation.has_same_members(wire, config):
+        if config is not None and not await installation.has_same_members(connection, config):
             return False
         if self._is_direct() and not self._reaches_foreign(address):
             return True
-        return await installation.has_same_znodes(wire, self._hosts(), self._tree)
+        return await installation.has_same_znodes(connection, self._hosts(), self._tree)
 
     def _state(self, address: Address) -> _AddressState:
         return self._states.setdefault(address, _AddressState())
@@ -223,7 +225,7 @@ class Discovery:
     def _is_direct(self) -> bool:
         return self._tls is None and lists_every_server(self._config() or "", self._hosts().servers)
 
-    def _is_rival(self, address: Address, reply: Srvr) -> bool:
+    def _suggests_other_installation(self, address: Address, reply: SrvrReply) -> bool:
         """Return whether a reply contradicts the assumption that all addresses lead to one ensemble."""
         others = (state.last_reply for other, state in self._states.items() if other != address)
         has_other_leader = any(other is not None and other.mode == "leader" for other in others)
@@ -271,7 +273,7 @@ class Discovery:
         if state.server != MULTIPLE_SERVERS:
             state.samples.clear()
         state.samples.extend(samples)
-        if state.server == FOREIGN_SERVER and self._own is not None and self._own[0] == address:
+        if state.server == FOREIGN_SERVER and self._session_address is not None and self._session_address[0] == address:
             # The session reached the shown installation through this very address.
             state.samples.append(MULTIPLE_SERVERS)
 
@@ -292,7 +294,7 @@ class Discovery:
                 continue
             try:
                 samples.append(await self._sample(address, ip))
-            except NoSession:
+            except ProbeSessionError:
                 failed_ips.add(ip)
                 continue
             if samples[-1] == FOREIGN_SERVER:
@@ -305,18 +307,18 @@ class Discovery:
 
     async def _sample(self, address: Address, ip: str) -> int:
         # An advertised name may resolve to a foreign server, so credentials go only to addresses of the connect string.
-        identity = self._identity if address in self._hosts().servers else None
-        async with connect(*address, IDENTIFY_TIMEOUT_SECONDS, tls=self._tls, ip=ip) as wire, self._sampling:
+        credentials = self._credentials if address in self._hosts().servers else None
+        async with connect(*address, IDENTIFY_TIMEOUT_SECONDS, tls=self._tls, ip=ip) as connection, self._sampling:
             epoch = self._session.epoch
             zxid_before = await installation.synced_zxid(self._session)
             sample = await sample_session(
-                wire, address[0], IDENTIFY_TIMEOUT_SECONDS, identity=identity, min_zxid=zxid_before
+                connection, address[0], IDENTIFY_TIMEOUT_SECONDS, credentials=credentials, min_zxid=zxid_before
             )
             is_same = await installation.shares_zxids(self._session, zxid_before, sample)
         if is_same:
             self._on_probe_session()
         if epoch != self._session.epoch:
-            raise NoSession("Zooscope's session moved during the comparison")
+            raise ProbeSessionError("Zooscope's session moved during the comparison")
         return sample.server_byte if is_same else FOREIGN_SERVER
 
 
@@ -356,11 +358,11 @@ class LeaderCheck:
 
     async def _opens_session(self, member: Member) -> bool | None:
         try:
-            async with connect(member.host, member.port, LEADER_CHECK_TIMEOUT_SECONDS, tls=self._tls) as wire:
-                await sample_session(wire, member.host, LEADER_CHECK_TIMEOUT_SECONDS)
-        except SessionTimeout:
+            async with connect(member.host, member.port, LEADER_CHECK_TIMEOUT_SECONDS, tls=self._tls) as connection:
+                await sample_session(connection, member.host, LEADER_CHECK_TIMEOUT_SECONDS)
+        except ProbeSessionTimeoutError:
             return False
-        except NoSession:
+        except ProbeSessionError:
             return None
         self._on_probe_session()
         return True

@@ -36,7 +36,7 @@ from zkbridge.zookeeper.requests import (
     Sync,
     ZooKeeperRequest,
 )
-from zkbridge.zookeeper.transactions import unread
+from zkbridge.zookeeper.transactions import strip_data
 
 Value = TypeVar("Value")
 
@@ -70,7 +70,7 @@ class SessionFilter:
                 item, custom_acls=self._filter_paths(item.custom_acls), owners=self._filter_paths(item.owners)
             )
         writes = tuple(
-            unread(write) if write.path in self._redacted and write.kind != "deleted" else write
+            strip_data(write) if write.path in self._redacted and write.kind != "deleted" else write
             for write in item.writes
             if self._is_visible(write.path)
         )

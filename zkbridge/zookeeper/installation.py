@@ -1,4 +1,4 @@
-"""Decides whether a server belongs to the installation whose tree is shown.
+"""Decide whether a server belongs to the installation whose tree is shown.
 
 An *installation* is one ensemble or one standalone server. ZooKeeper has no cluster id, and nothing stops a connect
 string or a load balancer from combining unrelated installations, so this has to be inferred. Nothing is written.
@@ -16,7 +16,7 @@ from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.znode import Znode, join, unpack
 from zkbridge.zookeeper.connection import WireConnection
-from zkbridge.zookeeper.probe_session import COMMIT_DELAY_SECONDS, NoSession, SessionSample, request
+from zkbridge.zookeeper.probe_session import COMMIT_DELAY_SECONDS, ProbeSessionError, SessionSample, request
 from zkbridge.zookeeper.requests import ExistsRequest, GetConfigRequest, Sync
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
@@ -37,11 +37,11 @@ async def synced_zxid(session: Session) -> int:
         NoSession: If the session cannot sync with a leader.
     """
     if not session.connected or session.read_only:
-        raise NoSession("Zooscope has no session to compare with")
+        raise ProbeSessionError("Zooscope has no session to compare with")
     try:
         await session.request(Sync(session.hosts.to_absolute("/")), SYNC_TIMEOUT_SECONDS)
     except (ZooKeeperError, TimeoutError):
-        raise NoSession("Zooscope's session did not sync") from None
+        raise ProbeSessionError("Zooscope's session did not sync") from None
     return session.zxid
 
 
@@ -65,9 +65,9 @@ async def shares_zxids(session: Session, zxid_before: int, sample: SessionSample
     return await synced_zxid(session) >= sample.last_zxid
 
 
-async def has_same_members(wire: WireConnection, config: str) -> bool:
+async def has_same_members(connection: WireConnection, config: str) -> bool:
     """Return whether the server's configuration shares a member with ``config``, or both are standalone."""
-    packed = await request(wire, GetConfigRequest())
+    packed = await request(connection, GetConfigRequest())
     if packed is None:
         return True
     ours = _quorum_addresses(config)
@@ -75,19 +75,19 @@ async def has_same_members(wire: WireConnection, config: str) -> bool:
     return bool(ours & theirs) or ours == theirs
 
 
-async def has_same_znodes(wire: WireConnection, hosts: ConnectString, tree: ShownTree) -> bool:
+async def has_same_znodes(connection: WireConnection, hosts: ConnectString, tree: ShownTree) -> bool:
     """Return whether the server has one of the oldest znodes of ``tree``, created by the same transaction."""
     paths = ["/", *(join("/", name) for name in islice(tree.names("/"), MAX_ANCHOR_CANDIDATES))]
     znodes = {path: znode for path in paths if (znode := tree.get(path)) and znode.czxid and not znode.session}
     for path in heapq.nsmallest(MAX_ANCHORS, znodes, key=lambda path: znodes[path].czxid):
-        packed = await request(wire, ExistsRequest(hosts.to_absolute(path)))
+        packed = await request(connection, ExistsRequest(hosts.to_absolute(path)))
         if packed is not None and _creation(unpack(packed)) == _creation(znodes[path]):
             return True
     if znodes:
         return False
     # An empty tree has only the counters of its root.
     root = tree.get("/")
-    packed = await request(wire, ExistsRequest(hosts.to_absolute("/")))
+    packed = await request(connection, ExistsRequest(hosts.to_absolute("/")))
     if root is None or packed is None:
         return root is None and packed is None
     return unpack(packed).pzxid == root.pzxid

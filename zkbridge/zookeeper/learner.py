@@ -1,10 +1,10 @@
-"""Hears every transaction from the leader, as an observer does: a learner without a vote, which serves no clients.
+"""Stream every transaction from the leader by connecting as a learner, like an observer that serves no clients.
 
-The leader sends each commit to its learners, and what one has missed when it comes back: a DIFF has the missed
-transactions one by one, and a SNAP has the whole tree instead. After a SNAP, the learner reports a `TransactionGap`.
+The leader sends each commit to its learners. After a reconnect, it sends either a DIFF with the missed transactions or
+a SNAP with the whole tree. A SNAP is reported as a `TransactionGap`.
 
-The port between servers is trusted: whoever reaches it can read everything, whatever the ACLs say. So the learner
-itself leaves out the data that Zooscope may not read.
+The quorum port is trusted: any peer that reaches it can read everything, regardless of ACLs. The learner therefore
+removes the data that Zooscope is not allowed to read.
 """
 
 from __future__ import annotations
@@ -28,64 +28,74 @@ from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry
 from zkbridge.zookeeper.requests import MalformedReplyError, read_acl
 from zkbridge.zookeeper.sasl import DigestMd5Exchange, SaslError
 from zkbridge.zookeeper.tls import TlsContext
-from zkbridge.zookeeper.transactions import HEADER, Znodes, read, zxid_of
+from zkbridge.zookeeper.transactions import TXN_HEADER_BYTES, ZnodeTracker, parse_transaction, zxid_of
 
-LARGEST = 64 * 1024 * 1024
-"""Bytes of the longest record that is accepted. Requests have about 1 MB, but one end of a session can list many
-ephemerals."""
+# Requests are limited to about 1 MB, but a closeSession transaction can list many ephemeral znodes.
+MAX_RECORD_BYTES = 64 * 1024 * 1024
 
-HELD = 256 * 1024 * 1024
-"""Bytes of transactions that may wait to be read. Above this, a snapshot is asked for."""
+# If more than this is waiting to be processed, the learner reconnects and requests a snapshot.
+MAX_PENDING_BYTES = 256 * 1024 * 1024
 
-STEP = 0.005
-"""Seconds for which transactions are read before other work has its turn."""
+# Processing yields to the event loop after this long.
+TIME_SLICE_SECONDS = 0.005
 
-PATIENCE = 5.0
-"""Seconds without the leader before anybody is told: an election takes as long."""
+# A shorter interruption is not reported, because an election can take this long.
+PROBLEM_GRACE_SECONDS = 5.0
 
-SILENCE = 30.0
-"""Seconds without a byte after which the connection is given up. A leader sends a ping in each half of its tickTime."""
+# The leader sends a ping every tickTime / 2.
+READ_TIMEOUT_SECONDS = 30.0
 
-UNUSUAL = 200_000
-"""Znodes of a snapshot whose ACL is told. If there are more, nothing is told of any."""
+# If a snapshot has more znodes with a custom ACL, none is reported.
+MAX_CUSTOM_ACLS = 200_000
 
-LOOK = 0.25
-"""Seconds between two checks who leads."""
+LEADER_POLL_SECONDS = 0.25
 
-SOONEST, LATEST = 0.1, 30.0
-"""Seconds until the next attempt with the same leader. They double each time, for each can cost it a snapshot."""
+# The delay doubles with each attempt at the same leader, because each can make it send a snapshot.
+MIN_BACKOFF_SECONDS = 0.1
+MAX_BACKOFF_SECONDS = 30.0
 
-DOUBTS = 5
-"""How often a leader may say that it does not have what it sent. It sends a commit before it has applied it itself, and
-under load it can need seconds. After that, the ensemble has lost transactions."""
+# A leader sends a commit before it has applied it, which can take seconds under load, so it may answer a reconnect with
+# TRUNC although nothing is lost. Only more TRUNCs than this mean that the ensemble has lost transactions.
+MAX_TRUNCATIONS = 5
 
-Heard = Transaction | TransactionGap
+StreamItem = Transaction | TransactionGap
 
-_PROPOSAL, _ACK, _COMMIT, _PING, _INFORM, _NEWLEADER, _UPTODATE = 2, 3, 4, 5, 8, 10, 12
-_DIFF, _TRUNC, _SNAP, _OBSERVERINFO, _LEADERINFO, _ACKEPOCH, _INFORMANDACTIVATE = 13, 14, 15, 16, 17, 18, 19
+# Packet types (Leader.java).
+_PROPOSAL = 2
+_ACK = 3
+_COMMIT = 4
+_PING = 5
+_INFORM = 8
+_NEWLEADER = 10
+_UPTODATE = 12
+_DIFF = 13
+_TRUNC = 14
+_SNAP = 15
+_OBSERVERINFO = 16
+_LEADERINFO = 17
+_ACKEPOCH = 18
+_INFORMANDACTIVATE = 19
 
-_INT, _LONG = struct.Struct("!i"), struct.Struct("!q")
-_PACKET = struct.Struct("!iqi")
-"""Type, zxid, and the length of the data."""
+_INT = struct.Struct("!i")
+_LONG = struct.Struct("!q")
+_PACKET_HEADER = struct.Struct("!iqi")  # Type, zxid, data length.
 _SESSION = struct.Struct("!qi")
 _STAT = struct.Struct("!qqqqiiiqq")
-_OWNER = struct.Struct("!iq")
-_OWNER_AT = 40
-"""Of the version of the ACL, and the owner after it."""
-_LOGIN = struct.Struct("!qii")
-_MAGIC = 0x5F2435013501EDCC
-"""Begins each message of a login between servers."""
-_GOING_ON, _ADMITTED = 0, 1
+_AVERSION_AND_OWNER = struct.Struct("!iq")
+_AVERSION_OFFSET = 40  # Within _STAT.
+_AUTH_HEADER = struct.Struct("!qii")  # Magic, status, token length (QuorumAuthPacket).
+_AUTH_MAGIC = 0x5F2435013501EDCC
+_AUTH_IN_PROGRESS = 0
+_AUTH_SUCCESS = 1
 _SIGNATURE = _INT.pack(10) + b"BenWasHere"
-_VERSION = 0x10000
-_PLACE = struct.Struct("!qq")
-"""The last two transactions. The header of the last one follows."""
+_PROTOCOL_VERSION = 0x10000
+_CHECKPOINT = struct.Struct("!qq")  # The last two zxids. The header of the last transaction follows.
 
 logger = logging.getLogger(__name__)
 
 
-class Leader(msgspec.Struct, frozen=True):
-    """Where other servers reach the leader: its quorum port."""
+class LeaderAddress(msgspec.Struct, frozen=True):
+    """The host and quorum port of the leader."""
 
     host: str
     port: int
@@ -94,331 +104,362 @@ class Leader(msgspec.Struct, frozen=True):
         return format_address(self.host, self.port)
 
 
-class Refusal(Exception):
-    """Raised if the leader does not let the learner in, or lets it go. ``problem`` says why."""
+class LearnerError(Exception):
+    """The learner cannot connect to the leader, or the connection failed. ``problem`` has the reason."""
 
     def __init__(self, code: str, text: str, hint: str = "") -> None:
         super().__init__(text)
         self.problem = Problem(code, text, hint)
 
 
-class _Short(Exception):
-    """The rest of what is being read has not arrived yet."""
+class _IncompleteData(Exception):
+    """The rest of the record has not arrived yet."""
 
 
 class Learner:
-    """``leader`` says where the leader is now, or raises `Refusal`. ``tell`` gets what was heard, in the order of the
-    zxids; it is called in the event loop and must not block. ``troubled`` gets the reason when nothing can be heard,
-    and None when transactions are heard again.
+    """Follow the current leader and deliver its transactions in zxid order.
 
-    ``replays`` is for how many seconds of absence the leader may replay. For more than its last 500 transactions it
-    reads its log files, and no commit ends before it has read them all: for a minute with 1,000 transactions a second,
-    clients waited up to 1.2 s (`make bench`). So after a longer absence the learner asks for a snapshot, which holds up
-    nobody.
+    Args:
+        get_leader: Returns the leader's address, or raises `LearnerError`.
+        on_items: Receives the stream. It runs on the event loop and must not block.
+        may_read: Returns whether an ACL lets Zooscope read the data.
+        on_problem: Receives the reason when the stream is interrupted, and None when it resumes.
+        max_replay_seconds: After a longer absence, the learner requests a snapshot, which does not delay clients. To
+            replay more than its last 500 transactions, the leader reads its log files and blocks all commits until it
+                is
+            done. For one minute at 1,000 transactions a second, clients waited up to 1.2 s (`make bench`).
+
+    Attributes:
+        last_zxid: The last transaction delivered, or 0.
+        complete_zxid: The stream is complete up to here. After an election, this is the start of the epoch, which is
+            not
+            a transaction.
+        is_streaming: Whether a leader is sending commits. It counts the learner as an observer.
     """
 
     def __init__(
         self,
-        leader: Callable[[], Leader],
-        tell: Callable[[Sequence[Heard]], None],
+        get_leader: Callable[[], LeaderAddress],
+        on_items: Callable[[Sequence[StreamItem]], None],
         may_read: Callable[[tuple[AclEntry, ...]], bool],
         *,
-        troubled: Callable[[Problem | None], None] = lambda problem: None,
+        on_problem: Callable[[Problem | None], None] = lambda problem: None,
         tls: TlsContext | None = None,
-        login: Callable[[], DigestMd5Exchange | None] = lambda: None,
-        replays: float = 60.0,
+        create_sasl_exchange: Callable[[], DigestMd5Exchange | None] = lambda: None,
+        max_replay_seconds: float = 60.0,
     ) -> None:
-        self._leader, self._tell, self._troubled = leader, tell, troubled
-        self._tls, self._login, self._replays = tls, login, replays
-        self.last = 0
-        """The last transaction that was told; 0 before the first."""
-        self.listening = False
-        """Whether a leader tells now what is committed. It counts the learner as an observer."""
-        self.znodes = Znodes(may_read)
-        self.until = 0
-        """Everything up to here was told. After an election this is the beginning of an epoch, which is no
-        transaction."""
-        self._before = 0
-        """The one before it. The leader is asked for what comes after this one. So it sends the last one again, and its
-        header shows whether this is still the same history."""
-        self._header = b""
-        """Of the last transaction; empty if a snapshot had it."""
-        self._due = False
-        """Whether the next record must be the last one again."""
-        self._doubts = 0
-        self._heard = time.monotonic()
-        self._restored = False
-        """Whether the ensemble has lost transactions that were told."""
-        self._whole = False
-        """Whether the next leader is asked for a snapshot in any case."""
-        self._earlier: TransactionGap | None = None
-        """To tell once the leader continues an earlier run."""
+        self._get_leader = get_leader
+        self._on_items = on_items
+        self._on_problem = on_problem
+        self._tls = tls
+        self._create_sasl_exchange = create_sasl_exchange
+        self._max_replay_seconds = max_replay_seconds
+        self.last_zxid = 0
+        self.complete_zxid = 0
+        self.is_streaming = False
+        self.tracker = ZnodeTracker(may_read)
+        # A reconnect resumes after the zxid before last_zxid. The leader then repeats the last transaction, and its
+        # header shows whether the history is still the same.
+        self._previous_zxid = 0
+        self._last_header = b""  # Empty if the last transaction was part of a snapshot.
+        self._expects_repeat = False
+        self._truncation_count = 0
+        self._last_received_at = time.monotonic()
+        self._has_lost_transactions = False
+        self._needs_snapshot = False
+        # Delivered once the leader has agreed to continue from a checkpoint.
+        self._resume_gap: TransactionGap | None = None
         self._problem: Problem | None = None
 
     @property
-    def place(self) -> bytes:
-        """How far it has told, for `resume`; empty if it has told nothing."""
-        return _PLACE.pack(self._before, self.last) + self._header if self.last else b""
+    def checkpoint(self) -> bytes:
+        """The position in the stream, for `resume`. It is empty if nothing has been delivered."""
+        return _CHECKPOINT.pack(self._previous_zxid, self.last_zxid) + self._last_header if self.last_zxid else b""
 
-    def resume(self, place: bytes, owners: dict[Path, int]) -> None:
-        """Continue after an earlier run. ``owners``: as in `TransactionGap`. Without a snapshot,
-        it is not known which data Zooscope may not read. So this is only for a Zooscope that may read everything."""
-        self._before, self.last = _PLACE.unpack_from(place)
-        self._header = place[_PLACE.size :]
-        self.until, self._earlier = self.last, TransactionGap(self.last, self.last, owners=owners)
+    def resume(self, checkpoint: bytes, owners: dict[Path, int]) -> None:
+        """Continue from the checkpoint of an earlier run.
+
+        Without a snapshot, the learner does not know which data is unreadable, so use this only if Zooscope is allowed
+        to read everything.
+
+        Args:
+            owners: `TransactionGap.owners` at the checkpoint.
+        """
+        self._previous_zxid, self.last_zxid = _CHECKPOINT.unpack_from(checkpoint)
+        self._last_header = checkpoint[_CHECKPOINT.size :]
+        self.complete_zxid = self.last_zxid
+        self._resume_gap = TransactionGap(self.last_zxid, self.last_zxid, owners=owners)
 
     async def run(self) -> None:
-        """Listen to whoever leads, until cancelled."""
-        wait, last = SOONEST, None
+        """Follow the current leader until canceled."""
+        backoff_seconds = MIN_BACKOFF_SECONDS
+        previous_leader = None
         while True:
-            began = time.monotonic()
+            started_at = time.monotonic()
             try:
-                leader = self._leader()
-            except Refusal as refusal:
-                self._say(refusal.problem)
-                await asyncio.sleep(LOOK)
+                leader = self._get_leader()
+            except LearnerError as error:
+                self._report_problem(error.problem)
+                await asyncio.sleep(LEADER_POLL_SECONDS)
                 continue
-            if leader != last:
-                wait, last = SOONEST, leader
+            if leader != previous_leader:
+                backoff_seconds = MIN_BACKOFF_SECONDS
+                previous_leader = leader
             try:
-                await self._listen(leader)
-            except Refusal as refusal:
-                self._say(refusal.problem)
+                await self._follow(leader)
+            except LearnerError as error:
+                self._report_problem(error.problem)
             except Exception:
                 logger.exception("The learner failed")
-                self._say(
+                self._report_problem(
                     Problem(
                         "learner-failed",
                         "The transaction stream from the leader failed.",
                         "See Zooscope's log for details.",
                     )
                 )
-            if time.monotonic() - began > LATEST:
-                wait = SOONEST
-            await asyncio.sleep(wait)
-            wait = min(LATEST, wait * 2)
+            if time.monotonic() - started_at > MAX_BACKOFF_SECONDS:
+                backoff_seconds = MIN_BACKOFF_SECONDS
+            await asyncio.sleep(backoff_seconds)
+            backoff_seconds = min(MAX_BACKOFF_SECONDS, backoff_seconds * 2)
 
-    async def _listen(self, leader: Leader) -> None:
-        """Hear transactions until the leader is another one or the connection breaks. Raise `Refusal`."""
-        absent = time.monotonic() - self._heard
-        after = 0 if self._whole or absent > self._replays else self._before
-        connection = _Connection(self, after, self._login())
-        secure: dict[str, Any] = {} if self._tls is None else {"ssl": self._tls.context, "server_hostname": leader.host}
+    async def _follow(self, leader: LeaderAddress) -> None:
+        """Stream transactions until the leader changes or the connection breaks. Raise `LearnerError` on failure."""
+        absent_seconds = time.monotonic() - self._last_received_at
+        after_zxid = 0 if self._needs_snapshot or absent_seconds > self._max_replay_seconds else self._previous_zxid
+        connection = _Connection(self, after_zxid, self._create_sasl_exchange())
+        tls_options: dict[str, Any] = (
+            {} if self._tls is None else {"ssl": self._tls.context, "server_hostname": leader.host}
+        )
         loop = asyncio.get_running_loop()
         transport = None
         try:
-            async with asyncio.timeout(SILENCE):
-                transport, _ = await loop.create_connection(lambda: connection, leader.host, leader.port, **secure)
-            while not connection.lost.done():
-                await asyncio.wait([connection.lost], timeout=LOOK)
-                if self._elsewhere(leader) or time.monotonic() - connection.at > SILENCE:
+            async with asyncio.timeout(READ_TIMEOUT_SECONDS):
+                transport, _ = await loop.create_connection(lambda: connection, leader.host, leader.port, **tls_options)
+            while not connection.closed.done():
+                await asyncio.wait([connection.closed], timeout=LEADER_POLL_SECONDS)
+                if (
+                    self._has_leader_changed(leader)
+                    or time.monotonic() - connection.last_received_at > READ_TIMEOUT_SECONDS
+                ):
                     break
         except (OSError, UnicodeError, TimeoutError) as error:
-            raise self._unreachable(leader, error) from None
+            raise self._unreachable_error(leader, error) from None
         finally:
             if transport is not None:
                 transport.abort()
             connection.close()
-            self.listening = False
-            if connection.joined:
-                self._heard = connection.at
-        if connection.refusal is not None:
-            raise connection.refusal
-        if connection.lost.done() and not connection.joined:
-            raise self._refused(leader, connection)
+            self.is_streaming = False
+            if connection.is_synced:
+                self._last_received_at = connection.last_received_at
+        if connection.error is not None:
+            raise connection.error
+        if connection.closed.done() and not connection.is_synced:
+            raise self._rejected_error(leader, connection)
 
-    def _elsewhere(self, leader: Leader) -> bool:
+    def _has_leader_changed(self, leader: LeaderAddress) -> bool:
         try:
-            return self._leader() != leader
-        except Refusal:
-            return False  # it is not known that somebody else leads
+            return self._get_leader() != leader
+        except LearnerError:
+            return False  # The leader is unknown, so it may still be the same.
 
-    def _unreachable(self, leader: Leader, error: Exception) -> Refusal:
-        judged = self._tls.explain_error(error) if self._tls is not None else None
-        if judged is not None:
-            return Refusal(judged[0], f"Cannot connect to the leader's quorum port {leader}: {judged[1]}.")
+    def _unreachable_error(self, leader: LeaderAddress, error: Exception) -> LearnerError:
+        tls_error = self._tls.explain_error(error) if self._tls is not None else None
+        if tls_error is not None:
+            return LearnerError(tls_error[0], f"Cannot connect to the leader's quorum port {leader}: {tls_error[1]}.")
         if isinstance(error, ssl.SSLError):
-            return Refusal(
+            return LearnerError(
                 "plain-port",
                 f"The leader's quorum port {leader} does not use TLS.",
                 'Set learner = "plain" for this cluster.',
             )
-        why = "connection timed out" if isinstance(error, TimeoutError) else str(error) or type(error).__name__
+        reason = "connection timed out" if isinstance(error, TimeoutError) else str(error) or type(error).__name__
         hint = "Allow connections from the Zooscope host to this port."
         if self._tls is not None:
             hint += ' If the servers do not have sslQuorum=true, set learner = "plain" for this cluster.'
-        return Refusal(
+        return LearnerError(
             "learner-unreachable",
-            f"Cannot reach the leader's quorum port {leader}: {why}.",
+            f"Cannot reach the leader's quorum port {leader}: {reason}.",
             hint,
         )
 
-    def _refused(self, leader: Leader, connection: _Connection) -> Refusal:
-        if connection.greeted:
-            return Refusal(
+    def _rejected_error(self, leader: LeaderAddress, connection: _Connection) -> LearnerError:
+        if connection.has_leader_info:
+            return LearnerError(
                 "learner-closed", f"The leader at {leader} closed the connection before synchronization finished."
             )
         hint = "If the servers have quorum.auth.serverRequireSasl=true, Zooscope cannot connect as a learner."
         if self._tls is None:
             hint += ' If they have sslQuorum=true, set learner = "tls" for this cluster.'
-        return Refusal("learner-refused", f"The leader at {leader} rejected the learner connection.", hint)
+        return LearnerError("learner-refused", f"The leader at {leader} rejected the learner connection.", hint)
 
-    def _say(self, problem: Problem | None) -> None:
-        if problem is not None and time.monotonic() - self._heard < PATIENCE:
+    def _report_problem(self, problem: Problem | None) -> None:
+        if problem is not None and time.monotonic() - self._last_received_at < PROBLEM_GRACE_SECONDS:
             return
         if problem != self._problem:
             self._problem = problem
             if problem is not None:
                 logger.warning("%s %s", problem.message, problem.hint)
-            self._troubled(problem)
+            self._on_problem(problem)
 
-    # ── what the connection reports ─────────────────────────────────────────
+    # The following methods are called by _Connection.
 
-    def truncated(self) -> None:
-        """The leader does not have the last transaction."""
-        self._doubts += 1
-        if self._doubts > DOUBTS:
-            self.rewound()
+    def on_truncate(self) -> None:
+        """Handle a TRUNC: the leader does not have the last transaction."""
+        self._truncation_count += 1
+        if self._truncation_count > MAX_TRUNCATIONS:
+            self.on_lost_transactions()
 
-    def rewound(self) -> None:
-        """The ensemble has lost transactions that were told."""
-        self._restored = self._whole = True
+    def on_lost_transactions(self) -> None:
+        """Record that the ensemble has lost transactions that were already delivered."""
+        self._has_lost_transactions = True
+        self._needs_snapshot = True
 
-    def complete(self, until: int) -> None:
-        """Everything that the leader had when it let the learner in was told."""
-        if until > self.until:
-            self.until = until
-            self._tell([])
+    def on_caught_up(self, complete_zxid: int) -> None:
+        """Record that all transactions from before the connection have been delivered."""
+        if complete_zxid > self.complete_zxid:
+            self.complete_zxid = complete_zxid
+            self._on_items([])
 
-    def overrun(self) -> None:
-        """There is too much to catch up with."""
-        self._whole = True
+    def request_snapshot(self) -> None:
+        """Start the next connection from a snapshot instead of a replay."""
+        self._needs_snapshot = True
 
-    def established(self, snapshot: _Snapshot | None) -> None:
-        """From now on, what arrives was committed. ``snapshot`` takes the place of what was missed."""
-        self.listening = True
-        self._doubts, self._due = 0, bool(self._header)
-        told: list[Heard] = [] if self._earlier is None else [self._earlier]
+    def on_synced(self, snapshot: _Snapshot | None) -> None:
+        """Start streaming. ``snapshot``, if any, replaces the missed transactions."""
+        self.is_streaming = True
+        self._truncation_count = 0
+        self._expects_repeat = bool(self._last_header)
+        items: list[StreamItem] = [] if self._resume_gap is None else [self._resume_gap]
         if snapshot is not None:
-            self.znodes = snapshot.znodes
-            before, self.last = self.last, snapshot.zxid
-            self._before = self.until = self.last
-            restored, self._header = self._restored, b""
-            self._due = self._restored = self._whole = False
-            if restored or before != self.last or told:
-                unusual = snapshot.unusual if len(snapshot.unusual) <= UNUSUAL else None
-                told = [TransactionGap(before, self.last, restored, unusual, snapshot.owners)]
-        self._earlier = None
-        self._tell(told)
-        self._say(None)
+            self.tracker = snapshot.tracker
+            last_zxid = self.last_zxid
+            is_restore = self._has_lost_transactions
+            self.last_zxid = snapshot.zxid
+            self.complete_zxid = snapshot.zxid
+            self._previous_zxid = snapshot.zxid
+            self._last_header = b""
+            self._expects_repeat = False
+            self._has_lost_transactions = False
+            self._needs_snapshot = False
+            if is_restore or last_zxid != snapshot.zxid or items:
+                custom_acls = snapshot.custom_acls if len(snapshot.custom_acls) <= MAX_CUSTOM_ACLS else None
+                items = [TransactionGap(last_zxid, snapshot.zxid, is_restore, custom_acls, snapshot.owners)]
+        self._resume_gap = None
+        self._on_items(items)
+        self._report_problem(None)
 
-    def committed(self, records: deque[bytes]) -> int:
-        """Read and tell the first of these, for as long as a `STEP` takes. Returns their bytes. Raise `Refusal` if they
-        do not continue what was told."""
-        end, size = time.monotonic() + STEP, 0
-        told: list[Heard] = []
-        while records and (len(told) % 16 or time.monotonic() < end):
+    def process_commits(self, records: deque[bytes]) -> int:
+        """Remove and deliver records for one time slice, and return their total size.
+
+        Raises:
+            LearnerError: If the records do not continue the history that was already delivered.
+        """
+        deadline = time.monotonic() + TIME_SLICE_SECONDS
+        size = 0
+        items: list[StreamItem] = []
+        # Read the clock only once per 16 transactions.
+        while records and (len(items) % 16 or time.monotonic() < deadline):
             record = records.popleft()
             size += len(record)
             zxid = zxid_of(record)
-            if self._due and (zxid != self.last or record[:HEADER] != self._header):
-                self.rewound()
-                raise Refusal("learner-restored", "The ensemble has lost transactions.")
-            self._due = False
-            if zxid <= self.last:
+            if self._expects_repeat and (zxid != self.last_zxid or record[:TXN_HEADER_BYTES] != self._last_header):
+                self.on_lost_transactions()
+                raise LearnerError("learner-restored", "The ensemble has lost transactions.")
+            self._expects_repeat = False
+            if zxid <= self.last_zxid:
                 continue
             try:
-                told.append(self.znodes.take(read(record)))
+                items.append(self.tracker.process(parse_transaction(record)))
             except MalformedReplyError as error:
                 logger.warning("Cannot parse transaction %#x: %s", zxid, error)
-                told.append(TransactionGap(self.last, zxid))
-            self._before, self.last, self._header = self.last, zxid, record[:HEADER]
-        if told:
-            self.until = self.last
-            self._tell(told)
+                items.append(TransactionGap(self.last_zxid, zxid))
+            self._previous_zxid = self.last_zxid
+            self.last_zxid = zxid
+            self._last_header = record[:TXN_HEADER_BYTES]
+        if items:
+            self.complete_zxid = self.last_zxid
+            self._on_items(items)
         return size
 
 
 class _Snapshot:
-    """What a SNAP has told so far."""
+    """The information collected so far from a SNAP."""
 
     def __init__(self, zxid: int, may_read: Callable[[tuple[AclEntry, ...]], bool]) -> None:
         self.zxid = zxid
-        self.znodes = Znodes(may_read)
+        self.tracker = ZnodeTracker(may_read)
+        # By ACL id. Id -1 is the open ACL, which servers do not send.
         self.acls = defaultdict[int, tuple[AclEntry, ...]](lambda: UNKNOWN_ACL, {-1: OPEN_ACL})
-        """By their numbers. Servers do not send the one with -1."""
-        self.locks: set[int] = set()
-        """Numbers of ACLs that do not let Zooscope read."""
-        self.unusual: dict[Path, AclState] = {}
+        self.unreadable_acl_ids: set[int] = set()
+        self.custom_acls: dict[Path, AclState] = {}
         self.owners: dict[Path, int] = {}
 
 
 class _Connection(asyncio.Protocol):
-    """One connection to a leader. It splits what arrives into records. Each ``_read_…`` reads one and returns the
-    offset after it, or raises `_Short`."""
+    """One connection to a leader, with an incremental parser.
 
-    def __init__(self, learner: Learner, after: int, login: DigestMd5Exchange | None) -> None:
-        self.lost: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self.at = time.monotonic()
-        """When something arrived last."""
-        self.greeted = self.joined = False
-        self.refusal: Refusal | None = None
-        self._learner, self._after, self._login = learner, after, login
+    Each ``_read_*`` method parses one record and returns the offset after it, or raises `_IncompleteData`.
+    """
+
+    def __init__(self, learner: Learner, after_zxid: int, sasl_exchange: DigestMd5Exchange | None) -> None:
+        self.closed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self.last_received_at = time.monotonic()
+        self.has_leader_info = False
+        self.is_synced = False
+        self.error: LearnerError | None = None
+        self._learner = learner
+        self._after_zxid = after_zxid
+        self._sasl_exchange = sasl_exchange
         self._transport: asyncio.Transport | None = None
         self._buffer = bytearray()
-        self._read = self._read_packet if login is None else self._read_login
-        self._left = 0
-        """Sessions or ACLs of the snapshot that are still to come."""
+        self._read_next = self._read_packet if sasl_exchange is None else self._read_login
+        self._remaining_records = 0  # The sessions or ACLs that are left in the snapshot.
         self._epoch = 0
         self._snapshot: _Snapshot | None = None
         self._proposed: dict[int, bytes] = {}
         self._committed: deque[bytes] = deque()
-        self._held = 0
-        self._reading: asyncio.Handle | None = None
-
-    # ── asyncio's side ──────────────────────────────────────────────────────
+        self._pending_bytes = 0
+        self._scheduled_processing: asyncio.Handle | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
         self._transport = transport
-        if self._login is not None:
-            self._answer(None)
+        if self._sasl_exchange is not None:
+            self._respond_to_challenge(None)
         else:
-            self._introduce()
+            self._send_observer_info()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        if not self.lost.done():
-            self.lost.set_result(None)
+        if not self.closed.done():
+            self.closed.set_result(None)
 
     def data_received(self, data: bytes) -> None:
-        self.at = time.monotonic()
+        self.last_received_at = time.monotonic()
         buffer = self._buffer
         buffer += data
-        offset, end = 0, len(buffer)
+        offset = 0
+        end = len(buffer)
         try:
-            while offset < end and not self.lost.done():
-                offset = self._read(buffer, offset)
-        except _Short:
+            while offset < end and not self.closed.done():
+                offset = self._read_next(buffer, offset)
+        except _IncompleteData:
             pass
         except (MalformedReplyError, struct.error, SaslError) as error:
-            self._learner.overrun()
-            self._drop(Refusal("learner-failed", f"The leader sent invalid data: {error}."))
+            self._learner.request_snapshot()
+            self._abort(LearnerError("learner-failed", f"The leader sent invalid data: {error}."))
         del buffer[:offset]
-        if self.joined and self._reading is None and not self.lost.done():
-            self._hand_on()
-
-    # ── the learner's side ──────────────────────────────────────────────────
+        if self.is_synced and self._scheduled_processing is None and not self.closed.done():
+            self._process_commits()
 
     def close(self) -> None:
-        """Nothing of this connection is told any more. The next leader is asked for what is left."""
+        """Discard the undelivered commits. The next connection requests them again."""
         self._committed.clear()
-        if self._reading is not None:
-            self._reading.cancel()
+        if self._scheduled_processing is not None:
+            self._scheduled_processing.cancel()
 
-    # ── inside ──────────────────────────────────────────────────────────────
-
-    def _drop(self, refusal: Refusal) -> None:
-        self.refusal = refusal
+    def _abort(self, error: LearnerError) -> None:
+        self.error = error
         assert self._transport is not None
         self._transport.abort()
         self.connection_lost(None)
@@ -426,101 +467,105 @@ class _Connection(asyncio.Protocol):
     def _send(self, kind: int, zxid: int, data: bytes | None = None) -> None:
         assert self._transport is not None
         length = -1 if data is None else len(data)
-        self._transport.write(_PACKET.pack(kind, zxid, length) + (data or b"") + _INT.pack(-1))
+        self._transport.write(_PACKET_HEADER.pack(kind, zxid, length) + (data or b"") + _INT.pack(-1))
 
-    def _introduce(self) -> None:
-        # The epoch is 0, so that the next leader's does not depend on Zooscope. The id is one that no server has.
-        self._send(_OBSERVERINFO, 0, struct.pack("!qiq", -1, _VERSION, 0))
+    def _send_observer_info(self) -> None:
+        # Epoch 0 keeps Zooscope from influencing the next leader's epoch, and no real server has the id -1.
+        self._send(_OBSERVERINFO, 0, struct.pack("!qiq", -1, _PROTOCOL_VERSION, 0))
 
-    def _answer(self, challenge: bytes | None) -> None:
-        assert self._login is not None and self._transport is not None
-        token = self._login.respond(challenge)
+    def _respond_to_challenge(self, challenge: bytes | None) -> None:
+        assert self._sasl_exchange is not None and self._transport is not None
+        token = self._sasl_exchange.respond(challenge)
         if token is not None:
-            self._transport.write(_LOGIN.pack(_MAGIC, _GOING_ON, len(token)) + token)
+            self._transport.write(_AUTH_HEADER.pack(_AUTH_MAGIC, _AUTH_IN_PROGRESS, len(token)) + token)
 
     def _read_login(self, buffer: bytearray, offset: int) -> int:
-        magic, status, length = _unpack(_LOGIN, buffer, offset)
-        if magic != _MAGIC or length > LARGEST:
+        magic, status, length = _unpack(_AUTH_HEADER, buffer, offset)
+        if magic != _AUTH_MAGIC or length > MAX_RECORD_BYTES:
             raise MalformedReplyError("a malformed quorum authentication reply")
-        end = _end(buffer, offset + _LOGIN.size, length)
-        if status not in (_GOING_ON, _ADMITTED):
-            self._drop(Refusal("learner-refused", "The leader rejected Zooscope's quorum authentication password."))
+        end = _end_offset(buffer, offset + _AUTH_HEADER.size, length)
+        if status not in (_AUTH_IN_PROGRESS, _AUTH_SUCCESS):
+            self._abort(
+                LearnerError("learner-refused", "The leader rejected Zooscope's quorum authentication password.")
+            )
             return end
-        self._answer(bytes(buffer[offset + _LOGIN.size : end]))
-        if status == _ADMITTED:
-            self._read = self._read_packet
-            self._introduce()
+        self._respond_to_challenge(bytes(buffer[offset + _AUTH_HEADER.size : end]))
+        if status == _AUTH_SUCCESS:
+            self._read_next = self._read_packet
+            self._send_observer_info()
         return end
 
     def _read_packet(self, buffer: bytearray, offset: int) -> int:
-        kind, zxid, length = _unpack(_PACKET, buffer, offset)
-        if length > LARGEST:
+        kind, zxid, length = _unpack(_PACKET_HEADER, buffer, offset)
+        if length > MAX_RECORD_BYTES:
             raise MalformedReplyError(f"a packet of {length} bytes")
-        start = offset + _PACKET.size
-        end = _end(buffer, start, length)
-        (identities,) = _unpack(_INT, buffer, end)
-        data, end = bytes(buffer[start:end]), end + _INT.size
-        for _ in range(2 * identities):
-            end = _skip(buffer, end)
-        self._take(kind, zxid, data)
-        if self._held > HELD:
-            self._learner.overrun()
-            self._drop(Refusal("learner-behind", "Zooscope cannot keep up with the transaction rate."))
+        start = offset + _PACKET_HEADER.size
+        end = _end_offset(buffer, start, length)
+        (identity_count,) = _unpack(_INT, buffer, end)
+        data = bytes(buffer[start:end])
+        end += _INT.size
+        for _ in range(2 * identity_count):
+            end = _skip_field(buffer, end)
+        self._handle_packet(kind, zxid, data)
+        if self._pending_bytes > MAX_PENDING_BYTES:
+            self._learner.request_snapshot()
+            self._abort(LearnerError("learner-behind", "Zooscope cannot keep up with the transaction rate."))
         return end
 
-    def _take(self, kind: int, zxid: int, data: bytes) -> None:
+    def _handle_packet(self, kind: int, zxid: int, data: bytes) -> None:
         if kind == _INFORM:
-            self._held += len(data)
+            self._pending_bytes += len(data)
             self._committed.append(data)
         elif kind == _PING:
             self._send(_PING, zxid, b"")
         elif kind == _PROPOSAL:
-            self._held += len(data)
+            self._pending_bytes += len(data)
             self._proposed[zxid] = data
         elif kind == _COMMIT:
-            # Old leaders send an observer proposals that are not committed yet; it hears of these again.
+            # Old leaders send uncommitted proposals to an observer. Those are sent again after UPTODATE.
             if zxid in self._proposed:
                 self._committed.append(self._proposed.pop(zxid))
         elif kind == _INFORMANDACTIVATE:
-            self._held += len(data) - _LONG.size
+            self._pending_bytes += len(data) - _LONG.size
             self._committed.append(data[_LONG.size :])
         elif kind == _LEADERINFO:
-            self.greeted = True
+            self.has_leader_info = True
             self._epoch = zxid >> 32
-            if self._epoch < self._learner.last >> 32:
-                self._learner.rewound()
-                self._after = 0
-            # -1: this counts for nothing where servers agree on an epoch.
-            self._send(_ACKEPOCH, self._after, _INT.pack(-1))
+            if self._epoch < self._learner.last_zxid >> 32:
+                self._learner.on_lost_transactions()
+                self._after_zxid = 0
+            # With -1, the leader does not count this acknowledgment toward the quorum for its epoch.
+            self._send(_ACKEPOCH, self._after_zxid, _INT.pack(-1))
         elif kind == _SNAP:
-            self._snapshot = _Snapshot(zxid, self._learner.znodes.may_read)
-            self._read = self._read_sessions
+            self._snapshot = _Snapshot(zxid, self._learner.tracker.may_read)
+            self._read_next = self._read_session_count
         elif kind == _DIFF:
-            if not self._after:  # of an ensemble without any transaction
-                self._snapshot = _Snapshot(0, self._learner.znodes.may_read)
+            if not self._after_zxid:  # The ensemble has no transactions at all.
+                self._snapshot = _Snapshot(0, self._learner.tracker.may_read)
         elif kind == _TRUNC:
-            self._learner.truncated()
-            self._drop(Refusal("learner-restored", "The leader has lost transactions that it had already sent."))
+            self._learner.on_truncate()
+            self._abort(LearnerError("learner-restored", "The leader has lost transactions that it had already sent."))
         elif kind == _NEWLEADER:
             self._send(_ACK, zxid)
         elif kind == _UPTODATE:
             self._send(_ACK, self._epoch << 32)
-            self._learner.established(self._snapshot)
+            self._learner.on_synced(self._snapshot)
             self._proposed.clear()
-            self._snapshot, self.joined = None, True
+            self._snapshot = None
+            self.is_synced = True
 
-    def _hand_on(self) -> None:
-        self._reading = None
+    def _process_commits(self) -> None:
+        self._scheduled_processing = None
         try:
-            self._held -= self._learner.committed(self._committed)
-        except Refusal as refusal:
-            self._drop(refusal)
+            self._pending_bytes -= self._learner.process_commits(self._committed)
+        except LearnerError as error:
+            self._abort(error)
             return
         except Exception:
             logger.exception("Failed to process transactions")
-            self._learner.overrun()
-            self._drop(
-                Refusal(
+            self._learner.request_snapshot()
+            self._abort(
+                LearnerError(
                     "learner-failed",
                     "Zooscope failed to process transactions from the leader.",
                     "See Zooscope's log for details.",
@@ -528,114 +573,119 @@ class _Connection(asyncio.Protocol):
             )
             return
         if self._committed:
-            self._reading = asyncio.get_running_loop().call_soon(self._hand_on)
+            self._scheduled_processing = asyncio.get_running_loop().call_soon(self._process_commits)
         else:
-            self._learner.complete(self._epoch << 32)
+            self._learner.on_caught_up(self._epoch << 32)
 
-    # ── a snapshot: sessions, ACLs, znodes, a signature ─────────────────────
+    # A snapshot consists of sessions, ACLs, znodes and a signature, in that order.
 
-    def _read_sessions(self, buffer: bytearray, offset: int) -> int:
+    def _read_session_count(self, buffer: bytearray, offset: int) -> int:
         (count,) = _unpack(_INT, buffer, offset)
-        self._left, self._read = max(count, 0), self._read_session
+        self._remaining_records = max(count, 0)
+        self._read_next = self._read_session
         return offset + _INT.size
 
     def _read_session(self, buffer: bytearray, offset: int) -> int:
-        if self._left:
+        if self._remaining_records:
             _unpack(_SESSION, buffer, offset)
-            self._left -= 1
+            self._remaining_records -= 1
             return offset + _SESSION.size
         (count,) = _unpack(_INT, buffer, offset)
-        self._left, self._read = max(count, 0), self._read_acl
+        self._remaining_records = max(count, 0)
+        self._read_next = self._read_acl
         return offset + _INT.size
 
     def _read_acl(self, buffer: bytearray, offset: int) -> int:
-        if not self._left:
-            self._read = self._read_znodes
+        if not self._remaining_records:
+            self._read_next = self._read_znodes
             return offset
         assert self._snapshot is not None
-        (number,) = _unpack(_LONG, buffer, offset)
+        (acl_id,) = _unpack(_LONG, buffer, offset)
         end = offset + _LONG.size
         (count,) = _unpack(_INT, buffer, end)
         end += _INT.size
         for _ in range(count):
-            end = _skip(buffer, _skip(buffer, end + _INT.size))
+            end = _skip_field(buffer, _skip_field(buffer, end + _INT.size))
         acl, _ = read_acl(bytes(buffer[offset + _LONG.size : end]), 0)
-        self._snapshot.acls[number] = tuple(acl)
-        if not self._snapshot.znodes.may_read(tuple(acl)):
-            self._snapshot.locks.add(number)
-        self._left -= 1
+        self._snapshot.acls[acl_id] = tuple(acl)
+        if not self._snapshot.tracker.may_read(tuple(acl)):
+            self._snapshot.unreadable_acl_ids.add(acl_id)
+        self._remaining_records -= 1
         return end
 
     def _read_znodes(self, buffer: bytearray, offset: int) -> int:
-        """As many as there are whole: a million of them come here."""
+        """Parse all complete znodes in the buffer. The loop is inlined because there can be a million of them."""
         assert self._snapshot is not None
-        znodes, locks = self._snapshot.znodes, self._snapshot.locks
-        acls, unusual = self._snapshot.acls, self._snapshot.unusual
-        size, begun = len(buffer), offset
+        tracker = self._snapshot.tracker
+        unreadable_acl_ids = self._snapshot.unreadable_acl_ids
+        acls = self._snapshot.acls
+        custom_acls = self._snapshot.custom_acls
+        size = len(buffer)
+        start_offset = offset
         end: int
         while offset + 4 <= size:
             (length,) = _INT.unpack_from(buffer, offset)
-            _check(length)
+            _check_length(length)
             start = offset + 4
             end = start + length
             if length == 1:
                 if end > size:
                     break
-                self._read = self._read_signature  # the path '/' is no znode: the root's is ''
+                self._read_next = self._read_signature  # The path "/" ends the list. The root's path is "".
                 return end
             if end + 4 > size:
                 break
             (length,) = _INT.unpack_from(buffer, end)
-            _check(length)
-            rest = end + 4 + max(length, 0)
-            offset_after = rest + _LONG.size + _STAT.size
+            _check_length(length)
+            acl_offset = end + 4 + max(length, 0)
+            offset_after = acl_offset + _LONG.size + _STAT.size
             if offset_after > size:
                 break
-            (acl,) = _LONG.unpack_from(buffer, rest)
-            aversion, owner = _OWNER.unpack_from(buffer, rest + _LONG.size + _OWNER_AT)
-            if acl in locks:
-                znodes.locked.add(buffer[start:end].decode(errors="replace") or "/")
-            special = owner == CONTAINER_OWNER or owner & TTL_MASK == TTL_MASK
-            if owner and not special:
-                znodes.own(buffer[start:end].decode(errors="replace"), owner)
-            if special:
+            (acl,) = _LONG.unpack_from(buffer, acl_offset)
+            aversion, owner = _AVERSION_AND_OWNER.unpack_from(buffer, acl_offset + _LONG.size + _AVERSION_OFFSET)
+            if acl in unreadable_acl_ids:
+                tracker.unreadable.add(buffer[start:end].decode(errors="replace") or "/")
+            is_container_or_ttl = owner == CONTAINER_OWNER or owner & TTL_MASK == TTL_MASK
+            if owner and not is_container_or_ttl:
+                tracker.add_ephemeral(buffer[start:end].decode(errors="replace"), owner)
+            if is_container_or_ttl:
                 self._snapshot.owners[buffer[start:end].decode(errors="replace")] = owner
-            if (aversion or acls[acl] != OPEN_ACL) and len(unusual) <= UNUSUAL:
+            if (aversion or acls[acl] != OPEN_ACL) and len(custom_acls) <= MAX_CUSTOM_ACLS:
                 path = buffer[start:end].decode(errors="replace") or "/"
-                unusual[path] = AclState(acls[acl], aversion)
+                custom_acls[path] = AclState(acls[acl], aversion)
             offset = offset_after
-        if offset == begun:
-            raise _Short
+        if offset == start_offset:
+            raise _IncompleteData
         return offset
 
     def _read_signature(self, buffer: bytearray, offset: int) -> int:
-        end = _end(buffer, offset, len(_SIGNATURE))
+        end = _end_offset(buffer, offset, len(_SIGNATURE))
         if buffer[offset:end] != _SIGNATURE:
             raise MalformedReplyError("a snapshot without its signature")
-        self._read = self._read_packet
+        self._read_next = self._read_packet
         return end
 
 
-def _unpack(form: struct.Struct, buffer: bytearray, offset: int) -> tuple[Any, ...]:
-    if offset + form.size > len(buffer):
-        raise _Short
-    return form.unpack_from(buffer, offset)
+def _unpack(layout: struct.Struct, buffer: bytearray, offset: int) -> tuple[Any, ...]:
+    if offset + layout.size > len(buffer):
+        raise _IncompleteData
+    return layout.unpack_from(buffer, offset)
 
 
-def _end(buffer: bytearray, start: int, length: int) -> int:
+def _end_offset(buffer: bytearray, start: int, length: int) -> int:
     end = start + max(length, 0)
     if end > len(buffer):
-        raise _Short
+        raise _IncompleteData
     return end
 
 
-def _skip(buffer: bytearray, offset: int) -> int:
-    """The offset after a string or a buffer."""
+def _skip_field(buffer: bytearray, offset: int) -> int:
+    """Return the offset after a length-prefixed string or buffer."""
     (length,) = _unpack(_INT, buffer, offset)
-    _check(length)
-    return _end(buffer, offset + _INT.size, length)
+    _check_length(length)
+    return _end_offset(buffer, offset + _INT.size, length)
 
 
-def _check(length: int) -> None:
-    if not -1 <= length <= LARGEST:
+def _check_length(length: int) -> None:
+    if not -1 <= length <= MAX_RECORD_BYTES:
         raise MalformedReplyError(f"a record of {length} bytes")

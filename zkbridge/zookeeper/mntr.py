@@ -1,4 +1,4 @@
-"""Reads the answers to ``mntr`` and to AdminServer's ``monitor``. They use the same names. Pure."""
+"""Parse the responses to ``mntr`` and to AdminServer's ``monitor``, which use the same metric names."""
 
 from __future__ import annotations
 
@@ -38,92 +38,91 @@ _CANONICAL_NAMES = {
     **{alias: f"cnt_{name}" for name in _SUMMARIES for alias in (f"cnt_{name}", f"{name}_count")},
     **{alias: f"sum_{name}" for name in _SUMMARIES for alias in (f"sum_{name}", f"{name}_sum")},
 }
-_MOST = 2**63
+_MAX_VALUE = 2**63
 
 
-class BadAnswer(ValueError):
-    """Raised for an answer that cannot be from a server. The text describes it."""
+class InvalidMetricsError(ValueError):
+    """The response cannot have come from a ZooKeeper server."""
 
 
-def of_mntr(answer: bytes) -> dict[str, Any]:
-    """Read the answer to ``mntr``. Raise `BadAnswer`."""
-    found = dict(_LINE.findall(answer.decode(errors="replace")))
-    if "server_state" not in found:
-        raise BadAnswer("zk_server_state is missing")
-    return {canonical: found[name] for name, canonical in _CANONICAL_NAMES.items() if name in found}
+def parse_mntr(response: bytes) -> dict[str, Any]:
+    """Return the known metrics in a response to ``mntr``, or raise `InvalidMetricsError`."""
+    metrics = dict(_LINE.findall(response.decode(errors="replace")))
+    if "server_state" not in metrics:
+        raise InvalidMetricsError("zk_server_state is missing")
+    return {canonical: metrics[name] for name, canonical in _CANONICAL_NAMES.items() if name in metrics}
 
 
-def of_json(answer: Mapping[str, msgspec.Raw]) -> dict[str, Any]:
-    """Read a decoded object whose values are still JSON. Raise `BadAnswer`."""
-    found = {}
+def parse_monitor(response: Mapping[str, msgspec.Raw]) -> dict[str, Any]:
+    """Return the known metrics in a response to ``monitor``, or raise `InvalidMetricsError`."""
+    metrics = {}
     for name, canonical in _CANONICAL_NAMES.items():
-        if name in answer:
+        if name in response:
             try:
-                found[canonical] = msgspec.json.decode(answer[name], type=int | float | str | None)
+                metrics[canonical] = msgspec.json.decode(response[name], type=int | float | str | None)
             except (msgspec.MsgspecError, UnicodeDecodeError):
-                raise BadAnswer(f"{name} is not a number") from None
-    if not isinstance(found.get("server_state"), str):
-        raise BadAnswer("server_state is missing")
-    return found
+                raise InvalidMetricsError(f"{name} is not a number") from None
+    if not isinstance(metrics.get("server_state"), str):
+        raise InvalidMetricsError("server_state is missing")
+    return metrics
 
 
-def details(server: str, at: Ms, source: Any, told: Mapping[str, Any]) -> ServerMetricsReport:
-    """The details from the answer ``told`` at ``at``. Values that are not possible are left out."""
+def build_report(server: str, at: Ms, source: Any, metrics: Mapping[str, Any]) -> ServerMetricsReport:
+    """Build a report from the metrics that were measured at ``at``. Impossible values are omitted."""
 
-    def number(name: str) -> float | None:
+    def get_float(name: str) -> float | None:
         try:
-            value = float(told[name])
+            value = float(metrics[name])
         except (KeyError, TypeError, ValueError):
             return None
-        return value if math.isfinite(value) and 0 <= value < _MOST else None
+        return value if math.isfinite(value) and 0 <= value < _MAX_VALUE else None
 
-    def whole(name: str) -> int | None:
-        value = number(name)
+    def get_int(name: str) -> int | None:
+        value = get_float(name)
         return None if value is None else int(value)
 
-    def since(name: str) -> Ms | None:
-        value = number(name)
+    def get_start_time(name: str) -> Ms | None:
+        value = get_float(name)
         return None if value is None or value > at else at - value
 
-    def tally(name: str) -> MetricSummary | None:
-        count, total = whole(f"cnt_{name}"), number(f"sum_{name}")
+    def get_summary(name: str) -> MetricSummary | None:
+        count = get_int(f"cnt_{name}")
+        total = get_float(f"sum_{name}")
         return MetricSummary(count, total) if count is not None and total is not None else None
 
-    def session_counters() -> SessionCounters | None:
-        requests = whole("connection_request_count")
-        reconnects = whole("connection_revalidate_count")
+    def get_session_counters() -> SessionCounters | None:
+        requests = get_int("connection_request_count")
+        reconnects = get_int("connection_revalidate_count")
         # PrepRequestProcessor times every closeSession transaction, whether the session was closed or expired.
-        closed = whole("cnt_close_session_prep_time")
+        closed = get_int("cnt_close_session_prep_time")
         if requests is None or reconnects is None or closed is None:
             return None
-        is_leader = told.get("server_state") in ("leader", "standalone")
-        global_count = whole("global_sessions") or 0
-        return SessionCounters(is_leader, requests - reconnects, closed, global_count, whole("local_sessions") or 0)
+        is_leader = metrics.get("server_state") in ("leader", "standalone")
+        global_count = get_int("global_sessions") or 0
+        return SessionCounters(is_leader, requests - reconnects, closed, global_count, get_int("local_sessions") or 0)
 
-    # Pings count as reads, what a server does for its own sake as neither.
+    # Pings count as reads. The server's internal requests count as neither reads nor updates.
     return ServerMetricsReport(
         server,
         at,
         source,
-        whole("watch_count"),
-        whole("ephemerals_count"),
-        whole("approximate_data_size"),
-        since("uptime"),
-        whole("open_file_descriptor_count"),
-        whole("max_file_descriptor_count"),
-        whole("synced_followers"),
-        whole("synced_observers"),
-        since("leader_uptime"),
-        tally("election_time"),
-        tally("leader_unavailable_time"),
-        _both(tally("readlatency"), tally("updatelatency")),
-        session_counters=session_counters(),
+        get_int("watch_count"),
+        get_int("ephemerals_count"),
+        get_int("approximate_data_size"),
+        get_start_time("uptime"),
+        get_int("open_file_descriptor_count"),
+        get_int("max_file_descriptor_count"),
+        get_int("synced_followers"),
+        get_int("synced_observers"),
+        get_start_time("leader_uptime"),
+        get_summary("election_time"),
+        get_summary("leader_unavailable_time"),
+        _merge_summaries(get_summary("readlatency"), get_summary("updatelatency")),
+        session_counters=get_session_counters(),
     )
 
 
-def _both(one: MetricSummary | None, other: MetricSummary | None) -> MetricSummary | None:
-    return (
-        MetricSummary(one.count + other.count, one.total_ms + other.total_ms)
-        if one is not None and other is not None
-        else None
-    )
+def _merge_summaries(first: MetricSummary | None, second: MetricSummary | None) -> MetricSummary | None:
+    if first is None or second is None:
+        return None
+    return MetricSummary(first.count + second.count, first.total_ms + second.total_ms)

@@ -24,11 +24,11 @@ CLOSE_TIMEOUT_SECONDS = 0.5
 COMMIT_DELAY_SECONDS = 0.25
 
 
-class NoSession(Exception):
+class ProbeSessionError(Exception):
     """No session could be opened. The message gives the reason."""
 
 
-class SessionTimeout(NoSession):
+class ProbeSessionTimeoutError(ProbeSessionError):
     """The server neither refused nor answered in time."""
 
 
@@ -49,55 +49,57 @@ async def connect(
     Raises:
         NoSession: For any failure or timeout of the connection, including those inside the block.
     """
-    wire = WireConnection(lambda: time.time() * 1000, lambda event: None)
+    connection = WireConnection(lambda: time.time() * 1000, lambda event: None)
     transport: asyncio.BaseTransport | None = None
     options: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": host}
     try:
         async with asyncio.timeout(timeout_seconds):
-            transport, _ = await asyncio.get_running_loop().create_connection(lambda: wire, ip or host, port, **options)
-        yield wire
+            transport, _ = await asyncio.get_running_loop().create_connection(
+                lambda: connection, ip or host, port, **options
+            )
+        yield connection
     except TimeoutError:
-        raise SessionTimeout(f"no session within {timeout_seconds:g} s") from None
+        raise ProbeSessionTimeoutError(f"no session within {timeout_seconds:g} s") from None
     except (ConnectionLostError, AuthenticationError, OSError, UnicodeError) as error:
-        raise NoSession(str(error) or type(error).__name__) from None
+        raise ProbeSessionError(str(error) or type(error).__name__) from None
     finally:
         if transport is not None:
-            wire.abort("the probe is complete")
+            connection.abort("the probe is complete")
 
 
 async def sample_session(
-    wire: WireConnection,
+    connection: WireConnection,
     host: str,
     timeout_seconds: float,
     *,
-    identity: ClusterCredentials | None = None,
+    credentials: ClusterCredentials | None = None,
     min_zxid: int = 0,
 ) -> SessionSample:
     """Open a session, sync with the leader, and close the session. This costs the ensemble two transactions.
 
     The sync is needed because a local session (``localSessionsEnabled``) is granted without the leader. A server that
-    is behind ``min_zxid`` gets a moment to catch up.
+    is behind ``min_zxid`` gets a short time to catch up.
     """
     async with asyncio.timeout(timeout_seconds):
-        granted = await wire.handshake(Connect(0, 0, SESSION_TIMEOUT_MS, 0, bytes(16), False))
+        granted = await connection.handshake(Connect(0, 0, SESSION_TIMEOUT_MS, 0, bytes(16), False))
         if granted.timeout_ms <= 0 or granted.session == 0:
-            raise NoSession("the server did not open a session")
-        if identity is not None:
-            await identity.authenticate(wire, host)
-        await request(wire, Sync("/"))
-        if 0 < wire.zxid < min_zxid:
+            raise ProbeSessionError("the server did not open a session")
+        if credentials is not None:
+            await credentials.authenticate(connection, host)
+        await request(connection, Sync("/"))
+        if 0 < connection.zxid < min_zxid:
             await asyncio.sleep(COMMIT_DELAY_SECONDS)
-            await request(wire, Sync("/"))
-    first_zxid = wire.zxid
-    await close_session(wire)
-    return SessionSample(granted.session >> 56 & 0xFF, first_zxid, wire.zxid)
+            await request(connection, Sync("/"))
+    first_zxid = connection.zxid
+    await close_session(connection)
+    return SessionSample(granted.session >> 56 & 0xFF, first_zxid, connection.zxid)
 
 
-async def request(wire: WireConnection, message: ZooKeeperRequest) -> Any:
+async def request(connection: WireConnection, message: ZooKeeperRequest) -> Any:
     """Send a request and return its result, or None if the server answers with an error.
 
     Raises:
-        Lost: If the connection breaks first.
+        ConnectionLostError: If the connection breaks first.
     """
     reply: asyncio.Future[tuple[Any, int]] = asyncio.get_running_loop().create_future()
 
@@ -105,15 +107,15 @@ async def request(wire: WireConnection, message: ZooKeeperRequest) -> Any:
         if not reply.done():
             reply.set_result((value, error))
 
-    wire.send(message, on_reply)
+    connection.send(message, on_reply)
     value, error = await reply
     if error == CONNECTION_LOST:
         raise ConnectionLostError("the connection was lost")
     return value
 
 
-async def close_session(wire: WireConnection) -> None:
+async def close_session(connection: WireConnection) -> None:
     """Try to close the session. If that fails, it expires automatically."""
     with contextlib.suppress(TimeoutError, ConnectionLostError):
         async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
-            await request(wire, CloseSession())
+            await request(connection, CloseSession())

@@ -1,4 +1,4 @@
-"""Asks all servers of the ensemble for their state, at the same time and with a deadline."""
+"""Probe all servers of the ensemble concurrently for their mode, statistics and client sessions."""
 
 from __future__ import annotations
 
@@ -16,50 +16,47 @@ from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError, ConnectionInfo
 from zkbridge.zookeeper.cons import ConsCache
 from zkbridge.zookeeper.four_letter_words import FourLetterWordError
-from zkbridge.zookeeper.srvr import Srvr, ask
+from zkbridge.zookeeper.srvr import SrvrReply, query_srvr
 from zkbridge.zookeeper.tls import TlsContext
 
-PERIOD = 1.0
-"""Seconds between the starts of two rounds, if everything is well."""
+PROBE_INTERVAL_SECONDS = 1.0
 
-HASTE = 0.5
-"""The same if something is wrong: a session is silent, or the bridge has no live connection."""
+# Used while a server or a client is unresponsive, or the bridge has no live connection.
+FAST_PROBE_INTERVAL_SECONDS = 0.5
 
-DEADLINE = 1.0
-
-GRACE = 0.25
-"""Seconds after which the answers so far are passed on, if some servers have not answered."""
-
+PROBE_TIMEOUT_SECONDS = 1.0
+PARTIAL_RESULTS_DELAY_SECONDS = 0.25
 RESET_WAIT_SECONDS = 0.05
 
-LATE = 1_500.0
-"""ms after a third of its timeout from which a client counts as silent."""
+# A client pings after a third of its session timeout. It counts as overdue this much later.
+PING_GRACE_MS = 1_500.0
 
-_MUTE = "srvr is not allowed: add it to 4lw.commands.whitelist"
-_UNASKED = "the AdminServer port is not configured (admin_port in Zooscope's cluster settings)"
-_UNTOLD = (
+_SRVR_NOT_ALLOWED = "srvr is not allowed: add it to 4lw.commands.whitelist"
+_NO_ADMIN_PORT = "the AdminServer port is not configured (admin_port in Zooscope's cluster settings)"
+_NO_SESSION_LIST_HINT = (
     "Sessions without ephemeral znodes are missing, and expiry times are unknown: {}. Set admin.enableServer=true "
     "and make admin.serverPort reachable from Zooscope. To list only the missing sessions, add cons to "
     "4lw.commands.whitelist."
 )
-_COUNTDOWNS = (
+_NO_EXPIRY_TIMES_HINT = (
     "Exact expiry times are unavailable: {}. Set admin.enableServer=true and make admin.serverPort reachable from "
     "Zooscope."
 )
 
-_FULL = "it has reached its connection limit (maxClientCnxns in zoo.cfg)"
-_RESETS = "it resets connections, as a server at its maxClientCnxns limit or a load balancer without backends does"
-_CLOSES = "it closes connections without a response, as a proxy does when the server behind it is down"
-_NOWHERE = "its client address is unknown: add its direct address to the connect string"
+_AT_CONNECTION_LIMIT = "it has reached its connection limit (maxClientCnxns in zoo.cfg)"
+_RESETS_CONNECTIONS = (
+    "it resets connections, as a server at its maxClientCnxns limit or a load balancer without backends does"
+)
+_CLOSES_CONNECTIONS = "it closes connections without a response, as a proxy does when the server behind it is down"
+_ADDRESS_UNKNOWN = "its client address is unknown: add its direct address to the connect string"
 _UNCONFIRMED = "the server at {} could not be identified as this one"
 
 # See `zkbridge.zookeeper.discovery.Discovery.confirm`.
-Confirm = Callable[[Member, Srvr | None], Awaitable[Member | None]]
+Confirm = Callable[[Member, SrvrReply | None], Awaitable[Member | None]]
 
 
-class Own(Protocol):
-    """The bridge's own session. ``epoch`` is new for each connection, and ``zxid`` is the highest one on this
-    connection."""
+class BridgeSession(Protocol):
+    """The part of `zkbridge.zookeeper.session.Session` that the probes use."""
 
     @property
     def epoch(self) -> int: ...
@@ -69,71 +66,92 @@ class Own(Protocol):
 
 
 class ServerProbes:
-    """``members`` gives the servers to ask. ``hurry`` says whether to use the faster rate. ``own`` gives a session. Its
-    server counts as up while it answers there. ``confirm`` checks which server a reply came from."""
+    """Probe the servers periodically.
+
+    Args:
+        members: Returns the servers to probe.
+        needs_fast_probes: Returns whether to use `FAST_PROBE_INTERVAL_SECONDS`.
+        session: The bridge's session. Its server counts as up while it answers on that session.
+        confirm: Checks which server a reply came from.
+    """
 
     def __init__(
         self,
         members: Callable[[], tuple[Member, ...]],
         clock: Callable[[], Ms],
         *,
-        hurry: Callable[[], bool] = lambda: False,
+        needs_fast_probes: Callable[[], bool] = lambda: False,
         tls: TlsContext | None = None,
-        own: Own | None = None,
+        session: BridgeSession | None = None,
         confirm: Confirm | None = None,
     ) -> None:
-        self._members, self._clock, self._hurry = members, clock, hurry
-        self._tls, self._own = tls, own
+        self._members = members
+        self._clock = clock
+        self._needs_fast_probes = needs_fast_probes
+        self._tls = tls
+        self._session = session
         self._confirm = confirm
-        self._admin = AdminServerClient(DEADLINE)
-        self._cons = ConsCache(DEADLINE, tls)
-        self._skews: dict[str, float] = {}
-        self._said: dict[str, tuple[int, Srvr]] = {}
-        """By member: the epoch of the own session when it was asked last, and what it said."""
-        self._uneasy = False
-        self._last: tuple[Probe, ...] = ()
+        self._admin = AdminServerClient(PROBE_TIMEOUT_SECONDS)
+        self._cons = ConsCache(PROBE_TIMEOUT_SECONDS, tls)
+        self._clock_offsets: dict[str, float] = {}
+        # By server id: the session's epoch at the time of the last reply, and that reply.
+        self._last_replies: dict[str, tuple[int, SrvrReply]] = {}
+        self._has_unresponsive_peer = False
+        self._last_probes: tuple[Probe, ...] = ()
 
     @property
-    def answering(self) -> dict[Member, str]:
-        """The members that answered the last round, with their modes."""
-        return {probe.member: probe.mode for probe in self._last if probe.mode}
+    def responding_modes(self) -> dict[Member, str]:
+        """The mode of each member that answered in the last round."""
+        return {probe.member: probe.mode for probe in self._last_probes if probe.mode}
 
     @property
-    def leading(self) -> Member | None:
-        """The member that led in the last round. A former leader that has not noticed has a lower zxid."""
-        leaders = [probe for probe in self._last if probe.mode == "leader"]
+    def leader(self) -> Member | None:
+        """The leader in the last round. A deposed leader that has not noticed yet loses because of its lower zxid."""
+        leaders = [probe for probe in self._last_probes if probe.mode == "leader"]
         return max(leaders, key=lambda probe: probe.zxid or 0).member if leaders else None
 
     async def run(self, on_probes: Callable[[tuple[Probe, ...]], None]) -> None:
-        """Ask in rounds, until cancelled."""
+        """Probe until canceled."""
         try:
             while True:
-                begun = time.monotonic()
-                on_probes(await self.round(on_probes))
-                period = HASTE if self._uneasy or self._hurry() else PERIOD
-                await asyncio.sleep(max(0.05, begun + period - time.monotonic()))
+                started_at = time.monotonic()
+                on_probes(await self.probe_all(on_probes))
+                interval_seconds = (
+                    FAST_PROBE_INTERVAL_SECONDS
+                    if self._has_unresponsive_peer or self._needs_fast_probes()
+                    else PROBE_INTERVAL_SECONDS
+                )
+                await asyncio.sleep(max(0.05, started_at + interval_seconds - time.monotonic()))
         finally:
             await self.close()
 
-    async def round(self, early: Callable[[tuple[Probe, ...]], None] | None = None) -> tuple[Probe, ...]:
-        """Ask every member once. This takes little more than two deadlines. If some servers are late, ``early`` gets
-        the answers so far, with the last known state of the others."""
+    async def probe_all(self, on_partial: Callable[[tuple[Probe, ...]], None] | None = None) -> tuple[Probe, ...]:
+        """Probe every member once, which takes at most about two timeouts.
+
+        If only some servers are slow, ``on_partial`` first receives the results so far, with the previous results of
+        the rest.
+        """
         members = self._members()
-        before = {probe.member: probe for probe in self._last}
-        asked = [asyncio.create_task(self._probe(member)) for member in members]
+        previous = {probe.member: probe for probe in self._last_probes}
+        tasks = [asyncio.create_task(self._probe(member)) for member in members]
         try:
-            slow = (await asyncio.wait(asked, timeout=GRACE))[1] if asked else set()
-            if early is not None and len(slow) in range(1, len(asked)) and before.keys() >= {*members}:
-                told = zip(members, asked, strict=True)
-                early(tuple(before[member] if task in slow else task.result() for member, task in told))
-            probes = self._last = tuple(await asyncio.gather(*asked))
+            pending = (await asyncio.wait(tasks, timeout=PARTIAL_RESULTS_DELAY_SECONDS))[1] if tasks else set()
+            if on_partial is not None and len(pending) in range(1, len(tasks)) and previous.keys() >= {*members}:
+                member_tasks = zip(members, tasks, strict=True)
+                on_partial(
+                    tuple(previous[member] if task in pending else task.result() for member, task in member_tasks)
+                )
+            probes = tuple(await asyncio.gather(*tasks))
+            self._last_probes = probes
         finally:
-            for task in asked:
+            for task in tasks:
                 task.cancel()
-        for gone in (self._skews.keys() | self._said.keys()) - {member.id for member in members}:
-            self._skews.pop(gone, None)
-            self._said.pop(gone, None)
-        self._uneasy = any(not probe.mode or any(map(self._silent, probe.sessions or ())) for probe in probes)
+        for server_id in (self._clock_offsets.keys() | self._last_replies.keys()) - {member.id for member in members}:
+            self._clock_offsets.pop(server_id, None)
+            self._last_replies.pop(server_id, None)
+        self._has_unresponsive_peer = any(
+            not probe.mode or any(map(self._is_overdue, probe.sessions or ())) for probe in probes
+        )
         return probes
 
     async def close(self) -> None:
@@ -141,49 +159,48 @@ class ServerProbes:
 
     async def _probe(self, member: Member) -> Probe:
         if member.address_certainty == "nowhere":
-            return Probe(member, self._clock(), reason=_NOWHERE)
-        epoch = self._own.epoch if self._own is not None else 0
+            return Probe(member, self._clock(), reason=_ADDRESS_UNKNOWN)
+        epoch = self._session.epoch if self._session is not None else 0
         try:
-            told = await ask(member.host, member.port, DEADLINE, tls=self._tls)
-        except FourLetterWordError as silence:
+            reply = await query_srvr(member.host, member.port, PROBE_TIMEOUT_SECONDS, tls=self._tls)
+        except FourLetterWordError as error:
             if self._confirm is not None:
                 await self._confirm(member, None)
-            return await self._elsewhere(member, silence)
+            return await self._probe_indirectly(member, error)
         if self._confirm is not None:
-            confirmed = await self._confirm(member, told)
+            confirmed = await self._confirm(member, reply)
             if confirmed is None:
-                unplaced = msgspec.structs.replace(member, address_certainty="nowhere")
-                return Probe(unplaced, self._clock(), reason=_UNCONFIRMED.format(member.address))
+                unconfirmed = msgspec.structs.replace(member, address_certainty="nowhere")
+                return Probe(unconfirmed, self._clock(), reason=_UNCONFIRMED.format(member.address))
             member = confirmed
-        self._said[member.id] = (epoch, told)
-        return await self._told(member, told, _MUTE if told.mode == "mute" else "")
+        self._last_replies[member.id] = (epoch, reply)
+        return await self._build_probe(member, reply, _SRVR_NOT_ALLOWED if reply.mode == "mute" else "")
 
-    async def _elsewhere(self, member: Member, silence: FourLetterWordError) -> Probe:
-        """What is known of a server that left ``srvr`` unanswered: from AdminServer, or because the own session is on
-        it."""
-        reason = _FULL if silence.was_closed else f"srvr failed: {silence}"
-        stats, own = await asyncio.gather(self._stats(member), self._serves_us(member))
+    async def _probe_indirectly(self, member: Member, error: FourLetterWordError) -> Probe:
+        """Probe a server that did not answer ``srvr``, through AdminServer or the bridge's own session."""
+        reason = _AT_CONNECTION_LIMIT if error.was_closed else f"srvr failed: {error}"
+        stats, session = await asyncio.gather(self._query_admin_server(member), self._get_session_on(member))
         if stats is not None:
-            return await self._told(member, stats, reason)
-        if own is not None:
+            return await self._build_probe(member, stats, reason)
+        if session is not None:
             # A server that takes another role closes all connections first (Learner.shutdown and Leader.shutdown).
-            epoch, said = self._said.get(member.id, (0, Srvr("mute")))
-            said = said if epoch == own.epoch else Srvr("mute")
-            return Probe(member, self._clock(), said.mode, reason, said.version, own.zxid)
-        self._skews.pop(member.id, None)
-        if silence.was_closed:
+            epoch, last_reply = self._last_replies.get(member.id, (0, SrvrReply("mute")))
+            last_reply = last_reply if epoch == session.epoch else SrvrReply("mute")
+            return Probe(member, self._clock(), last_reply.mode, reason, last_reply.version, session.zxid)
+        self._clock_offsets.pop(member.id, None)
+        if error.was_closed:
             return await self._probe_closing(member)
-        return Probe(member, self._clock(), reason=str(silence), timed_out=silence.timed_out)
+        return Probe(member, self._clock(), reason=str(error), timed_out=error.timed_out)
 
     async def _probe_closing(self, member: Member) -> Probe:
-        """Tell a server at its connection limit from a proxy without a backend, by connecting and sending nothing.
+        """Distinguish a server at its connection limit from a proxy without a backend, by sending nothing.
 
         ZooKeeper resets such a connection (NIOServerCnxnFactory.fastCloseSock), while most proxies close it normally.
         After a request, both would reset it.
         """
         writer: asyncio.StreamWriter | None = None
         try:
-            async with asyncio.timeout(DEADLINE):
+            async with asyncio.timeout(PROBE_TIMEOUT_SECONDS):
                 reader, writer = await asyncio.open_connection(member.host, member.port)
                 await reader.read(1)
             # ZooKeeper sends FIN before RST, so the reset shows only as a pending error of the socket.
@@ -191,7 +208,7 @@ class ServerProbes:
             if writer.get_extra_info("socket").getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
                 raise ConnectionResetError
         except ConnectionResetError:
-            return Probe(member, self._clock(), reason=_RESETS, at_connection_limit=True)
+            return Probe(member, self._clock(), reason=_RESETS_CONNECTIONS, at_connection_limit=True)
         except ConnectionRefusedError:
             # A process that is exiting closes one connection and refuses the next.
             return Probe(member, self._clock(), reason="connection refused")
@@ -200,102 +217,110 @@ class ServerProbes:
         finally:
             if writer is not None:
                 writer.transport.abort()
-        return Probe(member, self._clock(), reason=_CLOSES)
+        return Probe(member, self._clock(), reason=_CLOSES_CONNECTIONS)
 
-    async def _stats(self, member: Member) -> Srvr | None:
+    async def _query_admin_server(self, member: Member) -> SrvrReply | None:
         if member.admin_port is None or member.address_certainty == "guess":
             return None
         try:
-            async with asyncio.timeout(DEADLINE):
+            async with asyncio.timeout(PROBE_TIMEOUT_SECONDS):
                 return await self._admin.get_srvr(member.host, member.admin_port)
         except (AdminServerError, TimeoutError):
             return None
 
-    async def _serves_us(self, member: Member) -> Own | None:
-        own = self._own
-        return own if own is not None and await own.is_responsive_at(member.host, member.port, DEADLINE) else None
+    async def _get_session_on(self, member: Member) -> BridgeSession | None:
+        session = self._session
+        return (
+            session
+            if session is not None and await session.is_responsive_at(member.host, member.port, PROBE_TIMEOUT_SECONDS)
+            else None
+        )
 
-    async def _told(self, member: Member, told: Srvr, reason: str) -> Probe:
-        """With who is connected: asked after ``srvr``, which counts whoever asks beside it."""
-        connections, missing = await self._connections(member) if told.mode != "looking" else (None, "")
-        sessions, expiries = None, None
+    async def _build_probe(self, member: Member, reply: SrvrReply, reason: str) -> Probe:
+        """Add the client sessions. They are listed after ``srvr``, which would count a concurrent query as a client."""
+        connections, missing_hint = await self._list_connections(member) if reply.mode != "looking" else (None, "")
+        sessions = None
+        expiries = None
         if connections is not None:
-            skew = self._skew(member, connections)
-            sessions = tuple(_seen(connection, skew) for connection in connections)
-            if not missing and told.mode in ("leader", "standalone") and member.admin_port is not None:
+            clock_offset = self._estimate_clock_offset(member, connections)
+            sessions = tuple(_to_client_connection(connection, clock_offset) for connection in connections)
+            if not missing_hint and reply.mode in ("leader", "standalone") and member.admin_port is not None:
                 try:
-                    raw = await self._admin.get_expiries(member.host, member.admin_port)
-                    expiries = {session: at + skew for session, at in raw.items()}
+                    server_expiries = await self._admin.get_expiries(member.host, member.admin_port)
+                    expiries = {session: at + clock_offset for session, at in server_expiries.items()}
                 except AdminServerError as error:
-                    missing = _COUNTDOWNS.format(error)
+                    missing_hint = _NO_EXPIRY_TIMES_HINT.format(error)
         return Probe(
             member,
             self._clock(),
-            told.mode,
+            reply.mode,
             reason,
-            told.version,
-            told.zxid,
-            told.latency,
-            _clients(told, sessions),
-            told.outstanding,
-            told.znodes,
+            reply.version,
+            reply.zxid,
+            reply.latency,
+            _count_clients(reply, sessions),
+            reply.outstanding,
+            reply.znodes,
             sessions,
             expiries,
-            missing,
-            told.least,
-            told.most,
+            missing_hint,
+            reply.latency_min,
+            reply.latency_max,
         )
 
-    async def _connections(self, member: Member) -> tuple[list[ConnectionInfo] | None, str]:
-        """Client connections, None where they are not told; and what AdminServer did not tell."""
-        what = _UNASKED
+    async def _list_connections(self, member: Member) -> tuple[list[ConnectionInfo] | None, str]:
+        """Return the client connections (None if unavailable), and a hint about any missing information."""
+        admin_problem = _NO_ADMIN_PORT
         if member.admin_port is not None:
             try:
                 return await self._admin.get_connections(member.host, member.admin_port), ""
             except AdminServerError as error:
-                what = str(error)
-        found = await self._cons.get_connections(member)
-        if found is not None:
-            return found, _COUNTDOWNS.format(what)
-        return None, _UNTOLD.format(what)
+                admin_problem = str(error)
+        connections = await self._cons.get_connections(member)
+        if connections is not None:
+            return connections, _NO_EXPIRY_TIMES_HINT.format(admin_problem)
+        return None, _NO_SESSION_LIST_HINT.format(admin_problem)
 
-    def _skew(self, member: Member, connections: list[ConnectionInfo]) -> float:
-        """What to add to a moment on the server's own clock to have it on ours.
+    def _estimate_clock_offset(self, member: Member, connections: list[ConnectionInfo]) -> float:
+        """Return the offset that converts a time on the server's clock to ours.
 
-        A server on this machine shares our monotonic clock. Elsewhere no answer tells the server's time, but none of
-        its moments lies in the future: so the smallest sum that any round allowed is the closest.
+        A server on this machine shares our monotonic clock. A remote server does not report its current time, but none
+        of its timestamps is in the future, so the smallest offset seen in any round is the best estimate.
         """
-        if _here(member.host):
+        if _is_loopback(member.host):
             return self._clock() - time.monotonic() * 1000
-        newest = max((c.last_response_time for c in connections), default=0.0)
-        skew = min(self._skews.get(member.id, float("inf")), self._clock() - newest)
+        newest = max((connection.last_response_time for connection in connections), default=0.0)
+        clock_offset = min(self._clock_offsets.get(member.id, float("inf")), self._clock() - newest)
         if newest:
-            self._skews[member.id] = skew
-        return skew
+            self._clock_offsets[member.id] = clock_offset
+        return clock_offset
 
-    def _silent(self, session: ClientConnection) -> bool:
+    def _is_overdue(self, session: ClientConnection) -> bool:
         if session.last_seen is None or not session.timeout_ms:
             return False
-        return self._clock() - session.last_seen > session.timeout_ms / 3 + LATE
+        return self._clock() - session.last_seen > session.timeout_ms / 3 + PING_GRACE_MS
 
 
-def _clients(told: Srvr, sessions: tuple[ClientConnection, ...] | None) -> int | None:
-    """Connections of clients. Where they are told one by one, those that have a session. What ``srvr`` counts is all
-    connections: the one that asked for it among them, which is taken off, and others that ask."""
+def _count_clients(reply: SrvrReply, sessions: tuple[ClientConnection, ...] | None) -> int | None:
+    """Return the number of client connections.
+
+    Without a session list, fall back on the count in ``srvr``. That includes monitoring connections, of which only the
+    probe's own can be subtracted.
+    """
     if sessions is not None:
         return len(sessions)
-    return max(0, told.connections - 1) if told.connections is not None else None
+    return max(0, reply.connections - 1) if reply.connections is not None else None
 
 
-def _seen(connection: ConnectionInfo, skew: float) -> ClientConnection:
-    heard = connection.last_response_time + skew if connection.last_response_time else None
+def _to_client_connection(connection: ConnectionInfo, clock_offset: float) -> ClientConnection:
+    last_seen = connection.last_response_time + clock_offset if connection.last_response_time else None
     client = (connection.remote_socket_address or "").lstrip("/")[:100]
     return ClientConnection(
-        connection.session_id or 0, client, connection.session_timeout, heard, connection.packets_received
+        connection.session_id or 0, client, connection.session_timeout, last_seen, connection.packets_received
     )
 
 
-def _here(host: str) -> bool:
+def _is_loopback(host: str) -> bool:
     if host == "localhost":
         return True
     try:

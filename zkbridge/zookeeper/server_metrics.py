@@ -1,6 +1,6 @@
-"""Asks servers for more than ``srvr``: ``mntr`` or AdminServer's ``monitor``, and the last snapshot.
+"""Poll the metrics beyond ``srvr``: ``mntr`` or AdminServer's ``monitor``, and the last snapshot.
 
-This happens rarely, and for each server by itself, so that none waits for another.
+Each server is polled independently, so that a slow one does not delay the others.
 """
 
 from __future__ import annotations
@@ -24,140 +24,145 @@ from zkbridge.zookeeper.four_letter_words import (
 )
 from zkbridge.zookeeper.tls import TlsContext
 
-PERIOD = 5.0
-"""Seconds between the starts of two rounds."""
+POLL_INTERVAL_SECONDS = 5.0
+MIN_POLL_INTERVAL_SECONDS = 2.0  # Applies after a server has changed its role.
 
-SOONEST = 2.0
-"""The same after a server got another role."""
+# Per query. At most two run in sequence for one server.
+QUERY_TIMEOUT_SECONDS = 2.0
 
-DEADLINE = 2.0
-"""Seconds for each question. At most two follow each other, so a server takes at most twice as long."""
+# The server logs every rejected four-letter word, so retries are rare.
+REJECTED_RETRY_SECONDS = 60.0
 
-AGAIN = 60.0
-"""Seconds until a refused question is asked again, because the server logs each refusal."""
+MAX_RESPONSE_BYTES = 512 * 1024
 
-MAX_ANSWER = 512 * 1024
+_MODE_CHECK_INTERVAL_SECONDS = 0.25
+_SERVING_MODES = frozenset({"leader", "follower", "observer", "standalone", "read-only", "mute"})
 
-_LOOK = 0.25
-_SERVES = frozenset({"leader", "follower", "observer", "standalone", "read-only", "mute"})
+_WHITELIST_HINT = "mntr in 4lw.commands.whitelist in zoo.cfg"
+_ADMIN_SERVER_HINT = "admin.enableServer=true and a reachable admin.serverPort={} in zoo.cfg"
+_ADMIN_PORT_HINT = "admin_port in Zooscope's cluster settings (ZooKeeper's default is 8080)"
 
-_WHITELIST = "mntr in 4lw.commands.whitelist in zoo.cfg"
-_ADMIN = "admin.enableServer=true and a reachable admin.serverPort={} in zoo.cfg"
-_PORT = "admin_port in Zooscope's cluster settings (ZooKeeper's default is 8080)"
-
-Serving = Callable[[], dict[Member, str]]
+GetModes = Callable[[], dict[Member, str]]
 
 
-class _NotServing(Exception):
-    """It lost its leader meanwhile."""
+class _NotServingError(Exception):
+    """The server has lost its leader since the last probe."""
 
 
 class MetricsReader:
-    """``serving`` gives the members that answer ``srvr``, with their modes. Nobody else is asked."""
+    """Poll the servers that answer ``srvr``. ``get_modes`` returns them with their modes."""
 
     def __init__(
         self,
-        serving: Serving,
+        get_modes: GetModes,
         clock: Callable[[], Ms],
         *,
         monotonic: Callable[[], float] = time.monotonic,
         tls: TlsContext | None = None,
-        deadline: float = DEADLINE,
+        timeout_seconds: float = QUERY_TIMEOUT_SECONDS,
     ) -> None:
-        self._serving, self._clock, self._monotonic, self._tls = serving, clock, monotonic, tls
-        self._deadline = deadline
-        self._admin = AdminServerClient(deadline)
-        self._refused: dict[str, tuple[float, MissingMetrics]] = {}
+        self._get_modes = get_modes
+        self._clock = clock
+        self._monotonic = monotonic
+        self._tls = tls
+        self._timeout_seconds = timeout_seconds
+        self._admin = AdminServerClient(timeout_seconds)
+        self._mntr_rejections: dict[str, tuple[float, MissingMetrics]] = {}
 
-    async def run(self, on_details: Callable[[ServerMetricsReport], None]) -> None:
-        """Ask in rounds, until cancelled."""
+    async def run(self, on_report: Callable[[ServerMetricsReport], None]) -> None:
+        """Poll until canceled."""
         try:
             while True:
-                begun, asked = self._monotonic(), self._modes()
-                await self.round(on_details)
-                while (since := self._monotonic() - begun) < PERIOD:
-                    if since >= SOONEST and self._modes() != asked:
+                started_at = self._monotonic()
+                polled_modes = self._modes_by_id()
+                await self.poll(on_report)
+                while (elapsed_seconds := self._monotonic() - started_at) < POLL_INTERVAL_SECONDS:
+                    if elapsed_seconds >= MIN_POLL_INTERVAL_SECONDS and self._modes_by_id() != polled_modes:
                         break
-                    await asyncio.sleep(_LOOK)
+                    await asyncio.sleep(_MODE_CHECK_INTERVAL_SECONDS)
         finally:
             await self.close()
 
-    async def round(self, on_details: Callable[[ServerMetricsReport], None]) -> None:
-        """Ask every server that serves, once. Each answer is passed on at once."""
-        members = [member for member, mode in self._serving().items() if mode in _SERVES]
-        for gone in self._refused.keys() - {member.id for member in members}:
-            # It may come back with another configuration.
-            del self._refused[gone]
+    async def poll(self, on_report: Callable[[ServerMetricsReport], None]) -> None:
+        """Poll every serving server once, and deliver each report as soon as it arrives."""
+        members = [member for member, mode in self._get_modes().items() if mode in _SERVING_MODES]
+        for server_id in self._mntr_rejections.keys() - {member.id for member in members}:
+            # The server may restart with a different whitelist.
+            del self._mntr_rejections[server_id]
 
-        async def ask(member: Member) -> None:
-            found = await self.inspect(member)
-            if found is not None:
-                on_details(found)
+        async def poll_server(member: Member) -> None:
+            report = await self.fetch_report(member)
+            if report is not None:
+                on_report(report)
 
-        await asyncio.gather(*map(ask, members))
+        await asyncio.gather(*map(poll_server, members))
 
     async def close(self) -> None:
         await self._admin.close()
 
-    def _modes(self) -> dict[str, str]:
-        return {member.id: mode for member, mode in self._serving().items()}
+    def _modes_by_id(self) -> dict[str, str]:
+        return {member.id: mode for member, mode in self._get_modes().items()}
 
-    async def inspect(self, member: Member) -> ServerMetricsReport | None:
-        """The report of one server; None if it no longer serves."""
+    async def fetch_report(self, member: Member) -> ServerMetricsReport | None:
+        """Return the report of one server, or None if it is no longer serving."""
         try:
-            found, (snapshot, lack) = await asyncio.gather(self._monitored(member), self._snapshot(member))
-        except _NotServing:
+            report, (snapshot, missing) = await asyncio.gather(
+                self._fetch_metrics(member), self._fetch_last_snapshot(member)
+            )
+        except _NotServingError:
             return None
-        lacks = dict.fromkeys((*found.missing_metrics, *([lack] if lack is not None else ())))
+        all_missing = dict.fromkeys((*report.missing_metrics, *([missing] if missing is not None else ())))
         zxid, at = snapshot if snapshot is not None else (None, None)
-        return msgspec.structs.replace(found, snapshot_zxid=zxid, snapshot_at=at, missing_metrics=tuple(lacks))
+        return msgspec.structs.replace(report, snapshot_zxid=zxid, snapshot_at=at, missing_metrics=tuple(all_missing))
 
-    async def _monitored(self, member: Member) -> ServerMetricsReport:
-        """By ``mntr``, or else by AdminServer."""
+    async def _fetch_metrics(self, member: Member) -> ServerMetricsReport:
+        """Query ``mntr``, and fall back on AdminServer."""
         try:
-            told, at = await self._mntr(member)
-            return mntr.details(member.id, at, "mntr", told)
-        except AdminServerError as told:
-            lack = MissingMetrics("mntr", str(told), _WHITELIST if "whitelist" in str(told) else "")
+            metrics, at = await self._query_mntr(member)
+            return mntr.build_report(member.id, at, "mntr", metrics)
+        except AdminServerError as error:
+            missing = MissingMetrics("mntr", str(error), _WHITELIST_HINT if "whitelist" in str(error) else "")
         if member.admin_port is not None:
             try:
-                begun = self._clock()
-                answer = await self._admin.get_metrics(member.host, member.admin_port)
-                return mntr.details(member.id, self._between(begun), "AdminServer", answer)
+                started_at = self._clock()
+                response = await self._admin.get_metrics(member.host, member.admin_port)
+                return mntr.build_report(member.id, self._midpoint(started_at), "AdminServer", response)
             except AdminServerError:
-                pass  # Its last snapshot is asked for too, and says why.
-        return ServerMetricsReport(member.id, self._clock(), missing_metrics=(lack,))
+                pass  # _fetch_last_snapshot fails in the same way, and reports the reason.
+        return ServerMetricsReport(member.id, self._clock(), missing_metrics=(missing,))
 
-    def _between(self, begun: Ms) -> Ms:
-        """When a server reckoned what it says, as near as can be told: halfway from the question to its answer."""
-        return (begun + self._clock()) / 2
+    def _midpoint(self, started_at: Ms) -> Ms:
+        """Estimate when the server took its measurements: halfway between the request and the response."""
+        return (started_at + self._clock()) / 2
 
-    async def _mntr(self, member: Member) -> tuple[dict[str, str], Ms]:
-        begun = self._clock()
-        if member.id in self._refused:
-            at, lack = self._refused[member.id]
-            if self._monotonic() - at < AGAIN:
-                raise AdminServerError(lack.reason)
+    async def _query_mntr(self, member: Member) -> tuple[dict[str, str], Ms]:
+        started_at = self._clock()
+        if member.id in self._mntr_rejections:
+            at, missing = self._mntr_rejections[member.id]
+            if self._monotonic() - at < REJECTED_RETRY_SECONDS:
+                raise AdminServerError(missing.reason)
         try:
-            answer = await send_word(member.host, member.port, b"mntr", self._deadline, MAX_ANSWER, tls=self._tls)
-            refused = rejection_reason(answer)
-            if refused == "not serving":
-                raise _NotServing
-            if refused:
-                why = format_not_whitelisted("mntr")
-                self._refused[member.id] = (self._monotonic(), MissingMetrics("mntr", why))
-                raise AdminServerError(why)
-            return mntr.of_mntr(answer), self._between(begun)
+            response = await send_word(
+                member.host, member.port, b"mntr", self._timeout_seconds, MAX_RESPONSE_BYTES, tls=self._tls
+            )
+            rejection = rejection_reason(response)
+            if rejection == "not serving":
+                raise _NotServingError
+            if rejection:
+                reason = format_not_whitelisted("mntr")
+                self._mntr_rejections[member.id] = (self._monotonic(), MissingMetrics("mntr", reason))
+                raise AdminServerError(reason)
+            return mntr.parse_mntr(response), self._midpoint(started_at)
         except FourLetterWordError as error:
             raise AdminServerError(f"mntr: {error}") from None
-        except mntr.BadAnswer as odd:
-            kind = "the response is a web page" if answer.lstrip()[:1] == b"<" else f"invalid response ({odd})"
+        except mntr.InvalidMetricsError as error:
+            kind = "the response is a web page" if response.lstrip()[:1] == b"<" else f"invalid response ({error})"
             raise AdminServerError(f"mntr: {kind}") from None
 
-    async def _snapshot(self, member: Member) -> tuple[tuple[int, Ms] | None, MissingMetrics | None]:
+    async def _fetch_last_snapshot(self, member: Member) -> tuple[tuple[int, Ms] | None, MissingMetrics | None]:
         if member.admin_port is None:
-            return None, MissingMetrics("AdminServer", "the AdminServer port is not configured", _PORT)
+            return None, MissingMetrics("AdminServer", "the AdminServer port is not configured", _ADMIN_PORT_HINT)
         try:
             return await self._admin.get_last_snapshot(member.host, member.admin_port), None
-        except AdminServerError as told:
-            return None, MissingMetrics("AdminServer", str(told), _ADMIN.format(member.admin_port))
+        except AdminServerError as error:
+            return None, MissingMetrics("AdminServer", str(error), _ADMIN_SERVER_HINT.format(member.admin_port))

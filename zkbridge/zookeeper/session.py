@@ -35,7 +35,7 @@ from zkbridge.zookeeper.filter import SessionFilter
 from zkbridge.zookeeper.multi_read import MultiReadSplitter
 from zkbridge.zookeeper.probe_session import close_session
 from zkbridge.zookeeper.requests import CONFIG_PATH, AddWatch, CloseSession, ExistsRequest, ZooKeeperRequest
-from zkbridge.zookeeper.srvr import anyone_writes
+from zkbridge.zookeeper.srvr import any_server_accepts_writes
 from zkbridge.zookeeper.tls import TlsContext
 
 log = logging.getLogger(__name__)
@@ -429,7 +429,7 @@ class Session:
             last_tick_at = now
             if self.read_only and now - last_write_check_at > CONNECT_TIMEOUT_SECONDS:
                 last_write_check_at = now
-                if await anyone_writes(self.hosts.servers, self._tls):
+                if await any_server_accepts_writes(self.hosts.servers, self._tls):
                     connection.abort("another server accepts writes again")
         self._was_stable = loop.time() - started_at >= STABLE_CONNECTION_SECONDS
         reason = connection.close_reason.result()

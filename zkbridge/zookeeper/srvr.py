@@ -1,4 +1,4 @@
-"""Asks servers with ``srvr``, the only four-letter word that a server allows by default."""
+"""Query servers with ``srvr``, the only four-letter word that is whitelisted by default."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from zkbridge.zookeeper.four_letter_words import (
 )
 from zkbridge.zookeeper.tls import TlsContext
 
-MAX_ANSWER = 65_536
+MAX_RESPONSE_BYTES = 65_536
 
 Mode = Literal["", "leader", "follower", "observer", "standalone", "read-only", "looking", "mute"]
 MODES: dict[str, Mode] = {
@@ -30,78 +30,84 @@ MODES: dict[str, Mode] = {
 _FIELD = re.compile(r"^([A-Za-z/ ]{3,40}): ?(.*)$", re.MULTILINE)
 
 
-class Srvr(msgspec.Struct, frozen=True):
-    """The answer to ``srvr``. 'looking': it is up, but has no leader and serves nobody. 'mute': it is up, and says
-    nothing else."""
+class SrvrReply(msgspec.Struct, frozen=True):
+    """A parsed response to ``srvr``. Counters and latencies (in ms) restart when the server takes a new role.
+
+    The mode is 'looking' if the server has no leader and is not serving, and 'mute' if it rejects the word.
+    """
 
     mode: Mode
     version: str = ""
     zxid: int | None = None
-    latency: float | None = None
-    """Average of all requests since it began to serve in its role, ms."""
+    latency: float | None = None  # The average.
     connections: int | None = None
     outstanding: int | None = None
     znodes: int | None = None
-    least: float | None = None
-    most: float | None = None
-    """Shortest and longest latency, ms."""
-    received: int | None = None
-    """Packets received since it began to serve in its role."""
+    latency_min: float | None = None
+    latency_max: float | None = None
+    received: int | None = None  # Packets.
 
-    def continues(self, previous: Srvr) -> bool:
+    def continues(self, previous: SrvrReply) -> bool:
         """Return whether this reply can come from the same server as ``previous``, without a restart or an election."""
         counters = ((self.received, previous.received), (self.zxid, previous.zxid))
         went_back = any(now is not None and before is not None and now < before for now, before in counters)
         return (self.mode, self.version) == (previous.mode, previous.version) and not went_back
 
     @property
-    def too_old(self) -> bool:
-        """Whether it is older than 3.6, which introduced persistent watches and MultiRead."""
-        found = re.match(r"(\d+)\.(\d+)", self.version)
-        return found is not None and (int(found[1]), int(found[2])) < (3, 6)
+    def is_too_old(self) -> bool:
+        """Whether the server predates 3.6, which introduced persistent watches and MultiRead."""
+        match = re.match(r"(\d+)\.(\d+)", self.version)
+        return match is not None and (int(match[1]), int(match[2])) < (3, 6)
 
 
-async def ask(
-    host: str, port: int, deadline: float = 1.0, *, word: bytes = b"srvr", tls: TlsContext | None = None, name: str = ""
-) -> Srvr:
-    """Ask a server. Raise `FourLetterWordError`. Takes at most ``deadline`` seconds, and reads at most 64 KB. With ``tls``, its
-    certificate must be for ``name``, or for ``host`` if there is no ``name``."""
-    return parse(await send_word(host, port, word, deadline, MAX_ANSWER, tls=tls, server_hostname=name))
+async def query_srvr(
+    host: str,
+    port: int,
+    timeout_seconds: float = 1.0,
+    *,
+    word: bytes = b"srvr",
+    tls: TlsContext | None = None,
+    server_hostname: str = "",
+) -> SrvrReply:
+    """Send ``srvr`` and parse the response. See `send_word` for the arguments and errors."""
+    return parse_srvr(
+        await send_word(host, port, word, timeout_seconds, MAX_RESPONSE_BYTES, tls=tls, server_hostname=server_hostname)
+    )
 
 
-async def mode_of(host: str, port: int) -> Mode:
-    """What the server is now; '' if there is no answer."""
+async def query_mode(host: str, port: int) -> Mode:
+    """Return the server's current mode, or '' if it does not answer."""
     try:
-        return (await ask(host, port)).mode
+        return (await query_srvr(host, port)).mode
     except FourLetterWordError:
         return ""
 
 
-def parse(answer: bytes) -> Srvr:
-    """Read an answer. Raise `FourLetterWordError` if it cannot be from ZooKeeper."""
-    refused = rejection_reason(answer)
-    if refused:
-        return Srvr("looking" if refused == "not serving" else "mute")
-    fields = dict(_FIELD.findall(answer[:MAX_ANSWER].decode(errors="replace")))
+def parse_srvr(response: bytes) -> SrvrReply:
+    """Parse a response, or raise `FourLetterWordError` if it is not from ZooKeeper."""
+    rejection = rejection_reason(response)
+    if rejection:
+        return SrvrReply("looking" if rejection == "not serving" else "mute")
+    fields = dict(_FIELD.findall(response[:MAX_RESPONSE_BYTES].decode(errors="replace")))
     mode = MODES.get(fields.get("Mode", "").strip())
     if mode is None or "Zookeeper version" not in fields:
-        raise FourLetterWordError(describe_foreign_response(answer), answer)
+        raise FourLetterWordError(describe_foreign_response(response), response)
     latency = fields.get("Latency min/avg/max", "").split("/")
-    return Srvr(
+    return SrvrReply(
         mode,
         version=fields["Zookeeper version"].split("-")[0].split(",")[0].strip()[:40],
-        zxid=_number(fields.get("Zxid", ""), 16),
-        latency=_decimal(latency[1]) if len(latency) == 3 else None,
-        least=_decimal(latency[0]) if len(latency) == 3 else None,
-        most=_decimal(latency[2]) if len(latency) == 3 else None,
-        connections=_number(fields.get("Connections", "")),
-        outstanding=_number(fields.get("Outstanding", "")),
-        znodes=_number(fields.get("Node count", "")),
-        received=_number(fields.get("Received", "")),
+        zxid=_parse_int(fields.get("Zxid", ""), 16),
+        latency=_parse_float(latency[1]) if len(latency) == 3 else None,
+        latency_min=_parse_float(latency[0]) if len(latency) == 3 else None,
+        latency_max=_parse_float(latency[2]) if len(latency) == 3 else None,
+        connections=_parse_int(fields.get("Connections", "")),
+        outstanding=_parse_int(fields.get("Outstanding", "")),
+        znodes=_parse_int(fields.get("Node count", "")),
+        received=_parse_int(fields.get("Received", "")),
     )
 
 
-def _number(text: str, base: int = 10) -> int | None:
+def _parse_int(text: str, base: int = 10) -> int | None:
     try:
         number = int(text.strip()[:20], base)
     except ValueError:
@@ -109,17 +115,16 @@ def _number(text: str, base: int = 10) -> int | None:
     return number if abs(number) < 1 << 64 else None
 
 
-def _decimal(text: str) -> float | None:
+def _parse_float(text: str) -> float | None:
     return float(text) if re.fullmatch(r"\d{1,15}(\.\d{1,9})?", text.strip()) else None
 
 
-async def anyone_writes(servers: Sequence[tuple[str, int]], tls: TlsContext | None) -> bool:
-    """Whether some server says that it accepts changes."""
+async def any_server_accepts_writes(servers: Sequence[tuple[str, int]], tls: TlsContext | None) -> bool:
 
-    async def writes(host: str, port: int) -> bool:
+    async def accepts_writes(host: str, port: int) -> bool:
         try:
-            return (await ask(host, port, tls=tls)).mode in ("leader", "follower", "observer", "standalone")
+            return (await query_srvr(host, port, tls=tls)).mode in ("leader", "follower", "observer", "standalone")
         except FourLetterWordError:
             return False
 
-    return any(await asyncio.gather(*(writes(host, port) for host, port in servers)))
+    return any(await asyncio.gather(*(accepts_writes(host, port) for host, port in servers)))

@@ -1,6 +1,6 @@
-"""Reads transactions as servers write them into their logs and send them to each other. Pure.
+"""Parse transaction records, as servers write them to their logs and send them to each other.
 
-A record is a header, then what its type needs, then in newer servers (3.6) a digest of the tree, which is ignored.
+A record has a header, a type-specific body and, since ZooKeeper 3.6, a digest of the tree, which is ignored.
 """
 
 from __future__ import annotations
@@ -16,170 +16,180 @@ from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import ZnodeKind
 from zkbridge.zookeeper.requests import MalformedReplyError, read_acl, read_string
 
-_HEADER = struct.Struct("!qiqqi")
-"""Session, number of the request, zxid, time, type."""
-HEADER = _HEADER.size
-"""Bytes. No two transactions have the same."""
-_INT, _LONG = struct.Struct("!i"), struct.Struct("!q")
-_PART = struct.Struct("!ii")
-_DIGEST = 12
-"""Bytes."""
+_TXN_HEADER = struct.Struct("!qiqqi")  # Session, cxid, zxid, time, type. It is unique for each transaction.
+TXN_HEADER_BYTES = _TXN_HEADER.size
+_INT = struct.Struct("!i")
+_LONG = struct.Struct("!q")
+_OPERATION_HEADER = struct.Struct("!ii")  # Type and length, within a multi.
+_DIGEST_BYTES = 12
 
-_CREATES: dict[int, ZnodeKind] = {1: "persistent", 15: "persistent", 19: "container", 21: "ttl"}
-"""create, create2, createContainer, createTTL."""
+# create, create2, createContainer, createTTL.
+_CREATE_TYPES: dict[int, ZnodeKind] = {1: "persistent", 15: "persistent", 19: "container", 21: "ttl"}
 _MAY_BE_EPHEMERAL = (1, 15)
-_DELETES = (2, 20)
-"""delete, deleteContainer."""
-_SETS = (5, 16)
-"""setData, reconfig."""
-_SET_ACL, _CHECK, _MULTI = 7, 13, 14
-_OPEN, _CLOSE, _ERROR = -10, -11, -1
+_DELETE_TYPES = (2, 20)  # delete, deleteContainer.
+_SET_DATA_TYPES = (5, 16)  # setData, reconfig.
+_SET_ACL = 7
+_CHECK = 13
+_MULTI = 14
+_CREATE_SESSION = -10
+_CLOSE_SESSION = -11
+_ERROR = -1
 
 
 def zxid_of(record: bytes) -> int:
-    """Raise `MalformedReplyError`."""
-    if len(record) < HEADER:
+    """Return the zxid of a record, or raise `MalformedReplyError`."""
+    if len(record) < TXN_HEADER_BYTES:
         raise MalformedReplyError("a truncated transaction")
-    zxid: int = _HEADER.unpack_from(record)[2]
+    zxid: int = _TXN_HEADER.unpack_from(record)[2]
     return zxid
 
 
-def read(record: bytes) -> Transaction:
-    """One transaction. Raise `MalformedReplyError`, also for types that Zooscope does not know.
+def parse_transaction(record: bytes) -> Transaction:
+    """Parse one record. A failed request yields a transaction without writes.
 
-    The end of a session has the znodes that went with it only as far as the record lists them: servers before 3.6 do
-    not. A request that failed is a transaction without writes.
+    A closeSession transaction has only the deletions that the record lists, which is none before ZooKeeper 3.6.
+
+    Raises:
+        MalformedReplyError: If the record is truncated or has an unknown type.
     """
     try:
-        session, request, zxid, at, kind = _HEADER.unpack_from(record)
-        rest = HEADER
-        if kind == _OPEN:
-            return Transaction(zxid, at, session, opened_timeout_ms=_INT.unpack_from(record, rest)[0])
-        if kind == _CLOSE:
-            gone = tuple(Write("deleted", path) for path in _listed(record, rest))
-            # Only requests of clients have numbers.
-            return Transaction(zxid, at, session, gone, closes_session=True, is_expiry=request == 0)
-        return Transaction(zxid, at, session, tuple(_writes(kind, record, rest)))
+        session, cxid, zxid, time_ms, kind = _TXN_HEADER.unpack_from(record)
+        offset = TXN_HEADER_BYTES
+        if kind == _CREATE_SESSION:
+            return Transaction(zxid, time_ms, session, opened_timeout_ms=_INT.unpack_from(record, offset)[0])
+        if kind == _CLOSE_SESSION:
+            deletes = tuple(Write("deleted", path) for path in _parse_closed_ephemerals(record, offset))
+            # A client's request always has a nonzero cxid.
+            return Transaction(zxid, time_ms, session, deletes, closes_session=True, is_expiry=cxid == 0)
+        return Transaction(zxid, time_ms, session, tuple(_parse_writes(kind, record, offset)))
     except (struct.error, IndexError) as error:
         raise MalformedReplyError(f"a truncated transaction ({error})") from None
 
 
-def _writes(kind: int, record: bytes, at: int) -> Iterable[Write]:
-    if kind in _SETS:
-        path, at = read_string(record, at)
-        data, at = _data(record, at)
-        return (Write("data", path, _INT.unpack_from(record, at)[0], data),)
-    if kind in _CREATES:
-        path, at = read_string(record, at)
-        data, at = _data(record, at)
-        acl, at = read_acl(record, at)
-        ephemeral = kind in _MAY_BE_EPHEMERAL and record[at]
-        ttl = _LONG.unpack_from(record, at + _INT.size)[0] if _CREATES[kind] == "ttl" else 0
-        znode_kind = "ephemeral" if ephemeral else _CREATES[kind]
+def _parse_writes(kind: int, record: bytes, offset: int) -> Iterable[Write]:
+    if kind in _SET_DATA_TYPES:
+        path, offset = read_string(record, offset)
+        data, offset = _parse_data(record, offset)
+        return (Write("data", path, _INT.unpack_from(record, offset)[0], data),)
+    if kind in _CREATE_TYPES:
+        path, offset = read_string(record, offset)
+        data, offset = _parse_data(record, offset)
+        acl, offset = read_acl(record, offset)
+        is_ephemeral = kind in _MAY_BE_EPHEMERAL and record[offset]
+        ttl = _LONG.unpack_from(record, offset + _INT.size)[0] if _CREATE_TYPES[kind] == "ttl" else 0
+        znode_kind = "ephemeral" if is_ephemeral else _CREATE_TYPES[kind]
         return (Write("created", path, 0, data, acl=tuple(acl), znode_kind=znode_kind, ttl_ms=ttl),)
-    if kind in _DELETES:
-        return (Write("deleted", read_string(record, at)[0]),)
+    if kind in _DELETE_TYPES:
+        return (Write("deleted", read_string(record, offset)[0]),)
     if kind == _SET_ACL:
-        path, at = read_string(record, at)
-        acl, at = read_acl(record, at)
-        return (Write("acl", path, _INT.unpack_from(record, at)[0], acl=tuple(acl)),)
+        path, offset = read_string(record, offset)
+        acl, offset = read_acl(record, offset)
+        return (Write("acl", path, _INT.unpack_from(record, offset)[0], acl=tuple(acl)),)
     if kind == _MULTI:
-        return _multi(record, at)
+        return _parse_multi(record, offset)
     if kind in (_ERROR, _CHECK):
         return ()
     raise MalformedReplyError(f"a transaction of unknown type {kind}")
 
 
-def _multi(record: bytes, at: int) -> list[Write]:
-    (count,) = _INT.unpack_from(record, at)
-    at += _INT.size
+def _parse_multi(record: bytes, offset: int) -> list[Write]:
+    (count,) = _INT.unpack_from(record, offset)
+    offset += _INT.size
     writes: list[Write] = []
-    failed = False
+    has_failed = False
     for _ in range(count):
-        kind, length = _PART.unpack_from(record, at)
-        at += _PART.size + max(length, 0)
-        if at > len(record):
+        kind, length = _OPERATION_HEADER.unpack_from(record, offset)
+        offset += _OPERATION_HEADER.size + max(length, 0)
+        if offset > len(record):
             raise MalformedReplyError("a truncated operation in a transaction")
-        failed = failed or kind == _ERROR
-        writes += _writes(kind, record[at - max(length, 0) : at], 0)
-    return [] if failed else writes
+        has_failed = has_failed or kind == _ERROR
+        writes += _parse_writes(kind, record[offset - max(length, 0) : offset], 0)
+    return [] if has_failed else writes
 
 
-def _data(record: bytes, at: int) -> tuple[bytes | None, int]:
-    (length,) = _INT.unpack_from(record, at)
-    at += _INT.size
+def _parse_data(record: bytes, offset: int) -> tuple[bytes | None, int]:
+    (length,) = _INT.unpack_from(record, offset)
+    offset += _INT.size
     if length < 0:
-        return None, at
-    if at + length > len(record):
+        return None, offset
+    if offset + length > len(record):
         raise MalformedReplyError("truncated data in a transaction")
-    return record[at : at + length], at + length
+    return record[offset : offset + length], offset + length
 
 
-def _listed(record: bytes, at: int) -> list[Path]:
-    """The paths that the end of a session lists; none where only a digest follows, or nothing."""
-    if at == len(record):
+def _parse_closed_ephemerals(record: bytes, offset: int) -> list[Path]:
+    """Return the paths that a closeSession record lists. In older formats, only a digest or nothing follows."""
+    if offset == len(record):
         return []
     try:
-        (count,) = _INT.unpack_from(record, at)
-        at += _INT.size
+        (count,) = _INT.unpack_from(record, offset)
+        offset += _INT.size
         paths: list[Path] = []
         for _ in range(count):
-            path, at = read_string(record, at)
+            path, offset = read_string(record, offset)
             if not path.startswith("/"):
                 return []
             paths.append(path)
     except (struct.error, MalformedReplyError):
         return []
-    return paths if len(record) - at in (0, _DIGEST) else []
+    return paths if len(record) - offset in (0, _DIGEST_BYTES) else []
 
 
-class Znodes:
-    """What must be remembered of znodes to understand later transactions: whose the ephemerals are, and which data
-    Zooscope may not read. ``may_read`` decides that by an ACL. Paths are those of the servers."""
+class ZnodeTracker:
+    """Track the state that is needed to interpret transactions: the owners of ephemeral znodes, and unreadable znodes.
+
+    Paths are absolute. ``may_read`` returns whether an ACL lets Zooscope read the data.
+    """
 
     def __init__(self, may_read: Callable[[tuple[AclEntry, ...]], bool]) -> None:
         self.may_read = may_read
-        self.locked: set[Path] = set()
+        self.unreadable: set[Path] = set()
         self._owners: dict[Path, int] = {}
-        self._owned: dict[int, dict[Path, None]] = {}
+        self._ephemerals: dict[int, dict[Path, None]] = {}
 
-    def own(self, path: Path, session: int) -> None:
+    def add_ephemeral(self, path: Path, session: int) -> None:
         self._owners[path] = session
-        self._owned.setdefault(session, {})[path] = None
+        self._ephemerals.setdefault(session, {})[path] = None
 
-    def take(self, transaction: Transaction) -> Transaction:
-        """The same transaction, with all znodes that went with a session, and without data that Zooscope may not
-        read."""
+    def process(self, transaction: Transaction) -> Transaction:
+        """Update the state, and return the transaction with all ephemeral deletions and without unreadable data."""
         writes = transaction.writes
         if transaction.closes_session:
-            told = {write.path for write in writes}
-            rest = [path for path in self._owned.get(transaction.session, ()) if path not in told]
-            writes = (*writes, *(Write("deleted", path) for path in rest))
-        seen = tuple([self._take(write, transaction.session) for write in writes])
-        return transaction if seen == transaction.writes else msgspec.structs.replace(transaction, writes=seen)
+            listed_paths = {write.path for write in writes}
+            unlisted_paths = [
+                path for path in self._ephemerals.get(transaction.session, ()) if path not in listed_paths
+            ]
+            writes = (*writes, *(Write("deleted", path) for path in unlisted_paths))
+        processed = tuple([self._process_write(write, transaction.session) for write in writes])
+        return (
+            transaction if processed == transaction.writes else msgspec.structs.replace(transaction, writes=processed)
+        )
 
-    def _take(self, write: Write, session: int) -> Write:
+    def _process_write(self, write: Write, session: int) -> Write:
         path = write.path
         if write.kind == "deleted":
-            self.locked.discard(path)
+            self.unreadable.discard(path)
             owner = self._owners.pop(path, None)
             if owner is not None:
-                owned = self._owned[owner]
-                del owned[path]
-                if not owned:
-                    del self._owned[owner]
+                ephemerals = self._ephemerals[owner]
+                del ephemerals[path]
+                if not ephemerals:
+                    del self._ephemerals[owner]
             return write
         if write.acl is not None:
-            (self.locked.discard if self.may_read(write.acl) else self.locked.add)(path)
+            if self.may_read(write.acl):
+                self.unreadable.discard(path)
+            else:
+                self.unreadable.add(path)
         if write.znode_kind == "ephemeral":
-            self.own(path, session)
-        if write.kind != "acl" and path in self.locked:
-            return unread(write)
+            self.add_ephemeral(path, session)
+        if write.kind != "acl" and path in self.unreadable:
+            return strip_data(write)
         return write
 
 
-def unread(write: Write) -> Write:
-    """The same without its data."""
+def strip_data(write: Write) -> Write:
+    """Return a copy of the write that has only the length of its data."""
     if write.is_data_unknown:
         return write
     length = -1 if write.data is None else len(write.data)

@@ -1,7 +1,7 @@
-"""Asks all servers who watches what, with AdminServer or the four-letter word ``wchp``.
+"""List the watches on all servers, through AdminServer or the four-letter word ``wchp``.
 
-A server must look at all of its watches to answer. So only the servers of a lab are asked in a loop. There is one
-question at a time, and its answer is also used for people who ask soon afterwards.
+A server has to scan all its watches to answer, so only lab servers are polled. Concurrent requests share one query, and
+its result is cached briefly.
 """
 
 from __future__ import annotations
@@ -19,47 +19,50 @@ from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError
 from zkbridge.zookeeper.client_lists import ListingError
 from zkbridge.zookeeper.tls import TlsContext
 
-DEADLINE = 3.0
-"""Seconds for each of the two answers of a server."""
+QUERY_TIMEOUT_SECONDS = 3.0  # For each of the two queries to a server.
+DEFAULT_MAX_AGE_MS = 3_000.0
 
-REST = 3_000.0
-"""ms for which an answer is used again."""
+# Listing more watches than this would slow down the server's clients.
+MAX_LISTED_WATCHES = 100_000
 
-MOST_WATCHES = 100_000
-"""If a server has more watches, it is not asked for the list, which would slow down its clients."""
-
-_ADMIN = "Listing watches requires AdminServer (admin.enableServer=true and a reachable admin_port)"
-_WORDS = "wchs and wchp in 4lw.commands.whitelist"
+_ADMIN_SERVER_HINT = "Listing watches requires AdminServer (admin.enableServer=true and a reachable admin_port)"
+_WHITELIST_HINT = "wchs and wchp in 4lw.commands.whitelist"
 
 
 class ServerWatches(msgspec.Struct, frozen=True):
-    """The list of one server: the sessions that watch each znode, by full path. If it is None, ``problem`` says why."""
+    """One server's watching sessions by absolute path. If ``watchers`` is None, ``problem`` has the reason."""
 
     member: Member
     watchers: dict[str, list[int]] | None = None
-    how: str = ""
+    source: str = ""
     problem: str = ""
 
 
-class Round(msgspec.Struct, frozen=True):
-    """``took`` is in ms. ``zxid`` was the highest known one before the servers were asked."""
+class WatchListing(msgspec.Struct, frozen=True):
+    """The watches on all servers. ``zxid`` is the highest one that was known before the query."""
 
     at: Ms
-    took: float
-    told: tuple[ServerWatches, ...]
+    duration_ms: float
+    servers: tuple[ServerWatches, ...]
     zxid: int = 0
 
 
-class Summary(msgspec.Struct, frozen=True):
+class WatchSummaryResponse(msgspec.Struct, frozen=True):
     num_total_watches: int = 0
 
 
-class ByPath(msgspec.Struct, frozen=True):
+class WatchesByPathResponse(msgspec.Struct, frozen=True):
     path_to_session_ids: dict[str, list[int]] = {}
 
 
 class WatchReader:
-    """``members`` gives the servers to ask, and ``zxid`` the highest known zxid. ``tell`` gets each answer."""
+    """Query and cache the servers' watch lists.
+
+    Args:
+        members: Returns the servers to query.
+        zxid: Returns the highest known zxid.
+        on_listing: Receives each new listing.
+    """
 
     def __init__(
         self,
@@ -67,64 +70,71 @@ class WatchReader:
         clock: Callable[[], Ms],
         tls: TlsContext | None = None,
         zxid: Callable[[], int] = lambda: 0,
-        tell: Callable[[Round], None] = lambda told: None,
+        on_listing: Callable[[WatchListing], None] = lambda listing: None,
     ) -> None:
-        self._members, self._clock, self._tls, self._zxid, self._tell = members, clock, tls, zxid, tell
-        self._latest: Round | None = None
-        self._asking: asyncio.Task[Round] | None = None
+        self._members = members
+        self._clock = clock
+        self._tls = tls
+        self._zxid = zxid
+        self._on_listing = on_listing
+        self._latest: WatchListing | None = None
+        self._refresh_task: asyncio.Task[WatchListing] | None = None
 
-    async def ask(self, rest: Ms = REST) -> Round:
-        """The last answer if it is not older than ``rest``, the answer to the question that is already running, or a
-        new one."""
+    async def get_listing(self, max_age_ms: Ms = DEFAULT_MAX_AGE_MS) -> WatchListing:
+        """Return the cached listing if it is recent enough. Otherwise start a query, or join the one in progress."""
         latest = self._latest
-        if latest is not None and 0 <= self._clock() - latest.at < rest:
+        if latest is not None and 0 <= self._clock() - latest.at < max_age_ms:
             return latest
-        if self._asking is None or self._asking.done():
-            self._asking = asyncio.create_task(self._round())
-        return await asyncio.shield(self._asking)
+        if self._refresh_task is None or self._refresh_task.done():
+            self._refresh_task = asyncio.create_task(self._refresh())
+        return await asyncio.shield(self._refresh_task)
 
-    async def _round(self) -> Round:
-        at, zxid, began = self._clock(), self._zxid(), time.monotonic()
-        admin = AdminServerClient(DEADLINE)
+    async def _refresh(self) -> WatchListing:
+        at = self._clock()
+        zxid = self._zxid()
+        started_at = time.monotonic()
+        admin = AdminServerClient(QUERY_TIMEOUT_SECONDS)
         try:
-            told = await asyncio.gather(*(self._member(admin, member) for member in self._members()))
+            servers = await asyncio.gather(*(self._query_server(admin, member) for member in self._members()))
         finally:
             await admin.close()
-        self._latest = Round(at, round((time.monotonic() - began) * 1000, 1), tuple(told), zxid)
-        self._tell(self._latest)
+        self._latest = WatchListing(at, round((time.monotonic() - started_at) * 1000, 1), tuple(servers), zxid)
+        self._on_listing(self._latest)
         return self._latest
 
-    async def _member(self, admin: AdminServerClient, member: Member) -> ServerWatches:
+    async def _query_server(self, admin: AdminServerClient, member: Member) -> ServerWatches:
         problems = []
         if member.admin_port is not None:
             try:
-                return ServerWatches(member, await self._by_admin(admin, member.host, member.admin_port), "AdminServer")
+                return ServerWatches(
+                    member, await self._query_admin_server(admin, member.host, member.admin_port), "AdminServer"
+                )
             except AdminServerError as error:
                 problems.append(str(error))
         try:
-            return ServerWatches(member, await self._by_word(member), "wchp")
+            return ServerWatches(member, await self._query_wchp(member), "wchp")
         except ListingError as error:
             problems.append(str(error))
-        return ServerWatches(member, problem=f"{'; '.join(problems)}. {_ADMIN}, or {_WORDS}.")
+        return ServerWatches(member, problem=f"{'; '.join(problems)}. {_ADMIN_SERVER_HINT}, or {_WHITELIST_HINT}.")
 
-    async def _by_admin(self, admin: AdminServerClient, host: str, port: int) -> dict[str, list[int]]:
-        summary: Summary = await admin.run_command(host, port, "watch_summary", Summary)
-        if summary.num_total_watches > MOST_WATCHES:
-            raise AdminServerError(_too_many(summary.num_total_watches))
-        told: ByPath = await admin.run_command(host, port, "watches_by_path", ByPath)
-        return told.path_to_session_ids
+    async def _query_admin_server(self, admin: AdminServerClient, host: str, port: int) -> dict[str, list[int]]:
+        summary: WatchSummaryResponse = await admin.run_command(host, port, "watch_summary", WatchSummaryResponse)
+        if summary.num_total_watches > MAX_LISTED_WATCHES:
+            raise AdminServerError(_format_too_many(summary.num_total_watches))
+        response: WatchesByPathResponse = await admin.run_command(host, port, "watches_by_path", WatchesByPathResponse)
+        return response.path_to_session_ids
 
-    async def _by_word(self, member: Member) -> dict[str, list[int]]:
-        summary = await client_lists.fetch_listing(member.host, member.port, "wchs", DEADLINE, self._tls)
+    async def _query_wchp(self, member: Member) -> dict[str, list[int]]:
+        summary = await client_lists.fetch_listing(member.host, member.port, "wchs", QUERY_TIMEOUT_SECONDS, self._tls)
         count = summary.rpartition("Total watches:")[2].strip()
-        if count.isascii() and count.isdigit() and int(count[:12]) > MOST_WATCHES:
-            raise ListingError(_too_many(int(count[:12])))
+        if count.isascii() and count.isdigit() and int(count[:12]) > MAX_LISTED_WATCHES:
+            raise ListingError(_format_too_many(int(count[:12])))
         if count == "0":
             return {}
         return client_lists.parse_wchp(
-            await client_lists.fetch_listing(member.host, member.port, "wchp", DEADLINE, self._tls)
+            await client_lists.fetch_listing(member.host, member.port, "wchp", QUERY_TIMEOUT_SECONDS, self._tls)
         )
 
 
-def _too_many(count: int) -> str:
-    return f"the server has {count:,} watches, and listing more than {MOST_WATCHES:,} would slow down its clients"
+def _format_too_many(count: int) -> str:
+    return f"the server has {count:,} watches, and listing more than {MAX_LISTED_WATCHES:,} would slow down its clients"

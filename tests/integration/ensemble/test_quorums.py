@@ -12,7 +12,7 @@ from kazoo.exceptions import ConnectionLoss
 from tests.integration.conftest import Factory
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected
 from tests.support.stack import LiveClient, Stack
-from zkbridge.zookeeper.srvr import ask
+from zkbridge.zookeeper.srvr import query_srvr
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
@@ -95,7 +95,7 @@ def write(ensemble: RunningEnsemble, server: str) -> None:
 
 async def server_mode(ensemble: RunningEnsemble, server: str) -> str:
     """Return the mode that the server itself reports."""
-    return (await ask("127.0.0.1", ensemble.plan.ports[int(server) - 1].client, 5 * TIMEOUT_SCALE)).mode
+    return (await query_srvr("127.0.0.1", ensemble.plan.ports[int(server) - 1].client, 5 * TIMEOUT_SCALE)).mode
 
 
 async def test_probe_timeouts_are_not_reported_as_a_quorum_loss(make_ensemble: Factory) -> None:

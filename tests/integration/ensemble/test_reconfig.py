@@ -51,7 +51,7 @@ class Bridge:
         self.client = CommandClient(mirroring.session, self._status, lambda: clock() + self.clock_offset_ms)
         self._commands = ReconfigCommands(self.client, lambda: self.ensemble_state.value(clock()))
         self._dispatcher = make_dispatcher(self._commands)
-        self._server_probes = ServerProbes(lambda: mirroring.mirror.members, clock, hurry=lambda: True)
+        self._server_probes = ServerProbes(lambda: mirroring.mirror.members, clock, needs_fast_probes=lambda: True)
 
     async def run(self) -> None:
         await self._server_probes.run(lambda probes: self.ensemble_state.add_probes(probes, clock()))

@@ -16,7 +16,7 @@ from zkbridge.lab import description
 from zkbridge.lab.client import LabClient
 from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.model.process_log import TIME_LIMIT, ProcessRecord
-from zkbridge.zookeeper.srvr import mode_of
+from zkbridge.zookeeper.srvr import query_mode
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
@@ -41,7 +41,7 @@ class Lab:
         """Of each server, '' while it does not serve."""
 
         async def ask() -> list[str]:
-            return await asyncio.gather(*(mode_of(member.host, member.port) for member in self.lab.members))
+            return await asyncio.gather(*(query_mode(member.host, member.port) for member in self.lab.members))
 
         return [mode.replace("looking", "") for mode in asyncio.run(ask())]
 

@@ -17,7 +17,7 @@ from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from zkbridge.ensemble.restart_commands import AUTO_START_AFTER_SECONDS
 from zkbridge.lab import description
-from zkbridge.zookeeper.srvr import mode_of
+from zkbridge.zookeeper.srvr import query_mode
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
@@ -149,7 +149,7 @@ async def test_a_server_that_is_wiped_comes_back_with_the_same_tree(demo: Comman
         logs = {file.name for file in data.iterdir()}
         status, answer = await post(operator, f"/api/servers/{ident}/wipe")
         assert (status, answer.get("serving")) == (200, True), answer
-        assert demo.running()[f"server-{ident}"] != before and await mode_of(member.host, member.port) == "follower"
+        assert demo.running()[f"server-{ident}"] != before and await query_mode(member.host, member.port) == "follower"
         assert any(file.name.startswith("snapshot.") for file in data.iterdir()) and logs
         assert _tree(f"{member.host}:{member.port}") == _tree(description.read(demo.path).hosts)
         await page.until("it follows", lambda: shown(page)[ident]["role"] == "following", 10)

@@ -30,7 +30,7 @@ async def test_counters_count_sessions_but_not_probes(ensemble: RunningEnsemble)
 
     async def read_counters() -> tuple[int, int]:
         reply = await send_word(leader.host, leader.port, b"mntr", 5 * TIMEOUT_SCALE, 1 << 20)
-        counters = mntr.details(leader.id, 0, "mntr", mntr.of_mntr(reply)).session_counters
+        counters = mntr.build_report(leader.id, 0, "mntr", mntr.parse_mntr(reply)).session_counters
         assert counters is not None and counters.is_leader
         return counters.opened, counters.closed
 

@@ -142,20 +142,20 @@ async def test_watch_reader_polls_all_servers_and_shares_the_result(ensemble: Ru
         target.kazoo.exists("/a", watch=print)
         target.kazoo.exists("/nope", watch=print)
         target.kazoo.get_children("/a", watch=print)
-        while any(server.watchers is None for server in (await reader.ask()).told):
+        while any(server.watchers is None for server in (await reader.get_listing()).servers):
             # The first request to a new AdminServer is slow.
             reader = WatchReader(lambda: ensemble.plan.members, clock)
-        first, second = await asyncio.gather(reader.ask(), reader.ask())
-        assert first is second and first is await reader.ask()
-        watchers_by_server = {member.member.id: member.watchers for member in first.told}
+        first, second = await asyncio.gather(reader.get_listing(), reader.get_listing())
+        assert first is second and first is await reader.get_listing()
+        watchers_by_server = {member.member.id: member.watchers for member in first.servers}
         assert watchers_by_server["1"] == {"/a": [target.session], "/nope": [target.session]} and watchers_by_server[
             "3"
         ] == {"/a": [other.session]}
-        assert {member.how for member in first.told} == {"AdminServer"}
+        assert {member.source for member in first.servers} == {"AdminServer"}
     reader_without_admin_server = WatchReader(
         lambda: (Member("1", ensemble.plan.members[0].host, ensemble.plan.members[0].port),), clock
     )
-    (rejection,) = (await reader_without_admin_server.ask()).told
+    (rejection,) = (await reader_without_admin_server.get_listing()).servers
     assert rejection.watchers is None and "wchs is not in 4lw.commands.whitelist" in rejection.problem
 
 
@@ -197,7 +197,7 @@ async def test_connections_are_listed_with_cons_without_an_admin_server(ensemble
     server_probes = ServerProbes(lambda: members_without_admin_port, clock)
     try:
         with clients(ensemble, "2") as (target,):
-            probes = {probe.member.id: probe for probe in await server_probes.round()}
+            probes = {probe.member.id: probe for probe in await server_probes.probe_all()}
             (seen,) = [seen for seen in probes["2"].sessions or () if seen.session == target.session]
             assert seen.timeout_ms == 6_000 and seen.client.startswith("127.0.0.1:")
             assert seen.last_seen is not None and abs(clock() - seen.last_seen) < 10_000

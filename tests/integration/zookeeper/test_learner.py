@@ -125,7 +125,7 @@ def test_every_transaction_is_heard_once_whoever_leads(make_ensemble: Factory) -
     first, *rest = listening.heard
     assert isinstance(first, TransactionGap) and listening.missed == [first], listening.missed
     logs = logged(ensemble)
-    expected = {zxid: logs[zxid] for zxid in sorted(logs) if first.until_zxid < zxid <= listening.learner.last}
+    expected = {zxid: logs[zxid] for zxid in sorted(logs) if first.until_zxid < zxid <= listening.learner.last_zxid}
     heard = [(one.zxid, told(one)) for one in listening.transactions]
     assert heard == list(expected.items())
     assert len({zxid >> 32 for zxid in expected}) >= 3

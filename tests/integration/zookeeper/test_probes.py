@@ -25,11 +25,11 @@ async def test_a_real_ensemble(ensemble: RunningEnsemble) -> None:
     try:
         with ensemble.client(timeout=4.0) as client:
             session = client.client_id[0]
-            probes = await server_probes.round()
+            probes = await server_probes.probe_all()
             deadline = time.monotonic() + 20 * TIMEOUT_SCALE
             while any(p.missing_hint for p in probes):  # a fresh AdminServer is slow to answer for the first time
                 assert time.monotonic() < deadline, probes
-                probes = await server_probes.round()
+                probes = await server_probes.probe_all()
             assert sorted(p.mode for p in probes) == ["follower", "follower", "leader"]
             (leader,) = [p for p in probes if p.mode == "leader"]
             assert leader.version.startswith("3.") and leader.zxid and leader.missing_hint == ""
@@ -65,17 +65,17 @@ async def test_rounds_come_on_time(ensemble: RunningEnsemble) -> None:
 
 async def test_what_real_servers_tell_beyond_srvr(ensemble: RunningEnsemble) -> None:
     server_probes = ServerProbes(lambda: ensemble.plan.members, clock)
-    metrics_reader = MetricsReader(lambda: server_probes.answering, clock)
+    metrics_reader = MetricsReader(lambda: server_probes.responding_modes, clock)
     told: dict[str, ServerMetricsReport] = {}
     try:
         with ensemble.client(timeout=4.0) as client:
             client.create("/seen", ephemeral=True)
             client.get("/seen", watch=lambda event: None)
-            await server_probes.round()
+            await server_probes.probe_all()
             deadline = time.monotonic() + 20 * TIMEOUT_SCALE
             while len(told) < 3 or any(details.missing_metrics for details in told.values()):
                 assert time.monotonic() < deadline, told
-                await metrics_reader.round(lambda details: told.update({details.server: details}))
+                await metrics_reader.poll(lambda details: told.update({details.server: details}))
             assert all(details.source == "mntr" for details in told.values())
             assert sum(details.watches or 0 for details in told.values()) >= 1
             assert [details.ephemerals for details in told.values()] == [1, 1, 1]
@@ -90,7 +90,7 @@ async def test_what_real_servers_tell_beyond_srvr(ensemble: RunningEnsemble) -> 
             for _ in range(50):
                 client.get("/seen")
                 client.set("/seen", b"")
-            await metrics_reader.round(lambda details: told.update({details.server: details}))
+            await metrics_reader.poll(lambda details: told.update({details.server: details}))
             rises = []
             for server, first in before.items():
                 last = told[server].requests
@@ -101,7 +101,7 @@ async def test_what_real_servers_tell_beyond_srvr(ensemble: RunningEnsemble) -> 
             member = next(m for m in ensemble.plan.members if m.id == leading.server)
             assert member.admin_port is not None
             answer = await metrics_reader._admin.get_metrics(member.host, member.admin_port)
-            again = mntr.details(member.id, clock(), "AdminServer", answer)
+            again = mntr.build_report(member.id, clock(), "AdminServer", answer)
             assert (again.followers, again.ephemerals, again.max_files) == (2, 1, leading.max_files)
             assert again.leading_since is not None and leading.leading_since is not None
             assert abs(again.leading_since - leading.leading_since) < 1_000
@@ -118,23 +118,23 @@ async def test_a_server_that_takes_no_more_connections_is_up(make_ensemble: Fact
     alone = msgspec.structs.replace(member, admin_port=None)
     asked = alone
     async with mirroring(ensemble.hosts) as own:
-        server_probes = ServerProbes(lambda: (asked,), clock, own=own.session)
+        server_probes = ServerProbes(lambda: (asked,), clock, session=own.session)
         try:
             await own.live()
-            (probe,) = await server_probes.round()
+            (probe,) = await server_probes.probe_all()
             assert probe.mode == "mute" and probe.zxid == own.session.zxid
             assert "has reached its connection limit" in probe.reason
             without_session = ServerProbes(lambda: (alone,), clock)
-            assert (await without_session.round())[0].at_connection_limit
+            assert (await without_session.probe_all())[0].at_connection_limit
             await without_session.close()
             asked = member
             deadline = time.monotonic() + 20 * TIMEOUT_SCALE
             while probe.mode != "leader":  # AdminServer's first answer takes a while.
                 assert time.monotonic() < deadline
-                (probe,) = await server_probes.round()
+                (probe,) = await server_probes.probe_all()
             assert "has reached its connection limit" in probe.reason
             ensemble.kill(member.id)
-            (probe,) = await server_probes.round()
+            (probe,) = await server_probes.probe_all()
             assert (probe.mode, probe.at_connection_limit, probe.timed_out, probe.reason) == (
                 "",
                 False,

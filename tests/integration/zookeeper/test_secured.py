@@ -58,7 +58,7 @@ def cluster(server: SecuredServer, tmp_path: Path) -> Cluster:
 def coming(cluster: Cluster) -> dict[str, Any]:
     return {
         "tls": TlsContext(cluster.tls) if cluster.tls is not None else None,
-        "identity": ClusterCredentials(cluster),
+        "credentials": ClusterCredentials(cluster),
     }
 
 
@@ -81,7 +81,7 @@ async def test_probes_ask_the_secure_port(server: SecuredServer, cluster: Cluste
         await m.live()
         server_probes = ServerProbes(lambda: m.mirror.members, clock, tls=TlsContext(cluster.tls or Tls()))
         try:
-            (probe,) = await server_probes.round()
+            (probe,) = await server_probes.probe_all()
         finally:
             await server_probes.close()
         assert (probe.mode, probe.reason, probe.member.port) == ("standalone", "", server.secure)
