@@ -10,7 +10,7 @@ import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.events.correlator import EventCorrelator
-from zkbridge.mirror.change_log import Entry
+from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import SessionStatus, format_hex, parse_hex
 from zkbridge.model.text import format_count, format_duration, format_ordinal, sanitize_name, shorten_name
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
@@ -45,9 +45,9 @@ def test_a_tree_that_was_read_again_is_shown_as_it_is_now_whatever_the_log_left_
     assert list(world.value("children?path=%2Fa").rows) == ["old"]
     left_out = world.put("/a/new", notify=False)
     found = world.put("/b", notify=False)
-    found.found = True
+    found.is_inferred = True
     rate = world.value("status").rates
-    world.notify_changes([Entry("gap", "/", world.now, held=True), found])
+    world.notify_changes([ChangeEntry("gap", "/", world.now, is_overload=True), found])
     assert left_out.path == "/a/new" and list(world.value("children?path=%2Fa").rows) == ["new", "old"]
     assert world.value("status").rates == rate, "nobody knows in which second it changed"
 
@@ -59,7 +59,7 @@ def test_summary_labels_counts_as_incomplete_after_a_bulk_load() -> None:
         world.put(f"/bulk/{number}")
     world.advance(10_000)
     assert "incomplete" not in repr(world.value("summary"))
-    world.notify_changes([Entry("gap", "/", world.now, lost=10_000, held=True)])
+    world.notify_changes([ChangeEntry("gap", "/", world.now, gap_ms=10_000, is_overload=True)])
     world.advance(1_000)
     summary = world.value("summary")
     text = "".join(part.text for part in summary.entries[summary.order[-1]].parts)
@@ -254,7 +254,7 @@ def test_changes_have_the_authors_that_the_leader_told() -> None:
     world.put("/a", b"1")
     world.put("/a", b"2")
     written = parse_hex(world.value("changes").changes["2"].zxid)
-    world.log.append(Entry("deleted", "/a", world.now, written + 5, sure=False))
+    world.log.append(ChangeEntry("deleted", "/a", world.now, written + 5, is_zxid_certain=False))
 
     def told() -> list[tuple[str, bool, str]]:
         return [(one.zxid, one.certain, one.session) for one in world.value("changes").changes.values()][1:]
@@ -270,11 +270,11 @@ def test_changes_have_the_authors_that_the_leader_told() -> None:
     assert told() == [(format_hex(written), True, "0x100000000000001"), unsure], "there may be a later one"
     hear(written + 6, "data", 3)
     assert told()[1] == (format_hex(written + 2), True, "0x200000000000002")
-    world.log.append(Entry("deleted", "/a", world.now, written + 7))
+    world.log.append(ChangeEntry("deleted", "/a", world.now, written + 7))
     hear(written + 7, "deleted", 0)
     assert told()[2] == (format_hex(written + 7), True, ""), "a server did it, as its TTL was over"
     world.cluster_state.on_transactions([TransactionGap(written + 7, written + 20)], "/app", world.now)
-    world.log.append(Entry("deleted", "/a", world.now, written + 15, sure=False))
+    world.log.append(ChangeEntry("deleted", "/a", world.now, written + 15, is_zxid_certain=False))
     assert told()[3] == (format_hex(written + 15), False, ""), "this one was missed, and is none of those before"
 
 

@@ -215,9 +215,9 @@ class Bridge:
             self._tree,
             self._log,
             clock,
-            preview=preview,
-            parents=hidden.parents,
-            leader_tells=self._leader_tells,
+            preview_bytes=preview,
+            hidden_parents=hidden.parents,
+            is_stream_available=self._leader_tells,
             may_read=self._may_read,
             on_changes=self._on_changes,
             on_session=self._on_session,
@@ -240,7 +240,7 @@ class Bridge:
         self._server_probes = ServerProbes(
             self._members,
             clock,
-            needs_fast_probes=lambda: not self._mirror.live,
+            needs_fast_probes=lambda: not self._mirror.is_live,
             tls=tls,
             session=self._session,
             confirm=self._discovery.confirm if lab is None else None,
@@ -281,10 +281,10 @@ class Bridge:
             self._mirror,
             hidden,
             clock,
-            observed_until=lambda: clock() if self._leader_tells() else self._mirror.known,
+            observed_until=lambda: clock() if self._leader_tells() else self._mirror.current_as_of,
             session_name=self._cluster_state.called,
             report_problem=lambda problem: self._on_recorder("changes", problem),
-            wait_for_pending_events=self._mirror.handled,
+            wait_for_pending_events=self._mirror.wait_until_applied,
             is_streaming=self._leader_tells,
             describe_client=self._cluster_state.client,
             resume_state=lambda: self._learner.checkpoint if self._learner is not None and self._resumes else b"",
@@ -397,7 +397,7 @@ class Bridge:
         )
         SessionActivityCommands(history, sessions, hidden).register(dispatcher)
         WatchCommands(asker, self._lists, sessions, self._visibility).register(dispatcher)
-        AcceptCommand(mirror.accept).register(dispatcher)
+        AcceptCommand(mirror.accept_data_loss).register(dispatcher)
         AlertCommands(self._monitoring, state.alert_monitor.alerts, hidden).register(dispatcher)
         DismissCommand(find_node, lambda node_id: state.dismiss(node_id, clock()), self._note, clock).register(
             dispatcher
@@ -486,7 +486,7 @@ class Bridge:
     def step(self) -> None:
         """Tell the cluster state that time has passed."""
         with self._safely():
-            self._cluster_state.on_costs(self._mirror.costs, clock())
+            self._cluster_state.on_costs(self._mirror.overhead, clock())
             self._cluster_state.tick(clock())
             self._read_whole()
             self._engine.tick()
@@ -542,7 +542,7 @@ class Bridge:
                 read = False
                 with contextlib.suppress(TimeoutError):  # a tree that is read anew may take long
                     async with asyncio.timeout(HELD):
-                        read = await self._mirror.check(due | {path for path in found if path in self._tree})
+                        read = await self._mirror.check_requested(due | {path for path in found if path in self._tree})
                 self._access_check.finish_check(due, succeeded=read)
                 if read:
                     self._searches.mark_verified(found)
@@ -630,7 +630,7 @@ class Bridge:
             return
         with self._safely():
             self._cluster_state.on_session(facts, clock())
-        if self._tree.readings and not self._has_read_tree:
+        if self._tree.generation and not self._has_read_tree:
             self._has_read_tree = True
             self._recording.on_protected(self._tree.unreadable)  # ACLs may have changed since the last run.
         self._sought.set()
@@ -664,7 +664,7 @@ class Bridge:
         with self._safely():
             self._cluster_state.on_transactions(seen, self._session.hosts.chroot, clock())
         assert self._learner is not None
-        self._mirror.hear(seen, self._learner.complete_zxid)
+        self._mirror.on_transactions(seen, self._learner.complete_zxid)
         self._server.wake()
 
     def _leader_tells(self) -> bool:

@@ -12,7 +12,7 @@ import pytest
 from tests.applications.test_declarations import CASES, A, B, C, Case
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
 from zkbridge.applications import detector
-from zkbridge.mirror.change_log import Entry
+from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
 from zkbridge.model.text import capitalize_name
 from zkbridge.model.znode import Znode
@@ -283,7 +283,7 @@ def test_name_from_unreadable_data_is_removed_from_all_topics() -> None:
     znode = cluster.tree.get(candidates[1])
     assert znode is not None
     cluster.tree.apply({candidates[1]: msgspec.structs.replace(znode, data=b"", is_unreadable=True)})
-    cluster.notify_changes([Entry("acl", candidates[1], cluster.now)])
+    cluster.notify_changes([ChangeEntry("acl", candidates[1], cluster.now)])
     assert not [topic for topic in topics if "secret-8" in str(cluster.value(topic))]
     assert "session 0x8" in cluster.headline
 
@@ -296,7 +296,7 @@ def test_problem_is_dropped_when_its_source_becomes_unreadable() -> None:
     assert get_group(cluster, patroni).problems == ["Patroni is paused: it will not fail over."]
     assert config in cluster.cluster_state.used
     cluster.tree.apply({config: Znode(is_unreadable=True)})
-    cluster.notify_changes([Entry("acl", config, cluster.now)])
+    cluster.notify_changes([ChangeEntry("acl", config, cluster.now)])
     assert get_group(cluster, patroni).problems == []
     assert get_group(cluster, patroni).state == "unknown"
 

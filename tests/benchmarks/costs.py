@@ -13,7 +13,7 @@ from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
 from tests.support.mirroring import Mirroring, mirroring
-from zkbridge.mirror.mirror import PERIOD
+from zkbridge.mirror.mirror import MIN_BATCH_INTERVAL_SECONDS
 
 ZNODES = 10_000
 RATE = 1_000
@@ -38,21 +38,21 @@ async def watch(hosts: str, client: KazooClient) -> list[Figure]:
         await m.live()
         resting = await rates(m, asyncio.sleep(SECONDS))
         busy = await rates(m, asyncio.to_thread(change, client))
-        watches = m.mirror.costs.watches
+        watches = m.mirror.overhead.watches
     return [
         Figure("watches on the ensemble", watches, "", 1.0),
         Figure("at rest, requests", resting[0], "/s", 4.0),
         Figure("  at rest, received", resting[1] / 1000, "kB/s"),
-        Figure("at 1,000 changes a second, requests", busy[0], "/s", 1 / PERIOD + 4),
+        Figure("at 1,000 changes a second, requests", busy[0], "/s", 1 / MIN_BATCH_INTERVAL_SECONDS + 4),
         Figure("  at 1,000 changes a second, received", busy[1] / 1000, "kB/s"),
     ]
 
 
 async def rates(m: Mirroring, meanwhile: Awaitable[object]) -> tuple[float, float]:
     """Requests and bytes a second until ``meanwhile`` is over."""
-    before, began = m.mirror.costs, time.monotonic()
+    before, began = m.mirror.overhead, time.monotonic()
     await meanwhile
-    after, took = m.mirror.costs, time.monotonic() - began
+    after, took = m.mirror.overhead, time.monotonic() - began
     return (after.requests - before.requests) / took, (after.received_bytes - before.received_bytes) / took
 
 

@@ -105,7 +105,7 @@ async def mirror(hosts: str) -> None:
     MultiRead.deserialize = weighed  # type: ignore[method-assign]
     began = time.monotonic()
     async with mirroring(hosts, 20.0) as m:
-        await m.until("live", lambda: m.mirror.live, 300.0)
+        await m.until("live", lambda: m.mirror.is_live, 300.0)
         ended = time.monotonic()
         finder = ApplicationDetector(m.tree)
         finder.rescan()

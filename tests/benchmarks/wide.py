@@ -11,7 +11,7 @@ from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.forest import wide
 from tests.benchmarks.running import Rounds, main
 from zkbridge.cluster_state import ClusterState
-from zkbridge.mirror.change_log import ChangeKind, ChangeLog, Entry
+from zkbridge.mirror.change_log import ChangeEntry, ChangeKind, ChangeLog
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode, name_of, pack
@@ -66,7 +66,7 @@ class Board:
             born = which if kind == "data" else self.zxid
             state = None if kind == "deleted" else Znode(czxid=born, mzxid=self.zxid, data_length=n)
             self.tree.apply({path: state}, self.zxid)
-            entries.append(Entry(kind, path, self.now, self.zxid))
+            entries.append(ChangeEntry(kind, path, self.now, self.zxid))
         changes = [self.log.append(entry) for entry in entries]
         began = time.process_time()
         self.cluster_state.on_changes(changes, self.now)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from zkbridge.mirror.batch import UNKNOWN, Batch
-from zkbridge.mirror.walk import AIM, MOST_CHARACTERS
+from zkbridge.mirror.batch import ASSUMED_DATA_BYTES, Batch
+from zkbridge.mirror.walk import MAX_PATH_CHARACTERS, TARGET_REPLY_BYTES
 from zkbridge.model.znode import Znode
 
 Part = tuple[list[str], list[str]]
@@ -12,11 +12,11 @@ Part = tuple[list[str], list[str]]
 def parts(batch: Batch, states: dict[str, Znode], prefix: int = 0) -> list[Part]:
     """All requests, each answered with what is not there."""
     found: list[Part] = []
-    while (part := batch.part(states.get, prefix)) is not None:
-        assert not batch.whole and batch.asked == 1
+    while (part := batch.next_request(states.get, prefix)) is not None:
+        assert not batch.is_complete and batch.pending_replies == 1
         found.append(part)
-        batch.took(*part, [-101] * (len(part[0]) + len(part[1])))
-    assert batch.whole and batch.asked == 0
+        batch.add_reply(*part, [-101] * (len(part[0]) + len(part[1])))
+    assert batch.is_complete and batch.pending_replies == 0
     return found
 
 
@@ -28,13 +28,17 @@ def test_heavy_znodes_are_read_a_few_at_a_time() -> None:
 
 
 def test_one_that_is_heavier_than_all_that_is_aimed_at_goes_alone() -> None:
-    states = {"/a": Znode(data_length=2 * AIM), "/b": Znode(data_length=2 * AIM), "/c": Znode()}
+    states = {
+        "/a": Znode(data_length=2 * TARGET_REPLY_BYTES),
+        "/b": Znode(data_length=2 * TARGET_REPLY_BYTES),
+        "/c": Znode(),
+    }
     assert parts(Batch([], ["/c", "/a", "/b", "/a"], []), states) == [(["/c"], []), (["/a"], []), (["/b"], [])]
 
 
 def test_znodes_that_are_new_are_not_taken_to_be_light() -> None:
     found = parts(Batch([], [f"/new/{n}" for n in range(1_000)], []), {})
-    assert all(len(data) <= AIM / UNKNOWN for data, _ in found)
+    assert all(len(data) <= TARGET_REPLY_BYTES / ASSUMED_DATA_BYTES for data, _ in found)
 
 
 def test_lists_weigh_what_their_names_do() -> None:
@@ -47,9 +51,11 @@ def test_long_paths_make_short_requests() -> None:
     paths = [f"/{n:04}{'x' * 5_000}" for n in range(300)] + ["/" + "y" * 400_000]
     for prefix in (0, 2_000):
         found = parts(Batch([], paths, []), {}, prefix)
-        assert all(sum(len(path) + prefix for path in data) <= MOST_CHARACTERS or len(data) == 1 for data, _ in found)
+        assert all(
+            sum(len(path) + prefix for path in data) <= MAX_PATH_CHARACTERS or len(data) == 1 for data, _ in found
+        )
 
 
 def test_nothing_to_ask_is_whole_at_once() -> None:
     batch = Batch([], [], [])
-    assert batch.whole and batch.part({}.get) is None and batch.whole
+    assert batch.is_complete and batch.next_request({}.get) is None and batch.is_complete

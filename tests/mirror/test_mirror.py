@@ -11,9 +11,9 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from tests.mirror.mirrored import Ensemble, flushed, until
-from zkbridge.mirror.change_log import KEPT, ChangeLog
-from zkbridge.mirror.mirror import LATE, Mirror
-from zkbridge.mirror.reader import EACH, FAR, NEAR, window
+from zkbridge.mirror.change_log import MAX_LOG_ENTRIES, ChangeLog
+from zkbridge.mirror.mirror import MAX_LIVE_LAG_MS, Mirror
+from zkbridge.mirror.reader import MAX_WINDOW, MIN_WINDOW, ROUND_TRIP_SECONDS_PER_REQUEST, window_size
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
@@ -69,24 +69,24 @@ async def test_a_deletion_during_the_walk_is_not_undone_by_it() -> None:
         done(stale, 0)
     session.answer()
     assert [path for path, _ in tree.walk()] == ["/"]
-    assert log.last == 0
+    assert log.last_id == 0
 
 
 async def test_what_a_server_shows_is_told_after_what_the_leader_told_before() -> None:
     """A server notes the zxid of its reply before it reads. If it pauses between, what it shows is much newer."""
     session, tree, log, facts = Ensemble(), Tree(), ChangeLog(), list[SessionStatus]()
-    mirror = Mirror(session, tree, log, lambda: 1_000.0, on_session=facts.append, leader_tells=lambda: True)
+    mirror = Mirror(session, tree, log, lambda: 1_000.0, on_session=facts.append, is_stream_available=lambda: True)
     session.put("/a", Znode(czxid=2, mzxid=2))
     session.open()
     session.answer()
-    mirror.hear([TransactionGap(0, session.seen)], session.seen)
+    mirror.on_transactions([TransactionGap(0, session.seen)], session.seen)
     looking = asyncio.create_task(mirror.run())
     while not facts[-1].uses_transaction_stream:
         session.answer()
         await asyncio.sleep(0.01)
     looking.cancel()
     session.answer()
-    mirror.step()
+    mirror.run_self_check_step()
     (request, done), *_ = session.sent
     session.sent.clear()
     noted = session.named
@@ -95,9 +95,9 @@ async def test_what_a_server_shows_is_told_after_what_the_leader_told_before() -
     session.named = noted
     done(shown, 0)
     session.answer()
-    assert log.last == 0
-    mirror.hear([Transaction(3, 1_000.0, 7, (Write("data", "/a", 1),))], 3)
-    await until(lambda: log.last)
+    assert log.last_id == 0
+    mirror.on_transactions([Transaction(3, 1_000.0, 7, (Write("data", "/a", 1),))], 3)
+    await until(lambda: log.last_id)
     session.answer()
     assert [(change.kind, change.zxid) for change in log.latest()] == [("data", "0x3")]
 
@@ -139,7 +139,7 @@ async def test_what_a_restored_ensemble_has_lost_is_said_until_somebody_accepts_
     session.open()
     session.answer()
     assert facts[-1].state == "live" and facts[-1].problem == said
-    assert mirror.accept() and facts[-1].problem is None
+    assert mirror.accept_data_loss() and facts[-1].problem is None
     session.lose()
     session.open()
     session.answer()
@@ -169,7 +169,7 @@ async def test_a_backlog_that_costs_more_than_the_tree_has_the_tree_read_again()
     session.open()
     session.answer()
     session.tell(session.put("/old", None))
-    for number in range(KEPT):
+    for number in range(MAX_LOG_ENTRIES):
         session.tell(session.put(f"/{number}", Znode(czxid=4 + number, mzxid=4 + number)))
     await flushed(session)
     assert facts[-1].state == "catching-up" and len(tree) == 2
@@ -178,8 +178,8 @@ async def test_a_backlog_that_costs_more_than_the_tree_has_the_tree_read_again()
     session.tell(session.put("/7", None))
     session.answer()
     assert facts[-1].state == "live" and dict(tree.walk()) == session.states
-    gap = log.latest(KEPT)[0]
-    assert (gap.kind, gap.overloaded, tree.epoch, tree.readings) == ("gap", True, 1, 2)
+    gap = log.latest(MAX_LOG_ENTRIES)[0]
+    assert (gap.kind, gap.overloaded, tree.epoch, tree.generation) == ("gap", True, 1, 2)
     session.tell(session.put("/old", Znode(czxid=1 << 20, mzxid=1 << 20)))
     await flushed(session)
     session.answer()
@@ -194,8 +194,8 @@ STEPS = ("/a", "/a/b", "/a/b/c", "/a/d", "/e", "answer", "answer", "late answer"
 def test_a_tree_read_while_it_changes_is_right_in_the_end(monkeypatch: pytest.MonkeyPatch, steps: list[str]) -> None:
     """Whatever changes at whatever moment, and though few events are followed before the tree is read again. The
     self-check does not take for a mistake what is only late."""
-    monkeypatch.setattr("zkbridge.mirror.mirror.KEPT", 2)
-    monkeypatch.setattr("zkbridge.mirror.mirror.PERIOD", 0)
+    monkeypatch.setattr("zkbridge.mirror.mirror.MAX_LOG_ENTRIES", 2)
+    monkeypatch.setattr("zkbridge.mirror.mirror.MIN_BATCH_INTERVAL_SECONDS", 0)
 
     async def play() -> None:
         session, tree, late = Ensemble(), Tree(), list[Callable[[], None]]()
@@ -203,7 +203,7 @@ def test_a_tree_read_while_it_changes_is_right_in_the_end(monkeypatch: pytest.Mo
         session.open()
         for step in [*steps, *["answer"] * 1_000]:
             if step == "self-check":
-                mirror.step()
+                mirror.run_self_check_step()
             elif "answer" not in step:
                 session.toggle(step)
             elif late:
@@ -213,10 +213,10 @@ def test_a_tree_read_while_it_changes_is_right_in_the_end(monkeypatch: pytest.Mo
                 late.append(partial(done, session.value(request), 0))
             elif session.sent:
                 session.answer(1)
-            elif mirror.settled:
+            elif mirror.is_settled:
                 break
             await asyncio.sleep(0)
-        assert mirror.settled and dict(tree.walk()) == session.states and mirror.self_check.mismatches == 0
+        assert mirror.is_settled and dict(tree.walk()) == session.states and mirror.self_check.mismatches == 0
 
     asyncio.run(play())
 
@@ -228,7 +228,7 @@ async def test_what_waits_for_long_is_not_called_live() -> None:
     session.answer()
     session.tell(session.put("/a", Znode(czxid=2)))
     await flushed(session)
-    now += LATE
+    now += MAX_LIVE_LAG_MS
     mirror.on_problem_changed()
     assert facts[-1].state == "live"
     now += 1
@@ -239,7 +239,10 @@ async def test_what_waits_for_long_is_not_called_live() -> None:
 
 
 def test_the_window_is_as_small_as_the_way_to_the_server_allows() -> None:
-    assert [window(seconds) for seconds in (0.0, 0.001, EACH, 5 * EACH, 1.0)] == [NEAR, NEAR, NEAR + 1, NEAR + 5, FAR]
+    assert [
+        window_size(seconds)
+        for seconds in (0.0, 0.001, ROUND_TRIP_SECONDS_PER_REQUEST, 5 * ROUND_TRIP_SECONDS_PER_REQUEST, 1.0)
+    ] == [MIN_WINDOW, MIN_WINDOW, MIN_WINDOW + 1, MIN_WINDOW + 5, MAX_WINDOW]
 
 
 @pytest.mark.parametrize("distance", [0.0, 0.1])
@@ -259,7 +262,7 @@ async def test_no_more_than_a_window_of_requests_is_in_flight(distance: float) -
         most = max(most, len(session.sent))
         request, done = session.sent.pop(0)
         done(session.value(request), 0)
-    assert most == window(distance)
+    assert most == window_size(distance)
     assert [(tree.get(f"/{n:02}") or Znode()).mzxid for n in range(30)] == [3 + n for n in range(30)]
 
 
@@ -353,7 +356,7 @@ async def test_an_older_state_is_published_once_somebody_has_accepted_it() -> No
     session.seen = 9
     session.open()
     session.answer()
-    assert not mirror.accept(), "nothing was lost"
+    assert not mirror.accept_data_loss(), "nothing was lost"
     session.put("/lost", None)
     for accepted in (False, True):
         session.lose()
@@ -361,7 +364,7 @@ async def test_an_older_state_is_published_once_somebody_has_accepted_it() -> No
         session.open()
         session.answer()
         assert ("/lost" in tree, tree.zxid) == ((False, 5) if accepted else (True, 9))
-        assert mirror.accept() is not accepted
+        assert mirror.accept_data_loss() is not accepted
     assert (facts[-1].state, facts[-1].problem) == ("live", None)
     assert [(c.kind, c.path) for c in log.latest()] == [("gap", "/"), ("deleted", "/lost")]
     session.lose()
@@ -393,7 +396,7 @@ async def test_a_dropped_event_is_found_by_the_self_check() -> None:
     session.answer()
     session.put("/a", Znode(czxid=2, mzxid=2))
     for _ in range(4):
-        mirror.step()
+        mirror.run_self_check_step()
         session.answer()
     assert tree.get("/a") == Znode(czxid=2, mzxid=2)
-    assert mirror.costs.mismatches > 0 and mirror.costs.last_mismatch == 1_000.0
+    assert mirror.overhead.mismatches > 0 and mirror.overhead.last_mismatch == 1_000.0

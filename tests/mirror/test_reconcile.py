@@ -6,8 +6,8 @@ import msgspec
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from zkbridge.mirror.change_log import Entry
-from zkbridge.mirror.reconcile import Reconciler, Waiting, found
+from zkbridge.mirror.change_log import ChangeEntry
+from zkbridge.mirror.reconcile import EventQueue, Reconciler, infer_gap_entries
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import Znode, join, parent_of
@@ -79,7 +79,7 @@ def test_the_log_agrees_with_the_record(
         model.act(*deed)
     tree.apply(dict(model.states))
     reconciler.begin(tree, model.events)
-    log: list[Entry] = []
+    log: list[ChangeEntry] = []
     waiting: list[WatchEvent] = []
     for before_send, before_reply in [*rounds, ([], [])]:
         for deed in before_send:
@@ -90,13 +90,13 @@ def test_the_log_agrees_with_the_record(
         waiting, model.events = model.events, []
         reads = {path: model.states.get(path) for path in touched(batch)}
         differences = tree.apply(reads, model.zxid)
-        log += reconciler.entries(batch, Waiting(waiting), differences, tree, model.zxid, now=0.0)
+        log += reconciler.build_entries(batch, EventQueue(waiting), differences, tree, model.zxid, now=0.0)
     assert waiting == []
     assert dict(tree.walk()) == model.states
     check(log, model.record)
 
 
-def check(log: list[Entry], record: list[tuple[str, str, int, int | None]]) -> None:
+def check(log: list[ChangeEntry], record: list[tuple[str, str, int, int | None]]) -> None:
     """Every deed is in the log once, in order; a sure zxid is the true one, another one is not too low."""
     deeds: dict[str, list[tuple[str, int, int | None]]] = {}
     for kind, path, zxid, version in record:
@@ -105,11 +105,11 @@ def check(log: list[Entry], record: list[tuple[str, str, int, int | None]]) -> N
         told = [deeds[entry.path].pop(0) for _ in range(entry.writes)]
         assert {kind for kind, _, _ in told} == {entry.kind}
         kind, zxid, version = told[-1]
-        assert entry.zxid == zxid if entry.sure else entry.zxid >= zxid
+        assert entry.zxid == zxid if entry.is_zxid_certain else entry.zxid >= zxid
         if entry.version is not None and kind != "deleted":
             assert entry.version == version
     assert not any(deeds.values())
-    zxids = [entry.zxid for entry in log if entry.sure]
+    zxids = [entry.zxid for entry in log if entry.is_zxid_certain]
     assert zxids == sorted(zxids)
 
 
@@ -120,8 +120,8 @@ def test_one_event_at_a_time_is_always_sure() -> None:
         model.act(kind, path)
         batch, model.events = model.events, []
         differences = tree.apply({p: model.states.get(p) for p in touched(batch)}, model.zxid)
-        (entry,) = reconciler.entries(batch, Waiting(), differences, tree, model.zxid, now=0.0)
-        assert (entry.kind, entry.path, entry.zxid, entry.sure) == (kind, path, model.zxid, True)
+        (entry,) = reconciler.build_entries(batch, EventQueue(), differences, tree, model.zxid, now=0.0)
+        assert (entry.kind, entry.path, entry.zxid, entry.is_zxid_certain) == (kind, path, model.zxid, True)
         if path == "/a/x":
             assert entry.owner == 3 * 16
 
@@ -131,9 +131,9 @@ def test_a_znode_that_nobody_could_read_is_still_told() -> None:
     tree.apply({"/": Znode()})
     events = [WatchEvent("created", "/q", 1.0), WatchEvent("deleted", "/q", 2.0)]
     differences = tree.apply({"/q": None, "/": Znode(pzxid=9, cversion=2)})
-    created, deleted = Reconciler().entries(events, Waiting(), differences, tree, 12, now=3.0)
-    assert (created.kind, created.sure, created.zxid) == ("created", False, 9)
-    assert (deleted.kind, deleted.sure, deleted.zxid) == ("deleted", True, 9)
+    created, deleted = Reconciler().build_entries(events, EventQueue(), differences, tree, 12, now=3.0)
+    assert (created.kind, created.is_zxid_certain, created.zxid) == ("created", False, 9)
+    assert (deleted.kind, deleted.is_zxid_certain, deleted.zxid) == ("deleted", True, 9)
 
 
 def test_a_root_that_comes_and_goes_is_told() -> None:
@@ -142,8 +142,8 @@ def test_a_root_that_comes_and_goes_is_told() -> None:
     told = []
     for kind, znode in (("created", Znode(5, 5)), ("deleted", None), ("created", Znode(8, 8))):
         differences = tree.apply({"/": znode})
-        told += reconciler.entries([WatchEvent(kind, "/", 1.0)], Waiting(), differences, tree, 9, now=2.0)
-    assert [(entry.kind, entry.zxid, entry.sure) for entry in told] == [
+        told += reconciler.build_entries([WatchEvent(kind, "/", 1.0)], EventQueue(), differences, tree, 9, now=2.0)
+    assert [(entry.kind, entry.zxid, entry.is_zxid_certain) for entry in told] == [
         ("created", 5, True),
         ("deleted", 9, False),
         ("created", 8, True),
@@ -154,24 +154,31 @@ def test_created_deleted_created_with_equal_versions_is_seen() -> None:
     tree = Tree()
     tree.apply({"/": Znode(), "/q": Znode(czxid=5, mzxid=5)})
     differences = tree.apply({"/q": Znode(czxid=8, mzxid=8)})
-    (entry,) = Reconciler().entries([], Waiting(), differences, tree, 8, now=1.0)
+    (entry,) = Reconciler().build_entries([], EventQueue(), differences, tree, 8, now=1.0)
     assert (entry.kind, entry.zxid) == ("created", 8)
-    assert [e.kind for e in found(Entry("gap", "/", 1.0), differences)] == ["gap", "deleted", "created"]
+    assert [e.kind for e in infer_gap_entries(ChangeEntry("gap", "/", 1.0), differences)] == [
+        "gap",
+        "deleted",
+        "created",
+    ]
 
 
 def test_events_that_carry_a_zxid_are_sure() -> None:
     tree = Tree()
     tree.apply({"/": Znode()})
     events = [WatchEvent("created", "/q", 1.0, 7), WatchEvent("deleted", "/q", 2.0, 8)]
-    entries = Reconciler().entries(events, Waiting(), [], tree, 12, now=3.0)
-    assert [(e.zxid, e.sure) for e in entries] == [(7, True), (8, True)]
+    entries = Reconciler().build_entries(events, EventQueue(), [], tree, 12, now=3.0)
+    assert [(e.zxid, e.is_zxid_certain) for e in entries] == [(7, True), (8, True)]
 
 
 def test_an_acl_and_a_lock_are_told() -> None:
     tree = Tree()
     tree.apply({"/": Znode(), "/q": Znode(czxid=5), "/r": Znode(czxid=5)})
     differences = tree.apply({"/q": Znode(czxid=5, aversion=1), "/r": Znode(is_unreadable=True)})
-    assert [e.kind for e in Reconciler().entries([], Waiting(), differences, tree, 12, now=3.0)] == ["acl", "acl"]
+    assert [e.kind for e in Reconciler().build_entries([], EventQueue(), differences, tree, 12, now=3.0)] == [
+        "acl",
+        "acl",
+    ]
 
 
 def test_what_a_gap_hid_is_marked_as_found() -> None:
@@ -181,14 +188,14 @@ def test_what_a_gap_hid_is_marked_as_found() -> None:
         Difference("/new", None, Znode(czxid=9, mzxid=9)),
         Difference("/set", Znode(czxid=1, mzxid=1, version=1), Znode(czxid=1, mzxid=7, version=4)),
     ]
-    gap, *entries = found(Entry("gap", "/", 5.0, 3, until=8), differences)
-    assert (gap.zxid, gap.until) == (3, 9), "what was found is not beyond the gap"
-    assert [(e.kind, e.path, e.sure, e.writes) for e in entries] == [
+    gap, *entries = infer_gap_entries(ChangeEntry("gap", "/", 5.0, 3, until_zxid=8), differences)
+    assert (gap.zxid, gap.until_zxid) == (3, 9), "what was found is not beyond the gap"
+    assert [(e.kind, e.path, e.is_zxid_certain, e.writes) for e in entries] == [
         ("deleted", "/gone", False, 1),
         ("data", "/set", True, 3),
         ("created", "/new", True, 1),
     ]
-    assert all(e.found and e.at == 5.0 for e in entries)
+    assert all(e.is_inferred and e.at == 5.0 for e in entries)
     assert entries[0].owner == 16
 
 
@@ -200,7 +207,7 @@ def test_no_version_is_told_that_a_gap_makes_doubtful() -> None:
     assert reconciler.resume([Difference(path, old, new) for path in ("/q", "/r")], events) == []
     gone = WatchEvent("deleted", "/r", 2.0)
     differences = tree.apply({"/q": new, "/r": None, "/": Znode(pzxid=9, cversion=1)})
-    entries = reconciler.entries([*events, gone], Waiting(), differences, tree, 9, 3.0)
+    entries = reconciler.build_entries([*events, gone], EventQueue(), differences, tree, 9, 3.0)
     assert [(e.kind, e.path, e.version, e.writes) for e in entries] == [
         ("data", "/q", 3, 2),
         ("data", "/r", None, 1),

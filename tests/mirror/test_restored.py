@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from zkbridge.mirror.reconcile import rewound
+from zkbridge.mirror.reconcile import detect_data_loss
 from zkbridge.mirror.tree import Difference
 from zkbridge.model.znode import Znode
 
@@ -13,7 +13,7 @@ A = Znode(czxid=10, mzxid=20, pzxid=10, ctime=1_000, mtime=2_000, version=3)
 
 
 def judged(old: Znode | None, new: Znode | None, parent: int = 30, path: str = "/p/a") -> str:
-    found = rewound([Difference(path, old, new)], {"/p": Znode(pzxid=parent)}.get)
+    found = detect_data_loss([Difference(path, old, new)], {"/p": Znode(pzxid=parent)}.get)
     return "" if found is None else found.message
 
 
@@ -60,5 +60,5 @@ def test_what_servers_write_by_themselves_is_no_sign() -> None:
 def test_the_highest_is_named_and_the_others_are_counted() -> None:
     older = msgspec.structs.replace(A, mzxid=1)
     differences = [Difference(path, A, older) for path in ("/b/c", "/d", "/b", "/e/f")]
-    found = rewound(differences, lambda path: None)
+    found = detect_data_loss(differences, lambda path: None)
     assert found is not None and "seen: /b was" in found.message and found.message.endswith("(3 more affected).")

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zkbridge.mirror.transactions import Heard, Update
+from zkbridge.mirror.transactions import TransactionBuffer, TreeUpdate
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
 from zkbridge.model.znode import CONTAINER_OWNER, TTL_OWNER, Znode, displayed_kind, parent_of
@@ -20,8 +20,8 @@ ANN_AND_ALL = (*ANN, *OPEN_ACL)
 States = dict[str, Znode]
 
 
-def apply(tree: Tree, *transactions: Transaction, preview: int = 4) -> Update:
-    update = Update(tree.get, "", preview, lambda acl: OPEN_ACL[0] in acl, 1_000.0)
+def apply(tree: Tree, *transactions: Transaction, preview: int = 4) -> TreeUpdate:
+    update = TreeUpdate(tree.get, "", preview, lambda acl: OPEN_ACL[0] in acl, 1_000.0)
     for transaction in transactions:
         update.add(transaction)
     tree.apply(update.states, transactions[-1].zxid)
@@ -99,33 +99,35 @@ def test_what_zooscope_may_not_read_stays_locked_until_the_server_has_shown_it()
     tree = Tree()
     tree.apply({"/": Znode(), "/a": Znode(1, 1, data=b"open", data_length=4)})
     update = apply(tree, Transaction(2, 2, 7, (Write("acl", "/a", 1, acl=ANN),)))
-    assert tree.get("/a") == Znode(1, 1, aversion=1, data_length=4, is_unreadable=True) and update.doubtful == ["/a"]
+    assert tree.get("/a") == Znode(1, 1, aversion=1, data_length=4, is_unreadable=True) and update.paths_to_verify == [
+        "/a"
+    ]
     update = apply(tree, Transaction(3, 3, 7, (Write("data", "/a", 1, is_data_unknown=True, length=9),)))
     assert tree.get("/a") == Znode(1, 3, mtime=3, version=1, aversion=1, data_length=9, is_unreadable=True)
-    assert not update.doubtful
+    assert not update.paths_to_verify
     update = apply(tree, Transaction(4, 4, 7, (Write("acl", "/a", 2, acl=ANN_AND_ALL),)))
-    assert (tree.get("/a") or Znode()).is_unreadable and update.doubtful == ["/a"]
+    assert (tree.get("/a") or Znode()).is_unreadable and update.paths_to_verify == ["/a"]
 
 
 def test_kinds_are_known_as_long_as_no_transaction_is_missing() -> None:
-    heard, read = Heard(), Znode(2, 2)
+    heard, read = TransactionBuffer(), Znode(2, 2)
 
     def made(zxid: int) -> Transaction:
         return Transaction(zxid, 0, 7, (Write("created", f"/{zxid}", znode_kind="container"),))
 
-    heard.take([made(1)], 1)
-    assert heard.kinds == 0, "there may be others"
-    heard.take([TransactionGap(1, 2, owners={"/2": TTL_OWNER | 5}), made(3)], 3)
-    assert heard.kinds == 3 and heard.correct("/2", read).owner == TTL_OWNER | 5
+    heard.extend([made(1)], 1)
+    assert heard.kinds_known_zxid == 0, "there may be others"
+    heard.extend([TransactionGap(1, 2, owners={"/2": TTL_OWNER | 5}), made(3)], 3)
+    assert heard.kinds_known_zxid == 3 and heard.correct("/2", read).owner == TTL_OWNER | 5
     heard.take([TransactionGap(3, 4), made(5)], 5)
     assert heard.kinds == 3 and heard.correct("/5", Znode(5, 5)).kind == "container"
     assert [displayed_kind(Znode(zxid), heard.kinds) for zxid in (3, 4)] == ["persistent", "unknown"]
 
 
 def test_heard_transactions_continue_a_state_only_if_none_is_missing() -> None:
-    heard = Heard()
-    assert not heard.take([TransactionGap(0, 3), *(Transaction(zxid, 0) for zxid in (4, 5, 6))], 6)
-    assert (heard.since, heard.until) == (3, 6)
-    heard.skip(4)
-    assert (heard.since, [one.zxid for one in heard.waiting]) == (4, [5, 6])
-    assert heard.take([], 9) and heard.until == 9
+    heard = TransactionBuffer()
+    assert not heard.extend([TransactionGap(0, 3), *(Transaction(zxid, 0) for zxid in (4, 5, 6))], 6)
+    assert (heard.after_zxid, heard.complete_zxid) == (3, 6)
+    heard.discard_through(4)
+    assert (heard.after_zxid, [one.zxid for one in heard.transactions]) == (4, [5, 6])
+    assert heard.extend([], 9) and heard.complete_zxid == 9

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.mirror.test_transactions import ANN, apply
-from zkbridge.mirror.change_log import Entry
-from zkbridge.mirror.reconcile import Waiting
+from zkbridge.mirror.change_log import ChangeEntry
+from zkbridge.mirror.reconcile import EventQueue
 from zkbridge.mirror.tree import Tree
 from zkbridge.mirror.unlisted import UnlistedNames
 from zkbridge.model.observations import WatchEvent
@@ -71,5 +71,5 @@ def test_server_decides_whether_an_unknown_acl_protects(bench: Bench) -> None:
 
 
 def test_events_below_an_ancestor_that_was_never_seen_are_dropped(bench: Bench) -> None:
-    entries = [Entry("created", path, 0) for path in ("/unseen/child/open", "/brief", "/brief/child")]
-    assert [entry.path for entry in bench.names.reportable(entries, [], Waiting())] == ["/brief", "/brief/child"]
+    entries = [ChangeEntry("created", path, 0) for path in ("/unseen/child/open", "/brief", "/brief/child")]
+    assert [entry.path for entry in bench.names.reportable(entries, [], EventQueue())] == ["/brief", "/brief/child"]

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from zkbridge.mirror.reader import FAR
+from zkbridge.mirror.reader import MAX_WINDOW
 from zkbridge.mirror.tree import Tree
-from zkbridge.mirror.walk import AIM, MOST_CHARACTERS, MOST_PATHS, NO_AUTH, Plan, Walk
+from zkbridge.mirror.walk import MAX_PATH_CHARACTERS, MAX_PATHS_PER_REQUEST, NO_AUTH, TARGET_REPLY_BYTES, ReadPlan, Walk
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
 
 Model = dict[str, Znode]
@@ -43,18 +43,18 @@ def drive(walk: Walk, states: Model) -> list[int]:
     for path in states:
         if path != "/":
             children.setdefault(parent_of(path), []).append(name_of(path))
-    asked = deque[Plan]()
+    asked = deque[ReadPlan]()
     while True:
-        while len(asked) < FAR and (plan := walk.plan()) is not None:
+        while len(asked) < MAX_WINDOW and (plan := walk.plan()) is not None:
             asked.append(plan)
         if not asked:
             break
         plan = asked.popleft()
-        assert len(plan.data) + len(plan.children) <= MOST_PATHS
+        assert len(plan.data) + len(plan.children) <= MAX_PATHS_PER_REQUEST
         weights.append(sum(states[path].data_length + 85 for path in plan.data))
         answers = [pack(states[path]) for path in plan.data]
-        assert not walk.answered(plan, answers + [children.get(path, []) for path in plan.children])
-    assert not walk.left
+        assert not walk.add_reply(plan, answers + [children.get(path, []) for path in plan.children])
+    assert not walk.has_remaining
     return [weight for weight in weights if weight]
 
 
@@ -66,7 +66,7 @@ paths = st.lists(st.sampled_from("abcde"), min_size=1, max_size=4).map(lambda na
 def test_all_is_read_once(sizes: dict[str, int]) -> None:
     states, walk, tree = model(sizes), Walk(), Tree()
     drive(walk, states)
-    assert walk.read == len(states)
+    assert walk.read_count == len(states)
     tree.replace(walk.fresh_tree, 1, 1)
     assert dict(tree.walk()) == states
 
@@ -81,8 +81,8 @@ HEAVY = {
 @pytest.mark.parametrize("sizes", HEAVY.values(), ids=HEAVY)
 def test_replies_stay_near_the_aim_however_large_the_znodes(sizes: dict[str, int]) -> None:
     weights = drive(Walk(), model(sizes))
-    assert max(weights) <= 1.1 * AIM
-    assert len(weights) <= 2.5 * sum(weights) / AIM + 40, "and are not much smaller either"
+    assert max(weights) <= 1.1 * TARGET_REPLY_BYTES
+    assert len(weights) <= 2.5 * sum(weights) / TARGET_REPLY_BYTES + 40, "and are not much smaller either"
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -94,19 +94,19 @@ def test_heavy_znodes_among_light_ones_make_few_heavy_replies(directories: int, 
     listed = list(states.items())
     dice.shuffle(listed)
     weights = sorted(drive(Walk(), dict(listed)))
-    assert weights[-1] <= 25 * AIM
-    assert weights[len(weights) * 9 // 10] <= 4 * AIM
+    assert weights[-1] <= 25 * TARGET_REPLY_BYTES
+    assert weights[len(weights) * 9 // 10] <= 4 * TARGET_REPLY_BYTES
 
 
 def test_light_znodes_do_not_vouch_for_all_others() -> None:
     states = model({f"/d/{n:05}": 10 if n < 20 else 1_000_000 for n in range(400)})
-    assert max(drive(Walk(), states)) <= 20 * 8 * AIM
+    assert max(drive(Walk(), states)) <= 20 * 8 * TARGET_REPLY_BYTES
 
 
 def test_requests_stay_below_jute_maxbuffer_however_long_the_names() -> None:
     prefix = 500
     states = model({f"/{'p' * 100}/{n:04}{'n' * 900}": 1 for n in range(3_000)} | {f"/{'q' * 300_000}/x": 1})
-    assert MOST_CHARACTERS * 4 + MOST_PATHS * 18 + 100 < 1_048_575
+    assert MAX_PATH_CHARACTERS * 4 + MAX_PATHS_PER_REQUEST * 18 + 100 < 1_048_575
     walk = Walk()
     children: dict[str, list[str]] = {}
     for path in states:
@@ -116,15 +116,15 @@ def test_requests_stay_below_jute_maxbuffer_however_long_the_names() -> None:
     while (plan := walk.plan(prefix)) is not None:
         paths = plan.data + plan.children
         sizes.append(sum(len(path) + prefix for path in paths))
-        assert sizes[-1] <= MOST_CHARACTERS or len(paths) == 1
-        walk.answered(plan, [pack(states[path]) for path in plan.data] + [children[path] for path in plan.children])
-    assert walk.read == len(states) and not walk.left
-    assert len(sizes) < 1.2 * sum(sizes) / MOST_CHARACTERS + 20
+        assert sizes[-1] <= MAX_PATH_CHARACTERS or len(paths) == 1
+        walk.add_reply(plan, [pack(states[path]) for path in plan.data] + [children[path] for path in plan.children])
+    assert walk.read_count == len(states) and not walk.has_remaining
+    assert len(sizes) < 1.2 * sum(sizes) / MAX_PATH_CHARACTERS + 20
 
 
 def test_light_znodes_go_in_large_batches() -> None:
     states = model({f"/d{d}/{n:04}": 50 for d in range(10) for n in range(2_000)})
-    assert len(drive(Walk(), states)) < 2 * len(states) / MOST_PATHS
+    assert len(drive(Walk(), states)) < 2 * len(states) / MAX_PATHS_PER_REQUEST
 
 
 def test_what_is_gone_meanwhile_is_left_out() -> None:
@@ -139,8 +139,8 @@ def test_what_is_gone_meanwhile_is_left_out() -> None:
     ):
         plan = walk.plan()
         assert plan is not None
-        assert not walk.answered(plan, answer)
-    walk.took({"/b": None, "/b/c": None})
+        assert not walk.add_reply(plan, answer)
+    walk.add_states({"/b": None, "/b/c": None})
     while walk.plan() is not None:
         pass
     tree.replace(walk.fresh_tree, 1, 1)
@@ -151,13 +151,13 @@ def test_what_may_not_be_read_is_asked_for_otherwise() -> None:
     walk, tree = Walk(), Tree()
     for answer in ([pack(Znode(num_children=2))], [["a", "b"]], [pack(Znode(czxid=1))]):
         plan = walk.plan()
-        assert plan is not None and walk.answered(plan, answer) == []
+        assert plan is not None and walk.add_reply(plan, answer) == []
     plan = walk.plan()
     assert plan is not None
-    assert walk.answered(plan, [NO_AUTH]) == ["/b"]
-    walk.locked("/b", pack(Znode(czxid=2)))
+    assert walk.add_reply(plan, [NO_AUTH]) == ["/b"]
+    walk.add_unreadable("/b", pack(Znode(czxid=2)))
     tree.replace(walk.fresh_tree, 1, 1)
-    assert walk.read == len(tree) == 3
+    assert walk.read_count == len(tree) == 3
     assert tree.unreadable == {"/b"}
 
 

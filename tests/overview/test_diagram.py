@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from tests.overview.test_summary import kill, request_action, take_over
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
-from zkbridge.mirror.change_log import Entry
+from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import ListedWatches, Member, Probe, format_hex
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.protocol.classroom import Classroom, Phone
@@ -216,7 +216,7 @@ def test_member_loses_its_name_when_its_data_becomes_unreadable() -> None:
     znode = cluster.tree.get(path)
     assert znode is not None and cluster.diagram.nodes["0xabcdef"].name == "someone"
     cluster.tree.apply({path: msgspec.structs.replace(znode, data=b"", is_unreadable=True)})
-    cluster.notify_changes([Entry("acl", path, cluster.now)])
+    cluster.notify_changes([ChangeEntry("acl", path, cluster.now)])
     assert cluster.diagram.nodes["0xabcdef"].name == "c_0000000009"
     assert all(member.label == "" for member in cluster.value("groups").groups["/election"].members)
 

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.mirror.change_log import Entry
+from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import SessionStatus, format_hex
 from zkbridge.protocol.base import Problem
 
@@ -471,7 +471,7 @@ def written_while_nodes_start(cluster: SimulatedCluster) -> str:
     """The lab sets the root's ACL once there is a quorum."""
     cluster.probe()
     cluster.start_node("node-1")
-    cluster.notify_changes([Entry("acl", "/", cluster.now, cluster.zxid)])
+    cluster.notify_changes([ChangeEntry("acl", "/", cluster.now, cluster.zxid)])
     cluster.join("node-1")
     cluster.start_node("node-2")
     cluster.put("/config")

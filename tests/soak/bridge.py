@@ -120,15 +120,15 @@ class Watched:
         elif drop:
             assert bridge._session.listener is not None
             bridge._session.listener = self._deaf = Deaf(bridge._session.listener, drop)
-        step = self._mirror.step
-        self._mirror.step = lambda: step() if self._checking.is_set() else None  # type: ignore[method-assign]
-        reading = self._mirror.check
+        step = self._mirror.run_self_check_step
+        self._mirror.run_self_check_step = lambda: step() if self._checking.is_set() else None  # type: ignore[method-assign]
+        reading = self._mirror.check_requested
 
         async def check(paths: set[str]) -> bool:
             # Pages have their znodes read again every few seconds, and this would find lost events.
             return await reading(paths) if self._checking.is_set() else True
 
-        self._mirror.check = check  # type: ignore[method-assign]
+        self._mirror.check_requested = check  # type: ignore[method-assign]
 
     def listen(self) -> None:
         loop = asyncio.get_running_loop()
@@ -140,9 +140,9 @@ class Watched:
         blocks = sys.getallocatedblocks()
         self_check = self._mirror.self_check
         known = Dump(
-            settled=self._mirror.settled,
-            transactions=self._mirror.facts.uses_transaction_stream and self._recorder._is_complete,
-            last=self._log.last,
+            settled=self._mirror.is_settled,
+            transactions=self._mirror.status.uses_transaction_stream and self._recorder._is_complete,
+            last=self._log.last_id,
             checked=self_check.checked,
             mismatches=self_check.mismatches,
             dropped=self._deaf.dropped if self._deaf is not None else 0,

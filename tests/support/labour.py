@@ -75,7 +75,7 @@ class Labour:
         made.mirror.on_session = lambda facts: self.cluster_state.on_session(facts, clock())
         made.mirror.on_changes = self._changed
         asker = CommandClient(
-            made.session, lambda: Status("live" if made.mirror.live else "stale", 0, "tested", 1), clock
+            made.session, lambda: Status("live" if made.mirror.is_live else "stale", 0, "tested", 1), clock
         )
         self.ordering = WorkloadCommands(asker)
 

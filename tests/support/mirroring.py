@@ -51,27 +51,27 @@ class Mirroring:
             self.tree,
             self.log,
             clock,
-            preview=preview,
-            parents=coming.get("hidden", NO_FILTER).parents,
-            leader_tells=lambda: listening is not None and listening.learner.is_streaming,
+            preview_bytes=preview,
+            hidden_parents=coming.get("hidden", NO_FILTER).parents,
+            is_stream_available=lambda: listening is not None and listening.learner.is_streaming,
             may_read=Listening.may_read,
             on_changes=self.changes.extend,
             on_session=self.facts.append,
         )
         if listening is not None:
             learner = listening.learner
-            listening.tell = lambda heard: self.mirror.hear(heard, learner.complete_zxid)
+            listening.tell = lambda heard: self.mirror.on_transactions(heard, learner.complete_zxid)
 
     async def until(self, what: str, question: Callable[[], object], within: float = 20.0) -> None:
         deadline = time.monotonic() + within * TIMEOUT_SCALE
         while not question():
             assert time.monotonic() < deadline, (
-                f"{what}: not so within {within * TIMEOUT_SCALE:g} s; {self.mirror.facts}"
+                f"{what}: not so within {within * TIMEOUT_SCALE:g} s; {self.mirror.status}"
             )
             await asyncio.sleep(0.005)
 
     async def live(self, epoch: int = 1) -> None:
-        await self.until("live", lambda: self.mirror.live and self.tree.epoch >= epoch)
+        await self.until("live", lambda: self.mirror.is_live and self.tree.epoch >= epoch)
 
     async def equal(self, client: KazooClient, within: float = 10.0) -> None:
         """Wait until the tree equals a new read in every field. If it never does, fail and name the differences."""
@@ -87,14 +87,14 @@ class Mirroring:
                 _forget_what_servers_differ_in(states)
             for path in truth.keys() & mine.keys():
                 truth[path] = _as_shown(truth[path], mine[path])
-            if self.mirror.settled and truth == mine:
+            if self.mirror.is_settled and truth == mine:
                 return
             if time.monotonic() > deadline:
                 wrong = [p for p in truth.keys() | mine.keys() if truth.get(p) != mine.get(p)]
                 first = sorted(wrong)[0] if wrong else ""
                 raise AssertionError(
                     f"{len(wrong)} znodes differ, {first!r}: {truth.get(first)} is shown as {mine.get(first)}; "
-                    f"{self.mirror.facts}"
+                    f"{self.mirror.status}"
                 )
             await asyncio.sleep(0.1)
 

@@ -8,7 +8,7 @@ from typing import Any
 from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import format_plain
 from zkbridge.lab.scenarios.script import compile_result
-from zkbridge.mirror.change_log import ChangeLog, Entry
+from zkbridge.mirror.change_log import ChangeEntry, ChangeLog
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import ClientConnection, LabInfo, Member, Probe, SessionStatus, format_hex
 from zkbridge.model.process_log import ProcessRecord
@@ -58,7 +58,7 @@ class SimulatedCluster:
 
     def put(
         self, path: str, data: bytes = b"", owner: int = 0, *, at: float | None = None, notify: bool = True
-    ) -> Entry:
+    ) -> ChangeEntry:
         self.zxid += 1
         if self.tree.get(parent_of(path)) is None and path != "/":
             self.put(parent_of(path), at=at, notify=notify)
@@ -76,12 +76,14 @@ class SimulatedCluster:
         )
         self.tree.apply({path: znode}, self.zxid)
         kind = "data" if old else "created"
-        entry = Entry(kind, path, at or self.now, self.zxid, version=znode.version, owner=owner)
+        entry = ChangeEntry(kind, path, at or self.now, self.zxid, version=znode.version, owner=owner)
         if notify:
             self.notify_changes([entry])
         return entry
 
-    def delete(self, *paths: str, at: float | None = None, notify: bool = True, inferred: bool = False) -> list[Entry]:
+    def delete(
+        self, *paths: str, at: float | None = None, notify: bool = True, inferred: bool = False
+    ) -> list[ChangeEntry]:
         """Delete all paths in one transaction."""
         self.zxid += 1
         entries = []
@@ -89,12 +91,14 @@ class SimulatedCluster:
             znode = self.tree.get(path)
             assert znode is not None
             self.tree.apply({path: None}, self.zxid)
-            entries.append(Entry("deleted", path, at or self.now, self.zxid, owner=znode.owner, found=inferred))
+            entries.append(
+                ChangeEntry("deleted", path, at or self.now, self.zxid, owner=znode.owner, is_inferred=inferred)
+            )
         if notify:
             self.notify_changes(entries)
         return entries
 
-    def notify_changes(self, entries: Sequence[Entry]) -> None:
+    def notify_changes(self, entries: Sequence[ChangeEntry]) -> None:
         self.cluster_state.on_changes([self.log.append(entry) for entry in entries], self.now)
 
     def create_sequential(self, parent: str, prefix: str, data: bytes, owner: int) -> str:
@@ -147,7 +151,7 @@ class SimulatedCluster:
     def election_queue(self) -> list[str]:
         return [join("/election", name) for name in sorted(self.tree.names("/election"))]
 
-    def expire(self, node_id: str, at: float | None = None, **options: Any) -> list[Entry]:
+    def expire(self, node_id: str, at: float | None = None, **options: Any) -> list[ChangeEntry]:
         """End the session. Its znodes are deleted in one transaction."""
         return self.delete(*sorted(self.tree.owners[self.sessions[node_id]]), at=at, **options)
 

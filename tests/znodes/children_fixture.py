@@ -25,7 +25,7 @@ def build_fixture() -> dict[str, Any]:
     """Return the unsorted value that a recording stores (``whole``), and the expected value of each topic."""
     tree = Tree()
     znodes = {f"/app/{name}": Znode(1 << 33 | index % 4, data_length=index % 3) for index, name in enumerate(NAMES)}
-    tree.kinds = 1 << 33 | 3
+    tree.kinds_known_zxid = 1 << 33 | 3
     tree.apply({"/": Znode(), "/app": Znode(num_children=len(NAMES)), **znodes})
     topic = ChildrenTopic(tree, ChangeLog(), ApplicationDetector(tree), lambda session: "")
     all_children = msgspec.to_builtins(topic.build_value(Window("/app", 0, 0, "name", ""), NAMES, len(NAMES)))

@@ -224,7 +224,7 @@ class SearchHarness:
     def __init__(self, tree: Tree) -> None:
         self.tree = tree
         self.wakeups = 0
-        tree.kinds = 1 << 62
+        tree.kinds_known_zxid = 1 << 62
         self.searches = SearchTopics(FakeSource(), tree, 1_024, self.on_work)
 
     def on_work(self) -> None:

@@ -26,9 +26,9 @@ from zkbridge.zookeeper.session import MIN_BACKOFF_SECONDS, NEXT_SERVER_DELAY_SE
 async def problem_of(hosts: str) -> Problem:
     """The first problem that the session reports."""
     async with mirroring(hosts) as m:
-        await m.until("a problem", lambda: m.mirror.facts.problem)
-        problem = m.mirror.facts.problem
-        assert problem is not None and m.mirror.facts.state == "connecting"
+        await m.until("a problem", lambda: m.mirror.status.problem)
+        problem = m.mirror.status.problem
+        assert problem is not None and m.mirror.status.state == "connecting"
         return problem
 
 

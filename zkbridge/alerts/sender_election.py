@@ -86,7 +86,7 @@ class Election:
     @property
     def current(self) -> bool:
         """Whether the tree tells now who is elected."""
-        return self._mirror.live and self.connected and self._heard()
+        return self._mirror.is_live and self.connected and self._heard()
 
     @property
     def connected(self) -> bool:

@@ -160,7 +160,11 @@ class ApplicationDetector:
             self._track_access(path)
         self._dependencies.reset()
         self._budget.extend_next_slice()
-        for paths in (*self._tree.owners.values(), self._tree.services, self._tree.named(self._index.anchor_names)):
+        for paths in (
+            *self._tree.owners.values(),
+            self._tree.services,
+            self._tree.find_by_name(self._index.anchor_names),
+        ):
             for path in paths:
                 self._index_znode(path)
 

@@ -616,12 +616,12 @@ class ChangeRecorder:
         while True:
             if (
                 self._needs_reconcile
-                and self._tree.readings
+                and self._tree.generation
                 and asyncio.get_running_loop().time() > self._resume_deadline
             ):
                 await self._reconcile()
                 self.reconciled.set()
-            elif not self._needs_reconcile and self._tree.readings and self._last_stream_zxid >= self._tree.zxid:
+            elif not self._needs_reconcile and self._tree.generation and self._last_stream_zxid >= self._tree.zxid:
                 self.reconciled.set()  # The stream has replayed everything since the previous run.
             # Metadata can be filled in only after reconciliation has recorded its znodes.
             if self._pending_metadata is not None and not self._needs_reconcile:
@@ -677,7 +677,11 @@ class ChangeRecorder:
         chunk |= {path: _without_data(chunk[path]) for path in redacted}
         unreadable = self._tree.unreadable
         return SnapshotChunk(
-            chunk, frozenset(path for path in chunk if path in unreadable), self._tree.kinds, is_first, redacted
+            chunk,
+            frozenset(path for path in chunk if path in unreadable),
+            self._tree.kinds_known_zxid,
+            is_first,
+            redacted,
         )
 
     async def _request(self, request: messages.Request) -> messages.Response:

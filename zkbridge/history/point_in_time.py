@@ -14,7 +14,7 @@ from zkbridge.applications.detector import OrderedGroupDetector
 from zkbridge.history.messages import MIN_RECONCILED_NUMBER, LogEntry, PastDirectory, ReadDirectory, ReadLog, Row
 from zkbridge.history.queries import ACL_CHECK_TIMEOUT_SECONDS, ValueAccess
 from zkbridge.history.visible_history import VisibleHistory
-from zkbridge.mirror.change_log import ChangeLog, Entry
+from zkbridge.mirror.change_log import ChangeEntry, ChangeLog
 from zkbridge.mirror.tree import Tree, TreeReader
 from zkbridge.model.observations import format_hex
 from zkbridge.model.transactions import Transaction, Write
@@ -123,7 +123,7 @@ class PointInTimeCommands:
         tree = build_partial_tree({join(row.parent, row.name): _znode_from_write(row) for row in baseline_rows})
         entries = [to_change_entry(entry) for entry in past_log[start:]]
         writes = sum(entry.writes for entry in entries if entry.kind != "gap")
-        log = ChangeLog(last=result.change_count - len(entries), writes=result.writes - writes)
+        log = ChangeLog(last_id=result.change_count - len(entries), writes=result.writes - writes)
         authors = changes_topic.ChangeAuthors()
         for entry in entries:
             log.append(entry)
@@ -149,7 +149,7 @@ class PointInTimeCommands:
                 for znode in [unpack(past.packed)]
             }
         )
-        tree.kinds = min(directory.kinds_known_zxid for directory in directories)
+        tree.kinds_known_zxid = min(directory.kinds_known_zxid for directory in directories)
         return tree
 
     def _detect_groups(self, tree: Tree, at_ms: int, *, is_complete: bool) -> OrderedGroupDetector:
@@ -185,11 +185,11 @@ def _znode_from_write(row: Row) -> Znode:
     return Znode(row.zxid if row.kind == "created" else 0, row.zxid, mtime=row.time_ms, version=max(row.version, 0))
 
 
-def to_change_entry(log_entry: LogEntry) -> Entry:
+def to_change_entry(log_entry: LogEntry) -> ChangeEntry:
     row = log_entry.row
     if row.kind == "gap":
-        return Entry("gap", "/", row.time_ms, row.zxid, lost=float(row.time_ms - row.since_ms))
-    return Entry(
+        return ChangeEntry("gap", "/", row.time_ms, row.zxid, gap_ms=float(row.time_ms - row.since_ms))
+    return ChangeEntry(
         row.kind,
         join(row.parent, row.name),
         row.time_ms,
@@ -198,8 +198,8 @@ def to_change_entry(log_entry: LogEntry) -> Entry:
         None if row.version == -1 else row.version,
         row.writes,
         log_entry.owner,
-        found=_is_reconciled(row),
-        lost=float(row.time_ms - row.since_ms) if 0 < row.since_ms < row.time_ms else None,
+        is_inferred=_is_reconciled(row),
+        gap_ms=float(row.time_ms - row.since_ms) if 0 < row.since_ms < row.time_ms else None,
     )
 
 

@@ -22,7 +22,7 @@ from zkbridge.history.messages import Counters, LogEntry, PastSpan, ReadSpan, Ro
 from zkbridge.history.point_in_time import build_partial_tree, to_change_entry, to_transaction
 from zkbridge.history.queries import to_past_change
 from zkbridge.history.tree_at import build_znode, get_kinds_known_zxid, get_last_write
-from zkbridge.mirror.change_log import ChangeLog, Entry
+from zkbridge.mirror.change_log import ChangeEntry, ChangeLog
 from zkbridge.mirror.tree import Tree, TreeReader
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
@@ -322,7 +322,9 @@ class _TreeReplayer:
         self._now_ms = at_ms
         for row in tree:
             self._states.setdefault(_path_of(row), {})[row.kind] = row
-        self._tree.kinds = get_kinds_known_zxid(row for state in self._states.values() for row in state.values())
+        self._tree.kinds_known_zxid = get_kinds_known_zxid(
+            row for state in self._states.values() for row in state.values()
+        )
         self._tree.apply({path: Znode() for path in self._states})
         self._tree.apply({path: self._build_znode(path) for path in self._states})
         self._detector.rescan()
@@ -348,7 +350,7 @@ class _TreeReplayer:
         """Apply changes that share a timestamp, and emit frames for the affected topics."""
         self.expire_deleted(time_ms)
         self._now_ms = max(self._now_ms, time_ms)
-        self._tree.kinds = min(self._tree.kinds, get_kinds_known_zxid(rows))
+        self._tree.kinds_known_zxid = min(self._tree.kinds_known_zxid, get_kinds_known_zxid(rows))
         touched = set[Path]()
         for row in rows:
             entry = to_change_entry(LogEntry(row, *self._find_owner(row)))
@@ -390,7 +392,7 @@ class _TreeReplayer:
             else (0, "")
         )
 
-    def _log_entry(self, entry: Entry) -> Change:
+    def _log_entry(self, entry: ChangeEntry) -> Change:
         change = self._full_log.append(entry)
         if entry.kind != "gap":
             self._children.on_change(change)

@@ -78,7 +78,7 @@ class UsageCommands:
         if not 0 <= hours <= MAX_USAGE_HOURS:
             raise CommandError("bad-request", f"'hours' must be from 0 to {MAX_USAGE_HOURS:,}.")
         async with self._lock:  # Concurrent requests share one computation.
-            access_version = (self._tree.readings, len(self._tree.unreadable))
+            access_version = (self._tree.generation, len(self._tree.unreadable))
             if access_version != self._access_version:  # Cached answers may name znodes that are protected now.
                 self._access_version = access_version
                 self._cache.clear()

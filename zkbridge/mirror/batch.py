@@ -1,90 +1,118 @@
-"""A batch of znodes to read again, and the answers. Pure."""
+"""A batch of znodes to reread, and the replies received so far."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
-from zkbridge.mirror.walk import AIM, MOST_CHARACTERS, MOST_PATHS, NO_AUTH, OVERHEAD, PER_NAME
+from zkbridge.mirror.walk import (
+    ASSUMED_NAME_BYTES,
+    MAX_PATH_CHARACTERS,
+    MAX_PATHS_PER_REQUEST,
+    NO_AUTH,
+    TARGET_REPLY_BYTES,
+    ZNODE_OVERHEAD_BYTES,
+)
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import STAT, PackedZnode, Znode, parent_of, unpack
 
-UNKNOWN = 10_000
-"""Bytes that a new znode is assumed to have."""
+ASSUMED_DATA_BYTES = 10_000  # For a znode that is not in the tree yet.
 
 # Limits the complete values that a batch retains for the history, which fetches the others again.
 MAX_COMPLETE_BYTES = 32_000_000
 
 
 class Batch:
-    """Answers ``events``: ``paths`` are znodes to read, and ``lists`` are znodes whose children to list."""
+    """Split a set of reads into requests of limited size, and collect the results.
+
+    Args:
+        events: The watch events that the batch handles.
+        paths: The znodes to read.
+        paths_to_list: The znodes whose children to list.
+        is_self_check: Whether the batch only verifies znodes that are not known to have changed.
+        callbacks: Called once the results have been applied to the tree.
+
+    Attributes:
+        states: The znodes that were read, or None for those that do not exist.
+        complete: The complete form of the znodes whose data is truncated in ``states``.
+    """
 
     def __init__(
         self,
         events: Sequence[WatchEvent],
         paths: Sequence[str],
-        lists: Sequence[str],
+        paths_to_list: Sequence[str],
         *,
-        self_check: bool = False,
-        then: Sequence[Callable[[], None]] = (),
+        is_self_check: bool = False,
+        callbacks: Sequence[Callable[[], None]] = (),
     ) -> None:
         self.events = events
         self.paths = list(dict.fromkeys(paths))
-        self.lists = list(lists)
-        self.self_check = self_check
-        """Whether it only compares znodes of which no change is known."""
-        self.then = then
-        """Functions to call when the tree has what was read."""
+        self.paths_to_list = list(paths_to_list)
+        self.is_self_check = is_self_check
+        self.callbacks = callbacks
         self.states: dict[str, PackedZnode | None] = {}
-        """The packed znodes that were read. None if there is no such znode."""
         self.complete: dict[str, PackedZnode] = {}
-        """The complete form of znodes whose values are truncated in `states`."""
         self._complete_bytes = 0
-        self.locks: set[str] = set()
+        self.unreadable: set[str] = set()
         self.names: dict[str, list[str]] = {}
-        self._asked = self._at = 0
+        self._pending_replies = 0
+        self._next_index = 0
 
-    def part(self, get: Callable[[str], Znode | None], prefix: int = 0) -> tuple[list[str], list[str]] | None:
-        """The next request, with a reply of about `AIM` bytes: paths to read, and paths to list. None if everything has
-        been requested. ``get`` gives a znode from the tree. ``prefix``: characters that are added to each path."""
-        part: tuple[list[str], list[str]] = ([], [])
-        budget, room, count = AIM, MOST_CHARACTERS, 0
-        while self._at < len(self.lists) + len(self.paths) and count < MOST_PATHS:
-            listed = self._at < len(self.lists)
-            path = self.lists[self._at] if listed else self.paths[self._at - len(self.lists)]
+    def next_request(
+        self, get: Callable[[str], Znode | None], chroot_length: int = 0
+    ) -> tuple[list[str], list[str]] | None:
+        """Return the paths to read and the paths to list in the next request, or None if all have been requested.
+
+        ``get`` looks up a znode in the tree, to keep the reply near `TARGET_REPLY_BYTES`.
+        """
+        data: list[str] = []
+        children: list[str] = []
+        bytes_left = TARGET_REPLY_BYTES
+        characters_left = MAX_PATH_CHARACTERS
+        count = 0
+        while self._next_index < len(self.paths_to_list) + len(self.paths) and count < MAX_PATHS_PER_REQUEST:
+            index = self._next_index
+            is_listing = index < len(self.paths_to_list)
+            path = self.paths_to_list[index] if is_listing else self.paths[index - len(self.paths_to_list)]
             znode = get(path)
-            weight = OVERHEAD + UNKNOWN if znode is None else OVERHEAD + znode.data_length
-            if listed and znode is not None:
-                weight = PER_NAME * znode.num_children
-            if count and (weight > budget or len(path) + prefix > room):
+            reply_bytes = ZNODE_OVERHEAD_BYTES + (ASSUMED_DATA_BYTES if znode is None else znode.data_length)
+            if is_listing and znode is not None:
+                reply_bytes = ASSUMED_NAME_BYTES * znode.num_children
+            if count and (reply_bytes > bytes_left or len(path) + chroot_length > characters_left):
                 break
-            part[listed].append(path)
-            self._at, budget, room, count = self._at + 1, budget - weight, room - len(path) - prefix, count + 1
-        self._asked += count > 0
-        return part if count else None
+            (children if is_listing else data).append(path)
+            self._next_index += 1
+            bytes_left -= reply_bytes
+            characters_left -= len(path) + chroot_length
+            count += 1
+        if not count:
+            return None
+        self._pending_replies += 1
+        return data, children
 
-    def took(self, data: Sequence[str], children: Sequence[str], results: Sequence[object]) -> list[str]:
-        """Store one reply. Returns the paths that are locked, so that their Stat must be read."""
-        self._asked -= 1
-        locked: dict[str, None] = {}
+    def add_reply(self, data: Sequence[str], children: Sequence[str], results: Sequence[object]) -> list[str]:
+        """Store one reply. Return the unreadable paths, whose Stat the caller must pass to `add_unreadable`."""
+        self._pending_replies -= 1
+        denied: dict[str, None] = {}
         for path, result in zip(data, results, strict=False):
             if isinstance(result, bytes):
                 self.states[path] = result
             elif result == NO_AUTH:
-                locked[path] = None
+                denied[path] = None
             else:
                 self.states[path] = None
         for path, result in zip(children, results[len(data) :], strict=True):
             if isinstance(result, list):
                 self.names[path] = result
-            elif result == NO_AUTH:  # the same permission is needed to read data and to list children
-                locked[path] = None
+            elif result == NO_AUTH:  # Reading data and listing children require the same permission.
+                denied[path] = None
             else:
                 self.states[path] = None
-        self._asked += len(locked)
-        return list(locked)
+        self._pending_replies += len(denied)
+        return list(denied)
 
     def truncate(self, paths: Sequence[str], preview_bytes: int) -> None:
-        """Cut the values that were read for ``paths`` to the preview, and retain their complete form."""
+        """Truncate the data that was read for ``paths`` to the preview size, and retain the complete form."""
         for path in paths:
             packed = self.states.get(path)
             if packed is None or len(packed) <= preview_bytes + STAT.size:
@@ -94,35 +122,34 @@ class Batch:
                 self.complete[path] = packed
                 self._complete_bytes += len(packed)
 
-    def locked(self, path: str, packed: PackedZnode | None) -> None:
-        """Store the Stat of a locked znode; None if it no longer exists."""
-        self._asked -= 1
+    def add_unreadable(self, path: str, packed: PackedZnode | None) -> None:
+        """Store the Stat of an unreadable znode, or None if it no longer exists."""
+        self._pending_replies -= 1
         self.states[path] = packed
         if packed is not None:
-            self.locks.add(path)
+            self.unreadable.add(path)
 
     @property
-    def asked(self) -> int:
-        """The number of answers that are still missing."""
-        return self._asked
+    def pending_replies(self) -> int:
+        return self._pending_replies
 
     @property
-    def whole(self) -> bool:
-        """Whether everything has been requested and answered."""
-        return self._at == len(self.lists) + len(self.paths) and self._asked == 0
+    def is_complete(self) -> bool:
+        """Whether every request has been sent and answered."""
+        return self._next_index == len(self.paths_to_list) + len(self.paths) and self._pending_replies == 0
 
     def znodes(self) -> dict[str, Znode | None]:
         return {
-            path: None if packed is None else unpack(packed, is_unreadable=path in self.locks)
+            path: None if packed is None else unpack(packed, is_unreadable=path in self.unreadable)
             for path, packed in self.states.items()
         }
 
 
-def affected(events: Iterable[WatchEvent]) -> dict[str, None]:
-    """Paths to read again: those of the events, and the parents of znodes that were created or deleted."""
-    touched: dict[str, None] = {}
+def affected_paths(events: Iterable[WatchEvent]) -> dict[str, None]:
+    """Return the paths to reread: those of the events, and the parents of created or deleted znodes."""
+    paths: dict[str, None] = {}
     for event in events:
         if event.kind in ("created", "deleted"):
-            touched[parent_of(event.path)] = None
-        touched[event.path] = None
-    return touched
+            paths[parent_of(event.path)] = None
+        paths[event.path] = None
+    return paths

@@ -1,6 +1,6 @@
-"""The change log: the changes of the tree, numbered without gaps. Pure.
+"""The change log: the most recent changes to the tree, numbered consecutively.
 
-`ChangeLog` keeps the latest entries. `zkbridge.mirror.reconcile` decides which entries to add.
+`zkbridge.mirror.reconcile` and `zkbridge.mirror.transactions` produce the entries.
 """
 
 from __future__ import annotations
@@ -19,106 +19,117 @@ from zkbridge.protocol.znodes import Change
 
 ChangeKind = Literal["created", "data", "deleted", "children", "acl", "gap"]
 
-KEPT = 5_000
-"""Entries in the log."""
-
-TOUCHED = 50_000
-"""Paths whose last change is kept, for lists of znodes."""
+MAX_LOG_ENTRIES = 5_000
+MAX_TRACKED_PATHS = 50_000
 
 
-class Entry(msgspec.Struct):
-    """A change that has no number yet. Numbers are ZooKeeper's integers; 0 means "not known"."""
+class ChangeEntry(msgspec.Struct):
+    """A `Change` that has not been numbered yet. Zxids and the owner are integers, and 0 means unknown."""
 
     kind: ChangeKind
     path: str
     at: Ms
     zxid: int = 0
-    sure: bool = True
+    is_zxid_certain: bool = True
     version: int | None = None
     writes: int = 1
     owner: int = 0
-    found: bool = False
-    lost: float | None = None
-    until: int = 0
-    held: bool = False
+    is_inferred: bool = False
+    gap_ms: float | None = None
+    until_zxid: int = 0
+    is_overload: bool = False
 
 
 class ChangeLog:
-    """Keeps the last `KEPT` changes, and when each of the last `TOUCHED` paths changed. ``last`` and ``writes``: how
-    many changes and writes there were before."""
+    """Keep the latest changes, and the time and kind of the last change of recently changed paths.
 
-    def __init__(self, kept: int = KEPT, touched: int = TOUCHED, last: int = 0, writes: int = 0) -> None:
-        self._ring: deque[Change] = deque(maxlen=kept)
-        self._touched: OrderedDict[str, tuple[Ms, str]] = OrderedDict()
-        self._most = touched
-        self._last = last
+    ``last_id`` and ``writes`` continue the counters of an earlier log.
+    """
+
+    def __init__(
+        self,
+        max_entries: int = MAX_LOG_ENTRIES,
+        max_tracked_paths: int = MAX_TRACKED_PATHS,
+        last_id: int = 0,
+        writes: int = 0,
+    ) -> None:
+        self._entries: deque[Change] = deque(maxlen=max_entries)
+        self._last_changes: OrderedDict[str, tuple[Ms, str]] = OrderedDict()
+        self._max_tracked_paths = max_tracked_paths
+        self._last_id = last_id
         self._writes = writes
         self._last_at: Ms | None = None
 
     @property
-    def last(self) -> int:
-        """The number of the latest change; 0 before the first."""
-        return self._last
+    def last_id(self) -> int:
+        """The id of the latest change, or 0 if there is none."""
+        return self._last_id
 
     @property
     def writes(self) -> int:
         """The number of writes in all changes so far."""
         return self._writes
 
-    def append(self, entry: Entry) -> Change:
-        self._last += 1
+    def append(self, entry: ChangeEntry) -> Change:
+        self._last_id += 1
         self._writes += entry.writes if entry.kind != "gap" else 0
         change = Change(
-            id=self._last,
+            id=self._last_id,
             at=entry.at,
             kind=entry.kind,
             path=entry.path,
             zxid=format_hex(entry.zxid) if entry.zxid else "",
-            certain=entry.sure,
+            certain=entry.is_zxid_certain,
             version=entry.version,
             writes=entry.writes,
             owner=format_hex(entry.owner) if entry.owner else "",
             delta=None if self._last_at is None else max(0.0, entry.at - self._last_at),
-            inferred=entry.found,
-            gap_ms=entry.lost,
-            until=format_hex(entry.until) if entry.until else "",
-            overloaded=entry.held,
+            inferred=entry.is_inferred,
+            gap_ms=entry.gap_ms,
+            until=format_hex(entry.until_zxid) if entry.until_zxid else "",
+            overloaded=entry.is_overload,
         )
         self._last_at = entry.at
-        self._ring.append(change)
-        self._touch(entry)
+        self._entries.append(change)
+        self._track(entry)
         return change
 
     def latest(self, limit: int = 200, under: str = "/") -> list[Change]:
-        """The last ``limit`` changes at or below ``under``, oldest first. Gaps are always included."""
+        """Return the last ``limit`` changes in the subtree ``under``, oldest first. Gaps are always included."""
         prefix = under if under == "/" else under + "/"
-        matching = (c for c in reversed(self._ring) if c.kind == "gap" or c.path == under or c.path.startswith(prefix))
+        matching = (
+            change
+            for change in reversed(self._entries)
+            if change.kind == "gap" or change.path == under or change.path.startswith(prefix)
+        )
         return list(islice(matching, limit))[::-1]
 
     def retain(self, is_visible: Callable[[str], bool]) -> None:
         """Drop the entries of paths that may no longer be shown."""
-        self._ring = deque((change for change in self._ring if is_visible(change.path)), self._ring.maxlen)
+        self._entries = deque((change for change in self._entries if is_visible(change.path)), self._entries.maxlen)
 
-    def touched(self, path: str) -> tuple[Ms, str] | None:
-        """When ``path`` last changed, and how ('created', 'data' or 'children'), if that is known. When a child is
-        created or deleted, its parent has a change of kind 'children'."""
-        return self._touched.get(path)
+    def get_last_change(self, path: str) -> tuple[Ms, str] | None:
+        """Return the time and kind ('created', 'data' or 'children') of a path's last change, or None if unknown.
 
-    def _touch(self, entry: Entry) -> None:
+        Creating or deleting a znode counts as a 'children' change of its parent.
+        """
+        return self._last_changes.get(path)
+
+    def _track(self, entry: ChangeEntry) -> None:
         if entry.kind == "deleted":
-            self._touched.pop(entry.path, None)
-        if entry.found:
-            return  # nobody knows when it happened
+            self._last_changes.pop(entry.path, None)
+        if entry.is_inferred:
+            return  # The time of the change is unknown.
         if entry.kind in ("created", "data", "children"):
-            self._remember(entry.path, entry.at, entry.kind)
+            self._set_last_change(entry.path, entry.at, entry.kind)
         if entry.kind in ("created", "deleted") and entry.path != "/":
             parent = parent_of(entry.path)
-            before = self._touched.get(parent)
-            if before is None or before[1] != "created" or entry.at - before[0] > 1_000:
-                self._remember(parent, entry.at, "children")
+            previous = self._last_changes.get(parent)
+            if previous is None or previous[1] != "created" or entry.at - previous[0] > 1_000:
+                self._set_last_change(parent, entry.at, "children")
 
-    def _remember(self, path: str, at: Ms, how: str) -> None:
-        self._touched[path] = (at, how)
-        self._touched.move_to_end(path)
-        if len(self._touched) > self._most:
-            self._touched.popitem(last=False)
+    def _set_last_change(self, path: str, at: Ms, kind: str) -> None:
+        self._last_changes[path] = (at, kind)
+        self._last_changes.move_to_end(path)
+        if len(self._last_changes) > self._max_tracked_paths:
+            self._last_changes.popitem(last=False)

@@ -1,6 +1,6 @@
-"""Sends the requests of a walk or a batch, with a limited number at a time.
+"""Send the requests of a walk or a batch, with a limited number in flight.
 
-Answers come in the order of the session. Answers to a read that was given up are ignored.
+Replies arrive in session order. Replies that belong to a canceled walk or batch are ignored.
 """
 
 from __future__ import annotations
@@ -12,136 +12,150 @@ from typing import Any
 import msgspec
 
 from zkbridge.mirror.batch import Batch
-from zkbridge.mirror.walk import Plan, Walk
+from zkbridge.mirror.walk import ReadPlan, Walk
 from zkbridge.model.znode import PackedZnode, Znode, pack, unpack
 from zkbridge.protocol.editing import MAX_DATA_BYTES
 from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, ExistsRequest, GetDataRequest, MultiRead
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
-NEAR, FAR = 2, 8
-"""Requests at a time: for a server without delay, and at most."""
-
-EACH = 0.004
-"""Seconds of delay for which one more request is sent at a time."""
+MIN_WINDOW = 2
+MAX_WINDOW = 8
+ROUND_TRIP_SECONDS_PER_REQUEST = 0.004
 
 
-def window(distance: float) -> int:
-    """How many requests to send at a time to a server with this delay in seconds. Requests of other clients wait behind
-    them, so there are only as many as are necessary to keep the server busy."""
-    return min(FAR, NEAR + int(distance / EACH))
+def window_size(round_trip_seconds: float) -> int:
+    """Return how many requests to keep in flight.
+
+    Other clients' requests queue behind them, so the window is only as large as needed to keep the server busy.
+    """
+    return min(MAX_WINDOW, MIN_WINDOW + int(round_trip_seconds / ROUND_TRIP_SECONDS_PER_REQUEST))
 
 
-class Reader:
-    """``fine(error, *but)`` checks a reply: False if the connection is gone or must be closed. ``preview``: bytes of
-    each znode's data that are kept, one of `zkbridge.protocol.clusters.PREVIEWS`. ``get`` gives a znode from the
-    tree."""
+class PipelinedReader:
+    """Run one walk or batch at a time.
+
+    Args:
+        check_reply: Takes an error code and any harmless codes, and returns whether the connection is still usable.
+        preview_bytes: How much of each znode's data to keep.
+        get: Looks up a znode in the tree.
+    """
 
     def __init__(
-        self, session: Session, fine: Callable[..., bool], preview: int, get: Callable[[str], Znode | None]
+        self, session: Session, check_reply: Callable[..., bool], preview_bytes: int, get: Callable[[str], Znode | None]
     ) -> None:
-        self._session, self._fine, self._preview, self._get = session, fine, preview, get
-        self._absolute = session.hosts.to_absolute
-        self._prefix = len(session.hosts.chroot)
-        self._reading: Walk | Batch | None = None
+        self._session = session
+        self._check_reply = check_reply
+        self._preview_bytes = preview_bytes
+        self._get = get
+        self._to_absolute = session.hosts.to_absolute
+        self._chroot_length = len(session.hosts.chroot)
+        self._current: Walk | Batch | None = None
         self._in_flight = 0
 
-    def give_up(self) -> None:
-        """Ignore all answers that are still to come."""
-        self._reading, self._in_flight = None, 0
+    def cancel(self) -> None:
+        """Ignore all outstanding replies."""
+        self._current = None
+        self._in_flight = 0
 
     async def read(self, path: str) -> tuple[Znode, bytes] | None:
-        """The current state of one znode with all of its data; None if it does not exist. A locked one has the data
-        b''. Raises `session.ZooKeeperError` and TimeoutError."""
-        name = self._absolute(path)
+        """Return a znode and its complete data (b'' if it is unreadable), or None if it does not exist.
+
+        Raises:
+            ZooKeeperError: If the request fails.
+            TimeoutError: If there is no reply in time.
+        """
+        absolute_path = self._to_absolute(path)
         try:
-            packed: bytes = await self._session.request(GetDataRequest(name))
-        except ZooKeeperError as refusal:
-            if refusal.code == NO_NODE:
+            packed: bytes = await self._session.request(GetDataRequest(absolute_path))
+        except ZooKeeperError as error:
+            if error.code == NO_NODE:
                 return None
-            if refusal.code != NO_AUTH:
+            if error.code != NO_AUTH:
                 raise
         else:
             znode = unpack(packed)
             return znode, znode.data
         try:
-            return unpack(await self._session.request(ExistsRequest(name)), is_unreadable=True), b""
-        except ZooKeeperError as refusal:
-            if refusal.code == NO_NODE:
+            return unpack(await self._session.request(ExistsRequest(absolute_path)), is_unreadable=True), b""
+        except ZooKeeperError as error:
+            if error.code == NO_NODE:
                 return None
-            if refusal.code != NO_AUTH:
+            if error.code != NO_AUTH:
                 raise
-            return unpack(self._known(path), is_unreadable=True), b""
+            return unpack(self._last_known_stat(path), is_unreadable=True), b""
 
-    def _known(self, path: str) -> PackedZnode:
-        """What was last known of a locked znode, without its data. Servers since 3.8.4 tell only that it exists."""
+    def _last_known_stat(self, path: str) -> PackedZnode:
+        """Return the last known Stat of an unreadable znode. Since 3.8.4, servers reveal only that it exists."""
         return pack(msgspec.structs.replace(self._get(path) or Znode(), data=b"", is_null=False))
 
-    # ── a walk ──────────────────────────────────────────────────────────────
-
-    def walk(self, walk: Walk, progress: Callable[[], None], done: Callable[[], None]) -> None:
-        """Read everything that the walk needs. ``done`` may be called at once."""
-        self._reading = walk
+    def run_walk(self, walk: Walk, on_progress: Callable[[], None], on_done: Callable[[], None]) -> None:
+        """Send the walk's remaining requests. ``on_done`` may be called before this returns."""
+        self._current = walk
         while (
-            self._in_flight < window(self._session.round_trip_seconds) and (plan := walk.plan(self._prefix)) is not None
+            self._in_flight < window_size(self._session.round_trip_seconds)
+            and (plan := walk.plan(self._chroot_length)) is not None
         ):
             self._in_flight += 1
-            self._ask_plan(walk, plan, progress, done)
-        if not self._in_flight and not walk.left:
-            self._reading = None
-            done()
+            self._send_plan(walk, plan, on_progress, on_done)
+        if not self._in_flight and not walk.has_remaining:
+            self._current = None
+            on_done()
 
-    def _ask_plan(self, walk: Walk, plan: Plan, progress: Callable[[], None], done: Callable[[], None]) -> None:
-        def answered(value: Any, error: int) -> None:
-            if not self._fine(error) or walk is not self._reading:
+    def _send_plan(
+        self, walk: Walk, plan: ReadPlan, on_progress: Callable[[], None], on_done: Callable[[], None]
+    ) -> None:
+        def on_reply(value: Any, error: int) -> None:
+            if not self._check_reply(error) or walk is not self._current:
                 return
-            for path in walk.answered(plan, value):
+            for path in walk.add_reply(plan, value):
                 self._in_flight += 1
-                self._session.send(ExistsRequest(self._absolute(path)), partial(locked, path))
+                self._session.send(ExistsRequest(self._to_absolute(path)), partial(on_stat, path))
             self._in_flight -= 1
-            progress()
-            self.walk(walk, progress, done)
+            on_progress()
+            self.run_walk(walk, on_progress, on_done)
 
-        def locked(path: str, packed: Any, error: int) -> None:
-            if self._fine(error, NO_NODE, NO_AUTH) and walk is self._reading:
-                walk.locked(path, self._known(path) if error == NO_AUTH else packed)
+        def on_stat(path: str, packed: Any, error: int) -> None:
+            if self._check_reply(error, NO_NODE, NO_AUTH) and walk is self._current:
+                walk.add_unreadable(path, self._last_known_stat(path) if error == NO_AUTH else packed)
                 self._in_flight -= 1
-                self.walk(walk, progress, done)
+                self.run_walk(walk, on_progress, on_done)
 
-        self._ask(plan.data, plan.children, self._preview, answered)
+        self._send_multi_read(plan.data, plan.children, self._preview_bytes, on_reply)
 
-    # ── a batch ─────────────────────────────────────────────────────────────
-
-    def batch(self, batch: Batch, done: Callable[[Batch], None]) -> None:
-        """Read everything that the batch needs. ``done`` is called at the end, which may be at once."""
-        self._reading = batch
+    def run_batch(self, batch: Batch, on_done: Callable[[Batch], None]) -> None:
+        """Send the batch's remaining requests. ``on_done`` may be called before this returns."""
+        self._current = batch
         while (
-            batch.asked < window(self._session.round_trip_seconds)
-            and (part := batch.part(self._get, self._prefix)) is not None
+            batch.pending_replies < window_size(self._session.round_trip_seconds)
+            and (request := batch.next_request(self._get, self._chroot_length)) is not None
         ):
-            self._ask_part(batch, *part, partial(self.batch, batch, done))
-        if batch.whole:
-            self._reading = None
-            done(batch)
+            self._send_batch_request(batch, *request, partial(self.run_batch, batch, on_done))
+        if batch.is_complete:
+            self._current = None
+            on_done(batch)
 
-    def _ask_part(self, batch: Batch, data: list[str], children: list[str], go_on: Callable[[], None]) -> None:
-        def answered(value: Any, error: int) -> None:
-            if not self._fine(error) or batch is not self._reading:
+    def _send_batch_request(
+        self, batch: Batch, data: list[str], children: list[str], resume: Callable[[], None]
+    ) -> None:
+        def on_reply(value: Any, error: int) -> None:
+            if not self._check_reply(error) or batch is not self._current:
                 return
-            for path in batch.took(data, children, value):
-                self._session.send(ExistsRequest(self._absolute(path)), partial(locked, path))
-            batch.truncate(data, self._preview)
-            go_on()
+            for path in batch.add_reply(data, children, value):
+                self._session.send(ExistsRequest(self._to_absolute(path)), partial(on_stat, path))
+            batch.truncate(data, self._preview_bytes)
+            resume()
 
-        def locked(path: str, packed: Any, error: int) -> None:
-            if self._fine(error, NO_NODE, NO_AUTH) and batch is self._reading:
-                batch.locked(path, self._known(path) if error == NO_AUTH else packed)
-                go_on()
+        def on_stat(path: str, packed: Any, error: int) -> None:
+            if self._check_reply(error, NO_NODE, NO_AUTH) and batch is self._current:
+                batch.add_unreadable(path, self._last_known_stat(path) if error == NO_AUTH else packed)
+                resume()
 
-        self._ask(data, children, MAX_DATA_BYTES, answered)
+        self._send_multi_read(data, children, MAX_DATA_BYTES, on_reply)
 
-    def _ask(
-        self, data: Sequence[str], children: Sequence[str], max_value_bytes: int, answered: Callable[[Any, int], None]
+    def _send_multi_read(
+        self, data: Sequence[str], children: Sequence[str], max_value_bytes: int, on_reply: Callable[[Any, int], None]
     ) -> None:
         if self._session.hosts.chroot:
-            data, children = [self._absolute(p) for p in data], [self._absolute(p) for p in children]
-        self._session.send(MultiRead(data, children, max_value_bytes), answered)
+            data = [self._to_absolute(path) for path in data]
+            children = [self._to_absolute(path) for path in children]
+        self._session.send(MultiRead(data, children, max_value_bytes), on_reply)

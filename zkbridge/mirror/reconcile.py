@@ -1,12 +1,12 @@
-"""Makes entries of the change log from watch events and from the znodes that were read after them. Pure.
+"""Build change log entries from watch events and from the znodes that were read after them.
 
-The events are complete and in order, but they only say that something has happened. A znode that is read later shows
-what has happened, but not the states between. So the log has an entry for each event. Its zxid, version and owner come
-from the znode if the znode certainly shows this event.
+Events are complete and ordered, but say only that something happened. A later read shows the resulting state, but not
+the states in between. So each event gets an entry, whose zxid, version and owner come from the read if it is certain to
+reflect that event.
 
-ZooKeeper before 3.9 sends no zxid with an event. Then the zxid of a creation is the znode's czxid, that of a write is
-its mzxid, and that of a deletion is its parent's pzxid. If a later change has overwritten this value, the entry is not
-``sure``. It then has the highest zxid that is possible, which is that of the next entry with a known zxid.
+Before 3.9, ZooKeeper sends no zxid with an event. The zxid is then the znode's czxid for a create, its mzxid for a
+write, and its parent's pzxid for a delete. If a later change has overwritten that field, the entry is marked as
+uncertain and gets the highest possible zxid, which is that of the next entry whose zxid is known.
 """
 
 from __future__ import annotations
@@ -16,302 +16,318 @@ from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 
 import msgspec
 
-from zkbridge.mirror.change_log import Entry
+from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.observations import WatchEvent, WatchEventKind, format_hex
 from zkbridge.model.znode import Znode, parent_of, version_distance
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.status import ACCEPT_HINT
 
-MOST = 2_000
-"""Events in one batch, at most."""
+MAX_EVENTS_PER_BATCH = 2_000
 
 
-class Waiting:
-    """Events that wait to be handled, in their order. It also counts them by path, so that a question about one path
-    takes the same time however many there are."""
+class EventQueue:
+    """A queue of unhandled watch events, with constant-time lookups by path."""
 
     def __init__(self, events: Iterable[WatchEvent] = ()) -> None:
         self.events: deque[WatchEvent] = deque()
-        self._at = Counter[str]()
-        self._moved = Counter[str]()
-        self._below = Counter[str]()
+        self._event_counts = Counter[str]()
+        self._create_delete_counts = Counter[str]()
+        self._child_event_counts = Counter[str]()
         for event in events:
             self.add(event)
 
     def __contains__(self, path: object) -> bool:
-        """Whether ``path`` must be read again."""
-        return path in self._at or path in self._below
+        """Return whether ``path`` will be reread because of a queued event."""
+        return path in self._event_counts or path in self._child_event_counts
 
-    def at(self, path: str) -> bool:
-        """Whether the znode itself has an event."""
-        return path in self._at
+    def has_event(self, path: str) -> bool:
+        return path in self._event_counts
 
-    def moved(self, path: str) -> bool:
-        """Whether it was created or deleted."""
-        return path in self._moved
+    def has_create_or_delete(self, path: str) -> bool:
+        return path in self._create_delete_counts
 
-    def below(self, path: str) -> bool:
-        """Whether a child was created or deleted."""
-        return path in self._below
+    def has_child_event(self, path: str) -> bool:
+        """Return whether the creation or deletion of a child is queued."""
+        return path in self._child_event_counts
 
     def add(self, event: WatchEvent) -> None:
         self.events.append(event)
-        self._at[event.path] += 1
+        self._event_counts[event.path] += 1
         if event.kind in ("created", "deleted"):
-            self._moved[event.path] += 1
-            self._below[parent_of(event.path)] += 1
+            self._create_delete_counts[event.path] += 1
+            self._child_event_counts[parent_of(event.path)] += 1
 
-    def take(self) -> WatchEvent:
+    def pop(self) -> WatchEvent:
         """Remove and return the oldest event."""
         event = self.events.popleft()
-        _less(self._at, event.path)
+        _decrement(self._event_counts, event.path)
         if event.kind in ("created", "deleted"):
-            _less(self._moved, event.path)
-            _less(self._below, parent_of(event.path))
+            _decrement(self._create_delete_counts, event.path)
+            _decrement(self._child_event_counts, parent_of(event.path))
         return event
 
 
-def _less(counts: Counter[str], path: str) -> None:
+def _decrement(counts: Counter[str], path: str) -> None:
     counts[path] -= 1
     if not counts[path]:
         del counts[path]
 
 
 class Backlog:
-    """``waiting`` has the events that are still to be handled. While the tree follows the leader, it has changes that
-    reads may not show yet."""
+    """Track the unhandled events, and the callbacks that wait for them to be applied.
+
+    In stream mode, ``pending`` instead holds the changes that reads may not reflect yet.
+    """
 
     def __init__(self) -> None:
-        self.waiting = Waiting()
-        self.last = 0
-        """The zxid up to which events are handled, after `stop`."""
-        self._stop: int | None = None
-        self._named = 0
-        self._received = self._answered = 0
-        self._asked: list[tuple[int, Callable[[], None]]] = []
+        self.pending = EventQueue()
+        self.pause_zxid = 0  # While paused, only the events up to this zxid are handled.
+        self._pause_position: int | None = None
+        self._zxid_before_pending = 0
+        self._received_count = 0
+        self._applied_count = 0
+        self._waiters: list[tuple[int, Callable[[], None]]] = []
 
-    def add(self, event: WatchEvent, named: int) -> None:
-        """Add an event. ``named``: the highest zxid that the server has sent until now."""
-        if not self.waiting.events:
-            self._named = named
-        self.waiting.add(event)
-        self._received += 1
+    def add(self, event: WatchEvent, server_zxid: int) -> None:
+        """Queue an event. ``server_zxid`` is the highest zxid that the server has sent so far."""
+        if not self.pending.events:
+            self._zxid_before_pending = server_zxid
+        self.pending.add(event)
+        self._received_count += 1
 
-    def take(self) -> list[WatchEvent]:
-        """The oldest events, to handle them now."""
-        left = len(self.waiting.events)
-        if self._stop is not None:
-            left = self._stop - self._taken
-        return [self.waiting.take() for _ in range(min(MOST, left))]
+    def take_batch(self) -> list[WatchEvent]:
+        """Remove and return the oldest events."""
+        count = len(self.pending.events)
+        if self._pause_position is not None:
+            count = self._pause_position - self._taken_count
+        return [self.pending.pop() for _ in range(min(MAX_EVENTS_PER_BATCH, count))]
 
     @property
-    def _taken(self) -> int:
-        return self._received - len(self.waiting.events)
+    def _taken_count(self) -> int:
+        return self._received_count - len(self.pending.events)
 
     def clear(self) -> None:
-        """Remove all events, because the whole tree is being read."""
-        self.waiting, self._stop = Waiting(), None
-        self._received += 1
+        """Discard all events, because the whole tree is being reread."""
+        self.pending = EventQueue()
+        self._pause_position = None
+        self._received_count += 1
 
-    def stop(self, zxid: int) -> None:
-        """Handle only the events until now. A reply with this ``zxid`` has just come."""
-        if self._stop is None:
-            self._stop, self.last = self._received, zxid
+    def pause(self, zxid: int) -> None:
+        """Hold back all future events. Call this right after a reply with ``zxid``."""
+        if self._pause_position is None:
+            self._pause_position = self._received_count
+            self.pause_zxid = zxid
 
     @property
-    def stopped(self) -> bool:
-        """Whether all events until then were taken."""
-        return self._stop is not None and self._taken >= self._stop
+    def is_drained(self) -> bool:
+        """Whether the backlog is paused and all events from before the pause have been taken."""
+        return self._pause_position is not None and self._taken_count >= self._pause_position
 
-    def go_on(self) -> None:
-        """Handle later events too."""
-        self._stop = None
+    def resume(self) -> None:
+        self._pause_position = None
 
-    def leave(self) -> list[Callable[[], None]]:
-        """Remove all events, because the leader tells of these changes. Returns what `once_answered` was to call."""
+    def abandon(self) -> list[Callable[[], None]]:
+        """Discard all events because the stream takes over, and return the callbacks that were waiting."""
         self.clear()
-        asked, self._asked = self._asked, []
-        return [then for _, then in asked]
+        callbacks = [callback for _, callback in self._waiters]
+        self._waiters = []
+        return callbacks
 
-    def forget(self, zxid: int) -> None:
-        """Remove changes up to ``zxid``, which reads show from now on."""
-        while self.waiting.events and self.waiting.events[0].zxid <= zxid:
-            self.waiting.take()
+    def discard_through(self, zxid: int) -> None:
+        """Discard the changes up to ``zxid``, which all future reads reflect."""
+        while self.pending.events and self.pending.events[0].zxid <= zxid:
+            self.pending.pop()
 
-    def reflected(self, named: int) -> int:
-        """The highest transaction that the tree certainly includes, after replies with zxids up to ``named``.
+    def reflected_zxid(self, server_zxid: int) -> int:
+        """Return the highest zxid that the tree is certain to include, after replies up to ``server_zxid``.
 
-        A reply can have a higher zxid than its data show, because the server applies more transactions while it
-        answers. But the server has sent their events by then. So the tree includes everything up to the zxid before the
-        first event that still waits.
+        A reply's zxid can be ahead of its data, because the server keeps applying transactions while it answers. By
+        then, though, it has sent their events. So the tree includes everything up to the zxid before the first pending
+        event.
         """
-        return self._named if self.waiting.events else named
+        return self._zxid_before_pending if self.pending.events else server_zxid
 
-    def answered(self) -> None:
-        """The tree now has everything that the events reported, except those that still wait."""
-        self._answered = self._received - len(self.waiting.events)
-        due = [then for until, then in self._asked if until <= self._answered]
-        self._asked = [(until, then) for until, then in self._asked if until > self._answered]
-        for then in due:
-            then()
+    def mark_applied(self) -> None:
+        """Record that all events except the pending ones have been applied to the tree."""
+        self._applied_count = self._received_count - len(self.pending.events)
+        ready = [callback for position, callback in self._waiters if position <= self._applied_count]
+        self._waiters = [(position, callback) for position, callback in self._waiters if position > self._applied_count]
+        for callback in ready:
+            callback()
 
-    def once_answered(self, then: Callable[[], None]) -> None:
-        """Call ``then`` when the tree has everything from all events until now."""
-        if self._received <= self._answered:
-            then()
+    def call_when_applied(self, callback: Callable[[], None]) -> None:
+        """Call ``callback`` once all events received so far have been applied."""
+        if self._received_count <= self._applied_count:
+            callback()
         else:
-            self._asked.append((self._received, then))
+            self._waiters.append((self._received_count, callback))
 
 
 class Reconciler:
-    """Turns events into entries. It remembers the last logged state of znodes that were read before their events were
-    handled.
+    """Turn watch events into log entries.
 
-    The state is not exact if a gap may have hidden later writes. ``parents``: as in `Mirror`.
+    A read can put the tree ahead of the log. For such znodes, the reconciler remembers the last logged state and
+    whether it is exact. It is inexact if a gap may have hidden writes.
     """
 
-    def __init__(self, parents: Container[str] = ()) -> None:
-        self._parents = parents
-        self._logged: dict[str, tuple[Znode | None, bool]] = {}
+    def __init__(self, hidden_parents: Container[str] = ()) -> None:
+        self._hidden_parents = hidden_parents
+        self._logged_states: dict[str, tuple[Znode | None, bool]] = {}
 
-    def entries(
+    def build_entries(
         self,
         events: Sequence[WatchEvent],
-        later: Waiting,
+        pending: EventQueue,
         differences: Sequence[Difference],
         tree: Tree,
         zxid: int,
         now: Ms,
-    ) -> list[Entry]:
-        """Entries for ``events``. All their paths and the parents of these paths must have been read.
+    ) -> list[ChangeEntry]:
+        """Return the entries for ``events``, whose paths and parents must have been read.
 
-        ``later``: events that came before the last of these reads, but are not in ``events``. ``differences``: the
-        changes of ``tree`` by the reads. ``zxid``: the highest transaction that the reads can show.
+        Args:
+            pending: The events that arrived before the last read, but are not in ``events``.
+            differences: The changes that the reads made to ``tree``.
+            zxid: The highest transaction that the reads can reflect.
         """
         changed = {difference.path: difference for difference in differences}
-        own: dict[str, list[int]] = {}
-        reborn: dict[str, int] = {}
-        last_child: dict[str, int] = {}
+        indexes_by_path: dict[str, list[int]] = {}
+        last_create_or_delete: dict[str, int] = {}
+        last_child_event: dict[str, int] = {}
         for index, event in enumerate(events):
             if event.kind == "children":
                 continue
-            own.setdefault(event.path, []).append(index)
+            indexes_by_path.setdefault(event.path, []).append(index)
             if event.kind != "data":
-                reborn[event.path] = index
+                last_create_or_delete[event.path] = index
                 if event.path != "/":
-                    last_child[parent_of(event.path)] = index
+                    last_child_event[parent_of(event.path)] = index
 
-        placed: list[tuple[int, Entry]] = []
-        for path, indexes in own.items():
-            before = self._before(path, changed, tree)
-            after = self._follow(path, indexes, events, later, *before, tree, reborn, last_child, placed)
-            self._keep(path, after, later, tree)
-        for path in changed.keys() - own.keys():
-            if later.at(path):
-                self._keep(path, self._before(path, changed, tree), later, tree)
-        placed.sort(key=lambda item: item[0])
-        result = [entry for _, entry in placed]
-        result += _unexplained(changed, own, last_child, later, now)
-        _bound(result, zxid)
+        indexed_entries: list[tuple[int, ChangeEntry]] = []
+        for path, indexes in indexes_by_path.items():
+            before = self._state_before(path, changed, tree)
+            after = self._add_entries_for_path(
+                path, indexes, events, pending, *before, tree, last_create_or_delete, last_child_event, indexed_entries
+            )
+            self._retain_state(path, after, pending, tree)
+        for path in changed.keys() - indexes_by_path.keys():
+            if pending.has_event(path):
+                self._retain_state(path, self._state_before(path, changed, tree), pending, tree)
+        indexed_entries.sort(key=lambda item: item[0])
+        result = [entry for _, entry in indexed_entries]
+        result += _entries_without_events(changed, indexes_by_path, last_child_event, pending, now)
+        _fill_unknown_zxids(result, zxid)
         return result
 
-    def resume(self, differences: Sequence[Difference], later: Iterable[WatchEvent]) -> list[Difference]:
-        """The part of ``differences`` after a gap that the log must have now.
+    def resume(self, differences: Sequence[Difference], pending: Iterable[WatchEvent]) -> list[Difference]:
+        """Return the ``differences`` after a gap that must be logged now.
 
-        ``later``: events of the new connection that are not handled yet. A difference at the path of such an event may
-        come from this event. Then it is left out here, and is logged with the event.
+        A difference that one of the ``pending`` events may have caused is omitted, and is logged with that event
+        instead.
         """
-        first: dict[str, WatchEventKind] = {}
-        for event in later:
-            first.setdefault(event.path, event.kind)
-        told = []
+        first_kinds: dict[str, WatchEventKind] = {}
+        for event in pending:
+            first_kinds.setdefault(event.path, event.kind)
+        loggable = []
         for difference in differences:
             path, old, new = difference.path, difference.old, difference.new
-            kind = first.get(path, "children")
-            if kind == "created":  # it did not exist before this event
-                self._logged[path] = None, True
+            kind = first_kinds.get(path, "children")
+            if kind == "created":  # The znode did not exist just before this event.
+                self._logged_states[path] = None, True
                 if old is not None:
-                    told.append(Difference(path, old, None))
+                    loggable.append(Difference(path, old, None))
             elif kind == "deleted" or (kind == "data" and old is not None and (new is None or old.czxid == new.czxid)):
                 if old is not None:
-                    self._logged[path] = old, False
+                    self._logged_states[path] = old, False
             else:
-                told.append(difference)
+                loggable.append(difference)
                 if kind == "data":
-                    self._logged[path] = new, False
-        return told
+                    self._logged_states[path] = new, False
+        return loggable
 
-    def begin(self, tree: Tree, later: Iterable[WatchEvent]) -> None:
-        """The first tree was read. ``later``: as in `resume`."""
-        self.resume([Difference(event.path, None, tree.get(event.path)) for event in later], later)
+    def begin(self, tree: Tree, pending: Iterable[WatchEvent]) -> None:
+        """Initialize the logged states after the first walk."""
+        self.resume([Difference(event.path, None, tree.get(event.path)) for event in pending], pending)
 
-    def forget(self) -> None:
-        """A new connection begins: forget the logged states."""
-        self._logged.clear()
+    def reset(self) -> None:
+        """Discard the logged states before a walk or a switch to the stream."""
+        self._logged_states.clear()
 
-    def _before(self, path: str, changed: Mapping[str, Difference], tree: Tree) -> tuple[Znode | None, bool]:
-        if path in self._logged:
-            return self._logged.pop(path)
+    def _state_before(self, path: str, changed: Mapping[str, Difference], tree: Tree) -> tuple[Znode | None, bool]:
+        if path in self._logged_states:
+            return self._logged_states.pop(path)
         return changed[path].old if path in changed else tree.get(path), True
 
-    def _keep(self, path: str, after: tuple[Znode | None, bool], later: Waiting, tree: Tree) -> None:
-        """Remember the state ``after`` the last entry of ``path`` if the tree already has a newer one."""
-        if later.at(path) and after[0] != tree.get(path):
-            self._logged[path] = after
+    def _retain_state(self, path: str, after: tuple[Znode | None, bool], pending: EventQueue, tree: Tree) -> None:
+        """Remember the last logged state of ``path`` if the tree is already ahead of it."""
+        if pending.has_event(path) and after[0] != tree.get(path):
+            self._logged_states[path] = after
 
-    def _follow(
+    def _add_entries_for_path(
         self,
         path: str,
         indexes: Sequence[int],
         events: Sequence[WatchEvent],
-        later: Waiting,
+        pending: EventQueue,
         state: Znode | None,
-        exact: bool,
+        is_exact: bool,
         tree: Tree,
-        reborn: Mapping[str, int],
-        last_child: Mapping[str, int],
-        placed: list[tuple[int, Entry]],
+        last_create_or_delete: Mapping[str, int],
+        last_child_event: Mapping[str, int],
+        indexed_entries: list[tuple[int, ChangeEntry]],
     ) -> tuple[Znode | None, bool]:
-        """Add an entry to ``placed`` for each event of one path. Returns the state after the last entry, and whether it
-        is exact."""
-        final, parent = tree.get(path), parent_of(path)
-        run = 0
+        """Append the entries for one path's events, and return the resulting state and whether it is exact."""
+        final = tree.get(path)
+        parent = parent_of(path)
+        write_count = 0
         for position, index in enumerate(indexes):
-            event, following = events[index], indexes[position + 1] if position + 1 < len(indexes) else None
-            last = following is None and not later.at(path)
+            event = events[index]
+            next_index = indexes[position + 1] if position + 1 < len(indexes) else None
+            is_last = next_index is None and not pending.has_event(path)
             if event.kind == "data":
-                run += 1
-                if following is not None and events[following].kind == "data":
+                write_count += 1
+                if next_index is not None and events[next_index].kind == "data":
                     continue
-                shown = final if last else None
-                entry, state = _written(event, run, state, exact, shown)
-                exact, run = exact or (shown is not None and not shown.is_unreadable), 0
+                matching_read = final if is_last else None
+                entry, state = _write_entry(event, write_count, state, is_exact, matching_read)
+                is_exact = is_exact or (matching_read is not None and not matching_read.is_unreadable)
+                write_count = 0
             elif event.kind == "created":
-                only_writes_follow = reborn[path] == index and not later.moved(path)
-                entry, state = _created(event, final if only_writes_follow else None)
-                exact = True
+                only_writes_follow = last_create_or_delete[path] == index and not pending.has_create_or_delete(path)
+                entry, state = _create_entry(event, final if only_writes_follow else None)
+                is_exact = True
             else:
-                telling = last_child.get(parent) == index and reborn.get(parent, -1) < index
-                telling = telling and not later.below(parent) and not later.moved(parent)
-                telling = telling and parent not in self._parents
-                entry = _deleted(event, state, tree.get(parent) if telling else None, final, again=not last)
+                pzxid_is_from_event = (
+                    last_child_event.get(parent) == index
+                    and last_create_or_delete.get(parent, -1) < index
+                    and not pending.has_child_event(parent)
+                    and not pending.has_create_or_delete(parent)
+                    and parent not in self._hidden_parents
+                )
+                entry = _delete_entry(
+                    event, state, tree.get(parent) if pzxid_is_from_event else None, final, has_later_events=not is_last
+                )
                 state = None
-            if not exact:
+            if not is_exact:
                 entry.version = None
-            placed.append((index, entry))
-        return state, exact
+            indexed_entries.append((index, entry))
+        return state, is_exact
 
 
-def _written(
-    event: WatchEvent, run: int, state: Znode | None, exact: bool, final: Znode | None
-) -> tuple[Entry, Znode | None]:
-    """The entry for ``run`` writes in a row. ``final``: the znode that was read, if it shows the last of these
-    writes. If ``state`` is not ``exact``, it may already have some of them, or lack some that a gap hid."""
-    entry = Entry("data", event.path, event.at, event.zxid, sure=event.zxid != 0, writes=run)
+def _write_entry(
+    event: WatchEvent, write_count: int, state: Znode | None, is_exact: bool, final: Znode | None
+) -> tuple[ChangeEntry, Znode | None]:
+    """Return the entry for ``write_count`` consecutive writes, and the resulting state.
+
+    Args:
+        is_exact: If false, ``state`` may already include some of the writes, or lack writes that a gap hid.
+        final: The znode that was read, if it reflects exactly the last of these writes.
+    """
+    entry = ChangeEntry("data", event.path, event.at, event.zxid, is_zxid_certain=event.zxid != 0, writes=write_count)
     if final is None or final.is_unreadable:
         if state is not None:
-            entry.version = version_distance(state.version + run, 0)
+            entry.version = version_distance(state.version + write_count, 0)
             entry.owner = state.session
             state = msgspec.structs.replace(state, version=entry.version)
         return entry, state
@@ -320,121 +336,150 @@ def _written(
         and state.czxid == final.czxid
         and (writes := version_distance(final.version, state.version)) > 0
     ):
-        entry.writes = writes if exact else max(run, writes)
-    entry.zxid, entry.sure = final.mzxid, True
-    entry.version, entry.owner = final.version, final.session
+        entry.writes = writes if is_exact else max(write_count, writes)
+    entry.zxid = final.mzxid
+    entry.is_zxid_certain = True
+    entry.version = final.version
+    entry.owner = final.session
     return entry, final
 
 
-def _created(event: WatchEvent, final: Znode | None) -> tuple[Entry, Znode | None]:
-    """The entry for a creation. ``final``: the znode that was read, if it is the one that was created. Later writes do
-    not matter."""
-    entry = Entry("created", event.path, event.at, event.zxid, sure=event.zxid != 0, version=0)
+def _create_entry(event: WatchEvent, final: Znode | None) -> tuple[ChangeEntry, Znode | None]:
+    """Return the entry for a create, and the resulting state.
+
+    ``final`` is the znode that was read, if this event created it. It may have been written since.
+    """
+    entry = ChangeEntry("created", event.path, event.at, event.zxid, is_zxid_certain=event.zxid != 0, version=0)
     if final is None or final.is_unreadable:
         return entry, final
-    entry.zxid, entry.sure, entry.owner = final.czxid, True, final.session
+    entry.zxid = final.czxid
+    entry.is_zxid_certain = True
+    entry.owner = final.session
     return entry, msgspec.structs.replace(final, version=0)
 
 
-def _deleted(event: WatchEvent, state: Znode | None, parent: Znode | None, final: Znode | None, again: bool) -> Entry:
-    """The entry for a deletion. ``parent``: the parent that was read, if its pzxid shows this deletion."""
-    entry = Entry("deleted", event.path, event.at, event.zxid, sure=event.zxid != 0)
-    unseen = again and state is not None and final is not None and state.czxid == final.czxid
-    if state is not None and not unseen:
-        entry.owner, entry.version = state.session, state.version
+def _delete_entry(
+    event: WatchEvent, state: Znode | None, parent: Znode | None, final: Znode | None, has_later_events: bool
+) -> ChangeEntry:
+    """Return the entry for a delete. ``parent`` is the parent that was read, if this delete set its pzxid."""
+    entry = ChangeEntry("deleted", event.path, event.at, event.zxid, is_zxid_certain=event.zxid != 0)
+    is_later_incarnation = has_later_events and state is not None and final is not None and state.czxid == final.czxid
+    if state is not None and not is_later_incarnation:
+        entry.owner = state.session
+        entry.version = state.version
     if not event.zxid and parent is not None and not parent.is_unreadable:
-        entry.zxid, entry.sure = parent.pzxid, True
+        entry.zxid = parent.pzxid
+        entry.is_zxid_certain = True
     return entry
 
 
-def found(gap: Entry, differences: Sequence[Difference]) -> list[Entry]:
-    """The entry for a ``gap`` and the entries for the differences after it, in the order of their zxids. If a
-    difference is later than ``gap.until``, this value is raised."""
-    result: list[Entry] = []
-    moved = {parent_of(d.path) for d in differences if d.old is None or d.new is None or d.old.czxid != d.new.czxid}
+def infer_gap_entries(gap: ChangeEntry, differences: Sequence[Difference]) -> list[ChangeEntry]:
+    """Return ``gap``, followed by entries for the differences in zxid order.
+
+    ``gap.until_zxid`` is raised if a difference is newer.
+    """
+    result: list[ChangeEntry] = []
+    changed_parents = {
+        parent_of(difference.path)
+        for difference in differences
+        if difference.old is None or difference.new is None or difference.old.czxid != difference.new.czxid
+    }
     for difference in differences:
         old, new = difference.old, difference.new
         if old is not None and (new is None or new.czxid != old.czxid and not new.is_unreadable):
-            result.append(Entry("deleted", difference.path, gap.at, sure=False, owner=old.session, lost=gap.lost))
-        entry = _explain(difference, gap.at, children=difference.path not in moved)
+            result.append(
+                ChangeEntry(
+                    "deleted", difference.path, gap.at, is_zxid_certain=False, owner=old.session, gap_ms=gap.gap_ms
+                )
+            )
+        entry = _entry_for_difference(difference, gap.at, include_children=difference.path not in changed_parents)
         if entry is not None and entry.kind != "deleted":
             result.append(entry)
     result.sort(key=lambda entry: (entry.zxid or 0, entry.path.count("/")))
-    gap.until = max([gap.until, *(entry.zxid for entry in result)])
+    gap.until_zxid = max([gap.until_zxid, *(entry.zxid for entry in result)])
     for entry in result:
-        entry.found = True
-        entry.zxid = entry.zxid or gap.until
+        entry.is_inferred = True
+        entry.zxid = entry.zxid or gap.until_zxid
     return [gap, *result]
 
 
-def _unexplained(
+def _entries_without_events(
     changed: Mapping[str, Difference],
-    own: Mapping[str, list[int]],
-    last_child: Mapping[str, int],
-    later: Waiting,
+    indexes_by_path: Mapping[str, list[int]],
+    last_child_event: Mapping[str, int],
+    pending: EventQueue,
     now: Ms,
-) -> list[Entry]:
-    """Entries for differences without an event, such as a changed ACL, or a znode that the session may not read."""
+) -> list[ChangeEntry]:
+    """Return entries for differences that triggered no event, such as ACL changes and unreadable znodes."""
     result = []
     for path, difference in changed.items():
-        if path in own or later.at(path):
+        if path in indexes_by_path or pending.has_event(path):
             continue
-        entry = _explain(difference, now, children=path not in last_child and not later.below(path))
+        entry = _entry_for_difference(
+            difference, now, include_children=path not in last_child_event and not pending.has_child_event(path)
+        )
         if entry is not None:
-            entry.found = difference.old is None  # it may have existed for a long time
+            entry.is_inferred = difference.old is None  # The znode may have existed for a long time.
             result.append(entry)
     return result
 
 
-def _explain(difference: Difference, now: Ms, *, children: bool) -> Entry | None:
-    """The entry for the most important difference between two states. Changes among the children count only with
-    ``children``. None if there is nothing to log."""
+def _entry_for_difference(difference: Difference, now: Ms, *, include_children: bool) -> ChangeEntry | None:
+    """Return an entry for the most significant difference between two states, or None if there is nothing to log."""
     path, old, new = difference.path, difference.old, difference.new
     if new is None:
-        gone = old or Znode()
-        return Entry("deleted", path, now, sure=False, version=gone.version, owner=gone.session)
+        deleted = old or Znode()
+        return ChangeEntry("deleted", path, now, is_zxid_certain=False, version=deleted.version, owner=deleted.session)
     owner = new.session
     if old is None or (old.czxid != new.czxid and not old.is_unreadable and not new.is_unreadable):
-        return Entry("created", path, now, new.czxid, sure=new.czxid != 0, version=new.version, owner=owner)
+        return ChangeEntry(
+            "created", path, now, new.czxid, is_zxid_certain=new.czxid != 0, version=new.version, owner=owner
+        )
     if old.is_unreadable != new.is_unreadable or old.aversion != new.aversion:
-        return Entry("acl", path, now, sure=False, owner=owner)
+        return ChangeEntry("acl", path, now, is_zxid_certain=False, owner=owner)
     if old.mzxid != new.mzxid:
         writes = max(1, version_distance(new.version, old.version))
-        return Entry("data", path, now, new.mzxid, version=new.version, writes=writes, owner=owner)
-    if children and old.pzxid != new.pzxid:
-        return Entry("children", path, now, new.pzxid)
+        return ChangeEntry("data", path, now, new.mzxid, version=new.version, writes=writes, owner=owner)
+    if include_children and old.pzxid != new.pzxid:
+        return ChangeEntry("children", path, now, new.pzxid)
     return None
 
 
-def _bound(entries: Sequence[Entry], zxid: int) -> None:
-    """If the zxid of an entry is not known, set it to the highest possible one."""
+def _fill_unknown_zxids(entries: Sequence[ChangeEntry], zxid: int) -> None:
+    """Give each entry without a zxid the highest one that is possible."""
     highest = zxid
     for entry in reversed(entries):
-        if entry.sure and entry.zxid:
+        if entry.is_zxid_certain and entry.zxid:
             highest = min(highest, entry.zxid)
         elif not entry.zxid:
-            entry.zxid, entry.sure = highest, False
+            entry.zxid = highest
+            entry.is_zxid_certain = False
 
 
-OWN = "/zookeeper"
-"""Each server writes to this path and below it by itself."""
+# Each server writes this subtree on its own, outside of transactions.
+SYSTEM_PATH = "/zookeeper"
 
-HINT = f"The ensemble was restored from a backup, rebuilt, or lost its disks. Zooscope shows its current state. {ACCEPT_HINT}"
+DATA_LOSS_HINT = (
+    "The ensemble was restored from a backup, rebuilt, or lost its disks. Zooscope shows its current state. "
+    f"{ACCEPT_HINT}"
+)
 
 
-def rewound(differences: Sequence[Difference], get: Callable[[str], Znode | None]) -> Problem | None:
-    """Returns a problem if the ensemble has lost changes, because it was restored from a backup or set up again.
+def detect_data_loss(differences: Sequence[Difference], get: Callable[[str], Znode | None]) -> Problem | None:
+    """Return a problem if the ``differences`` after a gap show that the ensemble was restored or rebuilt.
 
-    ``differences``: what was different after a gap. Some differences are impossible in an ensemble that keeps its data.
-    If there are none of these, the result is None. ``get`` gives a znode of the new tree.
+    The ensemble's zxid alone does not reveal a loss, because a restored ensemble soon reaches the old zxid with
+    different transactions. But in an ensemble that keeps its data, the zxids in a znode's Stat never decrease.
 
-    Zxids alone do not show a loss. A restored ensemble continues to count, and soon reaches the old zxid with other
-    transactions. But the zxids in the Stat of a znode never decrease.
+    Args:
+        get: Looks up a znode in the new tree.
     """
-    lost = [each for each in differences if not _own(each.path) and _is_lost(each, get)]
+    lost = [
+        difference for difference in differences if not _is_system_path(difference.path) and _is_lost(difference, get)
+    ]
     if not lost:
         return None
-    first = min(lost, key=lambda each: (each.path.count("/"), each.path))
+    first = min(lost, key=lambda difference: (difference.path.count("/"), difference.path))
     old, new = first.old, first.new
     assert old is not None
     more = f" ({len(lost) - 1:,} more affected)" if len(lost) > 1 else ""
@@ -448,11 +493,11 @@ def rewound(differences: Sequence[Difference], get: Callable[[str], Znode | None
         f"The ensemble has lost changes that Zooscope had already seen: {first.path[:200]} was {was}, and is "
         f"now {now}{more}."
     )
-    return Problem("restored", text, HINT)
+    return Problem("restored", text, DATA_LOSS_HINT)
 
 
-def _own(path: str) -> bool:
-    return path == OWN or path.startswith(f"{OWN}/")
+def _is_system_path(path: str) -> bool:
+    return path == SYSTEM_PATH or path.startswith(f"{SYSTEM_PATH}/")
 
 
 def _is_lost(difference: Difference, get: Callable[[str], Znode | None]) -> bool:

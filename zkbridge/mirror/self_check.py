@@ -1,7 +1,7 @@
-"""The self-check: which znodes to compare with the ensemble next, and the results. Pure.
+"""The background consistency check, which compares the tree with the ensemble.
 
-It also finds changes without events: changes of ACLs, and changes of znodes that the session may not read. For some
-paths, other code asks for this at once.
+It also finds the changes that trigger no watch event: ACL changes, and changes to unreadable znodes. Other modules can
+request an immediate check of specific paths.
 """
 
 from __future__ import annotations
@@ -12,134 +12,153 @@ from itertools import islice
 
 from zkbridge.mirror.batch import Batch
 from zkbridge.mirror.tree import Difference, Tree
-from zkbridge.mirror.walk import PER_NAME
+from zkbridge.mirror.walk import ASSUMED_NAME_BYTES
 from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import Znode, join, parent_of
 from zkbridge.protocol.base import Ms
 
 log = logging.getLogger(__name__)
 
-STEP = 64
-"""Znodes compared in one step."""
+ZNODES_PER_STEP = 64
 
 
 class SelfCheck:
-    """Goes round the tree in steps of `STEP` znodes. Directories whose number of children is in doubt come first."""
+    """Choose the znodes to compare next, and count the results.
+
+    The check cycles through the tree in small steps. Parents whose child count looks wrong are checked first.
+
+    Attributes:
+        checked: The number of znodes compared.
+        mismatches: How many of them were wrong in the tree. The cause is either a bug, or a znode that became
+            unreadable
+            and was then deleted.
+    """
 
     def __init__(self, tree: Tree) -> None:
         self.checked = 0
-        """Znodes compared so far."""
         self.mismatches = 0
-        """The number of these that were wrong in the tree. The cause is a bug, or a znode that was locked and then
-        deleted."""
         self.last_mismatch: Ms | None = None
-        """When the last of them was found."""
         self._tree = tree
-        self._round: Iterator[str] = iter(())
-        self._doubtful: set[str] = set()
-        self._unread: set[str] = set()
-        self._asked: dict[str, None] = {}
-        self._waiting: list[Callable[[], None]] = []
+        self._scan: Iterator[str] = iter(())
+        self._suspect_parents: set[str] = set()
+        self._new_children: set[str] = set()
+        self._requested: dict[str, None] = {}
+        self._callbacks: list[Callable[[], None]] = []
 
-    def ask(self, paths: Iterable[str], then: Callable[[], None]) -> None:
-        """Compare ``paths`` in the next batch, and also what the last batch has left. Then call ``then``."""
-        self._asked.update(dict.fromkeys(paths))
-        self._waiting.append(then)
+    def request(self, paths: Iterable[str], callback: Callable[[], None]) -> None:
+        """Include ``paths`` and the previous batch's follow-ups in the next batch, then call ``callback``."""
+        self._requested.update(dict.fromkeys(paths))
+        self._callbacks.append(callback)
 
-    def give_up(self) -> None:
-        """There is no connection, so nobody needs to wait for an answer."""
-        self._asked.clear()
-        waiting, self._waiting = self._waiting, []
-        for then in waiting:
-            then()
+    def cancel(self) -> None:
+        """Drop all requests and call their callbacks, because there is no connection."""
+        self._requested.clear()
+        callbacks = self._callbacks
+        self._callbacks = []
+        for callback in callbacks:
+            callback()
 
     def restart(self) -> None:
-        """The whole tree was read again."""
-        self._round = self._paths()
-        self._doubtful.clear()
-        self._unread.clear()
+        """Start a new cycle after the whole tree was reread."""
+        self._scan = self._iterate_paths()
+        self._suspect_parents.clear()
+        self._new_children.clear()
 
-    def batch(self, *, due: bool) -> Batch | None:
-        """What to compare next: the requested paths and, if it is ``due``, the next znodes of the round."""
-        if not due and not self._waiting:
+    def next_batch(self, *, is_due: bool) -> Batch | None:
+        """Return a batch with the requested paths and, if ``is_due``, the next step of the cycle."""
+        if not is_due and not self._callbacks:
             return None
-        lists = list(islice(self._doubtful, None if self._waiting else STEP))
-        self._doubtful.difference_update(lists)
-        paths = self.unread()
-        for path in self._asked:
-            (lists if self._is_listed_sooner(path) else paths).append(path)
+        paths_to_list = list(islice(self._suspect_parents, None if self._callbacks else ZNODES_PER_STEP))
+        self._suspect_parents.difference_update(paths_to_list)
+        paths = self.take_new_children()
+        for path in self._requested:
+            (paths_to_list if self._is_listing_cheaper(path) else paths).append(path)
         # The ACL of any ancestor can conceal a name, and an ancestor may be missing from the tree for that reason.
-        paths += sorted(with_ancestors(self._asked) - self._asked.keys())
-        if due:
-            step = list(islice(self._round, STEP))
+        paths += sorted(with_ancestors(self._requested) - self._requested.keys())
+        if is_due:
+            step = list(islice(self._scan, ZNODES_PER_STEP))
             if not step:
-                self._round = self._paths()
+                self._scan = self._iterate_paths()
             paths += step
-        batch = Batch([], paths, lists, self_check=True, then=self._waiting)
-        self._asked, self._waiting = {}, []
+        batch = Batch([], paths, paths_to_list, is_self_check=True, callbacks=self._callbacks)
+        self._requested = {}
+        self._callbacks = []
         return batch
 
-    def _is_listed_sooner(self, path: str) -> bool:
-        """Whether a list of its children is shorter than its data. The same permission is needed for both."""
+    def _is_listing_cheaper(self, path: str) -> bool:
+        """Return whether listing the children transfers less than reading the data. Both test the same permission."""
         znode = self._tree.get(path)
-        return znode is not None and PER_NAME * znode.num_children < znode.data_length
+        return znode is not None and ASSUMED_NAME_BYTES * znode.num_children < znode.data_length
 
-    def unread(self) -> list[str]:
-        """Remove and return paths from lists of children that have never been read."""
-        unread, self._unread = list(self._unread), set()
-        return unread
+    def take_new_children(self) -> list[str]:
+        """Remove and return the children that were discovered in listings but have not been read."""
+        new_children = list(self._new_children)
+        self._new_children = set()
+        return new_children
 
-    def missing(self, batch: Batch, later: Container[str]) -> dict[str, None]:
-        """Children that are in the tree but not in a new list. Paths in ``later`` will be read again anyway."""
-        gone: dict[str, None] = {}
-        for path, names in batch.names.items():
-            known = set(self._tree.names(path))
-            if path in self._tree.unreadable:  # it was locked, but its children could be listed now
-                self._unread.add(path)
-            gone.update((child, None) for name in known.difference(names) if (child := join(path, name)) not in later)
-            self._unread.update(join(path, name) for name in set(names) - known)
-        return gone
+    def find_missing_children(self, batch: Batch, pending: Container[str]) -> dict[str, None]:
+        """Return the children that are in the tree but not in the batch's listings, and note the new ones.
 
-    def doubt(self, states: Mapping[str, Znode | None], later: Container[str], unseen: Sequence[Difference]) -> None:
-        """Remember directories whose children must be listed again, because the tree may have other ones.
-
-        This is so if the Stat has another number of children, or if ``unseen`` has a change of the children for which
-        no event came.
+        Paths in ``pending`` are skipped because they will be reread anyway.
         """
-        moved = {each.path for each in unseen if each.old and each.new and each.old.pzxid != each.new.pzxid}
+        missing: dict[str, None] = {}
+        for path, names in batch.names.items():
+            known_names = set(self._tree.names(path))
+            if path in self._tree.unreadable:  # The listing succeeded, so the znode has become readable.
+                self._new_children.add(path)
+            missing.update(
+                (child, None) for name in known_names.difference(names) if (child := join(path, name)) not in pending
+            )
+            self._new_children.update(join(path, name) for name in set(names) - known_names)
+        return missing
+
+    def flag_suspect_parents(
+        self, states: Mapping[str, Znode | None], pending: Container[str], unreported: Sequence[Difference]
+    ) -> None:
+        """Schedule a listing of each znode whose children in the tree may be wrong.
+
+        That is the case if its Stat has a different child count, or if ``unreported`` has a change to its children that
+        triggered no event.
+        """
+        changed_parents = {
+            difference.path
+            for difference in unreported
+            if difference.old and difference.new and difference.old.pzxid != difference.new.pzxid
+        }
         for path, znode in states.items():
-            if znode is None or znode.is_unreadable or path in later:
+            if znode is None or znode.is_unreadable or path in pending:
                 continue
-            if path in moved or znode.num_children != len(self._tree.names(path)):
-                self._doubtful.add(path)
+            if path in changed_parents or znode.num_children != len(self._tree.names(path)):
+                self._suspect_parents.add(path)
 
-    def count(self, batch: Batch, differences: Sequence[Difference], now: Ms) -> None:
-        """Count the znodes of a batch, and those that were wrong. ``differences``: what the batch changed in the
-        tree."""
+    def record_results(self, batch: Batch, differences: Sequence[Difference], now: Ms) -> None:
+        """Update the counters with the ``differences`` that a batch made to the tree."""
         self.checked += len(batch.paths)
-        wrong = [d.path for d in differences if self._is_mistaken(d)]
-        if wrong:
-            self.mismatches, self.last_mismatch = self.mismatches + len(wrong), now
-            log.warning("the consistency check corrected %d stale znodes, including %r", len(wrong), wrong[0])
+        stale_paths = [difference.path for difference in differences if self._is_mismatch(difference)]
+        if stale_paths:
+            self.mismatches += len(stale_paths)
+            self.last_mismatch = now
+            log.warning(
+                "the consistency check corrected %d stale znodes, including %r", len(stale_paths), stale_paths[0]
+            )
 
-    def _paths(self) -> Iterator[str]:
-        """Every path of the tree once, one directory after the other. The tree may change during this."""
+    def _iterate_paths(self) -> Iterator[str]:
+        """Yield every path once, grouped by parent. The tree may change during the iteration."""
         yield "/"
         for parent in self._tree.parents():
             for name in list(self._tree.names(parent)):
                 yield join(parent, name)
 
-    def _is_mistaken(self, difference: Difference) -> bool:
-        """Whether the tree was wrong. Changes of ACLs and of znodes that the session may not read do not count, because
-        no event reports them."""
+    def _is_mismatch(self, difference: Difference) -> bool:
+        """Return whether the tree was wrong. ACL changes and unreadable znodes trigger no events, so they do not count."""
         old, new = difference.old, difference.new
         if old is not None and new is not None:
             return (old.czxid, old.mzxid) != (new.czxid, new.mzxid) and not (old.is_unreadable or new.is_unreadable)
-        path, found = difference.path, old or new or Znode()
-        locked = found.is_unreadable or (
-            old is None and found.aversion > 0
-        )  # it may have been locked when it was created
-        while path != "/" and not locked:
+        path = difference.path
+        znode = old or new or Znode()
+        # A new znode whose ACL has changed may have been unreadable when it was created.
+        is_unreadable = znode.is_unreadable or (old is None and znode.aversion > 0)
+        while path != "/" and not is_unreadable:
             path = parent_of(path)
-            locked = path in self._tree.unreadable
-        return not locked
+            is_unreadable = path in self._tree.unreadable
+        return not is_unreadable

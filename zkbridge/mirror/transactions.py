@@ -1,7 +1,7 @@
-"""What the leader tells: the transactions that the tree does not have yet, and what they change in it. Pure.
+"""Buffer the transaction stream and apply it to the tree.
 
-A transaction says everything about a znode that a read would show. What it leaves out follows from ZooKeeper's own
-rules: each change among the children raises the ``cversion`` of the parent by one, and sets its ``pzxid``.
+A transaction has nearly everything that a read would show. The rest follows from ZooKeeper's rules: creating or
+deleting a child increments the parent's ``cversion`` and sets its ``pzxid``.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 
 import msgspec
 
-from zkbridge.mirror.change_log import Entry
+from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
 from zkbridge.model.visibility import ancestors
@@ -21,198 +21,221 @@ from zkbridge.protocol.editing import AclEntry
 
 States = dict[Path, Znode | None]
 
-NEVER = 1 << 63
+UNREACHABLE_ZXID = 1 << 63
 
-MOST, MOST_SIZE = 100_000, 64_000_000
-"""Transactions that are kept while the tree is read, and bytes of their data."""
+# Limits on what is buffered while the tree is being read.
+MAX_BUFFERED_TRANSACTIONS = 100_000
+MAX_BUFFERED_BYTES = 64_000_000
 
 
-class Heard:
-    """The tree can follow from any state between ``since`` and ``until``."""
+class TransactionBuffer:
+    """The transactions that the tree does not have yet.
+
+    The tree can switch to the stream from any state between ``after_zxid`` and ``complete_zxid``.
+
+    Attributes:
+        container_and_ttl_owners: Clients cannot distinguish these kinds from persistent znodes. This maps their
+            absolute paths to a zxid at which they existed, and their ephemeralOwner.
+        kinds_known_zxid: That mapping has every existing container and TTL znode created up to this zxid.
+    """
 
     def __init__(self) -> None:
-        self.since = NEVER
-        """All transactions after this one were told."""
-        self.until = 0
-        """All transactions up to this one were told."""
-        self.waiting: deque[Transaction] = deque()
-        self.special: dict[Path, tuple[int, int]] = {}
-        """Containers and TTL znodes, which clients cannot tell from others: a transaction after which they existed, and
-        their ephemeralOwner. Paths are those of the servers."""
-        self.kinds = 0
-        """All of those that were created up to this transaction, and still exist, are in ``special``."""
-        self._whole = False
-        """Whether that is so for the next transactions too."""
-        self._size = 0
+        self.after_zxid = UNREACHABLE_ZXID
+        self.complete_zxid = 0
+        self.transactions: deque[Transaction] = deque()
+        self.container_and_ttl_owners: dict[Path, tuple[int, int]] = {}
+        self.kinds_known_zxid = 0
+        self._knows_all_kinds = False  # If true, kinds_known_zxid advances with each transaction.
+        self._buffered_bytes = 0
 
-    def take(self, heard: Sequence[Transaction | TransactionGap], until: int) -> bool:
-        """Returns False if some transactions are missing."""
-        complete = True
-        for one in heard:
-            if isinstance(one, TransactionGap):
-                self._forget(one.until_zxid)
-                complete = False
-                if one.owners is not None:
-                    self.special = {path: (one.until_zxid, owner) for path, owner in one.owners.items()}
-                    self.kinds, self._whole = one.until_zxid, True
-                elif one.after_zxid != one.until_zxid:
-                    self._whole = False
+    def extend(self, items: Sequence[Transaction | TransactionGap], complete_zxid: int) -> bool:
+        """Add items from the learner. Return False if there was a gap or the buffer overflowed."""
+        is_continuous = True
+        for item in items:
+            if isinstance(item, TransactionGap):
+                self._reset(item.until_zxid)
+                is_continuous = False
+                if item.owners is not None:
+                    self.container_and_ttl_owners = {
+                        path: (item.until_zxid, owner) for path, owner in item.owners.items()
+                    }
+                    self.kinds_known_zxid = item.until_zxid
+                    self._knows_all_kinds = True
+                elif item.after_zxid != item.until_zxid:
+                    self._knows_all_kinds = False
             else:
-                self.waiting.append(one)
-                self._size += _size(one)
-                for write in one.writes:
+                self.transactions.append(item)
+                self._buffered_bytes += _data_bytes(item)
+                for write in item.writes:
                     if write.kind == "created" and write.znode_kind in ("container", "ttl"):
-                        self.special[write.path] = one.zxid, owner_of(write.znode_kind, 0, write.ttl_ms)
+                        self.container_and_ttl_owners[write.path] = (
+                            item.zxid,
+                            owner_of(write.znode_kind, 0, write.ttl_ms),
+                        )
                     elif write.kind == "deleted":
-                        self.special.pop(write.path, None)
-                if self._whole:
-                    self.kinds = one.zxid
-        self.until = until
-        if len(self.waiting) > MOST or self._size > MOST_SIZE:
-            self._forget(until)
-            complete = False
-        return complete
+                        self.container_and_ttl_owners.pop(write.path, None)
+                if self._knows_all_kinds:
+                    self.kinds_known_zxid = item.zxid
+        self.complete_zxid = complete_zxid
+        if len(self.transactions) > MAX_BUFFERED_TRANSACTIONS or self._buffered_bytes > MAX_BUFFERED_BYTES:
+            self._reset(complete_zxid)
+            is_continuous = False
+        return is_continuous
 
-    def skip(self, zxid: int) -> None:
-        """The tree has everything up to this transaction."""
-        while self.waiting and self.waiting[0].zxid <= zxid:
-            self.next()
+    def discard_through(self, zxid: int) -> None:
+        """Discard the transactions up to ``zxid``, which the tree already has."""
+        while self.transactions and self.transactions[0].zxid <= zxid:
+            self.pop()
 
-    def next(self) -> Transaction:
-        transaction = self.waiting.popleft()
-        self.since = transaction.zxid
-        self._size -= _size(transaction)
+    def pop(self) -> Transaction:
+        transaction = self.transactions.popleft()
+        self.after_zxid = transaction.zxid
+        self._buffered_bytes -= _data_bytes(transaction)
         return transaction
 
-    def correct(self, path: Path, znode: Znode) -> Znode:
-        """A znode that was read, with its true kind. ``path`` is that of the servers."""
-        zxid, owner = self.special.get(path, (0, 0))
+    def with_true_kind(self, path: Path, znode: Znode) -> Znode:
+        """Restore the kind of a container or TTL znode that was read as persistent. ``path`` is absolute."""
+        zxid, owner = self.container_and_ttl_owners.get(path, (0, 0))
         return msgspec.structs.replace(znode, owner=owner) if owner and znode.czxid <= zxid else znode
 
-    def _forget(self, until: int) -> None:
-        self.since, self._size = until, 0
-        self.waiting.clear()
+    def _reset(self, complete_zxid: int) -> None:
+        self.after_zxid = complete_zxid
+        self._buffered_bytes = 0
+        self.transactions.clear()
 
 
-def _size(transaction: Transaction) -> int:
+def _data_bytes(transaction: Transaction) -> int:
     return sum(len(write.data or b"") for write in transaction.writes)
 
 
-class Update:
-    """What some transactions change. ``get`` gives a znode of the tree, and ``preview`` bytes of its data are kept.
-    ``chroot`` is in the paths of transactions. ``may_read`` says whether an ACL certainly lets Zooscope read.
+class TreeUpdate:
+    """Compute the effect of a series of transactions on the tree.
 
-    The tree may already have some of the changes, or later ones: a znode was read after the moment from which on
-    transactions are followed.
+    The tree may already have some of these changes, or later ones, because a znode can be read after the zxid at which
+    the stream took over.
+
+    Args:
+        get: Looks up a znode in the tree.
+        chroot: The prefix to strip from the paths in transactions.
+        may_read: Returns whether an ACL is certain to let Zooscope read.
+
+    Attributes:
+        states: The argument for `zkbridge.mirror.tree.Tree.apply`.
+        events: The equivalent watch events, plus events for ACL changes.
+        paths_to_verify: Znodes to read, because only the server can decide whether Zooscope is allowed to.
+        acl_writes: The last write of each znode whose new ACL may deny Zooscope read access.
     """
 
     def __init__(
         self,
         get: Callable[[Path], Znode | None],
         chroot: Path,
-        preview: int,
+        preview_bytes: int,
         may_read: Callable[[tuple[AclEntry, ...]], bool],
         now: Ms,
     ) -> None:
         self.states: States = {}
-        """For `zkbridge.mirror.tree.Tree.apply`."""
-        self.entries: list[Entry] = []
+        self.entries: list[ChangeEntry] = []
         self.events: list[WatchEvent] = []
-        """The same as watches would tell it, with changes of ACLs."""
-        self.doubtful: list[Path] = []
-        """Znodes to read, because only the server can say whether Zooscope may read them."""
+        self.paths_to_verify: list[Path] = []
         self.acl_writes: dict[Path, Write] = {}
-        """The last write of each znode whose new ACL may not let Zooscope read."""
-        self._get, self._chroot, self._preview, self._may_read, self._now = get, chroot, preview, may_read, now
+        self._get = get
+        self._chroot = chroot
+        self._preview_bytes = preview_bytes
+        self._may_read = may_read
+        self._now = now
 
     def add(self, transaction: Transaction) -> None:
         zxid = transaction.zxid
-        made, counted = set[Path](), set[Path]()
-        """Znodes that this transaction created or deleted, and those whose children it changed."""
+        created_or_deleted: set[Path] = set()
+        changed_parents: set[Path] = set()
         for write in transaction.writes:
-            path, kind = write.path[len(self._chroot) :] or "/", write.kind
-            old = self._znode(path)
-            if old is None and path != "/" and self._skip_unlisted(path, write, zxid, counted):
+            path = write.path[len(self._chroot) :] or "/"
+            kind = write.kind
+            old = self._lookup(path)
+            if old is None and path != "/" and self._skip_unlisted(path, write, zxid, changed_parents):
                 continue
             if write.acl is not None and not self._may_read(write.acl):
                 self.acl_writes[path] = write
-            if old is not None and old.czxid >= zxid and path not in made:
-                old = None  # the tree has this transaction already, and maybe another znode since
+            if old is not None and old.czxid >= zxid and path not in created_or_deleted:
+                old = None  # The tree already has this transaction, and the path may have been reused since.
             elif kind == "created":
-                self._set(path, self._created(write, transaction), write)
-                made.add(path)
-                counted.add(path)
+                self._set_data(path, self._new_znode(write, transaction), write)
+                created_or_deleted.add(path)
+                changed_parents.add(path)
             elif kind == "deleted":
                 self.states[path] = None
-                made.add(path)
+                created_or_deleted.add(path)
             elif old is not None and kind == "acl":
-                self._protect(path, old, write)
+                self._set_acl(path, old, write)
             elif old is not None and old.mzxid <= zxid:
                 changed = msgspec.structs.replace(old, mzxid=zxid, mtime=int(transaction.at), version=write.version)
-                self._set(path, changed, write)
+                self._set_data(path, changed, write)
             if kind in ("created", "deleted") and path != "/":
-                self._count(parent_of(path), 1 if kind == "created" else -1, zxid, counted)
-            self._enter(path, old, write, transaction)
+                self._update_child_count(parent_of(path), 1 if kind == "created" else -1, zxid, changed_parents)
+            self._record(path, old, write, transaction)
 
-    def _znode(self, path: Path) -> Znode | None:
+    def _lookup(self, path: Path) -> Znode | None:
         return self.states[path] if path in self.states else self._get(path)
 
-    def _skip_unlisted(self, path: Path, write: Write, zxid: int, counted: set[Path]) -> bool:
+    def _skip_unlisted(self, path: Path, write: Write, zxid: int, changed_parents: set[Path]) -> bool:
         """Return whether the name of a znode that is not in the tree is unlistable. Its parent still counts it."""
-        ancestor = next((one for one in ancestors(path) if self._znode(one) is not None), "/")
-        znode = self._znode(ancestor)
+        ancestor = next((ancestor for ancestor in ancestors(path) if self._lookup(ancestor) is not None), "/")
+        znode = self._lookup(ancestor)
         if znode is None or not znode.is_unreadable:
             return False
         if write.kind in ("created", "deleted") and ancestor == parent_of(path):
-            self._count(ancestor, 1 if write.kind == "created" else -1, zxid, counted)
+            self._update_child_count(ancestor, 1 if write.kind == "created" else -1, zxid, changed_parents)
             self.events.append(WatchEvent("children", ancestor, self._now, zxid))
         return True
 
-    def _created(self, write: Write, transaction: Transaction) -> Znode:
-        zxid, at = transaction.zxid, int(transaction.at)
-        locked = write.acl is not None and not self._may_read(write.acl)
+    def _new_znode(self, write: Write, transaction: Transaction) -> Znode:
+        zxid = transaction.zxid
+        at = int(transaction.at)
+        is_unreadable = write.acl is not None and not self._may_read(write.acl)
         owner = owner_of(write.znode_kind, transaction.session, write.ttl_ms)
-        return Znode(zxid, zxid, zxid, at, at, owner=owner, is_unreadable=locked)
+        return Znode(zxid, zxid, zxid, at, at, owner=owner, is_unreadable=is_unreadable)
 
-    def _set(self, path: Path, znode: Znode, write: Write) -> None:
+    def _set_data(self, path: Path, znode: Znode, write: Write) -> None:
         """Store a znode with the data of ``write``."""
         data = write.data
         length = write.length if write.is_data_unknown else -1 if data is None else len(data)
         if write.is_data_unknown and (write.kind == "created" or not znode.is_unreadable):
-            self.doubtful.append(path)
+            self.paths_to_verify.append(path)
         self.states[path] = msgspec.structs.replace(
             znode,
-            data=b"" if znode.is_unreadable or data is None else data[: self._preview],
+            data=b"" if znode.is_unreadable or data is None else data[: self._preview_bytes],
             data_length=max(length, 0),
             is_null=length < 0 and not znode.is_unreadable,
         )
 
-    def _protect(self, path: Path, znode: Znode, write: Write) -> None:
-        """Store a znode with another ACL."""
+    def _set_acl(self, path: Path, znode: Znode, write: Write) -> None:
+        """Store a znode with the ACL of ``write``. It counts as unreadable until the server confirms otherwise."""
         if version_distance(write.version, znode.aversion) <= 0:
             return
-        locked = znode.is_unreadable
-        if write.acl is not None and self._may_read(write.acl) == locked:
-            self.doubtful.append(path)
-            locked = True
-        znode = msgspec.structs.replace(znode, aversion=write.version, is_unreadable=locked)
-        self.states[path] = msgspec.structs.replace(znode, data=b"", is_null=False) if locked else znode
+        is_unreadable = znode.is_unreadable
+        if write.acl is not None and self._may_read(write.acl) == is_unreadable:
+            self.paths_to_verify.append(path)
+            is_unreadable = True
+        znode = msgspec.structs.replace(znode, aversion=write.version, is_unreadable=is_unreadable)
+        self.states[path] = msgspec.structs.replace(znode, data=b"", is_null=False) if is_unreadable else znode
 
-    def _count(self, parent: Path, more: int, zxid: int, counted: set[Path]) -> None:
-        """A child came or went."""
-        znode = self._znode(parent)
-        if znode is None or (znode.pzxid >= zxid and parent not in counted):
+    def _update_child_count(self, parent: Path, delta: int, zxid: int, changed_parents: set[Path]) -> None:
+        """Update the parent's Stat for a created or deleted child."""
+        znode = self._lookup(parent)
+        if znode is None or (znode.pzxid >= zxid and parent not in changed_parents):
             return
-        counted.add(parent)
+        changed_parents.add(parent)
         cversion = version_distance(znode.cversion + 1, 0)
-        children = znode.num_children + more
+        children = znode.num_children + delta
         self.states[parent] = msgspec.structs.replace(znode, pzxid=zxid, cversion=cversion, num_children=children)
 
-    def _enter(self, path: Path, old: Znode | None, write: Write, transaction: Transaction) -> None:
+    def _record(self, path: Path, old: Znode | None, write: Write, transaction: Transaction) -> None:
         self.events.append(WatchEvent(write.kind if write.kind != "acl" else "data", path, self._now, transaction.zxid))
-        entry = Entry(write.kind, path, self._now, transaction.zxid)
+        entry = ChangeEntry(write.kind, path, self._now, transaction.zxid)
         if write.kind == "created":
-            entry.version, entry.owner = 0, transaction.session if write.znode_kind == "ephemeral" else 0
+            entry.version = 0
+            entry.owner = transaction.session if write.znode_kind == "ephemeral" else 0
         elif old is not None:
             entry.owner = old.session
             entry.version = old.version if write.kind == "deleted" else None

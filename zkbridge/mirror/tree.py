@@ -1,8 +1,8 @@
-"""The mirror's tree. It takes values and returns differences, without I/O, clocks or threads. Pure.
+"""The mirror's in-memory tree.
 
-A znode is stored as one ``bytes``: the first bytes of its data, and then its Stat of 68 bytes as ZooKeeper sends it. It
-is in the directory of its parent, by name. So it needs only a name, a slot and one ``bytes``, and a million znodes fit
-into memory. Znodes are compared as bytes, and `get` unpacks one when it is needed.
+Each znode is a single ``bytes`` object (a prefix of its data, then its 68-byte Stat in wire format), stored by name in
+its parent's dictionary. That is compact enough for a million znodes. Znodes are compared as bytes, and unpacked only on
+demand.
 """
 
 from __future__ import annotations
@@ -16,17 +16,19 @@ from zkbridge.model.znode import STAT, PackedZnode, Znode, join, name_of, pack, 
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.znodes import Change
 
-_OWNER_AT, _OWNER_END = 44 - STAT.size, 52 - STAT.size
+# The position of ephemeralOwner, counted from the end of a packed znode.
+_OWNER_START = 44 - STAT.size
+_OWNER_END = 52 - STAT.size
 _NO_OWNER = bytes(8)
-_BRACE = ord("{")
-_ADDRESS = b'"address"'
-_SERVICE = (_ADDRESS, b'"name"', b'"id"')
-_MOST_SERVICES = 20_000
-_NOTHING: Mapping[str, PackedZnode] = {}
+_OPENING_BRACE = ord("{")
+_ADDRESS_KEY = b'"address"'
+_SERVICE_KEYS = (_ADDRESS_KEY, b'"name"', b'"id"')
+_MAX_SERVICES = 20_000
+_NO_CHILDREN: Mapping[str, PackedZnode] = {}
 
 
 class Difference(msgspec.Struct, frozen=True, gc=False):
-    """A change of one path by `Tree.apply`. None means that the znode did not exist."""
+    """A change to one path. None means that the znode does not exist."""
 
     path: str
     old: Znode | None
@@ -34,7 +36,7 @@ class Difference(msgspec.Struct, frozen=True, gc=False):
 
 
 class FreshTree(msgspec.Struct):
-    """A whole tree that was just read: children by the path of their parent."""
+    """The result of a walk. ``directories`` maps each parent path to its children by name."""
 
     root: PackedZnode | None = None
     directories: dict[str, dict[str, PackedZnode]] = {}
@@ -42,20 +44,24 @@ class FreshTree(msgspec.Struct):
 
 
 class Tree:
-    """The last known state of all znodes. Only `apply` and `replace` change it. ``epoch`` is the epoch of the
-    connection, and ``zxid`` the highest transaction that the tree includes."""
+    """The last known state of all znodes.
+
+    Attributes:
+        epoch: The connection on which the tree was last complete.
+        generation: Increases when the tree is replaced or pruned, which invalidates everything derived from it.
+        zxid: The highest transaction that the tree includes.
+        kinds_known_zxid: A non-ephemeral znode created after this zxid has an unknown kind, because clients cannot
+            distinguish containers and TTL znodes from persistent ones.
+    """
 
     def __init__(self) -> None:
         self.epoch = 0
-        self.readings = 0
-        """How many times the tree was replaced or pruned. Whatever was derived from it before is outdated then."""
+        self.generation = 0
         self.zxid = 0
-        self.kinds = 0
-        """Up to which transaction the kind of each new znode is known. Of those that were created later, and that no
-        session owns, it is not: clients cannot tell containers and TTL znodes from persistent ones."""
+        self.kinds_known_zxid = 0
         self._root: PackedZnode | None = None
         self._directories: dict[str, dict[str, PackedZnode]] = {}
-        self._locked: set[str] = set()
+        self._unreadable: set[str] = set()
         self._owners: dict[int, set[str]] = {}
         self._services: set[str] = set()
         self._size = 0
@@ -68,19 +74,18 @@ class Tree:
 
     def get(self, path: str) -> Znode | None:
         packed = self._find(path)
-        return None if packed is None else unpack(packed, is_unreadable=path in self._locked)
+        return None if packed is None else unpack(packed, is_unreadable=path in self._unreadable)
 
     def names(self, path: str) -> Collection[str]:
-        """The names of the children of ``path``, in no order; empty if there are none."""
-        return self._directories.get(path, _NOTHING).keys()
+        """Return the child names in arbitrary order."""
+        return self._directories.get(path, _NO_CHILDREN).keys()
 
     def children(self, path: str) -> Mapping[str, PackedZnode]:
-        """The children of ``path`` by name, in their packed form, for code that looks at very many."""
-        return self._directories.get(path, _NOTHING)
+        """Return the packed children by name, for callers that process very many."""
+        return self._directories.get(path, _NO_CHILDREN)
 
     def count_children(self, path: str) -> int:
-        """The number of known children of ``path``."""
-        return len(self._directories.get(path, _NOTHING))
+        return len(self._directories.get(path, _NO_CHILDREN))
 
     @property
     def owners(self) -> Mapping[int, Collection[str]]:
@@ -89,17 +94,16 @@ class Tree:
 
     @property
     def services(self) -> Collection[str]:
-        """Paths of persistent znodes whose data look like the description of a service, as in Curator's
-        ServiceDiscovery; at most 20,000."""
+        """The persistent znodes whose data resembles a service instance of Curator's ServiceDiscovery, up to 20,000."""
         return self._services
 
     @property
     def unreadable(self) -> Collection[str]:
-        """Paths that the session may not read."""
-        return self._locked
+        """The paths that the session is not allowed to read."""
+        return self._unreadable
 
     def walk(self, path: str = "/") -> Iterator[tuple[str, Znode]]:
-        """``path`` and everything below it, parents first. The tree must not change during this."""
+        """Yield ``path`` and its descendants, parents first. The tree must not change during the iteration."""
         top = self.get(path)
         if top is None:
             return
@@ -107,26 +111,28 @@ class Tree:
         pending = [path]
         while pending:
             parent = pending.pop()
-            for name, packed in self._directories.get(parent, _NOTHING).items():
+            for name, packed in self._directories.get(parent, _NO_CHILDREN).items():
                 child = join(parent, name)
-                yield child, unpack(packed, is_unreadable=child in self._locked)
+                yield child, unpack(packed, is_unreadable=child in self._unreadable)
                 if child in self._directories:
                     pending.append(child)
 
     def parents(self) -> list[str]:
-        """Paths of all znodes that have children."""
+        """Return the paths of all znodes that have children."""
         return list(self._directories)
 
-    def named(self, names: frozenset[str]) -> Iterator[str]:
-        """Paths of all znodes with one of these names. The tree must not change meanwhile."""
+    def find_by_name(self, names: frozenset[str]) -> Iterator[str]:
+        """Yield the paths of all znodes with one of ``names``. The tree must not change during the iteration."""
         for parent, children in self._directories.items():
             for name in names & children.keys():
                 yield join(parent, name)
 
     def apply(self, states: Mapping[str, Znode | None], zxid: int = 0) -> list[Difference]:
-        """Store what was read: a state for each path, or None for a znode that was deleted with everything below.
-        Returns the differences, in no order. Znodes without a parent in the tree are ignored. The ``zxid`` of the tree
-        can only rise."""
+        """Store new states, and return the differences in arbitrary order.
+
+        None deletes a znode and its descendants. Znodes whose parent is not in the tree are ignored. The tree's
+        ``zxid`` never decreases.
+        """
         differences: list[Difference] = []
         for path in sorted(states, key=len):
             znode = states[path]
@@ -138,42 +144,48 @@ class Tree:
         return differences
 
     def replace(self, fresh_tree: FreshTree, epoch: int, zxid: int) -> list[Difference]:
-        """Replace the whole tree. Returns the differences, parents first. See `adopt`."""
-        old_root, old_directories, old_locked = self._root, self._directories, self._locked
+        """Replace the whole tree like `adopt`, and return the differences, parents first."""
+        old_root = self._root
+        old_directories = self._directories
+        old_unreadable = self._unreadable
         self.adopt(fresh_tree, epoch, zxid)
         differences: list[Difference] = []
 
-        def differ(path: str, old: PackedZnode | None, new: PackedZnode | None) -> None:
-            was_locked, is_locked = path in old_locked, path in self._locked
-            if old != new or was_locked != is_locked:
-                before = None if old is None else unpack(old, is_unreadable=was_locked)
-                after = None if new is None else unpack(new, is_unreadable=is_locked)
+        def compare(path: str, old: PackedZnode | None, new: PackedZnode | None) -> None:
+            was_unreadable = path in old_unreadable
+            is_unreadable = path in self._unreadable
+            if old != new or was_unreadable != is_unreadable:
+                before = None if old is None else unpack(old, is_unreadable=was_unreadable)
+                after = None if new is None else unpack(new, is_unreadable=is_unreadable)
                 differences.append(Difference(path, before, after))
 
-        locks = old_locked ^ self._locked
-        locked_in = {parent_of(path) for path in locks}
-        differ("/", old_root, self._root)
+        access_changes = old_unreadable ^ self._unreadable
+        access_change_parents = {parent_of(path) for path in access_changes}
+        compare("/", old_root, self._root)
         for parent in old_directories.keys() | self._directories.keys():
-            before, after = old_directories.get(parent, _NOTHING), self._directories.get(parent, _NOTHING)
-            if before == after and parent not in locked_in:
+            before = old_directories.get(parent, _NO_CHILDREN)
+            after = self._directories.get(parent, _NO_CHILDREN)
+            if before == after and parent not in access_change_parents:
                 continue
             for name in before.keys() | after.keys():
-                differ(join(parent, name), before.get(name), after.get(name))
+                compare(join(parent, name), before.get(name), after.get(name))
         differences.sort(key=lambda difference: difference.path.count("/"))
         return differences
 
     def adopt(self, fresh_tree: FreshTree, epoch: int, zxid: int) -> None:
-        """Replace the whole tree without looking for differences. Znodes whose parents are missing are ignored. The
-        caller must not use ``fresh_tree`` afterwards."""
-        self._root, self._directories = fresh_tree.root, _reachable(fresh_tree)
-        self._locked = {path for path in fresh_tree.unreadable if self._find(path) is not None}
-        self.epoch, self.zxid, self.readings = epoch, zxid, self.readings + 1
-        self._count()
+        """Replace the whole tree, taking ownership of ``fresh_tree``. Znodes whose parent is missing are ignored."""
+        self._root = fresh_tree.root
+        self._directories = _reachable_directories(fresh_tree)
+        self._unreadable = {path for path in fresh_tree.unreadable if self._find(path) is not None}
+        self.epoch = epoch
+        self.zxid = zxid
+        self.generation += 1
+        self._rebuild_indexes()
 
     def _find(self, path: str) -> PackedZnode | None:
         if path == "/":
             return self._root
-        return self._directories.get(parent_of(path), _NOTHING).get(name_of(path))
+        return self._directories.get(parent_of(path), _NO_CHILDREN).get(name_of(path))
 
     def _put(self, path: str, znode: Znode, differences: list[Difference]) -> None:
         old = self.get(path)
@@ -187,139 +199,120 @@ class Tree:
         else:
             self._directories.setdefault(parent, {})[name_of(path)] = pack(znode)
         if znode.is_unreadable:
-            self._locked.add(path)
+            self._unreadable.add(path)
         else:
-            self._locked.discard(path)
+            self._unreadable.discard(path)
         if old is None:
             self._size += 1
         elif old.owner != znode.owner:
-            self._disown(path, old)
+            self._unindex_owner(path, old)
         if znode.kind == "ephemeral":
             self._owners.setdefault(znode.owner, set()).add(path)
-        self._serve(path, znode.data, znode.owner == 0 and path != "/")
+        self._index_service(path, znode.data, znode.owner == 0 and path != "/")
         differences.append(Difference(path, old, znode))
 
     def _remove(self, path: str, differences: list[Difference]) -> None:
-        doomed = list(self.walk(path))
-        for below, znode in reversed(doomed):
-            if below == "/":
+        subtree = list(self.walk(path))
+        for descendant, znode in reversed(subtree):
+            if descendant == "/":
                 self._root = None
             else:
-                parent = parent_of(below)
+                parent = parent_of(descendant)
                 siblings = self._directories[parent]
-                del siblings[name_of(below)]
+                del siblings[name_of(descendant)]
                 if not siblings:
                     del self._directories[parent]
-            self._locked.discard(below)
+            self._unreadable.discard(descendant)
             self._size -= 1
-            self._disown(below, znode)
-            self._services.discard(below)
-            differences.append(Difference(below, znode, None))
+            self._unindex_owner(descendant, znode)
+            self._services.discard(descendant)
+            differences.append(Difference(descendant, znode, None))
 
-    def _disown(self, path: str, znode: Znode) -> None:
+    def _unindex_owner(self, path: str, znode: Znode) -> None:
         paths = self._owners.get(znode.owner)
         if paths is not None:
             paths.discard(path)
             if not paths:
                 del self._owners[znode.owner]
 
-    def _count(self) -> None:
+    def _rebuild_indexes(self) -> None:
         self._size = (self._root is not None) + sum(map(len, self._directories.values()))
-        self._owners, self._services = {}, set()
+        self._owners = {}
+        self._services = set()
         if self._root is not None:
-            self._own("/", self._root)
+            self._index_owner("/", self._root)
         for parent, children in self._directories.items():
             for name, packed in children.items():
-                if packed[_OWNER_AT:_OWNER_END] != _NO_OWNER:
-                    self._own(join(parent, name), packed)
-                elif packed[0] == _BRACE and _ADDRESS in packed:
-                    self._serve(join(parent, name), packed[: -STAT.size], True)
+                if packed[_OWNER_START:_OWNER_END] != _NO_OWNER:
+                    self._index_owner(join(parent, name), packed)
+                elif packed[0] == _OPENING_BRACE and _ADDRESS_KEY in packed:
+                    self._index_service(join(parent, name), packed[: -STAT.size], True)
 
-    def _serve(self, path: str, data: bytes, persistent: bool) -> None:
-        if persistent and data[:1] == b"{" and all(key in data for key in _SERVICE):
-            if len(self._services) < _MOST_SERVICES:
+    def _index_service(self, path: str, data: bytes, is_persistent: bool) -> None:
+        if is_persistent and data[:1] == b"{" and all(key in data for key in _SERVICE_KEYS):
+            if len(self._services) < _MAX_SERVICES:
                 self._services.add(path)
         else:
             self._services.discard(path)
 
-    def _own(self, path: str, packed: PackedZnode) -> None:
+    def _index_owner(self, path: str, packed: PackedZnode) -> None:
         znode = unpack(packed)
         if znode.kind == "ephemeral":
             self._owners.setdefault(znode.owner, set()).add(path)
 
 
-def _reachable(fresh_tree: FreshTree) -> dict[str, dict[str, PackedZnode]]:
-    """The directories that are not empty, and whose ancestors were all read."""
-    found: dict[str, dict[str, PackedZnode]] = {}
+def _reachable_directories(fresh_tree: FreshTree) -> dict[str, dict[str, PackedZnode]]:
+    """Return the nonempty directories whose ancestors were all read."""
+    reachable: dict[str, dict[str, PackedZnode]] = {}
     if fresh_tree.root is None:
-        return found
+        return reachable
     for path in sorted(fresh_tree.directories, key=len):
         parent = parent_of(path)
-        if fresh_tree.directories[path] and (path == "/" or name_of(path) in found.get(parent, _NOTHING)):
-            found[path] = fresh_tree.directories[path]
-    return found
+        if fresh_tree.directories[path] and (path == "/" or name_of(path) in reachable.get(parent, _NO_CHILDREN)):
+            reachable[path] = fresh_tree.directories[path]
+    return reachable
 
 
 class TreeReader(Protocol):
-    """The functions of `zkbridge.mirror.tree.Tree` that only read."""
+    """The read-only interface of `Tree`."""
 
     def get(self, path: str) -> Znode | None: ...
 
-    def names(self, path: str) -> Collection[str]:
-        """Names of the children; empty for a path that has none or does not exist."""
-        ...
+    def names(self, path: str) -> Collection[str]: ...
 
-    def children(self, path: str) -> Mapping[str, PackedZnode]:
-        """The same children, packed (`zkbridge.model.znode.unpack`), by name."""
-        ...
+    def children(self, path: str) -> Mapping[str, PackedZnode]: ...
 
-    def parents(self) -> list[str]:
-        """Paths of all znodes that have children."""
-        ...
+    def parents(self) -> list[str]: ...
 
-    def named(self, names: frozenset[str]) -> Iterator[str]:
-        """Paths of all znodes with one of these names."""
-        ...
+    def find_by_name(self, names: frozenset[str]) -> Iterator[str]: ...
 
     def __len__(self) -> int: ...
 
     @property
-    def readings(self) -> int:
-        """How many times the whole tree was replaced."""
-        ...
+    def generation(self) -> int: ...
 
     @property
-    def kinds(self) -> int:
-        """Up to which transaction the kind of each new znode is known (`zkbridge.model.znode.kind_shown`)."""
-        ...
+    def kinds_known_zxid(self) -> int: ...
 
     @property
-    def unreadable(self) -> Collection[str]:
-        """Paths that the session may not read."""
-        ...
+    def unreadable(self) -> Collection[str]: ...
 
     @property
-    def owners(self) -> Mapping[int, Collection[str]]:
-        """The paths of ephemeral znodes by session id."""
-        ...
+    def owners(self) -> Mapping[int, Collection[str]]: ...
 
     @property
-    def services(self) -> Collection[str]:
-        """Paths of persistent znodes whose data may describe a service."""
-        ...
+    def services(self) -> Collection[str]: ...
 
 
 class LogReader(Protocol):
-    """The functions of `zkbridge.mirror.change_log.ChangeLog` that only read."""
+    """The read-only interface of `zkbridge.mirror.change_log.ChangeLog`."""
 
     @property
-    def last(self) -> int: ...
+    def last_id(self) -> int: ...
 
     @property
     def writes(self) -> int: ...
 
     def latest(self, limit: int, under: str) -> list[Change]: ...
 
-    def touched(self, path: str) -> tuple[Ms, str] | None:
-        """When and how a path last changed."""
-        ...
+    def get_last_change(self, path: str) -> tuple[Ms, str] | None: ...

@@ -11,8 +11,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from zkbridge.mirror.change_log import Entry
-from zkbridge.mirror.reconcile import Waiting
+from zkbridge.mirror.change_log import ChangeEntry
+from zkbridge.mirror.reconcile import EventQueue
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import WatchEvent
@@ -30,14 +30,14 @@ Acl = tuple[AclEntry, ...]
 class Revocation(NamedTuple):
     """Zooscope has lost read access to some znodes."""
 
+    # The znodes whose ACL changed. Some may have been deleted since.
     protected: Collection[Path]
-    """The znodes whose ACL changed. Some may have been deleted since."""
+    # Their descendants, which were removed from the tree without entries in the change log.
     pruned: Collection[Path]
-    """Their descendants, which have left the tree without entries in the change log."""
 
     @property
     def protected_until(self) -> dict[Path, int]:
-        """For `Visibility.access`."""
+        """The revocation as an argument for `Visibility.access`."""
         return dict.fromkeys(self.protected, CURRENT_ZXID)
 
 
@@ -45,7 +45,7 @@ class UnlistedNames:
     """Remove unlistable names from the tree, from watch events and from the change log.
 
     Args:
-        may_read: Whether an ACL certainly lets Zooscope read. The server may allow more, for example to a super user.
+        may_read: Whether an ACL is certain to let Zooscope read. The server may allow more, such as to a superuser.
         on_protected: Called when znodes have become unreadable.
     """
 
@@ -55,8 +55,8 @@ class UnlistedNames:
         self._may_read = may_read
         self._on_protected = on_protected
         self._requested = Counter[Path]()
+        # Znodes that the tree treats as unreadable because of a transaction, until the server has answered.
         self._unconfirmed: dict[Path, Write] = {}
-        """Znodes that the tree treats as unreadable because of a transaction, until the server has answered."""
         self._confirmed_acls: set[Acl] = set()
 
     def may_read(self, acl: Acl) -> bool:
@@ -114,16 +114,18 @@ class UnlistedNames:
         ]
 
     def after_walk(self, differences: Sequence[Difference]) -> list[Difference]:
-        """The same as `after_read`, after the whole tree was read."""
+        """Like `after_read`, but after the whole tree was read."""
         return self.after_read(list(self._unconfirmed), differences)
 
     def prune(self, paths: Iterable[Path]) -> list[Path]:
         """Remove the descendants of these znodes from the tree, and return their paths."""
         removed = self._tree.apply({join(path, name): None for path in paths for name in self._tree.names(path)})
-        self._tree.readings += bool(removed)
+        self._tree.generation += bool(removed)
         return [difference.path for difference in removed]
 
-    def reportable(self, entries: Sequence[Entry], differences: Iterable[Difference], later: Waiting) -> list[Entry]:
+    def reportable(
+        self, entries: Sequence[ChangeEntry], differences: Iterable[Difference], pending: EventQueue
+    ) -> list[ChangeEntry]:
         """Drop entries from watch events whose names are not known to be listable.
 
         An event can be queued before its ancestor turns out to be unreadable. And newer servers report a readable znode
@@ -134,15 +136,16 @@ class UnlistedNames:
 
         def is_listable(path: Path) -> bool:
             return self._visibility.unlistable_ancestor(path) is None and all(
-                ancestor in self._tree or ancestor in reported or ancestor in logged or later.at(ancestor)
+                ancestor in self._tree or ancestor in reported or ancestor in logged or pending.has_event(ancestor)
                 for ancestor in ancestors(path)
             )
 
         return [entry for entry in entries if entry.path in reported or is_listable(entry.path)]
 
     def _confirm(self, path: Path) -> bool:
-        """Take the server's verdict on an ACL. Return whether it has revoked Zooscope's access."""
-        write, znode = self._unconfirmed.pop(path), self._tree.get(path)
+        """Apply the server's verdict on an ACL. Return whether it has revoked Zooscope's access."""
+        write = self._unconfirmed.pop(path)
+        znode = self._tree.get(path)
         if znode is None or znode.is_unreadable:
             return write.kind == "acl"
         # Otherwise a super user would miss the first children of every znode with such an ACL.

@@ -1,8 +1,7 @@
-"""Reads a whole tree: decides what to request next, and collects the answers. Pure.
+"""Plan the requests that read the whole tree, and collect their results.
 
-One request gets about `AIM` bytes, however large the znodes are, because ZooKeeper builds a whole reply in memory. So
-each directory begins with one znode, and continues with an estimate from the sizes so far. The next request has at most
-`GROWTH` times as many znodes as have already come.
+ZooKeeper builds each reply in memory, so requests aim for `TARGET_REPLY_BYTES` regardless of the size of the znodes.
+Each directory starts with a single znode, and later requests are sized from the znodes seen so far.
 """
 
 from __future__ import annotations
@@ -17,48 +16,43 @@ import msgspec
 
 from zkbridge.mirror.tree import FreshTree
 from zkbridge.model.znode import PackedZnode, join, name_of, parent_of
+from zkbridge.zookeeper.requests import NO_AUTH
 
-AIM = 1_000_000
-"""The intended size of a reply, in bytes."""
+TARGET_REPLY_BYTES = 1_000_000
 
-MOST_PATHS = 500
-"""Paths in one request. A server needs one or two milliseconds for them, and other clients wait meanwhile."""
+# A server needs one or two milliseconds for this many, and other clients wait meanwhile.
+MAX_PATHS_PER_REQUEST = 500
 
-MOST_CHARACTERS = 16_000
-"""Characters of all paths in one request. While a server receives a long request over a slow link, it sends nothing,
-and the session must not end because of this. The limit also keeps requests below jute.maxbuffer."""
+# The total for one request. A server sends nothing while it receives a long request over a slow link, which must not
+# time out the session. This also keeps requests below jute.maxbuffer.
+MAX_PATH_CHARACTERS = 16_000
 
-LONGEST = 1 << 20
-"""More characters than any path can have, because a path had to fit into jute.maxbuffer."""
+# Longer than any path, because each path once had to fit into jute.maxbuffer.
+UNLIMITED_CHARACTERS = 1 << 20
 
-GROWTH = 8
-"""How many more znodes of a directory can be requested for each one that was read."""
+# How many znodes of a directory can be in flight for each one that has been read.
+GROWTH_FACTOR = 8
 
-DOUBT = 4
-"""After this many znodes of a directory, their own average size counts as much as the usual size at this depth."""
+# In a directory's size estimate, the average at its depth counts as much as this many of its own znodes.
+DEPTH_AVERAGE_WEIGHT = 4
 
-NO_AUTH = -102
+ZNODE_OVERHEAD_BYTES = 85  # In a reply, in addition to the data.
+ASSUMED_NAME_BYTES = 40  # In a listing.
 
-_TAIL = struct.Struct("!ii")
-_TAIL_AT = 16
-"""The last fields of a packed znode: length of its data, number of its children, pzxid."""
-
-OVERHEAD = 85
-"""Bytes for each znode in a reply, besides its data."""
-
-PER_NAME = 40
-"""Bytes that a name in a list is assumed to have."""
+# A packed znode ends with its data length, its child count and its pzxid.
+_LENGTH_AND_CHILD_COUNT = struct.Struct("!ii")
+_LENGTH_OFFSET_FROM_END = 16
 
 
-class Plan(msgspec.Struct):
-    """One request: znodes to read, by parent and name, and paths whose children to list."""
+class ReadPlan(msgspec.Struct):
+    """One request: the znodes to read, grouped by parent, and the paths whose children to list."""
 
     groups: list[tuple[str, Sequence[str]]] = []
     children: list[str] = []
 
     @property
     def data(self) -> list[str]:
-        """Paths of the znodes to read. The root is the child '' of '/'."""
+        """The paths of the znodes to read. The root appears in ``groups`` as the child '' of '/'."""
         paths: list[str] = []
         for parent, names in self.groups:
             prefix = join(parent, "")
@@ -66,206 +60,225 @@ class Plan(msgspec.Struct):
         return paths
 
 
-class _Level:
-    """The total size of the znodes at one depth. It begins as if one znode of the size `AIM` had been read."""
+class _DepthStats:
+    """The sizes of the znodes at one depth. It starts pessimistically, with one znode of `TARGET_REPLY_BYTES`."""
 
-    __slots__ = ("read", "weight")
+    __slots__ = ("read_count", "total_bytes")
 
     def __init__(self) -> None:
-        self.read, self.weight = 1, AIM
+        self.read_count = 1
+        self.total_bytes = TARGET_REPLY_BYTES
 
 
 class _Directory:
-    """The names below ``path`` that are still to be read, and the total size of the znodes that were read."""
+    """The progress of reading the children of ``path``."""
 
-    __slots__ = ("at", "level", "names", "path", "queued", "read", "weight")
+    __slots__ = ("depth_stats", "is_queued", "names", "next_index", "path", "read_count", "total_bytes")
 
-    def __init__(self, path: str, names: Sequence[str], level: _Level) -> None:
-        self.path, self.names, self.at, self.level = path, names, 0, level
-        self.read = self.weight = 0
-        self.queued = True
+    def __init__(self, path: str, names: Sequence[str], depth_stats: _DepthStats) -> None:
+        self.path = path
+        self.names = names
+        self.depth_stats = depth_stats
+        self.next_index = 0
+        self.read_count = 0
+        self.total_bytes = 0
+        self.is_queued = True
 
-    def came(self, count: int, weight: int) -> None:
-        self.read, self.weight = self.read + count, self.weight + weight
-        self.level.read, self.level.weight = self.level.read + count, self.level.weight + weight
+    def record_read(self, count: int, total_bytes: int) -> None:
+        self.read_count += count
+        self.total_bytes += total_bytes
+        self.depth_stats.read_count += count
+        self.depth_stats.total_bytes += total_bytes
 
     @property
-    def each(self) -> float:
-        """The expected size of the next znodes. Until many were read, it depends mostly on the average at their
-        depth."""
-        some = (self.weight + DOUBT * self.level.weight / self.level.read) / (self.read + DOUBT)
-        return max(some, self.weight / self.read) if self.read else some
+    def expected_znode_bytes(self) -> float:
+        """The estimated size of the next znodes. Until many have been read, the average at this depth dominates."""
+        depth_bytes = DEPTH_AVERAGE_WEIGHT * self.depth_stats.total_bytes / self.depth_stats.read_count
+        estimate = (self.total_bytes + depth_bytes) / (self.read_count + DEPTH_AVERAGE_WEIGHT)
+        return max(estimate, self.total_bytes / self.read_count) if self.read_count else estimate
 
     @property
-    def next(self) -> int:
-        """How many znodes can be requested now."""
-        return min((GROWTH * self.read or 1) - (self.at - self.read), len(self.names) - self.at)
+    def requestable_count(self) -> int:
+        in_flight = self.next_index - self.read_count
+        return min((GROWTH_FACTOR * self.read_count or 1) - in_flight, len(self.names) - self.next_index)
 
-    def take(self, most: int, room: int, prefix: int) -> tuple[Sequence[str], int]:
-        """Take up to ``most`` names. Their paths, each with ``prefix`` more characters, must fit into ``room``. Returns
-        the names and the characters of their paths."""
-        taken, before = self.names[self.at : self.at + most], prefix + len(self.path) + 1
-        characters = sum(map(len, taken)) + before * len(taken)
-        if characters > room:
-            lengths = [0, *accumulate(len(name) + before for name in taken)]
-            fitting = bisect_right(lengths, room) - 1
-            taken, characters = taken[:fitting], lengths[fitting]
-        self.at += len(taken)
+    def take(self, max_count: int, characters_left: int, chroot_length: int) -> tuple[Sequence[str], int]:
+        """Take the next names that fit the limits. Return them and the total length of their absolute paths."""
+        taken = self.names[self.next_index : self.next_index + max_count]
+        prefix_length = chroot_length + len(self.path) + 1
+        characters = sum(map(len, taken)) + prefix_length * len(taken)
+        if characters > characters_left:
+            lengths = [0, *accumulate(len(name) + prefix_length for name in taken)]
+            fitting_count = bisect_right(lengths, characters_left) - 1
+            taken = taken[:fitting_count]
+            characters = lengths[fitting_count]
+        self.next_index += len(taken)
         return taken, characters
 
 
 class Walk:
-    """Call `plan` until it returns None, and give each answer to `answered`, in the order of replies.
+    """One read of the whole tree. Call `plan` until it returns None, and pass the replies to `add_reply` in order.
 
-    ``before`` gives the children of a path in the old tree. Znodes that have not changed are shared by both trees, so
-    that two trees need little more memory than one.
+    Args:
+        get_old_children: Returns a path's children in the old tree. Unchanged znodes are shared with it, so the two
+            trees
+            need little more memory than one.
+
+    Attributes:
+        dirty_paths: The paths that may have changed after they were read.
     """
 
-    def __init__(self, before: Callable[[str], Mapping[str, PackedZnode]] = lambda path: {}) -> None:
-        self._before = before
+    def __init__(self, get_old_children: Callable[[str], Mapping[str, PackedZnode]] = lambda path: {}) -> None:
+        self._get_old_children = get_old_children
         self.fresh_tree = FreshTree(None, {}, set())
-        self.read = 0
-        """Znodes read so far."""
-        self.doubtful: dict[str, None] = {}
-        """Paths that changed after they were read, or may have."""
-        self._directories: deque[_Directory] = deque()
-        """Directories from which more can be requested now."""
-        self._lists: deque[tuple[str, int]] = deque()
-        self._known: dict[str, _Directory] = {}
-        """Directories that were not read completely, by path."""
-        self._levels: dict[int, _Level] = {}
-        self._begun = False
+        self.read_count = 0
+        self.dirty_paths: dict[str, None] = {}
+        self._ready_directories: deque[_Directory] = deque()
+        self._pending_listings: deque[tuple[str, int]] = deque()
+        self._unfinished_directories: dict[str, _Directory] = {}
+        self._stats_by_depth: dict[int, _DepthStats] = {}
+        self._has_started = False
 
-    def plan(self, prefix: int = 0) -> Plan | None:
-        """The next request; None if there is nothing to request now. ``prefix``: characters that are added to each
-        path."""
-        plan, budget, room, count = Plan([], []), float(AIM), MOST_CHARACTERS, 0
-        if not self._begun:
-            self._begun = True
+    def plan(self, chroot_length: int = 0) -> ReadPlan | None:
+        """Return the next request, or None if nothing can be requested until more replies arrive."""
+        plan = ReadPlan([], [])
+        bytes_left = float(TARGET_REPLY_BYTES)
+        characters_left = MAX_PATH_CHARACTERS
+        count = 0
+        if not self._has_started:
+            self._has_started = True
             plan.groups.append(("/", [""]))
             return plan
-        while self._lists and count < MOST_PATHS:
-            path, children = self._lists[0]
-            if count and (PER_NAME * children > budget or len(path) + prefix > room):
+        while self._pending_listings and count < MAX_PATHS_PER_REQUEST:
+            path, children = self._pending_listings[0]
+            if count and (ASSUMED_NAME_BYTES * children > bytes_left or len(path) + chroot_length > characters_left):
                 return plan
-            self._lists.popleft()
+            self._pending_listings.popleft()
             plan.children.append(path)
-            count, budget, room = count + 1, budget - PER_NAME * children, room - len(path) - prefix
-        while self._directories and budget > 0 and room > 0 and count < MOST_PATHS:
-            directory = self._directories[0]
-            weight = directory.each
-            most = min(int(budget / weight), MOST_PATHS - count, directory.next)
-            taken, characters = directory.take(most, room, prefix)
+            count += 1
+            bytes_left -= ASSUMED_NAME_BYTES * children
+            characters_left -= len(path) + chroot_length
+        while self._ready_directories and bytes_left > 0 and characters_left > 0 and count < MAX_PATHS_PER_REQUEST:
+            directory = self._ready_directories[0]
+            znode_bytes = directory.expected_znode_bytes
+            max_count = min(int(bytes_left / znode_bytes), MAX_PATHS_PER_REQUEST - count, directory.requestable_count)
+            taken, characters = directory.take(max_count, characters_left, chroot_length)
             if not taken:
                 if count:
                     break
-                taken, characters = directory.take(1, LONGEST, prefix)
+                taken, characters = directory.take(1, UNLIMITED_CHARACTERS, chroot_length)
             plan.groups.append((directory.path, taken))
-            count, budget, room = count + len(taken), budget - weight * len(taken), room - characters
-            if directory.next:
+            count += len(taken)
+            bytes_left -= znode_bytes * len(taken)
+            characters_left -= characters
+            if directory.requestable_count:
                 break
-            self._directories.popleft()
-            directory.queued = False
+            self._ready_directories.popleft()
+            directory.is_queued = False
         return plan if count else None
 
     @property
-    def left(self) -> bool:
-        """Whether something must still be requested, now or after the next answers."""
-        return not self._begun or bool(self._lists or self._known)
+    def has_remaining(self) -> bool:
+        """Whether anything remains to be requested, now or after the next replies."""
+        return not self._has_started or bool(self._pending_listings or self._unfinished_directories)
 
-    def answered(self, plan: Plan, results: Sequence[object]) -> list[str]:
-        """Store the answer to a plan. Each part has a `PackedZnode`, a list of names, or an error code.
-        Returns the paths that may not be read. Read their Stat, and give it to `locked`."""
-        locked: list[str] = []
-        at = 0
+    def add_reply(self, plan: ReadPlan, results: Sequence[object]) -> list[str]:
+        """Store the reply to a plan. Return the unreadable paths, whose Stat the caller must pass to `add_unreadable`."""
+        denied: list[str] = []
+        offset = 0
         for parent, names in plan.groups:
-            found = results[at : at + len(names)]
-            at += len(names)
-            weight = self._take(parent, names, found, locked)
-            directory = self._known.get(parent)
+            child_results = results[offset : offset + len(names)]
+            offset += len(names)
+            total_bytes = self._store_children(parent, names, child_results, denied)
+            directory = self._unfinished_directories.get(parent)
             if directory is None:
                 continue
-            directory.came(len(names), weight)
-            if directory.read == len(directory.names):
-                del self._known[parent]
-            elif directory.next and not directory.queued:
-                directory.queued = True
-                self._directories.appendleft(directory)
-        for path, below in zip(plan.children, results[at:], strict=True):
-            if isinstance(below, list):
-                self.listed(path, below)
-        return locked
+            directory.record_read(len(names), total_bytes)
+            if directory.read_count == len(directory.names):
+                del self._unfinished_directories[parent]
+            elif directory.requestable_count and not directory.is_queued:
+                directory.is_queued = True
+                self._ready_directories.appendleft(directory)
+        for path, listing in zip(plan.children, results[offset:], strict=True):
+            if isinstance(listing, list):
+                self.add_listing(path, listing)
+        return denied
 
-    def changed(self, paths: Iterable[str]) -> None:
-        """``paths`` have changed. The walk must read them again only if it has already read them."""
-        listed, locked = self.fresh_tree.directories, self.fresh_tree.unreadable
+    def mark_changed(self, paths: Iterable[str]) -> None:
+        """Mark the changed ``paths`` as dirty, unless the walk has yet to reach them."""
         for path in paths:
             parent = parent_of(path)
-            if parent in listed or parent in locked or path == "/":
-                self.doubtful[path] = None
+            if parent in self.fresh_tree.directories or parent in self.fresh_tree.unreadable or path == "/":
+                self.dirty_paths[path] = None
 
-    def took(self, states: Mapping[str, PackedZnode | None]) -> None:
-        """Store states that were read outside a plan; None for a deleted znode."""
+    def add_states(self, states: Mapping[str, PackedZnode | None]) -> None:
+        """Store znodes that were read outside a plan. None means that the znode was deleted."""
         for path, packed in states.items():
-            self._take(parent_of(path), (name_of(path),), (packed,), [])
+            self._store_children(parent_of(path), (name_of(path),), (packed,), [])
 
-    def _take(self, parent: str, names: Sequence[str], found: Sequence[object], locked: list[str]) -> int:
-        """Store some children of one parent, and return their size. This loop must be fast, because it can handle a
-        million znodes."""
-        directories, tail = self.fresh_tree.directories, _TAIL.unpack_from
-        children, before = directories.get(parent), self._before(parent)
-        weight = OVERHEAD * len(names)
-        for name, packed in zip(names, found, strict=True):
+    def _store_children(
+        self, parent: str, names: Sequence[str], child_results: Sequence[object], denied: list[str]
+    ) -> int:
+        """Store children of one parent, and return their total size. This is the hot loop of a walk."""
+        directories = self.fresh_tree.directories
+        unpack_length_and_count = _LENGTH_AND_CHILD_COUNT.unpack_from
+        children = directories.get(parent)
+        old_children = self._get_old_children(parent)
+        total_bytes = ZNODE_OVERHEAD_BYTES * len(names)
+        for name, packed in zip(names, child_results, strict=True):
             if not isinstance(packed, bytes):
                 if packed == NO_AUTH:
-                    locked.append(join(parent, name))
+                    denied.append(join(parent, name))
                 else:
-                    self._lose(join(parent, name))
+                    self._discard(join(parent, name))
                 continue
-            self.read += 1
-            length, count = tail(packed, len(packed) - _TAIL_AT)
-            weight += length
-            if before and (old := before.get(name)) == packed:
+            self.read_count += 1
+            length, count = unpack_length_and_count(packed, len(packed) - _LENGTH_OFFSET_FROM_END)
+            total_bytes += length
+            if old_children and (old := old_children.get(name)) == packed:
                 packed = old
             if not name:
                 self.fresh_tree.root = packed
             elif children is None:
-                directories[parent] = children = {name: packed}
+                children = {name: packed}
+                directories[parent] = children
             else:
                 children[name] = packed
             if count:
                 path = join(parent, name)
                 if path not in directories:
                     directories[path] = {}
-                    self._lists.append((path, count))
-        return weight
+                    self._pending_listings.append((path, count))
+        return total_bytes
 
-    def listed(self, path: str, names: Sequence[str]) -> None:
+    def add_listing(self, path: str, names: Sequence[str]) -> None:
         """Store the names of the children of ``path``."""
-        known = self.fresh_tree.directories.setdefault(path, {})
-        fresh = [name for name in names if name not in known]
-        if fresh:
-            level = self._levels.setdefault(path.rstrip("/").count("/"), _Level())
-            directory = _Directory(path, fresh, level)
-            self._known[path] = directory
-            self._directories.append(directory)
+        known_children = self.fresh_tree.directories.setdefault(path, {})
+        new_names = [name for name in names if name not in known_children]
+        if new_names:
+            depth_stats = self._stats_by_depth.setdefault(path.rstrip("/").count("/"), _DepthStats())
+            directory = _Directory(path, new_names, depth_stats)
+            self._unfinished_directories[path] = directory
+            self._ready_directories.append(directory)
 
-    def locked(self, path: str, packed: PackedZnode | None) -> None:
-        """Store the Stat of a znode that may not be read; None if it no longer exists. Its children cannot be listed
-        either, so the walk asks for the ones that were known before."""
+    def add_unreadable(self, path: str, packed: PackedZnode | None) -> None:
+        """Store the Stat of an unreadable znode, or None if it no longer exists.
+
+        Its children cannot be listed either, so the walk reads those that the old tree has.
+        """
         if packed is None:
-            self._lose(path)
+            self._discard(path)
             return
-        self.read += 1
+        self.read_count += 1
         self.fresh_tree.unreadable.add(path)
         if path == "/":
             self.fresh_tree.root = packed
         else:
             self.fresh_tree.directories.setdefault(parent_of(path), {})[name_of(path)] = packed
-        if known := self._before(path):
-            self.listed(path, list(known))
+        if known_children := self._get_old_children(path):
+            self.add_listing(path, list(known_children))
 
-    def _lose(self, path: str) -> None:
+    def _discard(self, path: str) -> None:
         self.fresh_tree.unreadable.discard(path)
         if path == "/":
             self.fresh_tree.root = None

@@ -109,7 +109,7 @@ def build_changes(
         for change in map(authors.attribute, latest)
     )
     changes = {str(change.id): change for change in named}
-    return Changes(changes, log.last, log.writes, earlier, authors.problem)
+    return Changes(changes, log.last_id, log.writes, earlier, authors.problem)
 
 
 def _backfill(tree: TreeReader, prefix: str, logged_paths: set[str], max_entries: int) -> list[Change]:

@@ -259,12 +259,12 @@ class ChildrenTopic:
             znode = self._tree.get(child)
             if znode is None:
                 continue
-            last_change = self._log.touched(child)
+            last_change = self._log.get_last_change(child)
             highlight = last_change if last_change is not None and last_change[1] in _HIGHLIGHTED_KINDS else None
             ephemeral = znode.kind == "ephemeral"
             rows[name] = Row(
                 name=name,
-                kind=displayed_kind(znode, self._tree.kinds),
+                kind=displayed_kind(znode, self._tree.kinds_known_zxid),
                 children=znode.num_children,
                 size=znode.data_length,
                 version=znode.version,

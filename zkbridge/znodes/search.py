@@ -360,7 +360,7 @@ class _LiveSearch:
 
     def restart(self) -> None:
         """Discard the results and scan the tree from the beginning."""
-        self.tree_generation = self._tree.readings
+        self.tree_generation = self._tree.generation
         self.busy_seconds = 0.0  # Time spent since the search was last caught up.
         self._scan = Scan(self._tree, self.query)
         self._log_position = self._log.end
@@ -378,7 +378,7 @@ class _LiveSearch:
     @property
     def needs_restart(self) -> bool:
         """Whether the tree was reloaded, or the search is so far behind that rescanning is cheaper."""
-        return self.tree_generation != self._tree.readings or self._log.end - self._log_position > MAX_LAG_CHANGES
+        return self.tree_generation != self._tree.generation or self._log.end - self._log_position > MAX_LAG_CHANGES
 
     @property
     def is_caught_up(self) -> bool:
@@ -484,7 +484,7 @@ class _LiveSearch:
 
     def _build_hit(self, match: Match) -> Hit:
         znode = self._tree.get(match.path)
-        kind = displayed_kind(znode, self._tree.kinds) if znode is not None else "unknown"
+        kind = displayed_kind(znode, self._tree.kinds_known_zxid) if znode is not None else "unknown"
         return Hit(match.path, kind, match.start, match.end, match.text)
 
 
@@ -580,6 +580,6 @@ class SearchTopics:
             if search.needs_restart:
                 search.restart()
         pending = [search for search in self._searches.values() if not search.is_caught_up]
-        if not pending or not self._tree.readings:
+        if not pending or not self._tree.generation:
             return None
         return min(pending, key=lambda search: search.busy_seconds // FAIRNESS_QUANTUM_SECONDS).next_step()

@@ -143,4 +143,4 @@ class SearchCommand:
 
     def _kind(self, path: str) -> ReportedZnodeKind:
         znode = self._tree.get(path)
-        return displayed_kind(znode, self._tree.kinds) if znode is not None else "unknown"
+        return displayed_kind(znode, self._tree.kinds_known_zxid) if znode is not None else "unknown"

@@ -14,7 +14,7 @@ from itertools import islice
 import msgspec
 
 from zkbridge.mirror.tree import Tree
-from zkbridge.mirror.walk import MOST_CHARACTERS
+from zkbridge.mirror.walk import MAX_PATH_CHARACTERS
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import Znode, join, kind_of, next_sequence_number, unpack
@@ -347,13 +347,13 @@ def _validate_page_request(request: ReadSubtreePage) -> None:
 def _split_by_path_length(items: Sequence[PageItem]) -> Iterator[Sequence[PageItem]]:
     """Split ``items`` into batches whose paths fit into one request."""
     batch: list[PageItem] = []
-    remaining_characters = MOST_CHARACTERS
+    remaining_characters = MAX_PATH_CHARACTERS
     for item in items:
         remaining_characters -= len(item.path)
         if batch and remaining_characters < 0:
             yield batch
             batch = []
-            remaining_characters = MOST_CHARACTERS - len(item.path)
+            remaining_characters = MAX_PATH_CHARACTERS - len(item.path)
         batch.append(item)
     if batch:
         yield batch

@@ -57,7 +57,7 @@ class Bridge:
         await self._server_probes.run(lambda probes: self.ensemble_state.add_probes(probes, clock()))
 
     def _status(self) -> Status:
-        facts = self.mirroring.mirror.facts
+        facts = self.mirroring.mirror.status
         return Status(facts.state, 0, "tested", facts.epoch, server=facts.server)
 
     async def ready(self, *ids: str, observers: str = "") -> None:
@@ -72,7 +72,7 @@ class Bridge:
             servers = self.ensemble_state.value(clock()).servers
             return set(servers) == set(ids) and all(serves(*item) for item in servers.items())
 
-        await self.mirroring.until(f"{ids} serve", lambda: self.mirroring.mirror.live and all_serve())
+        await self.mirroring.until(f"{ids} serve", lambda: self.mirroring.mirror.is_live and all_serve())
 
     async def version(self) -> str:
         return (await self._commands.read_configuration()).version_hex

@@ -34,7 +34,7 @@ async def test_edit_is_available_only_if_acls_are_skipped(
 async def test_learner_logs_no_acl_change_when_a_znode_turns_out_readable(ensemble: RunningEnsemble) -> None:
     listening = Listening(ensemble)
     async with mirroring(ensemble.hosts, listening=listening) as mirrored, listening.running():
-        await mirrored.until("the mirror follows the leader", lambda: mirrored.mirror.facts.uses_transaction_stream)
+        await mirrored.until("the mirror follows the leader", lambda: mirrored.mirror.status.uses_transaction_stream)
         with ensemble.client() as client:
             client.create("/a", b"1", acl=[make_acl("ip", "127.0.0.1", all=True)])
         await mirrored.until("the data is read", lambda: (znode := mirrored.tree.get("/a")) and znode.data == b"1")

@@ -12,7 +12,7 @@ from kazoo.client import KazooClient
 from tests.benchmarks.forest import forest, plant
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.mirroring import Mirroring, mirroring
-from zkbridge.mirror.mirror import PERIOD
+from zkbridge.mirror.mirror import MIN_BATCH_INTERVAL_SECONDS
 
 pytestmark = pytest.mark.ensemble
 
@@ -53,15 +53,15 @@ async def test_one_watch_and_few_requests_at_a_thousand_changes_a_second(ensembl
         assert watches(ensemble) == 0
         async with mirroring(ensemble.hosts) as m:
             await m.live()
-            assert await asyncio.to_thread(watches, ensemble) == m.mirror.costs.watches == 1
-            first, own, began = received(ensemble, m), m.mirror.costs.requests, time.monotonic()
+            assert await asyncio.to_thread(watches, ensemble) == m.mirror.overhead.watches == 1
+            first, own, began = received(ensemble, m), m.mirror.overhead.requests, time.monotonic()
             changes = await asyncio.to_thread(write, client, paths)
             await m.until("all are told", lambda: sum(change.writes for change in m.changes) == changes)
             took = time.monotonic() - began
-            asked, counted = received(ensemble, m) - first, m.mirror.costs.requests - own
+            asked, counted = received(ensemble, m) - first, m.mirror.overhead.requests - own
             assert changes >= RATE * SECONDS * 0.9 / TIMEOUT_SCALE
             # At most one MultiRead each 20 ms; once a second the self-check; pings.
-            assert asked <= took * (1 / PERIOD + 2) + 3
+            assert asked <= took * (1 / MIN_BATCH_INTERVAL_SECONDS + 2) + 3
             assert abs(counted - asked) <= 3
             assert await asyncio.to_thread(watches, ensemble) == 1
             await m.equal(client)

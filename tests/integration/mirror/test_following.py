@@ -27,7 +27,7 @@ async def following(ensemble: RunningEnsemble) -> AsyncIterator[tuple[Mirroring,
     listening = Listening(ensemble)
     async with listening.running(), mirroring(ensemble.hosts, listening=listening) as made:
         await made.live()
-        await made.until("it follows the leader", lambda: made.mirror.facts.uses_transaction_stream)
+        await made.until("it follows the leader", lambda: made.mirror.status.uses_transaction_stream)
         yield made, listening
 
 
@@ -80,13 +80,13 @@ async def test_nothing_is_missing_when_another_leads(make_ensemble: Factory) -> 
             count = len(made.changes)
             await made.until("there are more", lambda: len(made.changes) > count + 300)
         await asyncio.to_thread(end, ensemble, "/end")
-        await made.until("it follows to the end", lambda: "/end" in made.tree and made.mirror.live)
+        await made.until("it follows to the end", lambda: "/end" in made.tree and made.mirror.is_live)
         changes, heard = logged(made), told(listening)
         assert changes == heard[heard.index(changes[0]) : heard.index(changes[-1]) + 1]
         with ensemble.client() as client:
             client.add_auth("digest", BOB_CREDENTIALS)
             await made.equal(client)
-        assert made.mirror.self_check.mismatches == 0 and made.tree.readings == 1
+        assert made.mirror.self_check.mismatches == 0 and made.tree.generation == 1
 
 
 @pytest.mark.thorough
@@ -95,14 +95,15 @@ async def test_watches_drive_the_tree_while_the_leader_tells_nothing(ensemble: R
         async with mirroring(ensemble.hosts, listening=(listening := Listening(ensemble))) as made:
             for turn in range(2):
                 async with listening.running():
-                    await made.until("it follows the leader", lambda: made.mirror.facts.uses_transaction_stream)
+                    await made.until("it follows the leader", lambda: made.mirror.status.uses_transaction_stream)
                     await made.session.request(CreateRequest(f"/{turn}", b"", OPEN_ACL, "container"))
                     await made.equal(client)
                 await asyncio.to_thread(client.create, f"/{turn}/below")
-                await made.until("watches tell", lambda: not made.mirror.facts.uses_transaction_stream)
+                await made.until("watches tell", lambda: not made.mirror.status.uses_transaction_stream)
                 await made.equal(client)
                 kinds = [
-                    displayed_kind(made.tree.get(path) or Znode(), made.tree.kinds) for path in ("/0", f"/{turn}/below")
+                    displayed_kind(made.tree.get(path) or Znode(), made.tree.kinds_known_zxid)
+                    for path in ("/0", f"/{turn}/below")
                 ]
                 assert kinds == ["container", "unknown"]
             assert made.mirror.self_check.mismatches == 0

@@ -101,8 +101,8 @@ async def test_the_first_read_is_whole(ensemble: RunningEnsemble) -> None:
         async with mirroring(ensemble.hosts) as m:
             await m.equal(client)
             assert m.changes == []
-            assert m.mirror.facts.state == "live"
-            assert m.mirror.facts.problem is None
+            assert m.mirror.status.state == "live"
+            assert m.mirror.status.problem is None
             assert [f.state for f in m.facts][0] == "connecting"
 
 
@@ -202,13 +202,13 @@ async def test_a_chroot_is_the_root_and_may_come_later(ensemble: RunningEnsemble
     with ensemble.client() as client:
         async with mirroring(ensemble.hosts + "/app/one") as m:
             await m.live()
-            problem = m.mirror.facts.problem
+            problem = m.mirror.status.problem
             assert problem is not None and problem.code == "no-chroot"
             assert len(m.tree) == 0
             client.create("/app/one/x", b"1", makepath=True)
             client.create("/app/two", b"2")
             await m.until("it shows", lambda: m.tree.get("/x") is not None)
-            await m.until("no problem", lambda: m.mirror.facts.problem is None)
+            await m.until("no problem", lambda: m.mirror.status.problem is None)
             assert sorted(path for path, _ in m.tree.walk()) == ["/", "/x"]
             assert len(m.mirror.members) == 3, "the configuration is read outside the chroot"
             found = await m.mirror.read("/x")

@@ -37,9 +37,9 @@ async def test_a_stopped_server_is_noticed_within_the_session_timeout(make_ensem
         ensemble.signal(on, signal.SIGSTOP)
         begun = time.monotonic()
         try:
-            await m.until("stale", lambda: m.mirror.facts.state == "stale")
+            await m.until("stale", lambda: m.mirror.status.state == "stale")
             noticed = time.monotonic() - begun
-            await m.until("live elsewhere", lambda: m.mirror.facts.state == "live")
+            await m.until("live elsewhere", lambda: m.mirror.status.state == "live")
             latency_targets.assert_within("SIGSTOP of the server, until STALE", noticed, m.session.timeout_ms / 1000)
             assert server_of(m, ensemble) != on
         finally:
@@ -62,15 +62,15 @@ async def test_killing_servers_up_to_losing_the_quorum(make_ensemble: Factory) -
         await m.live()
         on = server_of(m, ensemble)
         ensemble.kill(on)
-        await m.until("live elsewhere", lambda: m.mirror.facts.state == "live" and server_of(m, ensemble) != on)
+        await m.until("live elsewhere", lambda: m.mirror.status.state == "live" and server_of(m, ensemble) != on)
         second = server_of(m, ensemble)
         ensemble.kill(second)
-        await m.until("no quorum is said", lambda: (p := m.mirror.facts.problem) is not None and p.code == "no-quorum")
-        assert m.mirror.facts.state == "stale"
+        await m.until("no quorum is said", lambda: (p := m.mirror.status.problem) is not None and p.code == "no-quorum")
+        assert m.mirror.status.state == "stale"
         ensemble.launch(on)
         ensemble.launch(second)
-        await m.until("live again", lambda: m.mirror.facts.state == "live", 60)
-        assert m.mirror.facts.problem is None
+        await m.until("live again", lambda: m.mirror.status.state == "live", 60)
+        assert m.mirror.status.problem is None
         with ensemble.client() as client:
             client.create("/after")
             await m.equal(client)
@@ -86,7 +86,7 @@ async def test_the_end_of_the_session_is_survived(ensemble: RunningEnsemble) -> 
             await asyncio.to_thread(stolen.stop)
             stolen.close()
             killer.create("/after-the-end")
-            await m.until("a new session", lambda: m.mirror.live and m.session.id != before)
+            await m.until("a new session", lambda: m.mirror.is_live and m.session.id != before)
             await m.equal(killer)
 
 
@@ -108,24 +108,24 @@ async def test_an_ensemble_restored_to_an_old_snapshot_is_announced_and_followed
         shutil.rmtree(data)
         data.with_name("backup").rename(data)
         await serve_again(ensemble, "1")
-        await m.until("it is said", lambda: (p := m.mirror.facts.problem) is not None and p.code == "moved-backwards")
+        await m.until("it is said", lambda: (p := m.mirror.status.problem) is not None and p.code == "moved-backwards")
         said, taken, begun = len(m.facts), proxy.connection_count, time.monotonic()
         await m.until("it is tried again", lambda: proxy.connection_count >= taken + 2)
         await asyncio.sleep(max(0.0, begun + 3 - time.monotonic()))
         # A round comes each half a second at the most: one connection for a session, one to ask what is wrong.
         assert proxy.connection_count - taken <= 2 * (1 + (time.monotonic() - begun) / 0.5)
         assert {facts.problem.code for facts in m.facts[said - 1 :] if facts.problem} == {"moved-backwards"}
-        problem = m.mirror.facts.problem
+        problem = m.mirror.status.problem
         assert problem is not None and "accept the current state" in problem.hint
-        assert m.mirror.facts.state == "stale" and len(m.tree) == size and m.session.epoch == 1
-        assert m.mirror.accept()
+        assert m.mirror.status.state == "stale" and len(m.tree) == size and m.session.epoch == 1
+        assert m.mirror.accept_data_loss()
         await m.live(2)
-        assert len(m.tree) == size - FILL and m.mirror.facts.problem is None
+        assert len(m.tree) == size - FILL and m.mirror.status.problem is None
         ensemble.kill("1")
         shutil.rmtree(data)
         await serve_again(ensemble, "1")
-        await m.until("it is said anew", lambda: (p := m.mirror.facts.problem) and p.code == "moved-backwards")
-        assert m.mirror.accept()
+        await m.until("it is said anew", lambda: (p := m.mirror.status.problem) and p.code == "moved-backwards")
+        assert m.mirror.accept_data_loss()
         await m.live(3)
         with ensemble.client() as client:
             await m.equal(client)
@@ -148,12 +148,12 @@ async def test_a_restored_ensemble_that_counts_on_is_followed_and_never_silently
         await serve_again(ensemble, "1")
         fill(ensemble, FILL + 5)  # the same names at the same zxids, and some more
         await m.live(2)
-        problem = m.mirror.facts.problem
+        problem = m.mirror.status.problem
         assert problem is not None and problem.code == "restored" and "/n" in problem.message, problem
         with ensemble.client() as client:
             client.create("/after")
             await m.equal(client)
-        assert m.mirror.facts.problem == problem, "it is said for as long as the bridge runs"
+        assert m.mirror.status.problem == problem, "it is said for as long as the bridge runs"
 
 
 @pytest.mark.thorough
@@ -175,7 +175,7 @@ async def test_members_come_and_go_by_reconfiguration(make_ensemble: Factory, mo
             latency_targets.assert_within(
                 "a reconfiguration, until its members are known", time.monotonic() - begun, 2.0
             )
-        await m.until("live", lambda: m.mirror.facts.state == "live")
+        await m.until("live", lambda: m.mirror.status.state == "live")
         with ensemble.client() as client:
             client.create("/after")
             await m.equal(client)
@@ -216,13 +216,13 @@ async def test_a_clock_that_is_set_while_nothing_is_seen(ensemble: RunningEnsemb
                 await m.equal(client)
                 proxy.replies.clear()
                 proxy.reset()
-                await m.until("stale", lambda: m.mirror.facts.state == "stale")
+                await m.until("stale", lambda: m.mirror.status.state == "stale")
                 offset = setting
                 client.create("/unseen-", sequence=True)
                 proxy.replies.set()
                 await m.live(epoch + 1)
                 await m.equal(client)
-                assert m.mirror.facts.state == "live" and m.mirror.self_check.mismatches == 0
+                assert m.mirror.status.state == "live" and m.mirror.self_check.mismatches == 0
             assert [c.id for c in m.log.latest()] == list(range(1, 10)), "nothing is purged"
             assert [c.kind for c in m.changes] == ["created", "gap", "created"] * 3
             assert all(c.gap_ms is not None and c.gap_ms >= 0 for c in m.changes if c.kind == "gap")
@@ -236,11 +236,11 @@ async def test_a_read_only_server_is_said_to_be_one(make_ensemble: Factory, monk
         await m.live()
         ensemble.kill("2")
         ensemble.kill("3")
-        await m.until("read-only", lambda: m.mirror.facts.state == "read-only", 60)
+        await m.until("read-only", lambda: m.mirror.status.state == "read-only", 60)
         assert m.tree.get("/zookeeper") is not None
         ensemble.launch("2")
         ensemble.launch("3")
-        await m.until("live again", lambda: m.mirror.facts.state == "live", 60)
+        await m.until("live again", lambda: m.mirror.status.state == "live", 60)
 
 
 FILL = 50

@@ -94,7 +94,7 @@ async def test_a_hundred_resets_under_load_are_as_many_gaps_and_nothing_is_wrong
             )
             assert never_back(m)
             assert m.mirror.self_check.mismatches == 0
-            assert m.mirror.facts.problem is None
+            assert m.mirror.status.problem is None
 
 
 async def test_what_happened_during_a_gap_is_found(ensemble: RunningEnsemble) -> None:
@@ -127,19 +127,19 @@ async def test_a_partition_from_one_server_is_left_behind_whichever_way_it_cuts(
         hosts = ",".join(f"127.0.0.1:{port}" for port in proxies)
         async with mirroring(hosts, session=4.0) as m:
             for ways in (["requests"], ["replies"], ["requests", "replies"]):
-                await m.until("live", lambda: m.mirror.facts.state == "live")
+                await m.until("live", lambda: m.mirror.status.state == "live")
                 cut, epoch = proxies[int(m.session.server.rpartition(":")[2])], m.session.epoch
                 for way in ways:
                     getattr(cut, way).clear()
                 with ensemble.client() as client:
                     made = client.create("/unseen-", sequence=True)
                     begun = time.monotonic()
-                    await m.until("stale", lambda: m.mirror.facts.state == "stale")
+                    await m.until("stale", lambda: m.mirror.status.state == "stale")
                     latency_targets.assert_within(
                         "a partition, until STALE", time.monotonic() - begun, m.session.timeout_ms / 1000
                     )
                     await m.live(epoch + 1)
-                    assert made in m.tree and m.mirror.facts.state == "live"
+                    assert made in m.tree and m.mirror.status.state == "live"
                     await m.equal(client)
                 cut.requests.set()
                 cut.replies.set()
@@ -155,7 +155,7 @@ async def test_a_black_hole_that_outlasts_the_session(ensemble: RunningEnsemble)
             proxy.requests.clear()
             proxy.replies.clear()
             begun = time.monotonic()
-            await m.until("stale", lambda: m.mirror.facts.state == "stale")
+            await m.until("stale", lambda: m.mirror.status.state == "stale")
             client.create("/meanwhile")
             await asyncio.sleep(begun + 2 * m.session.timeout_ms / 1000 - time.monotonic())
             proxy.reset()
@@ -179,11 +179,11 @@ async def test_a_slow_link_with_many_children_is_no_endless_loop(ensemble: Runni
             proxy.rate = 2 * SLOW
             begun = time.monotonic()
             async with mirroring(f"127.0.0.1:{proxy.port}", session=2.0) as m:
-                await m.until("live", lambda: m.mirror.live)
+                await m.until("live", lambda: m.mirror.is_live)
                 assert time.monotonic() - begun > 2 * m.session.timeout_ms / 1000
                 client.create("/later")
                 await m.until("changes come through", lambda: "/later" in m.tree)
-                assert m.session.epoch == 1 and m.mirror.facts.problem is None
+                assert m.session.epoch == 1 and m.mirror.status.problem is None
                 await m.equal(client)
 
 
@@ -196,8 +196,8 @@ async def test_a_path_that_comes_and_goes_a_thousand_times_during_a_walk(ensembl
             proxy.rate = SLOW
             async with mirroring(f"127.0.0.1:{proxy.port}") as m:
                 for epoch in (1, 2):
-                    await m.until("a walk is under way", lambda: m.mirror.facts.znodes_read > 1)
-                    assert not m.mirror.live
+                    await m.until("a walk is under way", lambda: m.mirror.status.znodes_read > 1)
+                    assert not m.mirror.is_live
                     await asyncio.to_thread(come_and_go, client, 1_000)
                     proxy.rate = 0
                     await m.live(epoch)
@@ -250,13 +250,13 @@ async def test_a_follower_that_lags_is_not_shown(make_ensemble: Factory) -> None
             link.replies.clear()
         made = await asyncio.to_thread(writer.create, "/unseen", b"")
         await m.until("it is shown", lambda: made in m.tree)
-        shown, proxy.targets[0] = m.mirror.facts.zxid, slow.client
+        shown, proxy.targets[0] = m.mirror.status.zxid, slow.client
         proxy.reset()
-        await m.until("stale", lambda: m.mirror.facts.state == "stale")
+        await m.until("stale", lambda: m.mirror.status.state == "stale")
         tried = proxy.connection_count
         await m.until("the follower was asked again and again", lambda: proxy.connection_count >= tried + 3)
-        assert m.mirror.facts.state == "stale" and made in m.tree and m.mirror.facts.zxid == shown
+        assert m.mirror.status.state == "stale" and made in m.tree and m.mirror.status.zxid == shown
         for link in links:
             link.replies.set()
-        await m.until("live again", lambda: m.mirror.facts.state == "live", 40)
+        await m.until("live again", lambda: m.mirror.status.state == "live", 40)
         assert made in m.tree and never_back(m)

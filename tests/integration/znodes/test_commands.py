@@ -44,7 +44,7 @@ class Bridge:
         self._dispatcher = make_dispatcher(ZnodeCommands(command_client), WriteOutcomeCommand(command_client))
 
     def _status(self) -> Status:
-        facts = self.mirroring.mirror.facts
+        facts = self.mirroring.mirror.status
         return Status(facts.state, 0, "tested", facts.epoch, server=facts.server)
 
     async def call(self, method: str, path: str, **params: Any) -> Any:

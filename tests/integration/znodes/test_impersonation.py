@@ -30,7 +30,7 @@ async def read_as(ensemble: RunningEnsemble) -> AsyncIterator[ReadAs]:
         await mirrored.live()
 
         def status() -> Status:
-            facts = mirrored.mirror.facts
+            facts = mirrored.mirror.status
             return Status(facts.state, 0, "tested", facts.epoch, server=facts.server)
 
         command = ImpersonationCommand(

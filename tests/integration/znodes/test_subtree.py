@@ -66,7 +66,7 @@ def entries(pages: list[SubtreePage]) -> list[SubtreeEntry]:
 
 
 async def wait_for_path(mirrored: Mirroring, path: str) -> None:
-    await mirrored.until(f"{path} is in the tree", lambda: path in mirrored.tree and mirrored.mirror.settled)
+    await mirrored.until(f"{path} is in the tree", lambda: path in mirrored.tree and mirrored.mirror.is_settled)
 
 
 async def test_count_includes_sizes_and_ephemeral_owners(ensemble: RunningEnsemble) -> None:

@@ -54,10 +54,10 @@ async def test_the_mirror_lives_by_a_ticket(kerberos: Realm, cluster: Cluster) -
 async def test_no_ticket_is_told_and_one_that_comes_is_enough(kerberos: Realm, cluster: Cluster) -> None:
     kerberos.no_ticket()
     async with mirroring(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as m:
-        await m.until("a problem", lambda: m.mirror.facts.problem)
-        problem = m.mirror.facts.problem
+        await m.until("a problem", lambda: m.mirror.status.problem)
+        problem = m.mirror.status.problem
         assert problem is not None and problem.code == "auth-refused" and "Kerberos error: " in problem.message
-        assert not m.mirror.live
+        assert not m.mirror.is_live
         kerberos.ticket()
         await m.live()
 
@@ -66,8 +66,8 @@ async def test_a_service_that_the_realm_does_not_know_is_told(kerberos: Realm, c
     kerberos.ticket()
     other = Cluster("kerberos", cluster.zookeeper, sasl=Sasl("GSSAPI", service="elsewhere"))
     async with mirroring(other.zookeeper, credentials=ClusterCredentials(other)) as m:
-        await m.until("a problem", lambda: m.mirror.facts.problem)
-        problem = m.mirror.facts.problem
+        await m.until("a problem", lambda: m.mirror.status.problem)
+        problem = m.mirror.status.problem
         assert problem is not None and problem.code == "auth-refused" and "elsewhere" in problem.message, problem
 
 

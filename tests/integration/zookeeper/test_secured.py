@@ -89,9 +89,9 @@ async def test_probes_ask_the_secure_port(server: SecuredServer, cluster: Cluste
 
 async def refused(cluster: Cluster) -> str:
     async with mirroring(cluster.zookeeper, **coming(cluster)) as m:
-        await m.until("a problem", lambda: m.mirror.facts.problem)
-        problem = m.mirror.facts.problem
-        assert problem is not None and problem.hint and not m.mirror.live
+        await m.until("a problem", lambda: m.mirror.status.problem)
+        problem = m.mirror.status.problem
+        assert problem is not None and problem.hint and not m.mirror.is_live
         assert PASSWORD not in problem.message
         return f"{problem.code}: {problem.message}"
 
@@ -115,8 +115,8 @@ async def test_a_file_that_is_gone_is_told_and_its_return_is_enough(server: Secu
     file = tmp_path / "password"
     cluster = Cluster("late", f"{HOST}:{server.plain}", sasl=Sasl("DIGEST-MD5", "zooscope", str(file)))
     async with mirroring(cluster.zookeeper, **coming(cluster)) as m:
-        await m.until("a problem", lambda: m.mirror.facts.problem)
-        problem = m.mirror.facts.problem
+        await m.until("a problem", lambda: m.mirror.status.problem)
+        problem = m.mirror.status.problem
         assert problem is not None and f"because of sasl.password_file: {file} cannot be read" in problem.message
         file.write_text(PASSWORD)
         await m.live()
@@ -176,4 +176,4 @@ async def test_another_session_is_ended_with_all_that_is_demanded(
                 )
                 assert closed.server == f"{HOST}:{at}"
                 break
-        await m.until("another session", lambda: m.mirror.live and m.session.id != before)
+        await m.until("another session", lambda: m.mirror.is_live and m.session.id != before)
