@@ -23,6 +23,7 @@ from zkbridge.protocol.editing import (
     AclEntry,
     IdentityChild,
     IdentityReadResult,
+    ReadZnode,
     UseIdentity,
     make_digest_id,
 )
@@ -56,9 +57,9 @@ class ImpersonationCommand:
     async def use(self, request: UseIdentity) -> IdentityReadResult:
         validate_path(request.path)
         self._client.require_connection(reading=True)
-        bridge_view = await ZnodeCommands(self._client, self._hidden).read({"path": request.path})
+        bridge_view = await ZnodeCommands(self._client, self._hidden).read(ReadZnode(path=request.path))
         async with self._session_slots, self._open_session(f"{request.user}:{request.password}") as client:
-            identity_view = await ZnodeCommands(client, self._hidden).read({"path": request.path})
+            identity_view = await ZnodeCommands(client, self._hidden).read(ReadZnode(path=request.path))
             path = client.session.hosts.to_absolute(request.path)
             children_reply, whoami = await client.read(MultiRead(children=[path]), WhoAmI())
             names = children_reply.value[0] if isinstance(children_reply, Reply) else None
