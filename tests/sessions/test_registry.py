@@ -109,11 +109,11 @@ def test_disconnected_session_stays_listed() -> None:
     harness.poll([(A, START_MS), (B, START_MS)], owners=(B,), expiries={A: START_MS + 4_000, B: START_MS + 4_000})
     registry = harness.wait(1_000).poll([], owners=(B,), expiries={A: START_MS + 4_000, B: START_MS + 4_000})
     assert registry.sessions[A].connected is False and registry.sessions[B].connected is False
-    assert registry.sessions[A].last_heard_at == START_MS, "the last contact is retained"
+    assert registry.sessions[A].last_seen_at == START_MS, "the last contact is retained"
 
 
 @pytest.mark.parametrize(
-    ("last_heard_offset_ms", "expiries", "owners", "cause"),
+    ("last_seen_offset_ms", "expiries", "owners", "cause"),
     [
         (900.0, True, (), "closed"),  # It was just active, and the leader no longer lists it.
         (-3_500.0, True, (), "expired"),  # It was inactive for its whole timeout.
@@ -122,12 +122,10 @@ def test_disconnected_session_stays_listed() -> None:
         (900.0, False, (A,), "closed"),  # Its ephemeral znodes were deleted.
     ],
 )
-def test_end_cause_is_inferred(
-    last_heard_offset_ms: float, expiries: bool, owners: tuple[int, ...], cause: str
-) -> None:
+def test_end_cause_is_inferred(last_seen_offset_ms: float, expiries: bool, owners: tuple[int, ...], cause: str) -> None:
     harness = RegistryHarness()
     harness.poll(
-        [(A, START_MS + last_heard_offset_ms)], owners=owners, expiries={A: START_MS + 4_000} if expiries else None
+        [(A, START_MS + last_seen_offset_ms)], owners=owners, expiries={A: START_MS + 4_000} if expiries else None
     )
     registry = harness.wait(1_000).poll([], expiries={} if expiries else None)
     assert A not in registry.sessions and registry.ended[A].cause == cause
@@ -178,7 +176,7 @@ def test_no_expiry_is_estimated_if_a_server_does_not_list_sessions() -> None:
     harness = RegistryHarness()
     harness.poll([(A, START_MS)], owners=(A,))
     tracked = harness.wait(MAX_REPORT_AGE_MS + 1).poll([], owners=(A,), lists_sessions=False).sessions[A]
-    assert (tracked.connected, tracked.last_heard_at, tracked.expires_at) == (None, None, None)
+    assert (tracked.connected, tracked.last_seen_at, tracked.expires_at) == (None, None, None)
 
 
 def test_sessions_do_not_end_without_a_quorum() -> None:
@@ -193,7 +191,7 @@ def test_clock_jitter_does_not_change_timestamps() -> None:
     harness = RegistryHarness()
     harness.poll([(A, START_MS - 500.0)], expiries={A: START_MS + 4_000})
     tracked = harness.wait(1_000).poll([(A, START_MS - 497.3)], expiries={A: START_MS + 4_002.4}).sessions[A]
-    assert (tracked.last_heard_at, tracked.expires_at) == (START_MS - 500, START_MS + 4_000)
+    assert (tracked.last_seen_at, tracked.expires_at) == (START_MS - 500, START_MS + 4_000)
 
 
 polling_rounds = st.lists(

@@ -101,7 +101,7 @@ class Command:
         self._reader.start()
 
     def _read(self) -> None:
-        """Collect output until the command exits or `hang_up` is called. A blocking read would keep the terminal open."""
+        """Collect output until the command exits or `hang_up` is called. A blocking read would delay closing."""
         decoder = codecs.getincrementaldecoder("utf-8")("replace")
         while not self._hung_up.is_set():
             if select.select([self._output_fd], [], [], 0.02)[0]:

@@ -204,8 +204,8 @@ class LiveClient:
 
     def bridge_state(self) -> str:
         """Return the state of the bridge according to the last heartbeat."""
-        beats = self.frames_of_type("heartbeat")
-        return str(beats[-1].get("bridge", "up")) if beats else ""
+        heartbeats = self.frames_of_type("heartbeat")
+        return str(heartbeats[-1].get("bridge", "up")) if heartbeats else ""
 
     async def _read(self) -> None:
         assert self._socket is not None

@@ -139,7 +139,7 @@ class DiagramRenderer:
             if state == "dead"
             else (session_info.server if session_info.connected else "")
             or self._sessions.server_ids_by_address.get(process.server, ""),
-            last_seen_at=session_info.last_heard_at if state != "dead" else None,
+            last_seen_at=session_info.last_seen_at if state != "dead" else None,
             group=group,
             znode=slot.path,
             number=slot.member.number if slot.member is not None else None,
@@ -200,11 +200,11 @@ class DiagramRenderer:
                 return ("silent", participant.since) if participant.state == "silent" else ("alive", started_at)
             if (
                 self._sessions.has_quorum
-                and session_info.last_heard_at is not None
+                and session_info.last_seen_at is not None
                 and timeout_ms
                 and session_info.silence_ms > timeout_ms * 2 / 3
             ):
-                return "silent", session_info.last_heard_at
+                return "silent", session_info.last_seen_at
             return "alive", started_at
         if slot.departed_at is None or _has_restarted(process, slot):
             return "starting", process.started_at or started_at

@@ -100,7 +100,7 @@ class TrackedSession(msgspec.Struct):
     client: str = ""
     server: str = ""
     timeout: int = 0
-    last_heard_at: Ms | None = None
+    last_seen_at: Ms | None = None
     silence_ms: float = 0  # Time without contact when its server was polled, or 0 if it is not connected.
     connected: bool | None = None
     expires_at: Ms | None = None
@@ -178,7 +178,7 @@ class SessionRegistry:
             return None, False
         if self._expiries is not None and tracked.session in self._expiries[1]:
             return self._expiries[1][tracked.session], True
-        last_activity_times = [tracked.last_heard_at]
+        last_activity_times = [tracked.last_seen_at]
         timeout = tracked.timeout
         hex_id = format_hex(tracked.session)
         process = self._correlator.get_process(self._correlator.subject_of(hex_id))
@@ -289,7 +289,7 @@ class SessionRegistry:
             tracked.silence_ms = reported_at - seen.last_seen if seen.last_seen is not None else 0
             tracked.client = seen.client
             tracked.timeout = seen.timeout_ms or tracked.timeout
-            tracked.last_heard_at = _suppress_jitter(tracked.last_heard_at, seen.last_seen)
+            tracked.last_seen_at = _suppress_jitter(tracked.last_seen_at, seen.last_seen)
             tracked.connected = True
             tracked.rate = _update_rate(tracked.rate, seen.requests, tracked.server, reported_at)
         elif tracked.session != self._own_session:
@@ -297,7 +297,7 @@ class SessionRegistry:
             tracked.rate = None
             if not self.lists_connections:
                 # It may be active on a server that does not list its connections.
-                tracked.last_heard_at = None
+                tracked.last_seen_at = None
         self._update_expiry(tracked)
 
     def _update_expiry(self, tracked: TrackedSession) -> None:
@@ -335,9 +335,9 @@ class SessionRegistry:
         """Infer why a session ended from the servers' session lists."""
         if tracked.connected:
             if (
-                tracked.last_heard_at is not None
+                tracked.last_seen_at is not None
                 and tracked.timeout
-                and now - tracked.last_heard_at >= tracked.timeout - CLOCK_JITTER_MS
+                and now - tracked.last_seen_at >= tracked.timeout - CLOCK_JITTER_MS
             ):
                 return "expired"
             return "closed" if confirmed_by_leader or tracked.has_ephemerals else "disconnected"
@@ -610,7 +610,7 @@ class SessionTopics:
             connected=tracked.connected,
             timeout=timeout or (self._facts.timeout_ms if is_own else 0),
             requested_timeout=process.requested_timeout_ms,
-            last_seen_at=tracked.last_heard_at,
+            last_seen_at=tracked.last_seen_at,
             expires_at=tracked.expires_at,
             expiry="" if tracked.expires_at is None else "server" if tracked.is_expiry_exact else "estimated",
             requests=tracked.requests,

@@ -120,8 +120,8 @@ class ZnodeCommands:
         if close_session_bytes([*reply.value, new_path]) > ALWAYS_ACCEPTED_BYTES:
             raise CommandError(
                 "too-large",
-                f"The paths of the ephemeral znodes in Zooscope's session would exceed {ALWAYS_ACCEPTED_BYTES:,} bytes. They "
-                "are all deleted in one transaction, which must stay small enough for every server.",
+                f"The paths of the ephemeral znodes in Zooscope's session would exceed {ALWAYS_ACCEPTED_BYTES:,} "
+                "bytes. They are all deleted in one transaction, which must stay small enough for every server.",
                 "Delete some of them first, or create a persistent znode.",
             )
 

@@ -250,14 +250,14 @@ async def apply_and_check(bridge: Bridge, ids: str, message: str, **params: Any)
 async def test_only_one_of_two_concurrent_changes_succeeds(ensemble_of_three: RunningEnsemble) -> None:
     """The bridge connects to the leader, so that neither change breaks its connection."""
     leader = await asyncio.to_thread(ensemble_of_three.leader)
-    one, other = sorted({"1", "2", "3"} - {leader})
+    first, second = sorted({"1", "2", "3"} - {leader})
     async with run_bridge(
         ensemble_of_three, f"127.0.0.1:{ensemble_of_three.plan.ports[int(leader) - 1].client}"
     ) as bridge:
         await bridge.ready("1", "2", "3")
         version = await bridge.version()
         results = await asyncio.gather(
-            *(bridge.reconfig(version=version, roles={server_id: "observer"}) for server_id in (one, other)),
+            *(bridge.reconfig(version=version, roles={server_id: "observer"}) for server_id in (first, second)),
             return_exceptions=True,
         )
         (result,) = [outcome for outcome in results if isinstance(outcome, Reconfigured)]
@@ -305,14 +305,14 @@ async def test_change_that_would_lose_the_quorum_is_rejected(
 ) -> None:
     await bridge.ready("1", "2", "3")
     version = await bridge.version()
-    one, other = (i for i, s in bridge.ensemble_state.value(clock()).servers.items() if s.role == "following")
-    ensemble_of_three.kill(one)
-    await bridge.mirroring.until("it is down", lambda: bridge.ensemble_state.role(one) == "down")
-    preview = await bridge.preview(remove=[other])
+    first, second = (i for i, s in bridge.ensemble_state.value(clock()).servers.items() if s.role == "following")
+    ensemble_of_three.kill(first)
+    await bridge.mirroring.until("it is down", lambda: bridge.ensemble_state.role(first) == "down")
+    preview = await bridge.preview(remove=[second])
     assert preview.refused is not None and preview.refused.code == "would-lose-quorum"
-    assert f"server {one} is down" in preview.refused.message
-    assert (await bridge.expect_error("ensemble.reconfig", remove=[other], force=True)).code == "would-lose-quorum"
-    ensemble_of_three.launch(one)
+    assert f"server {first} is down" in preview.refused.message
+    assert (await bridge.expect_error("ensemble.reconfig", remove=[second], force=True)).code == "would-lose-quorum"
+    ensemble_of_three.launch(first)
     await bridge.ready("1", "2", "3")
     assert await bridge.version() == version, "nothing was changed"
 

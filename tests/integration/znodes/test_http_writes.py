@@ -96,7 +96,7 @@ def test_create_read_update_and_delete(user: SignedInUser, ensemble: RunningEnse
         client.sync("/")
         assert client.get_acls("/a/b")[0][1].id.id == "anyone"
         client.add_auth("digest", "bob:hunter2")
-        client.set("/a", b"2")  # This succeeds only if resubmitting the masked digest preserved it.
+        client.set("/a/b", b"2")  # This succeeds only if resubmitting the masked digest preserved it.
     assert user.send("PUT", url_for("/a/b"), {"data": text(""), "version": 2})[1]["problem"]["code"] == "acl-denied"
     assert user.send("DELETE", url_for("/a", version=0))[1]["problem"]["code"] == "not-empty"
     assert user.send("DELETE", url_for("/a/b", version=2))[0] == 200
