@@ -69,7 +69,7 @@ async def play(script: Script) -> None:
         has_same_session = driver.node(leader.id).session == leader.session
         result.text = (
             f"<{leader.name}> was partitioned for {format_duration(healed_at - partitioned_at)} "
-            f"[link_cut {leader.id}]. Its session "
+            f"[link_partitioned {leader.id}]. Its session "
             f"{'survived' if has_same_session else 'expired'}, "
             f"and <{driver.node(driver.diagram().leader).name}> was the leader."
         )
@@ -90,7 +90,7 @@ async def _run_long_partition(script: Script) -> None:
         failover = await wait_for_failover(driver, before, partitioned_at)
         duration = format_duration(failover.detection_ms + failover.election_ms)
         result.text = (
-            f"<{leader.name}> was partitioned from the ensemble [link_cut {leader.id}]. {duration} later, "
+            f"<{leader.name}> was partitioned from the ensemble [link_partitioned {leader.id}]. {duration} later, "
             f"<{failover.leader}> took over [leader_elected {failover.leader}]."
         )
     script.check("Leader after the long partition", before.successor.name, failover.leader)
