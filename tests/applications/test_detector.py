@@ -346,7 +346,7 @@ def test_members_of_an_unrecognized_group_are_named_after_their_znodes() -> None
     assert labels == ["w-0000000000", "x" * 200, "w-0000000002", "ok"]
 
 
-def test_large_group_is_truncated_and_says_so() -> None:
+def test_large_group_is_truncated_with_a_message() -> None:
     group = detect_group(build_tree(*((f"/m/c_{i:010d}", 1 + i, b"") for i in range(MAX_MEMBERS + 5))), "/m")
     assert len(group.members) == MAX_MEMBERS
     assert "The first 1,000 of 1,005 members are listed." in group.reason

@@ -47,7 +47,8 @@ def test_rejected_write_before_the_zombie_notices_its_expiry() -> None:
     rejoin_with_new_session(cluster)
     cluster.advance(20_000)
     assert cluster.headline == (
-        f"node-1 was paused by ada (1), node-2 leads /election (2), node-1 was resumed 3.0 s later (3). {REJECTION} (4)."
+        f"node-1 was paused by ada (1), node-2 leads /election (2), node-1 was resumed 3.0 s later (3). "
+        f"{REJECTION} (4)."
     )
     timestamps = [mark.at for mark in cluster.summary_entries[-1].marks]
     assert timestamps == sorted(timestamps), "marks must be in chronological order"
@@ -74,8 +75,8 @@ def test_unknown_token_holder_is_omitted() -> None:
     cluster.report("node-1", "asked", action="node.resume")
     refuse(cluster, "node-1")
     assert cluster.advance(500).headline.endswith(
-        f" The storage rejected node-1's write: fencing token {OLD_ZXID} is lower than the highest accepted token, {NEW_ZXID} "
-        "(4)."
+        f" The storage rejected node-1's write: fencing token {OLD_ZXID} is lower than the highest accepted token, "
+        f"{NEW_ZXID} (4)."
     )
 
 

@@ -85,7 +85,7 @@ def test_most_recent_heartbeat_across_servers_wins() -> None:
     assert cluster.diagram.nodes["node-2"].state == "alive"
 
 
-def test_summary_says_that_a_session_cannot_expire_without_a_quorum() -> None:
+def test_summary_reports_that_a_session_cannot_expire_without_a_quorum() -> None:
     cluster = lose_quorum(SimulatedCluster())
     stop(cluster, "node-3")
     expected = "node-3 was stopped by ada (1). Its session cannot expire without a quorum."

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import msgspec
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
@@ -126,4 +125,4 @@ def test_diff_reports_simultaneous_join_leave_and_demotion(server_id: str) -> No
     change = diff_membership({"1": True, "2": True, "3": True}, {"1": True, "2": False, server_id: True})
     assert change is not None
     assert (change.joined, change.left, change.demoted) == ((server_id,), ("3",), ("2",))
-    assert msgspec.structs.asdict(change)["after"] == 2
+    assert change.voters_after == 2

@@ -346,7 +346,7 @@ def _owned_path_patterns(declaration: Declaration) -> list[re.Pattern[str]]:
     return [re.compile(f"{prefix}(?:/|\\Z)", re.DOTALL) for prefix in sorted(prefixes - {""})]
 
 
-Value = TypeVar("Named", bound=Hashable)
+Value = TypeVar("Value", bound=Hashable)
 
 
 class PatternIndex(Generic[Value]):

@@ -329,14 +329,14 @@ class ApplicationDetector:
             The top znodes of the applications that appeared or disappeared.
         """
         changed_roots = set()
-        known = {path for path in paths if path in self._groups or path in self._index.root_children}
-        expensive = {path for path in known if self._budget.rank(path)}
+        existing = {path for path in paths if path in self._groups or path in self._index.root_children}
+        expensive = {path for path in existing if self._budget.rank(path)}
         # Applications precede the paths under them, so that those are not briefly reported as groups of their own.
         # Expensive ones come last because they use up the slice.
-        for batch in (sorted(known - expensive), sorted(paths - known), sorted(expensive, key=self._budget.rank)):
+        for batch in (sorted(existing - expensive), sorted(paths - existing), sorted(expensive, key=self._budget.rank)):
             for path in batch:
                 if not self._budget.admits(path):
-                    if path not in known:
+                    if path not in existing:
                         break
                     self._defer(path, previous, now)
                     continue
@@ -622,12 +622,12 @@ class ApplicationDetector:
             critical=[sanitize_name(problem, _MAX_SENTENCE_CHARS) for problem in status.critical[:_MAX_PROBLEMS]],
         )
         incomplete_reason = self._explain_incomplete(path, declaration, context)
-        condition, message = assess_health(
+        health, message = assess_health(
             declaration, status, leader, members, successors, incomplete_reason, has_all_members=has_all_members
         )
         return msgspec.structs.replace(
             group,
-            state=condition,
+            state=health,
             message=sanitize_name(message, _MAX_SENTENCE_CHARS * 2),
             incomplete=bool(incomplete_reason),
         )
@@ -775,11 +775,9 @@ def _find_leader(declaration: Declaration, status: ApplicationStatus, members: l
 
 def _term_start(leader_znode: ZnodeView | None) -> Ms | None:
     """Return the leader znode's ctime. For a sequential znode, that is the time of joining, so return None."""
-    return (
-        leader_znode.znode.ctime
-        if leader_znode is not None and leader_znode.owner and get_sequence_number(leader_znode.name) is None
-        else None
-    )
+    if leader_znode is None or not leader_znode.owner or get_sequence_number(leader_znode.name) is not None:
+        return None
+    return leader_znode.znode.ctime
 
 
 def _find_successors(
@@ -805,7 +803,7 @@ def assess_health(
     *,
     has_all_members: bool,
 ) -> tuple[GroupHealth, str]:
-    """Return an application's condition and status message. ``incomplete_reason`` is '' for a complete status."""
+    """Return an application's health and status message. ``incomplete_reason`` is '' for a complete status."""
     if leader is None and not has_all_members:
         return "unknown", incomplete_reason
     needs_leader = declaration.kind == "election" and bool(members or declaration.anchors)
@@ -832,18 +830,18 @@ def assess_health(
     else:
         message = "" if status.message else format_count(len(members), "member") + "."
     is_empty = not members and declaration.kind != "lock"
-    condition: GroupHealth = "ok"
+    health: GroupHealth = "ok"
     if (
         status.critical
         or (needs_leader and leader is None)
         or (is_empty and (declaration.anchors or declaration.kind == "registry"))
     ):
-        condition = "broken"
+        health = "broken"
     elif status.problems:
-        condition = "attention"
+        health = "attention"
     elif incomplete_reason or is_empty:
-        condition = "unknown"
-    return condition, " ".join(filter(None, [message, incomplete_reason or status.message, *status.problems]))
+        health = "unknown"
+    return health, " ".join(filter(None, [message, incomplete_reason or status.message, *status.problems]))
 
 
 def _default_name(path: str) -> str:

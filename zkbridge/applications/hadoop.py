@@ -40,8 +40,8 @@ YARN = Declaration("YARN", _LOCK, "election", _read_yarn, anchors=_BREADCRUMB, r
 HDFS = Declaration("HDFS", _LOCK, "election", _read_hdfs, anchors=_BREADCRUMB, role="active NameNode")
 
 
-_HBASE_CHILDREN = """acl balancer draining flush-table-proc namespace online-snapshot region-in-transition region-normalizer
-replication rsgroup snapshot-cleanup splitWAL switch table table-lock tokenauth"""
+_HBASE_CHILDREN = """acl balancer draining flush-table-proc namespace online-snapshot region-in-transition
+region-normalizer replication rsgroup snapshot-cleanup splitWAL switch table table-lock tokenauth"""
 
 
 def _host(name: str) -> str:

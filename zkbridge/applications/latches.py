@@ -143,7 +143,8 @@ def _read_storm(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus 
     candidates = sort_by_sequence(root["leader-lock"])
     supervisors = list(root["supervisors"])
     members = [(znode, znode.text) for znode in candidates] + [(znode, _hostname(znode)) for znode in supervisors]
-    message = f"{format_count(len(supervisors), 'supervisor')}, {format_count(len(root['storms'].names), 'topology', 'topologies')}."
+    topologies = format_count(len(root["storms"].names), "topology", "topologies")
+    message = f"{format_count(len(supervisors), 'supervisor')}, {topologies}."
     notes = {znode.path: "supervisor" for znode in supervisors}
     return ApplicationStatus(
         members, _first_candidate(root["leader-lock"]), notes=notes, standby=candidates, message=message

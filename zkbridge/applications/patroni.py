@@ -66,7 +66,7 @@ def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None
             problems.append(f"{member.name} is on timeline {timeline}, the primary on {primary_timeline}.")
         promotable += member is not primary and len(problems) == problem_count
     no_failover = paused or "No replica can be promoted." * (len(members) > 1 and not promotable)
-    # Patroni 4 retains an absent replica's slot for 30 minutes. A '_' in a slot name is ambiguous, so those are skipped.
+    # Patroni 4 retains an absent replica's slot for 30 minutes. Slot names with '_' are ambiguous, so they are skipped.
     retained = status.get("retain_slots")
     slots = {str(slot) for slot in retained[:_MAX_RETAINED_SLOTS]} if isinstance(retained, list) else set()
     expected = [slot for slot in slots - {_slot_name(member.name) for member in members} if "_" not in slot]

@@ -14,8 +14,8 @@ from typing import Literal, NamedTuple
 from zkbridge.applications.declarations import ApplicationStatus, Declaration, ZnodeView, sort_by_sequence
 from zkbridge.model.text import format_count
 
-_SOLR_CHILDREN = """aliases.json autoscaling autoscaling.json clusterprops.json clusterstate.json collections configs live_nodes
-node_roles overseer overseer_elect packages.json security.json solr.xml"""
+_SOLR_CHILDREN = """aliases.json autoscaling autoscaling.json clusterprops.json clusterstate.json collections configs
+live_nodes node_roles overseer overseer_elect packages.json security.json solr.xml"""
 
 # NAME:VERSION:STATE, followed by ":L" for the shard's leader.
 _PER_REPLICA_STATE = re.compile(r"([^:]+):(\d{1,10}):([A-Z])(:L)?")

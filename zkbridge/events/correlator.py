@@ -206,11 +206,10 @@ class EventCorrelator:
     def on_tree_changes(
         self, changes: Sequence[Change], groups: Mapping[Path, Group | None], now: Ms, *, is_initial: bool = False
     ) -> None:
-        """Log the changes that were applied to the tree.
+        """Log the ``changes`` that were applied to the tree.
 
-        Args:
-            groups: The groups that changed as a result, with None for those that were removed.
-            is_initial: True for the first read of the tree, whose members are not reported as having joined.
+        ``groups`` holds the groups that changed as a result, with None for those that were removed. ``is_initial``
+        marks the first read of the tree, whose members are not reported as having joined.
         """
         if is_initial:
             self._first_read_at = now
@@ -254,10 +253,8 @@ class EventCorrelator:
     ) -> None:
         """Log one znode change.
 
-        Args:
-            previous_groups: The previous state of the groups that changed in this batch.
-            deletion_counts: The number of deleted ephemerals per session. The session's first deletion removes its
-                entry.
+        ``previous_groups`` holds the previous state of the groups that changed in this batch. ``deletion_counts`` holds
+        the number of deleted ephemerals per session; a session's first deletion removes its entry.
         """
         path = change.path
         kind = change.kind
@@ -303,9 +300,8 @@ class EventCorrelator:
     def _log_ephemeral_deletion(self, change: Change, deletion_count: int, *, is_internal: bool) -> None:
         """Log the deletion of an ephemeral, and the end of its session if the deletion implies that.
 
-        Args:
-            deletion_count: How many ephemerals the session lost in this batch, or 0 if they were already counted.
-            is_internal: If true, log only the end of the session.
+        ``deletion_count`` is the number of ephemerals that the session lost in this batch, or 0 if they were already
+        counted. For an internal znode, only the end of the session is logged.
         """
         session = change.owner
         subject = self.subject_of(change.owner)
@@ -625,11 +621,9 @@ class EventCorrelator:
             return ("expiry_requested", process.session)
         if process.fault is not None:
             return ("fault", record.who)
-        return (
-            ("zombie", record.who)
-            if last_fault is not None and record.at - last_fault.at <= _REACTION_WINDOW_MS
-            else None
-        )
+        if last_fault is not None and record.at - last_fault.at <= _REACTION_WINDOW_MS:
+            return ("zombie", record.who)
+        return None
 
     def _find_reaction_cause(self, record: ProcessRecord, process: Process) -> EventKey | None:
         if record.at - process.fired_at <= _REACTION_WINDOW_MS:
@@ -809,8 +803,8 @@ class EventCorrelator:
         if epoch is not None:
             recovery = self._quorum_recovery
             self._quorum_recovery = None
-            # A leader that loses its quorum steps down, and its successor starts a new epoch. If the epoch is unchanged,
-            # the servers may only have been unreachable. A standalone server never changes its epoch.
+            # A leader that loses its quorum steps down, and its successor starts a new epoch. If the epoch is
+            # unchanged, the servers may only have been unreachable. A standalone server never changes its epoch.
             if (
                 recovery is not None
                 and isinstance(recovery.cause, ev.QuorumLost)
@@ -832,10 +826,7 @@ class EventCorrelator:
         self._add(ev.RollingRestartFinished, at, server_ids=tuple(server_ids), user=user)
 
     def on_session_removed(self, session: Hex, reported_cause: SessionEndCause, at: Ms) -> tuple[SessionEndCause, str]:
-        """Handle a session that the servers no longer list.
-
-        Args:
-            reported_cause: Why the session ended, according to the servers' connection lists.
+        """Handle a session that the servers no longer list, with the cause that their connection lists suggest.
 
         Returns:
             The cause, and the user who expired the session or ''.
@@ -870,12 +861,9 @@ class EventCorrelator:
     def _find_expiry_request(self, session: Hex, at: Ms) -> ev.ExpiryRequested | None:
         """Return the expiry request that explains why a session ended at ``at``, if there is one."""
         request = self.log.get(("expiry_requested", session))
-        return (
-            request
-            if isinstance(request, ev.ExpiryRequested)
-            and -_CLOCK_SKEW_MS <= at - request.at <= _EXPIRY_REQUEST_WINDOW_MS
-            else None
-        )
+        if isinstance(request, ev.ExpiryRequested) and -_CLOCK_SKEW_MS <= at - request.at <= _EXPIRY_REQUEST_WINDOW_MS:
+            return request
+        return None
 
     # The bridge's own connection
 

@@ -10,7 +10,7 @@ from zkbridge.events import types as ev
 from zkbridge.events.correlator import IMMEDIATE_REJOIN_MS, EventCorrelator, session_end_cause
 from zkbridge.events.sentence import Sentence, format_plain
 from zkbridge.events.types import Event
-from zkbridge.model.dynamic_config import format_quorum_change as format_quorum_change
+from zkbridge.model.dynamic_config import format_quorum_change
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.process_log import format_slowdown, is_node
 from zkbridge.model.quorum import ENSEMBLE
@@ -329,7 +329,9 @@ def _format_reconfiguration(change: MembershipChange) -> str:
         (change.promoted, "became a voter" if len(change.promoted) == 1 else "became voters"),
         (change.demoted, demoted),
     )
-    text = "; ".join(f"{format_list([f'server {sid}' for sid in ids])} {verb}" for ids, verb in clauses if ids)
+    text = "; ".join(
+        f"{format_list([f'server {server_id}' for server_id in ids])} {verb}" for ids, verb in clauses if ids
+    )
     if change.voters_before == change.voters_after:
         return f"{text}; {format_count(change.voters_after, 'server')} still vote"
     return f"{text}: {format_quorum_change(change.voters_before, change.voters_after)}"
@@ -338,7 +340,7 @@ def _format_reconfiguration(change: MembershipChange) -> str:
 def _format_rolling_restart(server_ids: Sequence[str]) -> str:
     if not server_ids:
         return "No server was restarted"
-    names = format_list(sorted(server_ids, key=lambda sid: (len(sid), sid)))
+    names = format_list(sorted(server_ids, key=lambda server_id: (len(server_id), server_id)))
     return f"Server {names} was restarted" if len(server_ids) == 1 else f"Servers {names} were restarted"
 
 
@@ -358,7 +360,8 @@ def _format_workload(event: ev.WorkloadUpdated) -> str:
         case "ordered":
             return f"{subject} was requested: {assignment}"
         case "found":
-            progress = f"{created} {_was_or_were(report.created_tasks)} created so far, and {report.completed_tasks:,} of them done"
+            verb = _was_or_were(report.created_tasks)
+            progress = f"{created} {verb} created so far, and {report.completed_tasks:,} of them done"
             return f"{subject} is running: {progress}; {assignment}"
         case "stopped":
             backlog = f"the {report.created_tasks:,} of {report.requested_tasks:,} tasks that exist will still be done"
@@ -374,7 +377,8 @@ def _format_workload(event: ev.WorkloadUpdated) -> str:
     if reassigned := report.reassigned_tasks:
         text += f"; {reassigned:,} {_was_or_were(reassigned)} reassigned after a worker failed"
     if report.violations:
-        text += f"; {format_count(report.violations, 'task')} {_was_or_were(report.violations)} lost, duplicated or run twice"
+        violations = format_count(report.violations, "task")
+        text += f"; {violations} {_was_or_were(report.violations)} lost, duplicated or run twice"
     elif report.verified_tasks >= report.created_tasks:
         text += "; each has one result"
     return text
@@ -456,70 +460,70 @@ class ClauseWriter:
             self.sentence.text("" if not index else " and " if index == len(subjects) - 1 else ", ")
             self.write_name(subject)
 
-    def _who(self, events: Sequence[Event]) -> None:
+    def _write_subjects(self, events: Sequence[Event]) -> None:
         subjects = list(dict.fromkeys(event.subject for event in events))
         if subjects == [self._subject] and self._is_clause_start:
             self.sentence.text("it")
         else:
             self.write_names(subjects)
 
-    def _whose(self, events: Sequence[Event]) -> None:
+    def _write_possessive(self, events: Sequence[Event]) -> None:
         if events[0].subject == self._subject:
             self.sentence.text("its")
         else:
             self.write_name(events[0].subject)
             self.sentence.text("'s")
 
-    def _whom(self, events: Sequence[Event]) -> None:
+    def _write_owner(self, events: Sequence[Event]) -> None:
         owner = self.correlator.owner_of(events[0].path)
         if owner:
             self.write_name(owner)
         else:
             self.sentence.znode(events[0].path)
 
-    def _znode(self, events: Sequence[Event]) -> None:
+    def _write_znodes(self, events: Sequence[Event]) -> None:
         self.sentence.znode(events[0].path)
         if len(events) == 2:
             self.sentence.text(" and ").znode(events[1].path)
         elif len(events) > 2:
             self.sentence.text(f" and {format_count(len(events) - 1, 'more znode')}")
 
-    def _path(self, events: Sequence[Event]) -> None:
+    def _write_path(self, events: Sequence[Event]) -> None:
         self.sentence.znode(events[0].path, full_path=True)
 
-    def _group(self, events: Sequence[Event]) -> None:
+    def _write_event_group(self, events: Sequence[Event]) -> None:
         self.write_group(events[0].group)
 
     def write_group(self, path: Path) -> None:
         """Append the application's name, or the group's path if it has no name."""
         application = self.correlator.get_application(path)
         if application is not None and has_role(application):
-            self.sentence.system(path, application.name)
+            self.sentence.application(path, application.name)
         else:
             self.sentence.znode(path, full_path=True)
 
-    def _became(self, events: Sequence[Event]) -> None:
+    def _write_election_verb(self, events: Sequence[Event]) -> None:
         group = self.correlator.groups.get(events[0].group)
         self.sentence.text(
             f"became the {group.role} of" if group is not None and has_role(group) else format_leading_verb(group)
         )
 
-    def _leaders(self, events: Sequence[Event]) -> None:
+    def _write_leader_noun(self, events: Sequence[Event]) -> None:
         group = self.correlator.groups.get(events[0].group)
         self.sentence.text("holders" if group is not None and group.kind == "lock" else "leaders")
 
-    def _after(self, events: Sequence[Event]) -> None:
+    def _write_previous_leader(self, events: Sequence[Event]) -> None:
         """Name the previous leader, unless another clause already explains its departure."""
         event = events[0]
         if isinstance(event, ev.LeaderElected) and event.cause is None and event.previous_leader:
             self.sentence.text(" after ")
             self.write_name(event.previous_leader)
 
-    def _lost(self, events: Sequence[Event]) -> None:
+    def _write_loss_verb(self, events: Sequence[Event]) -> None:
         group = self.correlator.groups.get(events[0].group)
         self.sentence.text(format_leading_verb(group, "no longer"))
 
-    def _peer(self, events: Sequence[Event]) -> None:
+    def _write_peer(self, events: Sequence[Event]) -> None:
         event = events[0]
         assert isinstance(event, ev.LinkFault)
         if event.peer == ENSEMBLE:
@@ -527,28 +531,28 @@ class ClauseWriter:
         else:
             self.sentence.text(event.peer.replace("server-", "server "))
 
-    def _scope(self, events: Sequence[Event]) -> None:
+    def _write_scope(self, events: Sequence[Event]) -> None:
         event = events[0]
         assert isinstance(event, ev.ZnodeEvent)
         self.sentence.text("at and under" if event.includes_path else "under")
 
-    def _detail(self, events: Sequence[Event]) -> None:
+    def _write_detail(self, events: Sequence[Event]) -> None:
         self.sentence.text(format_detail(events[0]))
 
-    def _n(self, events: Sequence[Event]) -> None:
+    def _write_count(self, events: Sequence[Event]) -> None:
         self.sentence.text(f"{sum(event.count for event in events):,}")
 
-    def _by(self, events: Sequence[Event]) -> None:
+    def _write_actor(self, events: Sequence[Event]) -> None:
         action = events[0].cause if isinstance(events[0], ev.SessionEnded) else events[0]
         if isinstance(action, ev.Action) and action.is_automatic:
             self.sentence.text(" automatically")
         elif isinstance(action, ev.Action) and action.user:
             self.sentence.text(f" by {sanitize_name(action.user.partition(',')[0], 40)}")
 
-    def _since(self, events: Sequence[Event]) -> None:
+    def _write_duration(self, events: Sequence[Event]) -> None:
         self.sentence.text(format_duration(events[0].ms_since_cause))
 
-    def _later(self, events: Sequence[Event]) -> None:
+    def _write_delay(self, events: Sequence[Event]) -> None:
         """Append the time since the previous clause, or since the fault that this event ends."""
         event = events[0]
         if event.is_inferred:
@@ -562,21 +566,21 @@ class ClauseWriter:
 
 
 _PLACEHOLDERS: dict[str, Callable[[ClauseWriter, Sequence[Event]], None]] = {
-    "who": ClauseWriter._who,
-    "whose": ClauseWriter._whose,
-    "whom": ClauseWriter._whom,
-    "znode": ClauseWriter._znode,
-    "path": ClauseWriter._path,
-    "group": ClauseWriter._group,
-    "became": ClauseWriter._became,
-    "leaders": ClauseWriter._leaders,
-    "after": ClauseWriter._after,
-    "lost": ClauseWriter._lost,
-    "peer": ClauseWriter._peer,
-    "scope": ClauseWriter._scope,
-    "detail": ClauseWriter._detail,
-    "n": ClauseWriter._n,
-    "by": ClauseWriter._by,
-    "since": ClauseWriter._since,
-    "later": ClauseWriter._later,
+    "who": ClauseWriter._write_subjects,
+    "whose": ClauseWriter._write_possessive,
+    "whom": ClauseWriter._write_owner,
+    "znode": ClauseWriter._write_znodes,
+    "path": ClauseWriter._write_path,
+    "group": ClauseWriter._write_event_group,
+    "became": ClauseWriter._write_election_verb,
+    "leaders": ClauseWriter._write_leader_noun,
+    "after": ClauseWriter._write_previous_leader,
+    "lost": ClauseWriter._write_loss_verb,
+    "peer": ClauseWriter._write_peer,
+    "scope": ClauseWriter._write_scope,
+    "detail": ClauseWriter._write_detail,
+    "n": ClauseWriter._write_count,
+    "by": ClauseWriter._write_actor,
+    "since": ClauseWriter._write_duration,
+    "later": ClauseWriter._write_delay,
 }

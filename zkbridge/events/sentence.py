@@ -56,15 +56,15 @@ class Sentence:
     def node(self, process_id: str, name: str) -> Sentence:
         return self._add_process_name(name, "node", process_id)
 
-    def server(self, process_id: str) -> Sentence:
-        return self._add_process_name(f"server {process_id}", "server", process_id)
+    def server(self, server_id: str) -> Sentence:
+        return self._add_process_name(f"server {server_id}", "server", server_id)
 
     def znode(self, path: str, *, full_path: bool = False) -> Sentence:
         return self._add_reference(
             sanitize_name(path) if full_path else shorten_name(name_of(path) or path), "znode", path
         )
 
-    def system(self, path: str, name: str) -> Sentence:
+    def application(self, path: str, name: str) -> Sentence:
         return self._add_reference(sanitize_name(name), "system", path)
 
     def extend(self, other: Sentence) -> Sentence:

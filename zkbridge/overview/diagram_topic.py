@@ -105,7 +105,7 @@ class DiagramRenderer:
         return self._correlator.subject_of(group.leader_session) if group is not None else ""
 
     def display_name(self, member_id: str, slot: Slot) -> str:
-        """Return the member's name, falling back to the znode name, which developers know better than the session ID."""
+        """Return the member's name, or else its znode's name, which is more recognizable than a session ID."""
         return "no session" if slot.is_persistent else self._correlator.name_of_subject(member_id) or name_of(slot.path)
 
     def sources(self, member_id: str, slot: Slot) -> Sources:
@@ -167,7 +167,7 @@ class DiagramRenderer:
         )
 
     def _joined_at(self, slot: Slot) -> Ms | None:
-        """Return when the member's znode was created. If that was not observed, use its ctime (the ensemble's clock)."""
+        """Return when the member's znode was created, falling back to its ctime, which uses the ensemble's clock."""
         join_event = self._correlator.log.get(("joined", slot.path))
         znode = self._tree.get(slot.path) if slot.is_present else None
         if join_event is not None and not join_event.is_inferred:
@@ -448,16 +448,10 @@ class DiagramTopic:
     def value(self, group: str, now: Ms) -> Diagram:
         """Return the diagram of a group. '' selects the followed group."""
         group_slots = self._get_group_slots(group or self.followed_group, now)
-        latest_failover = None
-        if group_slots is self._main:
-            latest_failover = last_failover(self._correlator, group_slots.path)
-        value = self._renderer.value(
-            group_slots,
-            latest_failover
-            if latest_failover is not None and latest_failover.at >= self._scenario_started_at
-            else None,
-            now,
-        )
+        failover = last_failover(self._correlator, group_slots.path) if group_slots is self._main else None
+        if failover is not None and failover.at < self._scenario_started_at:
+            failover = None
+        value = self._renderer.value(group_slots, failover, now)
         leader = self._renderer.leader(self.followed_group)
         return msgspec.structs.replace(
             value, followed=self.followed_group, followed_leader=self._correlator.display_name(leader) if leader else ""

@@ -148,8 +148,8 @@ _STANDALONE_EVENTS = (ev.EnsembleReconfigured, ev.WriteRefused, ev.WorkloadUpdat
 class EventChain(msgspec.Struct, eq=False):
     """The related events from which one summary entry is rendered.
 
-    ``category`` is a node ID, a group's path, 'ensemble' (optionally with 'up' or 'down'), 'znodes', 'opening' for the
-    initial state, or 'scenario'.
+    ``category`` is a node ID, a group's path, 'ensemble' (optionally with 'up' or 'down'), 'znodes', 'initial' or
+    'scenario'.
     """
 
     id: str
@@ -223,7 +223,7 @@ class SummaryBuilder:
     def __init__(self, correlator: EventCorrelator, initial_state: InitialState) -> None:
         self._correlator = correlator
         self._initial_state = initial_state
-        self._initial_chain = EventChain("c0", "opening", correlator.started_at, correlator.started_at)
+        self._initial_chain = EventChain("c0", "initial", correlator.started_at, correlator.started_at)
         self._chains = [self._initial_chain]
         self._chains_by_event: dict[int, EventChain] = {}
         self._is_startup_over = False
@@ -334,7 +334,7 @@ class SummaryBuilder:
         if len(self._chains) > MAX_ENTRIES:
             del self._chains[:-MAX_ENTRIES]
             self._chains_by_event = {
-                chain_id: chain for chain_id, chain in self._chains_by_event.items() if chain in self._chains
+                event_id: chain for event_id, chain in self._chains_by_event.items() if chain in self._chains
             }
             self.version += 1
 
@@ -460,8 +460,8 @@ class SummaryBuilder:
     # Rendering
 
     def _render(self, chain: EventChain, now: Ms) -> None:
-        text = Sentence()
-        if chain.category == "opening" and self._is_startup_over and chain.entry is not None:
+        sentence = Sentence()
+        if chain.category == "initial" and self._is_startup_over and chain.entry is not None:
             chain.entry = msgspec.structs.replace(chain.entry, open=False, end=chain.latest_at)
             chain.is_final = True
             self.version += 1
@@ -469,40 +469,40 @@ class SummaryBuilder:
         if chain.step is not None:
             self._render_step(chain, chain.step, now)
             return
-        if chain.category == "opening":
-            is_pending = self._write_initial_state(text, chain)
+        if chain.category == "initial":
+            is_pending = self._write_initial_state(sentence, chain)
         else:
-            self._write_events(text, chain)
+            self._write_events(sentence, chain)
             if self._has_skipped_changes(chain):
-                text.text(" These counts are incomplete: too many znodes changed at once.")
-            self._add_failover_timing(text, chain)
+                sentence.text(" These counts are incomplete: too many znodes changed at once.")
+            self._add_failover_timing(sentence, chain)
             if chain is self._outage_chain():
-                self._write_outage(text, chain)
-            is_pending = self._write_aftermath(text, chain)
-        is_open = is_pending or (chain.category != "opening" and now - chain.latest_at <= SETTLE_MS)
-        end = None if is_open else max((mark.at for mark in text.marks), default=chain.latest_at)
-        if chain.category == "opening" and not self._is_startup_over:
+                self._write_outage(sentence, chain)
+            is_pending = self._write_aftermath(sentence, chain)
+        is_open = is_pending or (chain.category != "initial" and now - chain.latest_at <= SETTLE_MS)
+        end = None if is_open else max((mark.at for mark in sentence.marks), default=chain.latest_at)
+        if chain.category == "initial" and not self._is_startup_over:
             end = None
-        entry = SummaryEntry(chain.id, chain.at, text.parts, text.marks, is_open, end, self._sources(text))
-        chain.is_final = not is_open and (chain.category != "opening" or self._is_startup_over)
+        entry = SummaryEntry(chain.id, chain.at, sentence.parts, sentence.marks, is_open, end, self._sources(sentence))
+        chain.is_final = not is_open and (chain.category != "initial" or self._is_startup_over)
         if entry != chain.entry:
             chain.entry = entry
             self.version += 1
 
     def _render_step(self, chain: EventChain, step: Step, now: Ms) -> None:
         """Render the result of a scenario step, with marks at the matching events in the log."""
-        text = Sentence()
+        sentence = Sentence()
         events = [event for event in reversed(self._correlator.log.sorted_events()) if event.at >= chain.at]
         for span in step.spans:
             match span.kind:
                 case "text":
-                    text.text(span.text)
+                    sentence.text(span.text)
                 case "node":
-                    text.node(span.ref, span.text)
+                    sentence.node(span.ref, span.text)
                 case "server":
-                    text.server(span.ref)
+                    sentence.server(span.ref)
                 case "znode":
-                    text.znode(span.ref, full_path=True)
+                    sentence.znode(span.ref, full_path=True)
                 case "event":
                     matches = [
                         event
@@ -510,21 +510,26 @@ class SummaryBuilder:
                         if event.tag == span.event and span.ref in ("*", event.subject, event.path)
                     ]
                     if matches:
-                        self._add_mark(text, matches[:1] if matches[0].subject == span.ref else matches)
-        marks = [mark.at for mark in text.marks]
+                        self._add_mark(sentence, matches[:1] if matches[0].subject == span.ref else matches)
+        marks = [mark.at for mark in sentence.marks]
         # The entry ends with its last event, not when the scenario started waiting for that event.
         end = max(marks, default=step.at + (step.duration_ms or 0))
         entry = SummaryEntry(
-            chain.id, min(step.at, *marks, end), text.parts, text.marks, end=end, sources=self._sources(text)
+            chain.id,
+            min(step.at, *marks, end),
+            sentence.parts,
+            sentence.marks,
+            end=end,
+            sources=self._sources(sentence),
         )
         chain.is_final = now - chain.latest_at > SETTLE_MS  # Until then, more matching events can arrive.
         if entry != chain.entry:
             chain.entry = entry
             self.version += 1
 
-    def _sources(self, text: Sentence) -> Sources:
-        mark_paths = Sources.of(mark.path for mark in text.marks)
-        return text.sources | mark_paths | part_sources(text.parts, self._correlator)
+    def _sources(self, sentence: Sentence) -> Sources:
+        mark_paths = Sources.of(mark.path for mark in sentence.marks)
+        return sentence.sources | mark_paths | part_sources(sentence.parts, self._correlator)
 
     def _refresh_names(self) -> None:
         """Update the client names in entries that are already final."""
@@ -552,9 +557,9 @@ class SummaryBuilder:
             chain.entry = msgspec.structs.replace(chain.entry, parts=parts, marks=marks, sources=sources)
             self.version += 1
 
-    def _write_events(self, text: Sentence, chain: EventChain) -> None:
+    def _write_events(self, sentence: Sentence, chain: EventChain) -> None:
         """Describe the chain's events in chronological order."""
-        writer = ClauseWriter(text, self._correlator)
+        writer = ClauseWriter(sentence, self._correlator)
         clauses = self._group_into_clauses(chain)
         max_clauses = MAX_CLAUSES - (chain is self._outage_chain())
         for kind in _OPTIONAL_EVENTS:
@@ -570,15 +575,15 @@ class SummaryBuilder:
                 isinstance(clause_events[0], _STANDALONE_EVENTS)
                 or isinstance(clauses[index - 1][0], _STANDALONE_EVENTS)
             ):
-                text.text(". ")
+                sentence.text(". ")
                 writer.start_sentence()
             else:
-                text.text("" if not index else ", " if not is_last else " and " if index == 1 else ", and ")
+                sentence.text("" if not index else ", " if not is_last else " and " if index == 1 else ", and ")
             template = get_template(clause_events[0], self._correlator)
             is_plural = clause_events[0].count > 1 or len({event.subject for event in clause_events}) > 1
             writer.write(template.plural if is_plural and template.plural else template.singular, clause_events)
-            self._add_mark(text, clause_events)
-        text.text(f", and {omitted_count} more." if omitted_count > 0 else "." if clauses else "")
+            self._add_mark(sentence, clause_events)
+        sentence.text(f", and {omitted_count} more." if omitted_count > 0 else "." if clauses else "")
 
     def _group_into_clauses(self, chain: EventChain) -> list[list[Event]]:
         """Group the events that share a clause, such as those with the same type and cause."""
@@ -649,7 +654,7 @@ class SummaryBuilder:
             return type(event), event.path
         return (type(event), event.cause) if isinstance(event, ev.TasksReassigned) else event.id
 
-    def _add_mark(self, text: Sentence, clause_events: list[Event]) -> None:
+    def _add_mark(self, sentence: Sentence, clause_events: list[Event]) -> None:
         """Add a numbered mark that links a clause to the affected elements of the diagram."""
         event = clause_events[0]
         on: MarkerTarget = "node"
@@ -672,12 +677,12 @@ class SummaryBuilder:
         other_refs = dict.fromkeys(
             other.subject.removeprefix("server-") for other in clause_events if other.subject != event.subject
         )
-        text.mark(on, ref, event.at, f"m{event.id}", path, format_label(event, self._correlator), list(other_refs))
-        text.sources |= event_sources(event, self._correlator)
+        sentence.mark(on, ref, event.at, f"m{event.id}", path, format_label(event, self._correlator), list(other_refs))
+        sentence.sources |= event_sources(event, self._correlator)
 
     # Describing the resulting state
 
-    def _add_failover_timing(self, text: Sentence, chain: EventChain) -> None:
+    def _add_failover_timing(self, sentence: Sentence, chain: EventChain) -> None:
         """Qualify an application's failover. In the lab, the events themselves show the detection time."""
         elections = [
             event
@@ -689,9 +694,9 @@ class SummaryBuilder:
         # One crash can cause elections in several groups. The slowest one ends the outage.
         timings = [timing for timing in map(measure_failover, elections) if timing is not None]
         if timings and (sentences := format_failover(max(timings, key=lambda timing: timing.election_ms))):
-            text.separate().text(sentences)
+            sentence.separate().text(sentences)
 
-    def _write_aftermath(self, text: Sentence, chain: EventChain) -> bool:
+    def _write_aftermath(self, sentence: Sentence, chain: EventChain) -> bool:
         """Describe the state after the chain's events, and return whether an outcome is still pending."""
         events = [event for event in chain.events if not is_implied(event, self._correlator)]
         is_pending = False
@@ -701,7 +706,7 @@ class SummaryBuilder:
         for subject in dict.fromkeys(
             event.subject for event in events if is_node(event.subject) and not involves_ensemble
         ):
-            is_pending |= self._write_session_state(text, events, subject)
+            is_pending |= self._write_session_state(sentence, events, subject)
         deletions = [event for event in chain.events if isinstance(event, ev.EphemeralDeleted)]
         deletions = [event for event in deletions if event in events or self._correlator.get_application(event.group)]
         for group in list(dict.fromkeys(event.group for event in deletions))[:_MAX_DESCRIBED_GROUPS]:
@@ -709,11 +714,11 @@ class SummaryBuilder:
                 {event.subject for event in events if isinstance(event, ev.WatchFired) and event.group == group}
             )
             if woken_count > 1:
-                text.text(f" {woken_count} nodes woke up where one was enough (herd effect).")
-            is_pending |= self._write_group_leader(text, chain, group)
-        return (involves_ensemble and self._write_ensemble_state(text, chain)) or is_pending
+                sentence.text(f" {woken_count} nodes woke up where one was enough (herd effect).")
+            is_pending |= self._write_group_leader(sentence, chain, group)
+        return (involves_ensemble and self._write_ensemble_state(sentence, chain)) or is_pending
 
-    def _write_session_state(self, text: Sentence, events: list[Event], subject: str) -> bool:
+    def _write_session_state(self, sentence: Sentence, events: list[Event], subject: str) -> bool:
         correlator = self._correlator
         process = self._correlator.get_process(subject)
         ephemerals = sorted(
@@ -728,55 +733,55 @@ class SummaryBuilder:
                 ev.SessionEnded,
                 ev.SessionLossNoticed,
             }:
-                text.text(" ").node(subject, subject).text("'s session is still alive.")
+                sentence.text(" ").node(subject, subject).text("'s session is still alive.")
             return False
         if not any(ancestor in events for ancestor in (fault, *iter_causes(fault))):
             return False
         if isinstance(fault, ev.ProcessStopping):
             return True
         if correlator.quorum_loss is not None:
-            text.text(" Its session cannot expire without a quorum.")
+            sentence.text(" Its session cannot expire without a quorum.")
         elif correlator.disconnection is not None:
-            text.text(" Zooscope is disconnected, so the state of its session is unknown.")
+            sentence.text(" Zooscope is disconnected, so the state of its session is unknown.")
         else:
             after = (
                 f"after {format_timeout(process.timeout_ms)} without a heartbeat"
                 if process.timeout_ms
                 else "when it expires"
             )
-            text.text(f" Its session is still alive: {after}, ZooKeeper deletes ").znode(ephemerals[0])
-            text.text(f" and {format_count(len(ephemerals) - 1, 'more znode')}." if len(ephemerals) > 1 else ".")
+            sentence.text(f" Its session is still alive: {after}, ZooKeeper deletes ").znode(ephemerals[0])
+            sentence.text(f" and {format_count(len(ephemerals) - 1, 'more znode')}." if len(ephemerals) > 1 else ".")
         return True
 
-    def _write_group_leader(self, text: Sentence, chain: EventChain, group: Path) -> bool:
+    def _write_group_leader(self, sentence: Sentence, chain: EventChain, group: Path) -> bool:
         correlator = self._correlator
         group_state = correlator.groups.get(group)
         if group_state is None or group_state.kind not in ("election", "lock"):
             return False
         subject = correlator.leader_of(group)
-        writer = ClauseWriter(text, correlator)
+        writer = ClauseWriter(sentence, correlator)
         if not subject:
             if not correlator.has_single_leader(group):
                 return False
-            self._add_vacancy(text.text(" "), group_state)
+            self._add_vacancy(sentence.text(" "), group_state)
             return False
         fault = correlator.get_process(subject).fault
         election = correlator.log.get(("elected", group_state.leader))
         if fault is not None and not isinstance(fault, ev.ClientSuspended) and group_state.line:
-            text.text(" First in line at ").znode(group, full_path=True).text(" is ")
+            sentence.text(" First in line at ").znode(group, full_path=True).text(" is ")
             writer.write_name(subject)
-            text.text(f", which {_FAULT_STATES.get(type(fault), 'has exited')}.")
+            sentence.text(f", which {_FAULT_STATES.get(type(fault), 'has exited')}.")
             return True
         if election is None or election not in chain.events or is_implied(election, correlator):
-            text.text(" ")
+            sentence.text(" ")
             writer.write_name(subject)
             is_unchanged = election is None or election.at < chain.at
-            text.text(f" {format_leading_verb(group_state, 'still' if is_unchanged else 'now')} ")
+            sentence.text(f" {format_leading_verb(group_state, 'still' if is_unchanged else 'now')} ")
             writer.write_group(group)
-            text.text(".")
+            sentence.text(".")
         return False
 
-    def _write_ensemble_state(self, text: Sentence, chain: EventChain) -> bool:
+    def _write_ensemble_state(self, sentence: Sentence, chain: EventChain) -> bool:
         correlator = self._correlator
         quorum = self._correlator.quorum
         events = chain.events
@@ -785,7 +790,7 @@ class SummaryBuilder:
         quorum_loss = next((event for event in events if isinstance(event, ev.QuorumLost)), None)
         # A lost quorum already implies that no changes were observed.
         if is_disconnected and quorum_loss is None:
-            text.text(" The data shown may be stale.")
+            sentence.text(" The data shown may be stale.")
         elif reconnection is not None and quorum_loss is None:
             verb = "was" if reconnection.count == 1 else "were"
             changes = (
@@ -793,11 +798,11 @@ class SummaryBuilder:
                 if reconnection.count
                 else "No changes were found"
             )
-            text.text(f" {changes} after reconnecting.")
+            sentence.text(f" {changes} after reconnecting.")
         if quorum is None or {type(event) for event in events} <= {ev.BridgeDisconnected, ev.BridgeReconnected}:
             return is_disconnected
         if quorum_loss is not None and quorum_loss.duration_ms is not None:
-            text.text(
+            sentence.text(
                 ""
                 if any(isinstance(event, ev.QuorumRestored) for event in events)
                 else f" {format_detail(quorum_loss)}"
@@ -809,30 +814,30 @@ class SummaryBuilder:
         is_pending = self._write_ensemble_leader(ensemble_state, chain, quorum)
         if any(other.category.startswith("ensemble") and other.at > chain.at for other in self._chains):
             # A newer entry describes the current state.
-            text.extend(chain.ensemble_state)
+            sentence.extend(chain.ensemble_state)
             return is_disconnected or quorum_loss is not None
-        text.extend(ensemble_state)
+        sentence.extend(ensemble_state)
         if not is_pending:
             chain.ensemble_state = ensemble_state
         return is_pending or is_disconnected
 
-    def _write_outage(self, text: Sentence, chain: EventChain) -> None:
+    def _write_outage(self, sentence: Sentence, chain: EventChain) -> None:
         """State that there is no quorum, and why."""
         if (quorum := self._correlator.quorum) is None:
             return
-        text.separate().text("Nothing can be read or written" if quorum.size == 1 else "There is no quorum")
+        sentence.separate().text("Nothing can be read or written" if quorum.size == 1 else "There is no quorum")
         if quorum_loss := next((event for event in chain.events if isinstance(event, ev.QuorumLost)), None):
-            self._add_mark(text, [quorum_loss])
+            self._add_mark(sentence, [quorum_loss])
         if quorum.size == 1:
-            text.text(".")
+            sentence.text(".")
             return
         responding = (
             f"{quorum.up or 'none'} of {quorum.size} {quorum.unit} {'responds' if quorum.up < 2 else 'respond'}"
         )
         reason = "but there is no leader" if quorum.up >= quorum.required else f"and {quorum.required} are needed"
-        text.text(f": {responding}, {reason}.")
+        sentence.text(f": {responding}, {reason}.")
 
-    def _write_ensemble_leader(self, text: Sentence, chain: EventChain, quorum: Quorum) -> bool:
+    def _write_ensemble_leader(self, sentence: Sentence, chain: EventChain, quorum: Quorum) -> bool:
         """Name the ensemble's leader, and return whether an election is pending."""
         correlator = self._correlator
         events = chain.events
@@ -852,7 +857,7 @@ class SummaryBuilder:
             not correlator.leader_id or f"server-{correlator.leader_id}" in undetected
         )
         if has_leader_failed or not (correlator.leader_id or quorum.has_quorum):
-            text.text(" Writes are blocked until the ensemble elects a new leader.")
+            sentence.text(" Writes are blocked until the ensemble elects a new leader.")
             return True
         was_elected = any(
             isinstance(event, ev.ServerLeading) and event.subject == f"server-{correlator.leader_id}"
@@ -860,20 +865,20 @@ class SummaryBuilder:
         )
         if correlator.leader_id and not was_elected:
             adverb = "still" if correlator.last_leader_since < chain.at else "now"
-            text.text(" ").server(correlator.leader_id).text(f" {adverb} leads the ensemble.")
+            sentence.text(" ").server(correlator.leader_id).text(f" {adverb} leads the ensemble.")
         return False
 
-    def _write_initial_state(self, text: Sentence, chain: EventChain) -> bool:
+    def _write_initial_state(self, sentence: Sentence, chain: EventChain) -> bool:
         """Describe the cluster as Zooscope found it, and return whether the bridge is still connecting."""
         correlator = self._correlator
         initial = self._initial_state
         quorum = self._correlator.quorum
         if correlator.previous_bridge_exit is not None:
             restart = [event for event in chain.events if event.subject == "bridge"]
-            self._write_events(text, msgspec.structs.replace(chain, events=restart))
+            self._write_events(sentence, msgspec.structs.replace(chain, events=restart))
         if initial.live_since is None:
-            text.separate().text(f"Zooscope is connecting to {sanitize_name(initial.cluster)}.")
-            text.text(f" {initial.problem}" if initial.problem else "")
+            sentence.separate().text(f"Zooscope is connecting to {sanitize_name(initial.cluster)}.")
+            sentence.text(f" {initial.problem}" if initial.problem else "")
             return True
         groups = sorted(
             correlator.groups.values(),
@@ -886,64 +891,63 @@ class SummaryBuilder:
             ),
         )
         for group in groups[:_MAX_DESCRIBED_GROUPS]:
-            self._write_group(text, group, chain.latest_at)
+            self._write_group(sentence, group, chain.latest_at)
         if not groups:
-            text.separate().text(
-                f"The tree has {format_count(initial.znode_count, 'znode')}; no election, lock or other group was detected."
-            )
+            znodes = format_count(initial.znode_count, "znode")
+            sentence.separate().text(f"The tree has {znodes}; no election, lock or other group was detected.")
         elif omitted_count := sum(bool(group.kind) for group in groups[_MAX_DESCRIBED_GROUPS:]):
             noun = "more group" if correlator.is_lab else "more application"
-            text.text(f" There {'is' if omitted_count == 1 else 'are'} {format_count(omitted_count, noun)}.")
+            sentence.text(f" There {'is' if omitted_count == 1 else 'are'} {format_count(omitted_count, noun)}.")
         if quorum is None or quorum.size < 2:
-            text.text(" The ensemble is a single server." if quorum is not None and quorum.size else "")
+            sentence.text(" The ensemble is a single server." if quorum is not None and quorum.size else "")
             return False
         if not correlator.leader_id:
-            text.text(f" The ensemble has {quorum.size} {quorum.unit}.")
+            sentence.text(f" The ensemble has {quorum.size} {quorum.unit}.")
             return False
-        text.text(f" The ensemble of {quorum.size} {quorum.unit} is led by ").server(correlator.leader_id)
-        text.mark("server", correlator.leader_id, chain.latest_at, label="leads the ensemble").text(".")
+        sentence.text(f" The ensemble of {quorum.size} {quorum.unit} is led by ").server(correlator.leader_id)
+        sentence.mark("server", correlator.leader_id, chain.latest_at, label="leads the ensemble").text(".")
         return False
 
     def _is_leaderless(self, group: Group) -> bool:
         """Return whether the group is an application that requires a leader and has none."""
         return group.state == "broken" and not group.leader and self._correlator.get_application(group.path) is not None
 
-    def _add_vacancy(self, text: Sentence, group: Group) -> None:
+    def _add_vacancy(self, sentence: Sentence, group: Group) -> None:
         """State that a group has no leader, using the application's own term for the role."""
         role = group.role if has_role(group) else "holder" if group.kind == "lock" else "leader"
-        ClauseWriter(text, self._correlator).write_group(group.path)
-        text.text(f" has no {role}.")
+        ClauseWriter(sentence, self._correlator).write_group(group.path)
+        sentence.text(f" has no {role}.")
 
-    def _write_group(self, text: Sentence, group: Group, at: Ms) -> None:
+    def _write_group(self, sentence: Sentence, group: Group, at: Ms) -> None:
         members = len(group.members)
-        text.separate()
+        sentence.separate()
         if self._is_leaderless(group):
-            self._add_vacancy(text, group)
+            self._add_vacancy(sentence, group)
             return
         if not group.leader:
             if group.kind:
-                text.text(
+                sentence.text(
                     f"{format_count(members, 'member') if members else 'No members'} "
                     f"{'is' if members == 1 else 'are'} in "
                 )
             else:
                 sessions = len({member.session for member in group.members} - {""})
-                text.text(
+                sentence.text(
                     f"{format_count(sessions, 'session')} {'owns' if sessions == 1 else 'own'} ephemeral znodes in "
                 )
-            text.znode(group.path, full_path=True).text(".")
+            sentence.znode(group.path, full_path=True).text(".")
             return
         subject = self._correlator.leader_of(group.path)
-        writer = ClauseWriter(text, self._correlator)
+        writer = ClauseWriter(sentence, self._correlator)
         writer.write_name(subject)
-        text.text(f" {format_leading_verb(group)} ")
+        sentence.text(f" {format_leading_verb(group)} ")
         writer.write_group(group.path)
-        text.mark("node", subject, at, path=group.leader, label="leads")
+        sentence.mark("node", subject, at, path=group.leader, label="leads")
         others = (
             f"; {members - 1:,} more {'is' if members == 2 else 'are'} {'in line' if group.line else 'registered'}."
         )
         # Without a queue, standby members need not have a znode, so the leader may not be the only candidate.
-        text.text(others if members > 1 else "; it is the only candidate." if group.line else ".")
+        sentence.text(others if members > 1 else "; it is the only candidate." if group.line else ".")
 
 
 _FAULT_STATES: dict[type[Event], str] = {

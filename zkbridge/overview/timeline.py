@@ -132,12 +132,7 @@ class TimelineBuilder:
         correlator.log.on_evicted = self._on_evicted
 
     def value(self, lanes: Sequence[Lane], group: Path, servers: Collection[str], now: Ms) -> Timeline:
-        """Return the timeline of a group.
-
-        Args:
-            lanes: The group's members, in slot order.
-            servers: The IDs of the ensemble's current servers.
-        """
+        """Return a group's timeline. ``lanes`` are its members in slot order, and ``servers`` the ensemble's IDs."""
         correlator = self._correlator
         events = correlator.log.sorted_events()
         earliest = events[0].at if events and correlator.previous_bridge_exit is not None else correlator.started_at
@@ -155,16 +150,12 @@ class TimelineBuilder:
                 continue
             burst_start = burst_start if event.at - previous_at <= _BURST_GAP_MS else event.at
             previous_at = event.at
-            delta_ms = (
-                event.ms_since_cause
-                if event.cause is not None
-                else event.at - burst_start
-                if event.at > burst_start
-                else None
-            )
-            timeline_events[f"m{event.id}"] = self._render_event(
-                event, lane, None if delta_ms is None else round(delta_ms, 1)
-            )
+            delta_ms = None
+            if event.cause is not None:
+                delta_ms = round(event.ms_since_cause, 1)
+            elif event.at > burst_start:
+                delta_ms = round(event.at - burst_start, 1)
+            timeline_events[f"m{event.id}"] = self._render_event(event, lane, delta_ms)
         self._cache = {event_id: entry for event_id, entry in self._cache.items() if f"m{event_id}" in timeline_events}
         all_lanes = [*lanes, Lane(ENSEMBLE_LANE, "ensemble", Sources())]
         if any(timeline_event.lane == ZNODES_LANE for timeline_event in timeline_events.values()):

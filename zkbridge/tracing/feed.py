@@ -145,8 +145,7 @@ async def follow_feed(
 ) -> None:
     """Read a feed forever, reconnecting as needed.
 
-    Args:
-        on_connect: Called for each connection before the snapshot arrives. Returns the first command to send.
+    ``on_connect`` is called for each connection before the snapshot arrives, and returns the first command to send.
     """
     decoder = msgspec.json.Decoder(ClientTrace)
     while True:

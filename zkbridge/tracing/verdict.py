@@ -132,8 +132,11 @@ def qualify_for_stale_znodes(assessment: Assessment | None, suspects: Collection
     """Downgrade a 'right' verdict to 'unknown' if the client may have left ``suspects`` behind in a crash."""
     if assessment is None or assessment.verdict != "right" or not suspects:
         return assessment
-    message = f"{assessment.message} But {_format_names(suspects)} may be its own stale znode: a client at the same address disconnected"
-    return Assessment("unknown", f"{message} before this one connected.")
+    return Assessment(
+        "unknown",
+        f"{assessment.message} But {_format_names(suspects)} may be its own stale znode: "
+        "a client at the same address disconnected before this one connected.",
+    )
 
 
 def assess(
@@ -148,7 +151,9 @@ def assess(
     """Assess one of a client's candidates.
 
     Args:
-        path: The client's znode, which must be in ``queue``.
+        client: The client's traced state.
+        path: The client's znode.
+        queue: All candidates, including ``path``.
         stale_paths: Znodes in the same queue that the client left behind when it crashed or reconnected.
         is_known_election: Whether any client has watched its predecessor in this queue.
         has_helper: Returns whether another session may be watching the given znode on the client's behalf.

@@ -38,7 +38,7 @@ async def wait_for_agreement(
     fetch_state: Callable[[], ApplicationState | None],
     name_session: Callable[[str], str] = str,
 ) -> ApplicationState:
-    """Wait until Zooscope matches ``fetch_state``, which returns None until the application is in the expected state."""
+    """Wait until Zooscope matches ``fetch_state``, which returns None until the application is ready."""
     deadline = time.monotonic() + 90 * TIMEOUT_SCALE
     while True:
         actual = await asyncio.to_thread(fetch_state)

@@ -65,10 +65,10 @@ class ClickHouse:
         self.programs.start(name, self._server, "--config-file=config.xml")
         wait_for(f"{name} responds", lambda: self._is_ready(name))
         for table in TABLES:
-            zookeeper_arguments = f"'/clickhouse/tables/{{shard}}/{table}', '{{replica}}'"
+            replica_args = f"'/clickhouse/tables/{{shard}}/{table}', '{{replica}}'"
             self._query(
                 name,
-                f"CREATE TABLE {table} (d Date, n Int8) ENGINE = ReplicatedMergeTree({zookeeper_arguments}, d, n, 8192)",
+                f"CREATE TABLE {table} (d Date, n Int8) ENGINE = ReplicatedMergeTree({replica_args}, d, n, 8192)",
             )
 
     def kill(self, name: str) -> None:
