@@ -21,7 +21,7 @@ from dashboard.core import clusters
 from dashboard.core.database_threads import DatabaseThreadMiddleware
 from dashboard.core.proxies import ReverseProxyMiddleware
 from dashboard.core.static_files import StaticFiles
-from dashboard.decoding.decoders import Decoders
+from dashboard.decoding.decoders import DecodingService
 from dashboard.live.hub import ClusterBoard, Hub
 from dashboard.live.origins import OriginMiddleware
 from dashboard.live.routing import websocket_urlpatterns
@@ -35,7 +35,7 @@ class ClusterMiddleware(BaseMiddleware):
     ``root_path``. This overwrites daphne's value, which any client can set with the Daphne-Root-Path header.
     """
 
-    def __init__(self, inner: Any, hubs: Sequence[tuple[Cluster, Hub]], decoders: Decoders) -> None:
+    def __init__(self, inner: Any, hubs: Sequence[tuple[Cluster, Hub]], decoders: DecodingService) -> None:
         super().__init__(inner)
         self._hubs = tuple(hubs)
         self._decoders = decoders
@@ -62,7 +62,7 @@ class ClusterMiddleware(BaseMiddleware):
         return settings.PREFIX, *self._hubs[0]
 
 
-def create_application(hubs: Sequence[tuple[Cluster, Hub]], origins: list[str], decoders: Decoders) -> Any:
+def create_application(hubs: Sequence[tuple[Cluster, Hub]], origins: list[str], decoders: DecodingService) -> Any:
     http = StaticFiles(DatabaseThreadMiddleware(django_application), settings.STATIC_ROOT, settings.STATIC_URL)
     websocket = OriginMiddleware(AuthMiddlewareStack(URLRouter(websocket_urlpatterns)), origins)
     router = ProtocolTypeRouter({"http": http, "websocket": websocket})
@@ -78,4 +78,4 @@ def create_hubs() -> list[tuple[Cluster, Hub]]:
 
 
 urls.check(settings.PREFIX)
-application = create_application(create_hubs(), settings.ORIGINS, Decoders())
+application = create_application(create_hubs(), settings.ORIGINS, DecodingService())

@@ -17,8 +17,8 @@ from typing import IO, Literal
 import msgspec
 
 from zkbridge.alerts.commands import AlertCommands
-from zkbridge.alerts.notifier import Monitoring, MonitoringService
-from zkbridge.alerts.sender_election import Election
+from zkbridge.alerts.notifier import MonitoringConfig, MonitoringService
+from zkbridge.alerts.sender_election import SenderElection
 from zkbridge.cluster_state import ClusterState
 from zkbridge.ensemble.accept_command import AcceptCommand
 from zkbridge.ensemble.reconfig import ReconfigCommands
@@ -189,7 +189,7 @@ class Bridge:
         identity: ClusterCredentials | None = None,
         hidden: PathFilter = NO_FILTER,
         admin_port: int = 0,
-        monitoring: Monitoring | None = None,
+        monitoring: MonitoringConfig | None = None,
         allowed: bool = False,
         kept: HistoryConfig = NOWHERE,
         learner: Literal["", "plain", "tls"] = "",
@@ -250,7 +250,7 @@ class Bridge:
         self._resumes = lab is not None
         """Whether the leader is asked for what happened between two runs. A lab's bridge may read everything."""
         self._sought = asyncio.Event()
-        monitoring = monitoring or Monitoring(name)
+        monitoring = monitoring or MonitoringConfig(name)
         facts = hidden.filter_lab_info(self._lab.facts) if self._lab is not None else None
         self._cluster_state = ClusterState(
             self._tree,
@@ -270,7 +270,7 @@ class Bridge:
         self._looked_at = asyncio.Event()
         self._access_check = AclRecheck(self._searches, self._shown, self._looked_at.set)
         election = (
-            Election(monitoring.election, self._session, self._mirror, self._tree, clock)
+            SenderElection(monitoring.election, self._session, self._mirror, self._tree, clock)
             if monitoring.election
             else None
         )
@@ -448,7 +448,7 @@ class Bridge:
                     if self._lab is not None and self._lab.trace_socket
                     else []
                 ),
-                *self._monitoring.works(),
+                *self._monitoring.create_coroutines(),
             )
         ]
         stopping = asyncio.create_task(self._stop.wait())

@@ -11,7 +11,7 @@ from functools import partial
 
 import msgspec
 
-from zkbridge.alerts.evaluator import AlertMonitor, stamped
+from zkbridge.alerts.evaluator import AlertMonitor, get_invalidation_key
 from zkbridge.applications import course
 from zkbridge.applications.detector import ApplicationDetector, OrderedGroupDetector
 from zkbridge.ensemble import status_topic
@@ -253,7 +253,7 @@ class ClusterState:
         if self.restart_plan.update(ensemble, now) and (restart := self.restart_plan.value) is not None:
             restarted = [ident for ident, server in restart.servers.items() if server.state == "restarted"]
             self._chronicle.on_rolling_restart(restarted, restart.user, now)
-        touched = self.alert_monitor.probed(ensemble, now)
+        touched = self.alert_monitor.on_probe_round(ensemble, now)
         self._stamps.touch("ensemble", "servers", "diagram", "status", *touched)
         if differ:
             self._stamps.touch("lab")
@@ -442,22 +442,22 @@ class ClusterState:
 
     def delivers(self, delivery: Delivery) -> None:
         """The state of the webhook."""
-        if self.alert_monitor.alerts.delivers(delivery):
+        if self.alert_monitor.alerts.set_webhook_delivery(delivery):
             self._stamps.touch("alerts")
 
     def notifies(self, delivery: Delivery) -> None:
         """How the addresses for notices do."""
-        if self.alert_monitor.alerts.notifies(delivery):
+        if self.alert_monitor.alerts.set_apprise_delivery(delivery):
             self._stamps.touch("alerts")
 
     def sent_by(self, sender: Sender) -> None:
         """Which Zooscope sends alerts."""
-        if self.alert_monitor.alerts.sent_by(sender):
+        if self.alert_monitor.alerts.set_sender(sender):
             self._stamps.touch("alerts")
 
     def use_rules(self, rules: Mapping[str, Rule], changed: Ms | None, now: Ms) -> None:
         """The rules of alerts from now on. ``changed``: when somebody changed them on the page."""
-        self.alert_monitor.alerts.use(rules, now, changed)
+        self.alert_monitor.alerts.set_rules(rules, now, changed)
         self._stamps.touch("alerts")
 
     def restore(self, alerts: Sequence[Alert], now: Ms) -> None:
@@ -502,7 +502,7 @@ class ClusterState:
 
     def kept(self, problem: Problem | None) -> None:
         """Why plots cannot be kept on disk; None if they are."""
-        self._stamps.touch(*self.alert_monitor.kept(problem))
+        self._stamps.touch(*self.alert_monitor.set_storage_problem(problem))
 
     # ---- values out ----
 
@@ -559,7 +559,7 @@ class ClusterState:
         """Rises when the value of the topic may have changed."""
         if topic.name in ("children", "znode"):
             return self._stamps.path(topic.parameters.get("path", "/"))
-        return self._stamps.topic(stamped(topic))
+        return self._stamps.topic(get_invalidation_key(topic))
 
     # ---- inside ----
 
@@ -610,7 +610,7 @@ class ClusterState:
         # The "sessions" topic picks up the new value with the next round of probes.
         churn.update([server.id for server in servers if server.role not in ("down", "looking")], now)
         rate = self._rates.last_second(now)
-        self._stamps.touch(*self.alert_monitor.second(self._facts, ensemble, lost, rate, churn.value, now))
+        self._stamps.touch(*self.alert_monitor.on_tick(self._facts, ensemble, lost, rate, churn.value, now))
 
     def _tell_tasks(self) -> None:
         """What is new of the workload, for the story."""

@@ -14,10 +14,10 @@ from dashboard.api.znodes import read_unredacted_znode, validate_path
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from dashboard.core.sharing import CapacityError
-from dashboard.decoding.decoders import Decoders
+from dashboard.decoding.decoders import DecodingService
 from dashboard.decoding.encodings import ENCODINGS
 from dashboard.decoding.layers import AUTO
-from dashboard.decoding.worker_pool import Ended
+from dashboard.decoding.worker_pool import WorkerError
 from zkbridge.protocol.base import Problem
 
 router = Router(tags=["decoders"])
@@ -150,12 +150,12 @@ async def list_decoders(request: HttpRequest) -> dict[str, Any]:
         return {
             "decoders": [
                 msgspec.structs.asdict(decoder)
-                for decoder in await _get_decoders(request).listed(get_requester(request))
+                for decoder in await _get_decoders(request).list_decoders(get_requester(request))
             ]
         }
     except CapacityError:
         raise RequestError(_BUSY) from None
-    except Ended:
+    except WorkerError:
         raise RequestError(
             errors.make_problem(
                 "failed", "Could not load the decoder plugins because no worker process could be started."
@@ -172,9 +172,9 @@ async def _run_decoder(request: HttpRequest, data: bytes, path: str, decoder_nam
         raise RequestError(_BUSY) from None
 
 
-def _get_decoders(request: HttpRequest) -> Decoders:
+def _get_decoders(request: HttpRequest) -> DecodingService:
     decoders = getattr(request, "scope", {}).get("decoders")
-    assert isinstance(decoders, Decoders)
+    assert isinstance(decoders, DecodingService)
     return decoders
 
 

@@ -1,5 +1,6 @@
-"""Makes the bytes of a znode readable: decoders, their layers, and worker processes.
+"""Decode znode values for display.
 
-Each decoder has its own file, and is listed in `dashboard.decoding.builtin`. It is pure and has a limit. Decoders that
-could need much memory or time, and all plug-ins, run in a worker process that can be killed.
+`service` is the entry point. `layers` chains decoders, which implement `interface.Decoder` and are listed in `builtin`
+or loaded by `plugins`. Plugins, and decoders that may need much time or memory, run in a `worker_process` that the
+`worker_pool` can kill.
 """

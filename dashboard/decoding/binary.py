@@ -1,4 +1,4 @@
-"""Binary formats: MessagePack, CBOR, numbers, and bytes that are written as text."""
+"""Decoders for MessagePack, CBOR, numbers, base64 and hex."""
 
 from __future__ import annotations
 
@@ -15,92 +15,92 @@ from datetime import UTC, datetime, timedelta
 import cbor2
 import msgpack
 
-from dashboard.decoding.interface import DEEPEST, Bytes, Result, Text, Undecodable, readable, telling
+from dashboard.decoding.interface import MAX_DEPTH, Bytes, DecodeError, Result, Text, decode_printable, is_recognizable
 
-# How people read the values of MessagePack and CBOR: JSON, and where that has no word, CBOR's notation (RFC 8949).
+# Binary values are displayed as JSON, extended with CBOR's diagnostic notation (RFC 8949) where JSON has no syntax.
 
 
 class Pairs(list[tuple[object, object]]):
-    """A map as it was written, with any keys, in its order, and with duplicates."""
+    """A map that preserves order and allows duplicate keys of any type."""
 
 
 class Tagged:
-    """A value with a number that gives its meaning."""
+    """A CBOR tagged value or a MessagePack extension."""
 
     def __init__(self, tag: int, value: object) -> None:
         self.tag = tag
         self.value = value
 
 
-class Word:
-    """Something that is written without changes."""
+class Verbatim:
+    """Text that is displayed without quotes or escaping."""
 
-    def __init__(self, word: str) -> None:
-        self.word = word
+    def __init__(self, text: str) -> None:
+        self.text = text
 
 
-def written(value: object, limit: int) -> tuple[str, bool]:
-    """The value over several lines, and whether it was cut off at ``limit`` characters."""
+def format_value(value: object, limit: int) -> tuple[str, bool]:
+    """Pretty-print a value. Return the text, and whether it was truncated at ``limit`` characters."""
     writer = _Writer(limit)
-    cut = False
+    truncated = False
     try:
         writer.write(value, 0)
-    except _Full:
-        cut = True
-    # Half a surrogate pair has no place in UTF-8; a string that was not UTF-8 has such in place of its bytes.
-    return "".join(writer.parts).encode("utf-8", "backslashreplace").decode(), cut
+    except _OutputLimitError:
+        truncated = True
+    # Invalid UTF-8 in a string was decoded to lone surrogates, which cannot be encoded.
+    return "".join(writer.parts).encode("utf-8", "backslashreplace").decode(), truncated
 
 
-class _Full(Exception):
+class _OutputLimitError(Exception):
     pass
 
 
 class _Writer:
-    def __init__(self, left: int) -> None:
+    def __init__(self, remaining: int) -> None:
         self.parts: list[str] = []
-        self._left = left
+        self._remaining = remaining
 
     def write(self, value: object, depth: int) -> None:
-        if depth > DEEPEST:
-            raise Undecodable("The data is nested too deeply to display.")
+        if depth > MAX_DEPTH:
+            raise DecodeError("The data is nested too deeply to display.")
         if isinstance(value, Tagged):
-            self._put(f"{value.tag}(")
+            self._append(f"{value.tag}(")
             self.write(value.value, depth + 1)
-            self._put(")")
+            self._append(")")
         elif isinstance(value, Pairs):
-            self._put("{" if value else "{}")
-            for place, (key, inner) in enumerate(value):
-                self._line(depth + 1, place)
+            self._append("{" if value else "{}")
+            for index, (key, item) in enumerate(value):
+                self._start_line(depth + 1, index)
                 self.write(key, depth + 1)
-                self._put(": ")
-                self.write(inner, depth + 1)
+                self._append(": ")
+                self.write(item, depth + 1)
             if value:
-                self._line(depth)
-                self._put("}")
+                self._start_line(depth)
+                self._append("}")
         elif isinstance(value, list | tuple):
-            self._put("[" if value else "[]")
-            for place, inner in enumerate(value):
-                self._line(depth + 1, place)
-                self.write(inner, depth + 1)
+            self._append("[" if value else "[]")
+            for index, item in enumerate(value):
+                self._start_line(depth + 1, index)
+                self.write(item, depth + 1)
             if value:
-                self._line(depth)
-                self._put("]")
+                self._start_line(depth)
+                self._append("]")
         else:
-            self._put(_scalar(value))
+            self._append(_format_scalar(value))
 
-    def _line(self, depth: int, place: int = 0) -> None:
-        self._put(("," if place else "") + "\n" + "  " * depth)
+    def _start_line(self, depth: int, index: int = 0) -> None:
+        self._append(("," if index else "") + "\n" + "  " * depth)
 
-    def _put(self, part: str) -> None:
-        self._left -= len(part)
-        if self._left < 0:
-            raise _Full
+    def _append(self, part: str) -> None:
+        self._remaining -= len(part)
+        if self._remaining < 0:
+            raise _OutputLimitError
         self.parts.append(part)
 
 
-def _scalar(value: object) -> str:
-    if isinstance(value, Word):
-        return value.word
+def _format_scalar(value: object) -> str:
+    if isinstance(value, Verbatim):
+        return value.text
     if isinstance(value, str):
         return json.dumps(value, ensure_ascii=False)
     if isinstance(value, bytes | bytearray):
@@ -111,7 +111,7 @@ def _scalar(value: object) -> str:
         return repr(value)
     if value is None or isinstance(value, bool):
         return "null" if value is None else "true" if value else "false"
-    raise Undecodable(f"Cannot display a value of type {type(value).__name__}.")
+    raise DecodeError(f"Cannot display a value of type {type(value).__name__}.")
 
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
@@ -120,13 +120,13 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 class MessagePack:
     name = "msgpack"
     label = "MessagePack"
-    quick = False
+    is_cheap = False
 
     def detect(self, data: bytes, path: str) -> float:
-        first = data[0] if data else 0
-        if not (0x80 <= first <= 0x9F or 0xDC <= first <= 0xDF) or len(data) < 2:
+        first_byte = data[0] if data else 0
+        if not (0x80 <= first_byte <= 0x9F or 0xDC <= first_byte <= 0xDF) or len(data) < 2:
             return 0
-        return 0.1 if readable(data) is not None else 0.7
+        return 0.1 if decode_printable(data) is not None else 0.7
 
     def decode(self, data: bytes, limit: int) -> Result:
         try:
@@ -137,192 +137,196 @@ class MessagePack:
                 unicode_errors="surrogateescape",
                 ext_hook=Tagged,
                 timestamp=0,
-                object_pairs_hook=lambda pairs: Pairs((_timed(key), _timed(value)) for key, value in pairs),
-                list_hook=lambda members: [_timed(member) for member in members],
+                object_pairs_hook=lambda pairs: Pairs(
+                    (_convert_timestamp(key), _convert_timestamp(value)) for key, value in pairs
+                ),
+                list_hook=lambda members: [_convert_timestamp(member) for member in members],
             )
         except (ValueError, TypeError, OverflowError, RecursionError, msgpack.UnpackException):
-            raise Undecodable("Not a single MessagePack value.") from None
-        words, cut = written(_timed(value), limit)
-        return Text(words, "json", cut=cut)
+            raise DecodeError("Not a single MessagePack value.") from None
+        text, truncated = format_value(_convert_timestamp(value), limit)
+        return Text(text, "json", truncated=truncated)
 
 
-def _timed(value: object) -> object:
-    """A moment in words, where it is one that people have names for."""
+def _convert_timestamp(value: object) -> object:
+    """Format a MessagePack timestamp, as ISO 8601 if it is in range. Return other values unchanged."""
     if not isinstance(value, msgpack.Timestamp):
         return value
     try:
         return (_EPOCH + timedelta(seconds=value.seconds, microseconds=value.nanoseconds // 1000)).isoformat()
     except OverflowError:
-        return Word(f"{value.seconds}.{value.nanoseconds:09} s")
+        return Verbatim(f"{value.seconds}.{value.nanoseconds:09} s")
 
 
-_KNOWN = (*range(64), *range(100, 110), *range(256, 264), 1004, 43_000, 55_799)
-"""Tags that the library would make something of, and more."""
+# A superset of the tags that cbor2 would convert to Python objects.
+_SEMANTIC_TAGS = (*range(64), *range(100, 110), *range(256, 264), 1004, 43_000, 55_799)
 
 
 class Cbor:
-    """CBOR: one map, list or tagged value, the whole of the bytes. Tags are shown, and nothing is made of them."""
+    """A single CBOR map, array or tagged value. Tags are displayed but never interpreted."""
 
     name = "cbor"
     label = "CBOR"
-    quick = False
+    is_cheap = False
 
     def detect(self, data: bytes, path: str) -> float:
         if data.startswith(b"\xd9\xd9\xf7"):
             return 1.0
-        first = data[0] if data else 0
-        if not 0x80 <= first <= 0xDB or len(data) < 2:
+        first_byte = data[0] if data else 0
+        if not 0x80 <= first_byte <= 0xDB or len(data) < 2:
             return 0
-        return 0.1 if readable(data) is not None else 0.7
+        return 0.1 if decode_printable(data) is not None else 0.7
 
     def decode(self, data: bytes, limit: int) -> Result:
         stream = io.BytesIO(data)
         reader = cbor2.CBORDecoder(
             stream,
-            semantic_decoders={number: _kept(number) for number in _KNOWN},
-            max_depth=DEEPEST,
+            semantic_decoders={number: _make_tag_preserver(number) for number in _SEMANTIC_TAGS},
+            max_depth=MAX_DEPTH,
             allow_duplicate_keys=False,
         )
         try:
             value = reader.decode()
         except (cbor2.CBORDecodeError, ValueError, TypeError, OverflowError, RecursionError):
-            raise Undecodable("Invalid CBOR, excessive nesting, or a duplicate key.") from None
+            raise DecodeError("Invalid CBOR, excessive nesting, or a duplicate key.") from None
         if stream.tell() < len(data):
-            raise Undecodable("Trailing bytes after the CBOR value.")
-        words, cut = written(_plain(value), limit)
-        return Text(words, "json", cut=cut)
+            raise DecodeError("Trailing bytes after the CBOR value.")
+        text, truncated = format_value(_convert_cbor(value), limit)
+        return Text(text, "json", truncated=truncated)
 
 
-def _kept(number: int) -> Callable[[object, bool], object]:
+def _make_tag_preserver(number: int) -> Callable[[object, bool], object]:
     return lambda value, immutable: cbor2.CBORTag(number, value)
 
 
-def _plain(value: object) -> object:
-    """The library's own values as the classes of this module."""
+def _convert_cbor(value: object) -> object:
+    """Convert cbor2's types to those that `format_value` accepts."""
     if isinstance(value, cbor2.CBORTag):
-        return Tagged(value.tag, _plain(value.value))
+        return Tagged(value.tag, _convert_cbor(value.value))
     if isinstance(value, cbor2.CBORSimpleValue):
-        return Word(f"simple({value.value})")
+        return Verbatim(f"simple({value.value})")
     if value is cbor2.undefined:
-        return Word("undefined")
+        return Verbatim("undefined")
     if isinstance(value, Mapping):
-        return Pairs((_plain(key), _plain(inner)) for key, inner in value.items())
+        return Pairs((_convert_cbor(key), _convert_cbor(item)) for key, item in value.items())
     if isinstance(value, list | tuple):
-        return [_plain(inner) for inner in value]
+        return [_convert_cbor(item) for item in value]
     return value
 
 
-_UNITS = {"seconds": 1, "milliseconds": 10**3, "microseconds": 10**6, "nanoseconds": 10**9}
-_EARLY, _LATE = 1_000_000_000, 4_102_444_800
-"""September 2001 and the year 2100, in seconds: a number between them may well be a moment."""
+_TICKS_PER_SECOND = {"seconds": 1, "milliseconds": 10**3, "microseconds": 10**6, "nanoseconds": 10**9}
+# A number between September 2001 and the year 2100 is plausibly a timestamp.
+_MIN_TIMESTAMP_SECONDS = 1_000_000_000
+_MAX_TIMESTAMP_SECONDS = 4_102_444_800
 
 _DIGITS = re.compile(r"\s*[+-]?[0-9]{1,20}\s*")
-_FLOATS = {4: "f", 8: "d"}
+_FLOAT_FORMATS = {4: "f", 8: "d"}
 
 
 class Number:
-    """A number, in bytes or in digits, and the moment that it may be."""
+    """A binary or decimal number, also shown as a timestamp if that is plausible."""
 
     name = "number"
     label = "number"
-    quick = True
+    is_cheap = True
 
     def detect(self, data: bytes, path: str) -> float:
-        if len(data) <= 22 and (found := readable(data)) is not None:
-            if _DIGITS.fullmatch(found):
-                return 0.9 if any(_moments(int(found))) else 0.2
+        if len(data) <= 22 and (text := decode_printable(data)) is not None:
+            if _DIGITS.fullmatch(text):
+                return 0.9 if any(_describe_timestamps(int(text))) else 0.2
             return 0.1 if len(data) in (1, 2, 4, 8) else 0
         return 0.6 if len(data) in (1, 2, 4, 8) else 0
 
     def decode(self, data: bytes, limit: int) -> Result:
-        found = readable(data)
-        if found is not None and _DIGITS.fullmatch(found):
-            return Text("\n".join([found.strip(), *_moments(int(found))]))
+        text = decode_printable(data)
+        if text is not None and _DIGITS.fullmatch(text):
+            return Text("\n".join([text.strip(), *_describe_timestamps(int(text))]))
         if len(data) not in (1, 2, 4, 8):
-            raise Undecodable("Not a number. Expected decimal digits, or 1, 2, 4 or 8 bytes.")
-        return Text("\n".join(_readings(data)))
+            raise DecodeError("Not a number. Expected decimal digits, or 1, 2, 4 or 8 bytes.")
+        return Text("\n".join(_describe_binary_number(data)))
 
 
-def _readings(data: bytes) -> Iterator[str]:
-    signed, unsigned = int.from_bytes(data, "big", signed=True), int.from_bytes(data, "big")
+def _describe_binary_number(data: bytes) -> Iterator[str]:
+    signed = int.from_bytes(data, "big", signed=True)
+    unsigned = int.from_bytes(data, "big")
     yield f"{signed}" + ("" if signed >= 0 else f", or {unsigned} unsigned")
-    yield from _moments(signed)
+    yield from _describe_timestamps(signed)
     if len(data) > 1:
         little = int.from_bytes(data, "little", signed=True)
         yield f"{little} little-endian"
-        yield from _moments(little)
-    if form := _FLOATS.get(len(data)):
-        (real,) = struct.unpack(">" + form, data)
-        yield f"{real:g} as a {'single' if form == 'f' else 'double'}-precision float"
+        yield from _describe_timestamps(little)
+    if float_format := _FLOAT_FORMATS.get(len(data)):
+        (real,) = struct.unpack(">" + float_format, data)
+        yield f"{real:g} as a {'single' if float_format == 'f' else 'double'}-precision float"
 
 
-def _moments(number: int) -> Iterator[str]:
-    for unit, parts in _UNITS.items():
-        if _EARLY * parts <= number < _LATE * parts:
-            moment = _EPOCH + timedelta(microseconds=number * 10**6 // parts)
-            shown = moment.strftime("%Y-%m-%d %H:%M:%S") + f".{moment.microsecond:06}".rstrip("0").removesuffix(".")
-            yield f"{shown} UTC, as Unix time in {unit}"
+def _describe_timestamps(number: int) -> Iterator[str]:
+    for unit, ticks in _TICKS_PER_SECOND.items():
+        if _MIN_TIMESTAMP_SECONDS * ticks <= number < _MAX_TIMESTAMP_SECONDS * ticks:
+            timestamp = _EPOCH + timedelta(microseconds=number * 10**6 // ticks)
+            formatted = timestamp.strftime("%Y-%m-%d %H:%M:%S") + f".{timestamp.microsecond:06}".rstrip(
+                "0"
+            ).removesuffix(".")
+            yield f"{formatted} UTC, as Unix time in {unit}"
 
 
 _SPACE = re.compile(rb"[ \t\r\n]+")
 _BASE64 = re.compile(rb"(?:[A-Za-z0-9+/]*|[A-Za-z0-9_-]*)={0,2}")
 _HEX = re.compile(rb"(?:0[xX])?[0-9A-Fa-f]+")
-_SHORTEST = 12
+_MIN_DETECTED_BYTES = 12
 
 
 class Base64:
-    """Bytes written as text: base64, and digits of hex."""
-
     name = "base64"
     label = "base64"
-    quick = True
+    is_cheap = True
 
     def detect(self, data: bytes, path: str) -> float:
-        if len(data) < _SHORTEST or not data[:1].isalnum() and data[:1] not in b"+/_-":
+        if len(data) < _MIN_DETECTED_BYTES or not data[:1].isalnum() and data[:1] not in b"+/_-":
             return 0
         try:
-            return 0.75 if telling(_of_base64(data)) else 0.2
-        except Undecodable:
+            return 0.75 if is_recognizable(_decode_base64(data)) else 0.2
+        except DecodeError:
             return 0
 
     def decode(self, data: bytes, limit: int) -> Result:
-        return Bytes(_of_base64(data))
+        return Bytes(_decode_base64(data))
 
 
 class HexDigits:
     name = "hex"
     label = "hex digits"
-    quick = True
+    is_cheap = True
 
     def detect(self, data: bytes, path: str) -> float:
-        if len(data) < _SHORTEST:
+        if len(data) < _MIN_DETECTED_BYTES:
             return 0
         try:
-            return 0.8 if telling(_of_hex(data)) else 0.2
-        except Undecodable:
+            return 0.8 if is_recognizable(_decode_hex(data)) else 0.2
+        except DecodeError:
             return 0
 
     def decode(self, data: bytes, limit: int) -> Result:
-        return Bytes(_of_hex(data))
+        return Bytes(_decode_hex(data))
 
 
-def _of_base64(data: bytes) -> bytes:
-    """With or without its padding, in either alphabet, over lines or not."""
+def _decode_base64(data: bytes) -> bytes:
+    """Decode standard or URL-safe base64. Padding and line breaks are optional."""
     digits = _SPACE.sub(b"", data)
     if not digits or not _BASE64.fullmatch(digits):
-        raise Undecodable("Invalid base64: unexpected character.")
+        raise DecodeError("Invalid base64: unexpected character.")
     bare = digits.rstrip(b"=")
     try:
         return base64.b64decode(bare + b"=" * (-len(bare) % 4), altchars=b"-_" if set(bare) & set(b"-_") else None)
     except binascii.Error:
-        raise Undecodable("Invalid base64: the input is truncated.") from None
+        raise DecodeError("Invalid base64: the input is truncated.") from None
 
 
-def _of_hex(data: bytes) -> bytes:
+def _decode_hex(data: bytes) -> bytes:
     digits = _SPACE.sub(b"", data)
     if not _HEX.fullmatch(digits):
-        raise Undecodable("Invalid hex: only 0-9 and a-f are allowed.")
+        raise DecodeError("Invalid hex: only 0-9 and a-f are allowed.")
     bare = digits[2:] if digits[:2] in (b"0x", b"0X") else digits
     if len(bare) % 2:
-        raise Undecodable("Invalid hex: odd number of digits.")
+        raise DecodeError("Invalid hex: odd number of digits.")
     return binascii.unhexlify(bare)

@@ -1,4 +1,4 @@
-"""The decoders that Zooscope comes with, in the order in which people are shown them."""
+"""The built-in decoders, in display order."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ from dashboard.decoding.java import JavaObject
 from dashboard.decoding.text import Json, PlainText, Properties, Raw, UrlEncoded, Yaml
 from dashboard.decoding.xml import Xml
 
-TEXT, RAW = PlainText(), Raw()
+TEXT = PlainText()
+RAW = Raw()
 
-BUILTIN: tuple[Decoder, ...] = (
+BUILTIN_DECODERS: tuple[Decoder, ...] = (
     Json(),
     Xml(),
     Yaml(),

@@ -1,4 +1,4 @@
-"""Decodes for a web process: small and simple data at once, and everything else in workers."""
+"""The entry point for decoding: small, cheap values are decoded inline, and all others in worker processes."""
 
 from __future__ import annotations
 
@@ -11,105 +11,109 @@ import msgspec
 
 from dashboard.core.sharing import Claimant
 from dashboard.decoding import messages, plugins
-from dashboard.decoding.builtin import BUILTIN, RAW
-from dashboard.decoding.layers import AUTO, Costly, Decoded, Layers
-from dashboard.decoding.worker_pool import SMALL, Ended, Workers
+from dashboard.decoding.builtin import BUILTIN_DECODERS, RAW
+from dashboard.decoding.layers import AUTO, Decoded, LayeredDecoder, WorkerRequiredError
+from dashboard.decoding.worker_pool import SMALL_VALUE_BYTES, WorkerError, WorkerPool
 
-NOBODY = Claimant("")
+ANONYMOUS = Claimant("")
 
-TIME = 2.0
-"""Seconds that a worker can take for one znode."""
+DECODE_TIMEOUT_SECONDS = 2.0
 
-QUARANTINE = 60.0
-"""Seconds for which a plug-in that took too long is not used automatically."""
+# A plugin that hung or crashed is excluded from automatic detection for this long.
+QUARANTINE_SECONDS = 60.0
 
-MOST_BLAMED = 3
+MAX_WORKER_FAILURES = 3
 
 logger = logging.getLogger(__name__)
 
 
-class Decoders:
-    """Starts nothing before the first question. Everything runs in the event loop of that question. `stop` ends the
-    workers."""
+class DecodingService:
+    """Decode znode values for one web process. Workers start on demand, in the event loop of the first request."""
 
-    def __init__(self, seconds: float = TIME) -> None:
-        self._seconds = seconds
-        self._workers = Workers(seconds)
-        self._plugins: list[str] | None = None
-        self._ended: dict[str, float] = {}
-        """When a plug-in did not end last, by name."""
+    def __init__(self, timeout_seconds: float = DECODE_TIMEOUT_SECONDS) -> None:
+        self._timeout_seconds = timeout_seconds
+        self._pool = WorkerPool(timeout_seconds)
+        self._plugin_names: list[str] | None = None
+        # The monotonic time of each plugin's last hang or crash.
+        self._failed_at: dict[str, float] = {}
 
-    async def decode(self, data: bytes, path: str, wanted: str = AUTO, person: Claimant = NOBODY) -> Decoded:
-        """Decode ``data`` of the znode at ``path``, with the decoder of this name or with the best one.
+    async def decode(self, data: bytes, path: str, decoder_name: str = AUTO, claimant: Claimant = ANONYMOUS) -> Decoded:
+        """Decode the value of the znode at ``path`` with the named decoder, or with the best match.
 
-        Small and simple data are decoded here, if no plug-in is installed. Raise `dashboard.core.sharing.Full`
-        if too many
-        people ask.
+        If a worker hangs or crashes, the request is retried without the plugin that was running. The error of the fair
+        queue propagates if too many requests are waiting.
         """
-        if not await self._names() and len(data) <= SMALL:
-            with contextlib.suppress(Costly):
-                return Layers(BUILTIN, data, path, quick=True).read(wanted)
-        blamed: dict[str, Ended] = {}
-        while len(blamed) < MOST_BLAMED:
-            without = [*blamed, *(name for name in self._resting() if name != wanted)]
+        if not await self._get_plugin_names() and len(data) <= SMALL_VALUE_BYTES:
+            with contextlib.suppress(WorkerRequiredError):
+                return LayeredDecoder(BUILTIN_DECODERS, data, path, cheap_only=True).decode(decoder_name)
+        failures: dict[str, WorkerError] = {}
+        while len(failures) < MAX_WORKER_FAILURES:
+            excluded = [*failures, *(name for name in self._list_quarantined() if name != decoder_name)]
             try:
-                done = await self._workers.ask(messages.Decode(data, path, wanted, without), messages.Done, person)
-            except Ended as ended:
-                self._blame(ended)
-                once_more = ended.died and ended.at not in blamed
-                blamed[ended.at] = ended
-                if not ended.at and not once_more:
+                response = await self._pool.submit(
+                    messages.Decode(data, path, decoder_name, excluded), messages.DecodeResult, claimant
+                )
+            except WorkerError as error:
+                self._record_failure(error)
+                should_retry = error.crashed and error.plugin not in failures
+                failures[error.plugin] = error
+                if not error.plugin and not should_retry:
                     break
-                wanted = AUTO if ended.at == wanted else wanted
+                decoder_name = AUTO if error.plugin == decoder_name else decoder_name
             else:
-                blamed.pop("", None)
-                return self._warned(done.decoded, blamed)
-        # As it is, at least.
-        return self._warned(Layers(BUILTIN, data, path, quick=True).read(RAW.name), blamed)
+                failures.pop("", None)
+                return self._add_warnings(response.decoded, failures)
+        # Fall back to the raw bytes.
+        return self._add_warnings(
+            LayeredDecoder(BUILTIN_DECODERS, data, path, cheap_only=True).decode(RAW.name), failures
+        )
 
-    async def listed(self, person: Claimant = NOBODY) -> list[messages.Described]:
-        """All decoders, and the problems of plug-ins. Raise `Full` or `Ended`."""
-        if not await self._names():
-            return [messages.Described(decoder.name, decoder.label) for decoder in BUILTIN]
-        blamed: list[str] = []
+    async def list_decoders(self, claimant: Claimant = ANONYMOUS) -> list[messages.DecoderInfo]:
+        """Return all decoders, with the load errors of plugins. Raise `WorkerError` if the worker fails."""
+        if not await self._get_plugin_names():
+            return [messages.DecoderInfo(decoder.name, decoder.label) for decoder in BUILTIN_DECODERS]
+        failed_plugins: list[str] = []
         while True:
             try:
-                listed = await self._workers.ask(messages.Describe(blamed), messages.Listed, person)
-            except Ended as ended:
-                self._blame(ended)
-                if not ended.at or ended.at in blamed:
+                response = await self._pool.submit(
+                    messages.ListDecoders(failed_plugins), messages.DecoderList, claimant
+                )
+            except WorkerError as error:
+                self._record_failure(error)
+                if not error.plugin or error.plugin in failed_plugins:
                     raise
-                blamed.append(ended.at)
+                failed_plugins.append(error.plugin)
             else:
-                problem = f"Loading timed out after {self._seconds:g} s."
+                problem = f"Loading timed out after {self._timeout_seconds:g} s."
                 return [
-                    msgspec.structs.replace(one, problem=problem) if one.name in blamed else one
-                    for one in listed.decoders
+                    msgspec.structs.replace(description, problem=problem)
+                    if description.name in failed_plugins
+                    else description
+                    for description in response.decoders
                 ]
 
     async def stop(self) -> None:
-        await self._workers.stop()
+        await self._pool.stop()
 
-    async def _names(self) -> list[str]:
-        """Of the plug-ins that are installed, read once."""
-        if self._plugins is None:
-            self._plugins = list(await asyncio.to_thread(plugins.found))
-        return self._plugins
+    async def _get_plugin_names(self) -> list[str]:
+        if self._plugin_names is None:
+            self._plugin_names = list(await asyncio.to_thread(plugins.find_plugins))
+        return self._plugin_names
 
-    def _resting(self) -> list[str]:
+    def _list_quarantined(self) -> list[str]:
         now = time.monotonic()
-        return [name for name, since in self._ended.items() if now - since < QUARANTINE]
+        return [name for name, failed_at in self._failed_at.items() if now - failed_at < QUARANTINE_SECONDS]
 
-    def _blame(self, ended: Ended) -> None:
-        if ended.at:
-            self._ended[ended.at] = time.monotonic()
-        logger.warning("%s", self._words(ended))
+    def _record_failure(self, error: WorkerError) -> None:
+        if error.plugin:
+            self._failed_at[error.plugin] = time.monotonic()
+        logger.warning("%s", self._describe_failure(error))
 
-    def _warned(self, decoded: Decoded, blamed: dict[str, Ended]) -> Decoded:
-        told = [self._words(ended) for ended in blamed.values()]
-        return msgspec.structs.replace(decoded, warning=" ".join([*told, decoded.warning]).strip())
+    def _add_warnings(self, decoded: Decoded, failures: dict[str, WorkerError]) -> Decoded:
+        warnings = [self._describe_failure(error) for error in failures.values()]
+        return msgspec.structs.replace(decoded, warning=" ".join([*warnings, decoded.warning]).strip())
 
-    def _words(self, ended: Ended) -> str:
-        who = f"The decoder {ended.at}" if ended.at else "Decoding"
-        what = "crashed its worker process" if ended.died else f"timed out after {self._seconds:g} s"
-        return f"{who} {what}."
+    def _describe_failure(self, error: WorkerError) -> str:
+        subject = f"The decoder {error.plugin}" if error.plugin else "Decoding"
+        outcome = "crashed its worker process" if error.crashed else f"timed out after {self._timeout_seconds:g} s"
+        return f"{subject} {outcome}."

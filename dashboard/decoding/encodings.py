@@ -1,7 +1,7 @@
-"""Text in encodings other than UTF-8. The result is a layer of UTF-8.
+"""Decoders that transcode text from other encodings to UTF-8.
 
-Bytes do not say which encoding they have, unless they begin with a byte order mark or an XML declaration. So a person
-must choose. The result of `guess` is only a suggestion, and for short texts it is often wrong.
+An encoding is detected only from a byte order mark or an XML declaration. Otherwise the user must choose it:
+`guess_encoding` gives only a suggestion, which is often wrong for short texts.
 """
 
 from __future__ import annotations
@@ -11,56 +11,67 @@ import re
 
 from charset_normalizer import from_bytes
 
-from dashboard.decoding.interface import Bytes, Result, Undecodable, readable, text, whole_characters
+from dashboard.decoding.interface import (
+    Bytes,
+    DecodeError,
+    Result,
+    decode_printable,
+    decode_utf8,
+    trim_partial_character,
+)
 
-_DECLARED = re.compile(rb"<\?xml[^>]{1,100}\sencoding\s*=\s*[\"']([A-Za-z][A-Za-z0-9._-]{0,39})[\"']")
+_XML_ENCODING = re.compile(rb"<\?xml[^>]{1,100}\sencoding\s*=\s*[\"']([A-Za-z][A-Za-z0-9._-]{0,39})[\"']")
 
-_CONTROL = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
+_CONTROL_BYTE = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 
-_SAMPLE = 4096
-"""Bytes that are guessed by."""
+_GUESS_SAMPLE_BYTES = 4096
 
 
 class Encoding:
-    """``name`` is 'text-' and the name in browsers. ``codec`` is the name in Python, and ``others`` are other names."""
+    """One character encoding. ``name`` is its name in browsers, and ``codec`` and ``aliases`` are Python's names."""
 
-    quick = True
+    is_cheap = True
 
-    def __init__(self, name: str, label: str, codec: str, *others: str, mark: bytes = b"") -> None:
-        self.name, self.label, self.codec, self._mark = f"text-{name}", label, codec, mark
-        self._declared = {codecs.lookup(one).name for one in (codec, *others)}
+    def __init__(self, name: str, label: str, codec: str, *aliases: str, bom: bytes = b"") -> None:
+        self.name = f"text-{name}"
+        self.label = label
+        self.codec = codec
+        self._bom = bom
+        self._codec_names = {codecs.lookup(alias).name for alias in (codec, *aliases)}
 
     def detect(self, data: bytes, path: str) -> float:
-        """Only if the data name the encoding themselves. Valid UTF-8 is always UTF-8."""
-        if self._mark and data.startswith(self._mark) and len(data) % 2 == 0:
+        """Match a byte order mark, or an XML declaration in data that is not valid UTF-8."""
+        if self._bom and data.startswith(self._bom) and len(data) % 2 == 0:
             return 0.97
-        declared = _DECLARED.match(data)
-        if declared is None or text(data) is not None:
+        declaration = _XML_ENCODING.match(data)
+        if declaration is None or decode_utf8(data) is not None:
             return 0
         try:
-            return 0.97 if codecs.lookup(declared[1].decode()).name in self._declared else 0
+            return 0.97 if codecs.lookup(declaration[1].decode()).name in self._codec_names else 0
         except LookupError:
             return 0
 
     def decode(self, data: bytes, limit: int) -> Result:
         try:
-            found = data.decode(self.codec)
+            text = data.decode(self.codec)
         except UnicodeDecodeError as error:
-            raise Undecodable(f"Invalid {self.label} text at byte {error.start + 1:,}.") from None
-        encoded = found.encode("utf-8", "replace")
-        if readable(encoded) is None:
-            raise Undecodable(f"Decoding as {self.label} produces control characters.")
-        also = "These bytes are also valid UTF-8." if not data.isascii() and readable(data) is not None else ""
-        return Bytes(whole_characters(encoded[:limit]), len(encoded) > limit, also)
+            raise DecodeError(f"Invalid {self.label} text at byte {error.start + 1:,}.") from None
+        encoded = text.encode("utf-8", "replace")
+        if decode_printable(encoded) is None:
+            raise DecodeError(f"Decoding as {self.label} produces control characters.")
+        warning = (
+            "These bytes are also valid UTF-8." if not data.isascii() and decode_printable(data) is not None else ""
+        )
+        return Bytes(trim_partial_character(encoded[:limit]), len(encoded) > limit, warning)
 
-    def encode(self, words: str) -> bytes:
-        """Raise `UnicodeEncodeError` if the encoding does not have a character."""
-        return words.encode(self.codec)
+    def encode(self, text: str) -> bytes:
+        """Encode text. Raise `UnicodeEncodeError` if the encoding lacks one of its characters."""
+        return text.encode(self.codec)
 
 
 ENCODINGS = (
-    Encoding("utf-16le", "UTF-16 (little-endian)", "utf-16-le", mark=codecs.BOM_UTF16_LE),
-    Encoding("utf-16be", "UTF-16 (big-endian)", "utf-16-be", mark=codecs.BOM_UTF16_BE),
+    Encoding("utf-16le", "UTF-16 (little-endian)", "utf-16-le", bom=codecs.BOM_UTF16_LE),
+    Encoding("utf-16be", "UTF-16 (big-endian)", "utf-16-be", bom=codecs.BOM_UTF16_BE),
     Encoding("gbk", "GBK", "gbk", "gb2312"),
     Encoding("gb18030", "GB18030", "gb18030"),
     Encoding("big5", "Big5", "cp950", "big5"),
@@ -75,25 +86,28 @@ ENCODINGS = (
 )
 
 
-_GUESSED = {codecs.lookup(one.codec).name: one for one in ENCODINGS if not one.codec.startswith("utf-16")}
-"""Almost any bytes could be UTF-16. It is known by its zeros."""
+# Almost any bytes are valid UTF-16, so it is recognized by its zero bytes instead.
+_GUESSABLE = {
+    codecs.lookup(encoding.codec).name: encoding for encoding in ENCODINGS if not encoding.codec.startswith("utf-16")
+}
 
 
 def needs_statistics(data: bytes) -> bool:
-    """Whether `guess` takes some milliseconds. Text has no control characters, except in UTF-16."""
-    return _CONTROL.search(data, 0, _SAMPLE) is None
+    """Return whether `guess_encoding` needs statistical analysis, which takes several milliseconds."""
+    return _CONTROL_BYTE.search(data, 0, _GUESS_SAMPLE_BYTES) is None
 
 
-def guess(data: bytes) -> Encoding | None:
-    """A possible encoding of ``data``."""
-    sample = data[:_SAMPLE]
+def guess_encoding(data: bytes) -> Encoding | None:
+    """Return a plausible encoding of ``data``, if there is one."""
+    sample = data[:_GUESS_SAMPLE_BYTES]
     if needs_statistics(data):
-        best = from_bytes(sample, cp_isolation=[one.codec for one in _GUESSED.values()]).best()
-        found = None if best is None else _GUESSED[codecs.lookup(best.encoding).name]
+        best = from_bytes(sample, cp_isolation=[encoding.codec for encoding in _GUESSABLE.values()]).best()
+        candidate = None if best is None else _GUESSABLE[codecs.lookup(best.encoding).name]
     else:
-        even, odd = sample[::2].count(0), sample[1::2].count(0)
-        found = None if even == odd else ENCODINGS[0] if odd > even else ENCODINGS[1]
+        even = sample[::2].count(0)
+        odd = sample[1::2].count(0)
+        candidate = None if even == odd else ENCODINGS[0] if odd > even else ENCODINGS[1]
     try:
-        return found if found and found.decode(data, len(data)) else None
-    except Undecodable:
+        return candidate if candidate and candidate.decode(data, len(data)) else None
+    except DecodeError:
         return None

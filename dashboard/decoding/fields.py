@@ -1,63 +1,64 @@
-"""Protocol Buffers and Thrift: structures whose fields have numbers. Only the code of whoever wrote them has names."""
+"""Schemaless decoders for Protocol Buffers and Thrift, which show field numbers instead of names."""
 
 from __future__ import annotations
 
 import struct
 from collections.abc import Callable
 
-from dashboard.decoding.binary import Pairs, Word, written
-from dashboard.decoding.interface import Result, Text, Undecodable, readable
+from dashboard.decoding.binary import Pairs, Verbatim, format_value
+from dashboard.decoding.interface import DecodeError, Result, Text, decode_printable
 
-_DEEPEST = 20
-"""Levels of structures in structures."""
+_MAX_STRUCT_DEPTH = 20
 
 
 class _Reader:
-    """Bytes, read from the first on. Raises `Undecodable` where there are too few."""
+    """Read bytes sequentially, and raise `DecodeError` at an unexpected end."""
 
     def __init__(self, data: bytes) -> None:
-        self._data, self._at = data, 0
+        self._data = data
+        self._offset = 0
 
     @property
-    def left(self) -> int:
-        return len(self._data) - self._at
+    def remaining(self) -> int:
+        return len(self._data) - self._offset
 
-    def take(self, length: int) -> bytes:
-        if not 0 <= length <= self.left:
-            raise Undecodable("Unexpected end of data.")
-        self._at += length
-        return self._data[self._at - length : self._at]
+    def read_bytes(self, length: int) -> bytes:
+        if not 0 <= length <= self.remaining:
+            raise DecodeError("Unexpected end of data.")
+        self._offset += length
+        return self._data[self._offset - length : self._offset]
 
-    def number(self, form: str) -> int | float:
-        (value,) = struct.unpack(form, self.take(struct.calcsize(form)))
+    def read_number(self, struct_format: str) -> int | float:
+        (value,) = struct.unpack(struct_format, self.read_bytes(struct.calcsize(struct_format)))
         return value  # type: ignore[no-any-return]
 
-    def varint(self) -> int:
+    def read_varint(self) -> int:
         value = shift = 0
         while shift < 70:
-            (byte,) = self.take(1)
-            value, shift = value | (byte & 127) << shift, shift + 7
+            (byte,) = self.read_bytes(1)
+            value = value | (byte & 127) << shift
+            shift = shift + 7
             if byte < 128:
                 return value
-        raise Undecodable("A varint is too long.")
+        raise DecodeError("A varint is too long.")
 
 
-class _Numbered:
-    """What both have in common: a structure is read as a whole, and shown by the numbers of its fields."""
+class _NumberedFieldDecoder:
+    """The base class for formats that are displayed as a map from field numbers to values."""
 
     name = label = ""
-    quick = False
+    is_cheap = False
 
     def decode(self, data: bytes, limit: int) -> Result:
-        words, cut = written(self._read(data), limit)
-        return Text(words, "json", cut=cut)
+        text, truncated = format_value(self._read(data), limit)
+        return Text(text, "json", truncated=truncated)
 
     def _read(self, data: bytes) -> Pairs:
         raise NotImplementedError
 
 
-class Protobuf(_Numbered):
-    """Nothing in it says that it is this, so it goes by HBase's header, and by the names of Hadoop's znodes."""
+class Protobuf(_NumberedFieldDecoder):
+    """The format has no magic number, so it is detected by HBase's header and by Hadoop's znode names."""
 
     name = "protobuf"
     label = "Protocol Buffers"
@@ -67,95 +68,102 @@ class Protobuf(_Numbered):
             return 1.0
         if path.endswith(("/ActiveStandbyElectorLock", "/ActiveBreadCrumb")):
             return 0.9
-        return 0.2 if data and data[0] >> 3 and data[0] & 7 in (0, 1, 2, 5) and readable(data[:64]) is None else 0
+        return (
+            0.2 if data and data[0] >> 3 and data[0] & 7 in (0, 1, 2, 5) and decode_printable(data[:64]) is None else 0
+        )
 
     def _read(self, data: bytes) -> Pairs:
         if data[:1] == b"\xff":
             data = data.partition(b"PBUF")[2]
-        return _message(data, 0)
+        return _read_protobuf_message(data, 0)
 
 
-def _message(data: bytes, depth: int) -> Pairs:
-    found, reader = Pairs(), _Reader(data)
-    while reader.left:
-        number, wire = divmod(reader.varint(), 8)
-        if not number or depth == _DEEPEST:
-            raise Undecodable("Not a valid message, or nested too deeply.")
-        if wire == 0:
-            value: object = reader.varint()
-        elif wire == 2:
-            value = _part(reader.take(reader.varint()), depth)
-        elif wire in (1, 5):
-            value = reader.number("<q" if wire == 1 else "<i")
+def _read_protobuf_message(data: bytes, depth: int) -> Pairs:
+    fields = Pairs()
+    reader = _Reader(data)
+    while reader.remaining:
+        number, wire_type = divmod(reader.read_varint(), 8)
+        if not number or depth == _MAX_STRUCT_DEPTH:
+            raise DecodeError("Not a valid message, or nested too deeply.")
+        if wire_type == 0:
+            value: object = reader.read_varint()
+        elif wire_type == 2:
+            value = _read_length_delimited(reader.read_bytes(reader.read_varint()), depth)
+        elif wire_type in (1, 5):
+            value = reader.read_number("<q" if wire_type == 1 else "<i")
         else:
-            raise Undecodable("Unknown field type.")
-        found.append((Word(str(number)), value))
-    return found
+            raise DecodeError("Unknown field type.")
+        fields.append((Verbatim(str(number)), value))
+    return fields
 
 
-def _part(data: bytes, depth: int) -> object:
-    """A text, a message and bytes are written alike."""
-    if (text := readable(data)) is not None and "\n" not in text[:1]:
+def _read_length_delimited(data: bytes, depth: int) -> object:
+    """Guess whether a field is a string, a nested message or bytes, which share a wire type."""
+    if (text := decode_printable(data)) is not None and "\n" not in text[:1]:
         return text
     try:
-        return _message(data, depth + 1)
-    except Undecodable:
+        return _read_protobuf_message(data, depth + 1)
+    except DecodeError:
         return data
 
 
-class Thrift(_Numbered):
-    """Its binary protocol: one struct, the whole of the bytes."""
+class Thrift(_NumberedFieldDecoder):
+    """A single struct in Thrift's binary protocol."""
 
     name = "thrift"
     label = "Thrift"
 
     def detect(self, data: bytes, path: str) -> float:
-        """It begins with a type and a small number, and ends with a zero."""
+        """Match a field type and a small field ID at the start, and a stop byte at the end."""
         return 0.65 if len(data) > 4 and 2 <= data[0] <= 15 and data[1] == data[-1] == 0 < data[2] else 0
 
     def _read(self, data: bytes) -> Pairs:
         reader = _Reader(data)
-        found = _struct(reader, 0)
-        if reader.left:
-            raise Undecodable("Trailing bytes after the Thrift struct.")
-        return found
+        fields = _read_thrift_struct(reader, 0)
+        if reader.remaining:
+            raise DecodeError("Trailing bytes after the Thrift struct.")
+        return fields
 
 
-_SCALARS: dict[int, Callable[[_Reader], object]] = {
-    2: lambda reader: reader.take(1) != b"\0",
-    3: lambda reader: reader.number(">b"),
-    4: lambda reader: reader.number(">d"),
-    6: lambda reader: reader.number(">h"),
-    8: lambda reader: reader.number(">i"),
-    10: lambda reader: reader.number(">q"),
+_THRIFT_SCALARS: dict[int, Callable[[_Reader], object]] = {
+    2: lambda reader: reader.read_bytes(1) != b"\0",
+    3: lambda reader: reader.read_number(">b"),
+    4: lambda reader: reader.read_number(">d"),
+    6: lambda reader: reader.read_number(">h"),
+    8: lambda reader: reader.read_number(">i"),
+    10: lambda reader: reader.read_number(">q"),
 }
 
 
-def _struct(reader: _Reader, depth: int) -> Pairs:
-    found = Pairs()
-    while kind := reader.take(1)[0]:
-        number = reader.number(">h")
-        found.append((Word(str(number)), _value(reader, kind, depth + 1)))
-    return found
+def _read_thrift_struct(reader: _Reader, depth: int) -> Pairs:
+    fields = Pairs()
+    while field_type := reader.read_bytes(1)[0]:
+        number = reader.read_number(">h")
+        fields.append((Verbatim(str(number)), _read_thrift_value(reader, field_type, depth + 1)))
+    return fields
 
 
-def _value(reader: _Reader, kind: int, depth: int) -> object:
-    if depth > _DEEPEST:
-        raise Undecodable("The data is nested too deeply.")
-    if kind in _SCALARS:
-        return _SCALARS[kind](reader)
-    if kind == 11:
-        data = reader.take(int(reader.number(">i")))
-        text = readable(data)
+def _read_thrift_value(reader: _Reader, field_type: int, depth: int) -> object:
+    if depth > _MAX_STRUCT_DEPTH:
+        raise DecodeError("The data is nested too deeply.")
+    if field_type in _THRIFT_SCALARS:
+        return _THRIFT_SCALARS[field_type](reader)
+    if field_type == 11:
+        data = reader.read_bytes(int(reader.read_number(">i")))
+        text = decode_printable(data)
         return data if text is None else text
-    if kind == 12:
-        return _struct(reader, depth)
-    if kind not in (13, 14, 15):
-        raise Undecodable("Unknown field type.")
-    key, value = reader.take(1)[0] if kind == 13 else 0, reader.take(1)[0]
-    count = int(reader.number(">i"))
-    if count > reader.left:
-        raise Undecodable("Unexpected end of data.")
-    if kind == 13:
-        return Pairs((_value(reader, key, depth + 1), _value(reader, value, depth + 1)) for _ in range(count))
-    return [_value(reader, value, depth + 1) for _ in range(count)]
+    if field_type == 12:
+        return _read_thrift_struct(reader, depth)
+    if field_type not in (13, 14, 15):
+        raise DecodeError("Unknown field type.")
+    key_type = reader.read_bytes(1)[0] if field_type == 13 else 0
+    item_type = reader.read_bytes(1)[0]
+    count = int(reader.read_number(">i"))
+    if count > reader.remaining:
+        raise DecodeError("Unexpected end of data.")
+    if field_type == 13:
+        return Pairs(
+            (_read_thrift_value(reader, key_type, depth + 1), _read_thrift_value(reader, item_type, depth + 1))
+            for _ in range(count)
+        )
+    return [_read_thrift_value(reader, item_type, depth + 1) for _ in range(count)]

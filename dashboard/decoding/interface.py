@@ -6,39 +6,39 @@ import re
 from dataclasses import dataclass
 from typing import Protocol
 
-MAX_OUTPUT = 1_000_000
-"""Bytes that one layer can have."""
+# The limit for each layer.
+MAX_OUTPUT_BYTES = 1_000_000
 
-ALLOWANCE, RATIO = 65_536, 200
-"""Bytes that are always allowed, and how many times the znode's length are allowed, up to `MAX_OUTPUT`."""
+# These protect against decompression bombs; see `get_output_limit`.
+MIN_OUTPUT_LIMIT_BYTES = 65_536
+MAX_EXPANSION_RATIO = 200
 
 MAX_LAYERS = 4
-DEEPEST = 200
-"""Levels of nesting. Deeper values are not decoded, because their indentation alone would fill the memory."""
+# Deeper values are not decoded, because their indentation alone could exhaust memory.
+MAX_DEPTH = 200
 
-SURE = 0.5
-"""From this confidence on, a decoder is used automatically."""
+MIN_AUTO_CONFIDENCE = 0.5
 
-UNCHANGED = "Showing it unformatted."
-
-
-def allowed(length: int) -> int:
-    """Bytes that the decoded data of a znode with ``length`` bytes can have."""
-    return min(MAX_OUTPUT, max(ALLOWANCE, RATIO * length))
+UNFORMATTED_NOTE = "Showing it unformatted."
 
 
-class Undecodable(Exception):
-    """Raised if the decoder cannot read the bytes. The message tells people why, and has no data."""
+def get_output_limit(length: int) -> int:
+    """Return the maximum decoded size of a value with ``length`` bytes."""
+    return min(MAX_OUTPUT_BYTES, max(MIN_OUTPUT_LIMIT_BYTES, MAX_EXPANSION_RATIO * length))
+
+
+class DecodeError(Exception):
+    """The decoder cannot read the data. The message is shown to users, and must not quote the data."""
 
 
 @dataclass(frozen=True)
 class Text:
-    """The last layer: readable text."""
+    """Displayable text, which is always the last layer."""
 
     text: str
+    # For syntax highlighting: 'json', 'xml', 'yaml', 'properties' or 'text'.
     language: str = "text"
-    """For colours: 'json', 'xml', 'yaml', 'properties' or 'text'."""
-    cut: bool = False
+    truncated: bool = False
     warning: str = ""
 
 
@@ -47,8 +47,7 @@ class Bytes:
     """Bytes for the next layer."""
 
     data: bytes
-    cut: bool = False
-    """Whether there is more that was not unpacked."""
+    truncated: bool = False
     warning: str = ""
 
 
@@ -56,30 +55,31 @@ Result = Text | Bytes
 
 
 class Decoder(Protocol):
-    """Pure, and safe for all bytes: its time is linear in its input and its possible output."""
+    """A stateless decoder that is safe for untrusted input: its running time is linear in its input and output."""
 
     @property
     def name(self) -> str:
-        """For programs; it never changes."""
+        """The stable identifier in the API."""
 
     @property
     def label(self) -> str:
-        """For people, within a sentence: 'gzip', 'JSON'."""
+        """The display name as it appears within a sentence: 'gzip', 'JSON'."""
 
     @property
-    def quick(self) -> bool:
-        """Whether it is so fast for a few kilobytes that it needs no worker process."""
+    def is_cheap(self) -> bool:
+        """Whether a few kilobytes decode fast enough to need no worker process."""
 
     def detect(self, data: bytes, path: str) -> float:
-        """How likely it is that this decoder fits, from 0 to 1. It is fast and never raises."""
+        """Return the confidence, from 0 to 1, that the data has this format. Must be fast and never raise."""
 
     def decode(self, data: bytes, limit: int) -> Result:
-        """Decode everything, with at most ``limit`` bytes as result. Raise `Undecodable`."""
+        """Decode the data into at most ``limit`` bytes, or raise `DecodeError`."""
 
 
-_CONTROL = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
+_CONTROL_CHARACTER = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 
-MAGIC = (
+# gzip, zlib, two framings of snappy, Java serialization and self-described CBOR.
+MAGIC_NUMBERS = (
     b"\x1f\x8b\x08",
     b"\x78\x5e",
     b"\x78\x9c",
@@ -89,34 +89,33 @@ MAGIC = (
     b"\xac\xed\x00\x05",
     b"\xd9\xd9\xf7",
 )
-"""The first bytes of gzip, zlib, two framings of snappy, Java's serialisation and self-described CBOR."""
 
 
-def text(data: bytes) -> str | None:
-    """The text; None if it is not UTF-8. A byte order mark at the beginning is removed."""
+def decode_utf8(data: bytes) -> str | None:
+    """Return the text without a leading byte order mark, or None if the data is not UTF-8."""
     try:
         return data.decode("utf-8-sig")
     except UnicodeDecodeError:
         return None
 
 
-def readable(data: bytes) -> str | None:
-    """The text; None if it is not UTF-8, or has control characters that text does not have."""
-    found = text(data)
-    return None if found is None or _CONTROL.search(found) else found
+def decode_printable(data: bytes) -> str | None:
+    """Return the text, or None if the data is not UTF-8 or contains unusual control characters."""
+    decoded = decode_utf8(data)
+    return None if decoded is None or _CONTROL_CHARACTER.search(decoded) else decoded
 
 
-def telling(data: bytes) -> bool:
-    """Whether this result of unpacking cannot be an accident."""
-    return data.startswith(MAGIC) or (len(data) >= 4 and readable(data) is not None)
+def is_recognizable(data: bytes) -> bool:
+    """Return whether decoded bytes are text or a known format, and so are unlikely to be a coincidence."""
+    return data.startswith(MAGIC_NUMBERS) or (len(data) >= 4 and decode_printable(data) is not None)
 
 
-def whole_characters(data: bytes) -> bytes:
-    """Remove an incomplete UTF-8 character at the end, where the data were cut."""
-    for back in range(1, min(3, len(data)) + 1):
-        byte = data[-back]
+def trim_partial_character(data: bytes) -> bytes:
+    """Remove the incomplete UTF-8 sequence that truncation may have left at the end."""
+    for tail_length in range(1, min(3, len(data)) + 1):
+        byte = data[-tail_length]
         if byte & 0xC0 == 0x80:
             continue
-        needs = 4 if byte >= 0xF0 else 3 if byte >= 0xE0 else 2 if byte >= 0xC0 else 1
-        return data[:-back] if needs > back else data
+        sequence_length = 4 if byte >= 0xF0 else 3 if byte >= 0xE0 else 2 if byte >= 0xC0 else 1
+        return data[:-tail_length] if sequence_length > tail_length else data
     return data

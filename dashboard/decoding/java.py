@@ -1,4 +1,4 @@
-"""Describes Java's serialisation: the names of classes and fields, and all strings. No objects are created.
+"""List the classes, fields and strings in a Java serialization stream, without deserializing it.
 
 The format is version 5 of Java's Object Serialization Stream Protocol.
 """
@@ -8,19 +8,20 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterator
 
-from dashboard.decoding.interface import Result, Text, Undecodable, readable
+from dashboard.decoding.interface import DecodeError, Result, Text, decode_printable
 
 MAGIC = b"\xac\xed\x00\x05"
 _FIRST_HANDLE = 0x7E0000
-_WRITES, _EXTERNAL, _BLOCKS = 0x01, 0x04, 0x08
-"""Flags of a class."""
-_DEEPEST = 60
-"""Of values in values, and of classes above a class."""
+_SC_WRITE_METHOD = 0x01
+_SC_EXTERNALIZABLE = 0x04
+_SC_BLOCK_DATA = 0x08
+# Limits both nested values and superclass chains.
+_MAX_DEPTH = 60
 
-_MOST_STRINGS = 200
+_MAX_STRINGS = 200
 
-_WIDTHS = {"B": 1, "C": 2, "D": 8, "F": 4, "I": 4, "J": 8, "S": 2, "Z": 1}
-_WORDS = {
+_PRIMITIVE_SIZES = {"B": 1, "C": 2, "D": 8, "F": 4, "I": 4, "J": 8, "S": 2, "Z": 1}
+_PRIMITIVE_NAMES = {
     "B": "byte",
     "C": "char",
     "D": "double",
@@ -35,19 +36,19 @@ _WORDS = {
 class JavaObject:
     name = "java"
     label = "Java serialization"
-    quick = False
+    is_cheap = False
 
     def detect(self, data: bytes, path: str) -> float:
         return 1.0 if data.startswith(MAGIC) else 0
 
     def decode(self, data: bytes, limit: int) -> Result:
         if not data.startswith(MAGIC):
-            raise Undecodable("Not a Java serialization stream: the magic number is missing.")
+            raise DecodeError("Not a Java serialization stream: the magic number is missing.")
         stream = _Stream(data)
         stream.read_all()
-        words = "\n".join(stream.described())
-        cut = len(words) > limit
-        return Text(words[:limit], cut=cut)
+        text = "\n".join(stream.describe())
+        truncated = len(text) > limit
+        return Text(text[:limit], truncated=truncated)
 
 
 class _ClassDesc:
@@ -55,233 +56,235 @@ class _ClassDesc:
         self.name = name
         self.serial = serial
         self.flags = 0
+        # The type code, type name and field name of each field.
         self.fields: list[tuple[str, str, str]] = []
-        """Of each its code, its type in words, its name."""
-        self.above: _ClassDesc | None = None
+        self.superclass: _ClassDesc | None = None
 
 
-class _Unreadable(Exception):
+class _ParseError(Exception):
     pass
 
 
 class _Stream:
     def __init__(self, data: bytes) -> None:
         self._data = data
-        self._at = len(MAGIC)
+        self._offset = len(MAGIC)
         self._depth = 0
         self._handles: list[object] = []
         self._classes: list[_ClassDesc] = []
         self._strings: list[str] = []
-        self._tops: list[str] = []
-        self._stopped = ""
+        self._top_level_values: list[str] = []
+        self._stop_message = ""
 
     def read_all(self) -> None:
-        """As far as it can be followed; `described` says where it could not."""
+        """Parse as much as possible. `describe` reports where parsing stopped."""
         try:
-            while self._at < len(self._data):
-                self._tops.append(_named(self._content()))
-        except (_Unreadable, struct.error, IndexError) as error:
-            why = str(error) if isinstance(error, _Unreadable) else "unexpected end of data"
-            self._stopped = f"Parsing stopped at byte {self._at:,} of {len(self._data):,}: {why}."
+            while self._offset < len(self._data):
+                self._top_level_values.append(_describe_value(self._read_content()))
+        except (_ParseError, struct.error, IndexError) as error:
+            reason = str(error) if isinstance(error, _ParseError) else "unexpected end of data"
+            self._stop_message = f"Parsing stopped at byte {self._offset:,} of {len(self._data):,}: {reason}."
 
-    def described(self) -> Iterator[str]:
+    def describe(self) -> Iterator[str]:
         yield "Java serialization stream (inspected without deserializing)."
-        for top in self._tops[:20]:
-            yield f"Contains {top}."
-        for described in self._classes:
+        for value in self._top_level_values[:20]:
+            yield f"Contains {value}."
+        for descriptor in self._classes:
             yield ""
-            above = f" extends {described.above.name}" if described.above else ""
-            yield f"class {described.name}{above}"
-            yield f"    serialVersionUID {described.serial}"
-            for _, kind, name in described.fields:
+            extends = f" extends {descriptor.superclass.name}" if descriptor.superclass else ""
+            yield f"class {descriptor.name}{extends}"
+            yield f"    serialVersionUID {descriptor.serial}"
+            for _, kind, name in descriptor.fields:
                 yield f"    {kind} {name}"
         if self._strings:
             yield ""
             yield "Strings:"
-            yield from (f"    {_shown(one)}" for one in self._strings[:_MOST_STRINGS])
-            if len(self._strings) > _MOST_STRINGS:
-                yield f"    and {len(self._strings) - _MOST_STRINGS:,} more"
-        if self._stopped:
+            yield from (f"    {_truncate(string)}" for string in self._strings[:_MAX_STRINGS])
+            if len(self._strings) > _MAX_STRINGS:
+                yield f"    and {len(self._strings) - _MAX_STRINGS:,} more"
+        if self._stop_message:
             yield ""
-            yield self._stopped
+            yield self._stop_message
 
-    # the grammar
+    # Grammar
 
-    def _content(self) -> object:
+    def _read_content(self) -> object:
         self._depth += 1
-        if self._depth > _DEEPEST:
-            raise _Unreadable("the data is nested too deeply")
+        if self._depth > _MAX_DEPTH:
+            raise _ParseError("the data is nested too deeply")
         try:
-            return self._one(self._byte())
+            return self._read_typed_content(self._read_byte())
         finally:
             self._depth -= 1
 
-    def _one(self, kind: int) -> object:
+    def _read_typed_content(self, kind: int) -> object:
         match kind:
             case 0x70:  # TC_NULL
                 return None
             case 0x71:  # TC_REFERENCE
-                place = self._number(">I") - _FIRST_HANDLE
-                return self._handles[place] if 0 <= place < len(self._handles) else None
+                index = self._read_number(">I") - _FIRST_HANDLE
+                return self._handles[index] if 0 <= index < len(self._handles) else None
             case 0x72 | 0x7D:  # TC_CLASSDESC, TC_PROXYCLASSDESC
-                return self._class_desc(kind)
+                return self._read_class_descriptor(kind)
             case 0x73:  # TC_OBJECT
-                described = self._class()
-                self._handles.append(described)
-                self._values(described)
-                return described
+                descriptor = self._read_class()
+                self._handles.append(descriptor)
+                self._read_field_values(descriptor)
+                return descriptor
             case 0x74 | 0x7C:  # TC_STRING, TC_LONGSTRING
-                return self._string(">H" if kind == 0x74 else ">Q")
+                return self._read_string(">H" if kind == 0x74 else ">Q")
             case 0x75:  # TC_ARRAY
-                return self._array()
+                return self._read_array()
             case 0x76:  # TC_CLASS
-                described = self._class()
-                self._handles.append(described)
-                return described
+                descriptor = self._read_class()
+                self._handles.append(descriptor)
+                return descriptor
             case 0x77 | 0x7A:  # TC_BLOCKDATA, TC_BLOCKDATALONG
-                length = self._byte() if kind == 0x77 else self._number(">I")
-                block = self._bytes(length)
+                length = self._read_byte() if kind == 0x77 else self._read_number(">I")
+                block = self._read_bytes(length)
                 size = int.from_bytes(block[:2])
-                if 0 < size <= length - 2 and (text := readable(block[2 : 2 + size])) is not None:
-                    self._strings.append(text)  # Flink writes where its leader is so
+                if 0 < size <= length - 2 and (text := decode_printable(block[2 : 2 + size])) is not None:
+                    self._strings.append(text)  # Flink stores its leader's address this way.
                 return f"{length:,} bytes of block data"
             case 0x79:  # TC_RESET
                 self._handles.clear()
                 return None
             case 0x7E:  # TC_ENUM
-                described = self._class()
-                self._handles.append(described)
-                self._content()
-                return described
-        raise _Unreadable(f"unexpected type code 0x{kind:02x}")
+                descriptor = self._read_class()
+                self._handles.append(descriptor)
+                self._read_content()
+                return descriptor
+        raise _ParseError(f"unexpected type code 0x{kind:02x}")
 
-    def _class(self) -> _ClassDesc | None:
-        found = self._content()
-        if found is None or isinstance(found, _ClassDesc):
-            return found
-        raise _Unreadable("a class was expected")
+    def _read_class(self) -> _ClassDesc | None:
+        content = self._read_content()
+        if content is None or isinstance(content, _ClassDesc):
+            return content
+        raise _ParseError("a class was expected")
 
-    def _class_desc(self, kind: int) -> _ClassDesc:
+    def _read_class_descriptor(self, kind: int) -> _ClassDesc:
         if kind == 0x7D:
-            described = _ClassDesc("a proxy", 0)
-            self._handles.append(described)
-            names = [self._utf(self._number(">H")) for _ in range(self._counted(">i", 2))]
-            described.name = f"a proxy of {', '.join(names)}"
+            descriptor = _ClassDesc("a proxy", 0)
+            self._handles.append(descriptor)
+            names = [self._read_utf(self._read_number(">H")) for _ in range(self._read_count(">i", 2))]
+            descriptor.name = f"a proxy of {', '.join(names)}"
         else:
-            described = _ClassDesc(_spelled(self._utf(self._number(">H"))), self._number(">q"))
-            self._handles.append(described)
-            described.flags = self._byte()
-            for _ in range(self._counted(">H", 3)):
-                code = chr(self._byte())
-                name = self._utf(self._number(">H"))
+            descriptor = _ClassDesc(_format_type(self._read_utf(self._read_number(">H"))), self._read_number(">q"))
+            self._handles.append(descriptor)
+            descriptor.flags = self._read_byte()
+            for _ in range(self._read_count(">H", 3)):
+                code = chr(self._read_byte())
+                name = self._read_utf(self._read_number(">H"))
                 if code in "[L":
-                    written = self._content()
-                    described.fields.append((code, _spelled(str(written)), name))
-                elif code in _WORDS:
-                    described.fields.append((code, _WORDS[code], name))
+                    signature = self._read_content()
+                    descriptor.fields.append((code, _format_type(str(signature)), name))
+                elif code in _PRIMITIVE_NAMES:
+                    descriptor.fields.append((code, _PRIMITIVE_NAMES[code], name))
                 else:
-                    raise _Unreadable("a field has an unknown type")
-        self._classes.append(described)
-        self._annotations()
-        described.above = self._class()
-        return described
+                    raise _ParseError("a field has an unknown type")
+        self._classes.append(descriptor)
+        self._skip_annotations()
+        descriptor.superclass = self._read_class()
+        return descriptor
 
-    def _values(self, described: _ClassDesc | None) -> None:
+    def _read_field_values(self, descriptor: _ClassDesc | None) -> None:
         chain: list[_ClassDesc] = []
-        while described is not None:
-            chain.insert(0, described)
-            described = described.above
-            if len(chain) > _DEEPEST:
-                raise _Unreadable("the data is nested too deeply")
-        for one in chain:
-            if one.flags & _EXTERNAL:
-                if not one.flags & _BLOCKS:
-                    raise _Unreadable(f"{one.name} uses a custom Externalizable format")
-                self._annotations()
+        while descriptor is not None:
+            chain.insert(0, descriptor)
+            descriptor = descriptor.superclass
+            if len(chain) > _MAX_DEPTH:
+                raise _ParseError("the data is nested too deeply")
+        for ancestor in chain:
+            if ancestor.flags & _SC_EXTERNALIZABLE:
+                if not ancestor.flags & _SC_BLOCK_DATA:
+                    raise _ParseError(f"{ancestor.name} uses a custom Externalizable format")
+                self._skip_annotations()
                 continue
-            for code, _, _ in one.fields:
-                self._value(code)
-            if one.flags & _WRITES:
-                self._annotations()
+            for code, _, _ in ancestor.fields:
+                self._read_field_value(code)
+            if ancestor.flags & _SC_WRITE_METHOD:
+                self._skip_annotations()
 
-    def _value(self, code: str) -> object:
-        return self._bytes(_WIDTHS[code]) if code in _WIDTHS else self._content()
+    def _read_field_value(self, code: str) -> object:
+        return self._read_bytes(_PRIMITIVE_SIZES[code]) if code in _PRIMITIVE_SIZES else self._read_content()
 
-    def _annotations(self) -> None:
-        while self._data[self._at] != 0x78:  # TC_ENDBLOCKDATA
-            self._content()
-        self._at += 1
+    def _skip_annotations(self) -> None:
+        while self._data[self._offset] != 0x78:  # TC_ENDBLOCKDATA
+            self._read_content()
+        self._offset += 1
 
-    def _array(self) -> object:
-        described = self._class()
-        if described is None:
-            raise _Unreadable("an array has no class")
-        self._handles.append(described)
-        kind = described.name.removesuffix("[]")
-        width = _WIDTHS.get(next((code for code, word in _WORDS.items() if word == kind), ""), 0)
-        length = self._counted(">i", width or 1)
+    def _read_array(self) -> object:
+        descriptor = self._read_class()
+        if descriptor is None:
+            raise _ParseError("an array has no class")
+        self._handles.append(descriptor)
+        kind = descriptor.name.removesuffix("[]")
+        width = _PRIMITIVE_SIZES.get(
+            next((code for code, type_name in _PRIMITIVE_NAMES.items() if type_name == kind), ""), 0
+        )
+        length = self._read_count(">i", width or 1)
         if width:
-            self._bytes(length * width)
+            self._read_bytes(length * width)
         else:
             for _ in range(length):
-                self._content()
+                self._read_content()
         return f"{kind}[{length:,}]"
 
-    def _string(self, form: str) -> str:
-        # Its handle comes first, as it is written.
-        place = len(self._handles)
+    def _read_string(self, struct_format: str) -> str:
+        # The writer assigns the handle before it writes the string.
+        index = len(self._handles)
         self._handles.append(None)
-        found = self._utf(self._number(form))
-        self._handles[place] = found
-        self._strings.append(found)
-        return found
+        string = self._read_utf(self._read_number(struct_format))
+        self._handles[index] = string
+        self._strings.append(string)
+        return string
 
-    # bytes
+    # Primitives
 
-    def _byte(self) -> int:
-        byte = self._data[self._at]
-        self._at += 1
+    def _read_byte(self) -> int:
+        byte = self._data[self._offset]
+        self._offset += 1
         return byte
 
-    def _bytes(self, length: int) -> bytes:
-        if length > len(self._data) - self._at:
-            raise _Unreadable("unexpected end of data")
-        found = self._data[self._at : self._at + length]
-        self._at += length
-        return found
+    def _read_bytes(self, length: int) -> bytes:
+        if length > len(self._data) - self._offset:
+            raise _ParseError("unexpected end of data")
+        chunk = self._data[self._offset : self._offset + length]
+        self._offset += length
+        return chunk
 
-    def _number(self, form: str) -> int:
-        (value,) = struct.unpack_from(form, self._data, self._at)
-        self._at += struct.calcsize(form)
+    def _read_number(self, struct_format: str) -> int:
+        (value,) = struct.unpack_from(struct_format, self._data, self._offset)
+        self._offset += struct.calcsize(struct_format)
         return int(value)
 
-    def _counted(self, form: str, each: int) -> int:
-        """A count of things that take ``each`` bytes at least."""
-        count = self._number(form)
-        if not 0 <= count * each <= len(self._data) - self._at:
-            raise _Unreadable("unexpected end of data")
+    def _read_count(self, struct_format: str, min_item_bytes: int) -> int:
+        """Read an item count, and check that the remaining data can hold that many items."""
+        count = self._read_number(struct_format)
+        if not 0 <= count * min_item_bytes <= len(self._data) - self._offset:
+            raise _ParseError("unexpected end of data")
         return count
 
-    def _utf(self, length: int) -> str:
-        return self._bytes(length).decode("utf-8", "replace")
+    def _read_utf(self, length: int) -> str:
+        return self._read_bytes(length).decode("utf-8", "replace")
 
 
-def _spelled(name: str) -> str:
-    """'[Ljava.lang.String;' as 'java.lang.String[]'."""
-    arrays = len(name) - len(name.lstrip("["))
-    bare = name[arrays:]
-    if bare.startswith("L") and bare.endswith(";"):
-        bare = bare[1:-1].replace("/", ".")
-    elif arrays and bare in _WORDS:
-        bare = _WORDS[bare]
-    return bare + "[]" * arrays
+def _format_type(name: str) -> str:
+    """Convert a JVM type such as '[Ljava.lang.String;' to 'java.lang.String[]'."""
+    dimensions = len(name) - len(name.lstrip("["))
+    element = name[dimensions:]
+    if element.startswith("L") and element.endswith(";"):
+        element = element[1:-1].replace("/", ".")
+    elif dimensions and element in _PRIMITIVE_NAMES:
+        element = _PRIMITIVE_NAMES[element]
+    return element + "[]" * dimensions
 
 
-def _named(top: object) -> str:
-    if isinstance(top, _ClassDesc):
-        return f"an object of {top.name}"
-    return "a string" if top and not str(top).endswith(("own", "]")) else str(top or "nothing")
+def _describe_value(value: object) -> str:
+    if isinstance(value, _ClassDesc):
+        return f"an object of {value.name}"
+    return "a string" if value and not str(value).endswith(("own", "]")) else str(value or "nothing")
 
 
-def _shown(one: str) -> str:
-    return one if len(one) <= 200 else f"{one[:200]} … ({len(one):,} characters)"
+def _truncate(string: str) -> str:
+    return string if len(string) <= 200 else f"{string[:200]} … ({len(string):,} characters)"

@@ -1,7 +1,4 @@
-"""Decodes the bytes of a znode layer by layer, automatically or as requested. Pure, if its decoders are.
-
-``trying`` gets the name of each decoder before it runs, so that a decoder that never ends can be named.
-"""
+"""Decode a znode value layer by layer, such as JSON inside gzip inside base64."""
 
 from __future__ import annotations
 
@@ -13,23 +10,23 @@ from dashboard.decoding import encodings
 from dashboard.decoding.builtin import RAW, TEXT
 from dashboard.decoding.interface import (
     MAX_LAYERS,
-    MAX_OUTPUT,
-    SURE,
+    MAX_OUTPUT_BYTES,
+    MIN_AUTO_CONFIDENCE,
     Bytes,
+    DecodeError,
     Decoder,
     Result,
     Text,
-    Undecodable,
-    allowed,
-    readable,
-    whole_characters,
+    decode_printable,
+    get_output_limit,
+    trim_partial_character,
 )
 
 AUTO = "auto"
-MAX_HEX = MAX_OUTPUT // 2
+MAX_HEX_BYTES = MAX_OUTPUT_BYTES // 2
 
-WRAPPERS = frozenset({"gzip", "zlib", "snappy"})
-"""If a person asks for another decoder, these are removed first. Nobody wants to read compressed bytes as JSON."""
+# These layers are removed even if the user chose another decoder: compressed bytes are never valid JSON.
+COMPRESSION_DECODERS = frozenset({"gzip", "zlib", "snappy"})
 
 
 class Choice(msgspec.Struct, frozen=True):
@@ -40,31 +37,36 @@ class Choice(msgspec.Struct, frozen=True):
 class Decoded(msgspec.Struct, frozen=True):
     """The decoded data of a znode: either ``text`` or ``hex``."""
 
+    # The last decoder that was used.
     decoder: str
-    """The last decoder that was used."""
+    # All decoders that were used, the outermost first.
     layers: list[Choice]
-    """All decoders that were used, the outermost first."""
     language: str
     text: str | None
+    # The bytes that could not be decoded.
     hex: str | None
-    """The bytes that could not be decoded."""
+    # The full length in bytes, before truncation.
     length: int
-    """The full length in bytes, before anything was cut off."""
     truncated: bool
+    # Describes any truncation and decoder failures, or ''.
     warning: str
-    """What was cut off, and which decoder did not work; '' if there is nothing to say."""
+    # The decoders that may fit the znode's own bytes, the most likely first.
     choices: list[Choice]
-    """The decoders that may fit the znode's own bytes, the most likely first."""
+    # A possible encoding, if the bytes could not be decoded. It is often wrong.
     guess: Choice | None = None
-    """A possible encoding, if the bytes could not be decoded. It is often wrong."""
 
 
-class Costly(Exception):
-    """Raised if a decoder is needed that is not quick."""
+class WorkerRequiredError(Exception):
+    """Decoding with ``cheap_only`` reached a decoder that must run in a worker."""
 
 
-class Layers:
-    """Decodes one znode once."""
+class LayeredDecoder:
+    """Decode one value. An instance can be used only once.
+
+    Args:
+        cheap_only: Raise `WorkerRequiredError` instead of running an expensive decoder.
+        on_decoder: Called with each decoder's name before it runs, so that a hang can be attributed.
+    """
 
     def __init__(
         self,
@@ -72,160 +74,168 @@ class Layers:
         data: bytes,
         path: str,
         *,
-        quick: bool = False,
-        trying: Callable[[str], None] = lambda name: None,
+        cheap_only: bool = False,
+        on_decoder: Callable[[str], None] = lambda name: None,
     ) -> None:
         self._decoders = decoders
         self._data = data
         self._path = path
-        self._limit = allowed(len(data))
-        self._quick = quick
-        self._trying = trying
+        self._limit = get_output_limit(len(data))
+        self._cheap_only = cheap_only
+        self._on_decoder = on_decoder
         self._layers: list[Decoder] = []
         self._warnings: list[str] = []
-        self._cut = False
+        self._truncated = False
 
-    def read(self, wanted: str = AUTO) -> Decoded:
-        """Decode with this decoder, or with the best one. Never raises, except for `Costly`."""
-        likely = self._likely(self._data)
-        result = self._automatic(self._data, likely) if wanted == AUTO else self._asked(wanted)
-        choices = [Choice(decoder.name, decoder.label) for _, decoder in likely]
-        guess = self._guess() if wanted == AUTO and self._layers == [RAW] else None
-        return msgspec.structs.replace(self._described(result, choices), guess=guess)
+    def decode(self, decoder_name: str = AUTO) -> Decoded:
+        """Decode with the named decoder, or with the best match. Decoder failures become warnings."""
+        candidates = self._rank_decoders(self._data)
+        result = (
+            self._decode_automatically(self._data, candidates)
+            if decoder_name == AUTO
+            else self._decode_with(decoder_name)
+        )
+        choices = [Choice(decoder.name, decoder.label) for _, decoder in candidates]
+        guess = self._guess_encoding() if decoder_name == AUTO and self._layers == [RAW] else None
+        return msgspec.structs.replace(self._build_response(result, choices), guess=guess)
 
-    def _guess(self) -> Choice | None:
-        if self._quick and encodings.needs_statistics(self._data):
-            raise Costly("guess")
-        self._trying(RAW.name)
-        found = encodings.guess(self._data)
-        return found and Choice(found.name, found.label)
+    def _guess_encoding(self) -> Choice | None:
+        if self._cheap_only and encodings.needs_statistics(self._data):
+            raise WorkerRequiredError("guess")
+        self._on_decoder(RAW.name)
+        encoding = encodings.guess_encoding(self._data)
+        return encoding and Choice(encoding.name, encoding.label)
 
-    def _automatic(self, data: bytes, likely: list[tuple[float, Decoder]]) -> Result:
+    def _decode_automatically(self, data: bytes, candidates: list[tuple[float, Decoder]]) -> Result:
         while True:
             if len(self._layers) == MAX_LAYERS:
                 self._warnings.append(f"Decoding stopped at the limit of {MAX_LAYERS} layers.")
-                return self._end(data)
-            result = self._first(data, likely)
+                return self._finish(data)
+            result = self._try_candidates(data, candidates)
             if not isinstance(result, Bytes):
-                return result or self._end(data)
+                return result or self._finish(data)
             data = result.data
-            likely = self._likely(data)
+            candidates = self._rank_decoders(data)
 
-    def _first(self, data: bytes, likely: list[tuple[float, Decoder]]) -> Result | None:
-        """What the likeliest decoder makes of it that can."""
-        for confidence, decoder in likely:
-            if confidence < SURE or decoder in (TEXT, RAW):
+    def _try_candidates(self, data: bytes, candidates: list[tuple[float, Decoder]]) -> Result | None:
+        """Return the result of the most likely decoder that succeeds."""
+        for confidence, decoder in candidates:
+            if confidence < MIN_AUTO_CONFIDENCE or decoder in (TEXT, RAW):
                 return None
-            if result := self._tried(decoder, data, tell=False):
+            if result := self._try_decoder(decoder, data, report_error=False):
                 return result
         return None
 
-    def _asked(self, wanted: str) -> Result:
-        decoder = next((one for one in self._decoders if one.name == wanted), None)
+    def _decode_with(self, decoder_name: str) -> Result:
+        decoder = next((candidate for candidate in self._decoders if candidate.name == decoder_name), None)
         if decoder is None:
             self._warnings.append("Unknown decoder.")
-            return self._end(self._data)
-        within = [self._data]
-        while decoder is not RAW and wanted not in WRAPPERS and len(within) < MAX_LAYERS:
-            likely = self._likely(within[-1])
-            wrapper = likely[0][1] if likely[0][0] == 1 else None
-            if wrapper is None or wrapper.name not in WRAPPERS or not (result := self._tried(wrapper, within[-1])):
+            return self._finish(self._data)
+        unwrapped = [self._data]
+        while decoder is not RAW and decoder_name not in COMPRESSION_DECODERS and len(unwrapped) < MAX_LAYERS:
+            candidates = self._rank_decoders(unwrapped[-1])
+            wrapper = candidates[0][1] if candidates[0][0] == 1 else None
+            if (
+                wrapper is None
+                or wrapper.name not in COMPRESSION_DECODERS
+                or not (result := self._try_decoder(wrapper, unwrapped[-1]))
+            ):
                 break
             assert isinstance(result, Bytes)
-            within.append(result.data)
-        while within:
-            result = self._tried(decoder, within[-1], tell=len(within) == 1)
+            unwrapped.append(result.data)
+        while unwrapped:
+            result = self._try_decoder(decoder, unwrapped[-1], report_error=len(unwrapped) == 1)
             if isinstance(result, Bytes) and decoder is not RAW:
-                return self._automatic(result.data, self._likely(result.data))
+                return self._decode_automatically(result.data, self._rank_decoders(result.data))
             if result:
                 return result
-            within.pop()
-            self._layers = self._layers[: max(0, len(within) - 1)]
-        return self._end(self._data)
+            unwrapped.pop()
+            self._layers = self._layers[: max(0, len(unwrapped) - 1)]
+        return self._finish(self._data)
 
-    def _tried(self, decoder: Decoder, data: bytes, tell: bool = True) -> Result | None:
-        """What ``decoder`` makes of it, None where it cannot. ``tell``: it was asked for, so say why."""
-        if self._quick and not decoder.quick:
-            raise Costly(decoder.name)
-        self._trying(decoder.name)
+    def _try_decoder(self, decoder: Decoder, data: bytes, report_error: bool = True) -> Result | None:
+        """Run a decoder and record it as a layer. Return None if it fails."""
+        if self._cheap_only and not decoder.is_cheap:
+            raise WorkerRequiredError(decoder.name)
+        self._on_decoder(decoder.name)
         try:
             result = decoder.decode(data, self._limit)
-        except Undecodable as error:
-            if tell:
+        except DecodeError as error:
+            if report_error:
                 self._warnings.append(f"Cannot decode as {decoder.label}. {error}")
             return None
         except Exception as error:
-            self._warnings.append(_broke(decoder, error))
+            self._warnings.append(_describe_crash(decoder, error))
             return None
         self._layers.append(decoder)
-        result = self._bounded(result)
+        result = self._enforce_limit(result)
         if result.warning:
             self._warnings.append(result.warning)
-        if result.cut:
-            self._cut = True
-            self._warnings.append(f"Only the first {_size(result)} bytes of the {decoder.label} are shown.")
+        if result.truncated:
+            self._truncated = True
+            self._warnings.append(f"Only the first {_format_size(result)} bytes of the {decoder.label} are shown.")
         return result
 
-    def _bounded(self, result: Result) -> Result:
-        """No more than the limit, whatever a decoder thinks of it."""
+    def _enforce_limit(self, result: Result) -> Result:
+        """Truncate the result, since a plugin may ignore the limit."""
         if isinstance(result, Bytes):
-            if len(result.data) > MAX_OUTPUT:
-                return Bytes(whole_characters(result.data[:MAX_OUTPUT]), True, result.warning)
+            if len(result.data) > MAX_OUTPUT_BYTES:
+                return Bytes(trim_partial_character(result.data[:MAX_OUTPUT_BYTES]), True, result.warning)
             return result
         encoded = result.text.encode("utf-8", "backslashreplace")
-        if len(encoded) > MAX_OUTPUT:
-            kept = whole_characters(encoded[:MAX_OUTPUT]).decode("utf-8", "replace")
-            return Text(kept, result.language, True, result.warning)
-        return Text(encoded.decode(), result.language, result.cut, result.warning)
+        if len(encoded) > MAX_OUTPUT_BYTES:
+            text = trim_partial_character(encoded[:MAX_OUTPUT_BYTES]).decode("utf-8", "replace")
+            return Text(text, result.language, True, result.warning)
+        return Text(encoded.decode(), result.language, result.truncated, result.warning)
 
-    def _likely(self, data: bytes) -> list[tuple[float, Decoder]]:
-        """The decoders that these bytes may be for, the likeliest first, those of equal chance in their order."""
-        found: list[tuple[float, Decoder]] = []
+    def _rank_decoders(self, data: bytes) -> list[tuple[float, Decoder]]:
+        """Return the matching decoders by descending confidence. Ties keep their original order."""
+        ranked: list[tuple[float, Decoder]] = []
         for decoder in self._decoders:
-            self._trying(decoder.name)
+            self._on_decoder(decoder.name)
             try:
                 confidence = float(decoder.detect(data, self._path))
             except Exception as error:
-                self._warnings.append(_broke(decoder, error))
+                self._warnings.append(_describe_crash(decoder, error))
                 continue
             if confidence > 0:
-                found.append((min(confidence, 1.0), decoder))
-        return sorted(found, key=lambda one: -one[0])
+                ranked.append((min(confidence, 1.0), decoder))
+        return sorted(ranked, key=lambda candidate: -candidate[0])
 
-    def _end(self, data: bytes) -> Result:
-        """Nothing more is made of it: it is text, or it stays bytes."""
-        result = self._tried(RAW if readable(data) is None else TEXT, data)
+    def _finish(self, data: bytes) -> Result:
+        """Add the final layer: plain text if possible, otherwise raw bytes."""
+        result = self._try_decoder(RAW if decode_printable(data) is None else TEXT, data)
         assert result is not None
         return result
 
-    def _described(self, result: Result, choices: list[Choice]) -> Decoded:
-        shown = result.data if isinstance(result, Bytes) else None
-        length = _size_of(result)
-        if shown is not None and len(shown) > MAX_HEX:
-            self._cut = True
-            self._warnings.append(f"Only the first {MAX_HEX:,} of {len(shown):,} bytes are shown.")
-            shown = shown[:MAX_HEX]
+    def _build_response(self, result: Result, choices: list[Choice]) -> Decoded:
+        raw = result.data if isinstance(result, Bytes) else None
+        length = _get_size(result)
+        if raw is not None and len(raw) > MAX_HEX_BYTES:
+            self._truncated = True
+            self._warnings.append(f"Only the first {MAX_HEX_BYTES:,} of {len(raw):,} bytes are shown.")
+            raw = raw[:MAX_HEX_BYTES]
         return Decoded(
             decoder=self._layers[-1].name,
             layers=[Choice(decoder.name, decoder.label) for decoder in self._layers],
             language=result.language if isinstance(result, Text) else "",
             text=result.text if isinstance(result, Text) else None,
-            hex=None if shown is None else shown.hex(),
+            hex=None if raw is None else raw.hex(),
             length=length,
-            truncated=self._cut,
+            truncated=self._truncated,
             warning=" ".join(dict.fromkeys(self._warnings)),
             choices=choices,
         )
 
 
-def _size_of(result: Result) -> int:
+def _get_size(result: Result) -> int:
     return len(result.data) if isinstance(result, Bytes) else len(result.text.encode())
 
 
-def _size(result: Result) -> str:
-    return f"{_size_of(result):,}"
+def _format_size(result: Result) -> str:
+    return f"{_get_size(result):,}"
 
 
-def _broke(decoder: Decoder, error: Exception) -> str:
-    """An error's message could repeat data: only what sort it is of is told."""
+def _describe_crash(decoder: Decoder, error: Exception) -> str:
+    """Name only the exception's type, because its message could quote the data."""
     return f"The decoder {decoder.name} failed with {type(error).__name__}."

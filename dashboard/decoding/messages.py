@@ -1,4 +1,4 @@
-"""Messages between a web process and its workers: a length in four bytes, and then MessagePack."""
+"""The protocol between a web process and its decoding workers: MessagePack with a length prefix."""
 
 from __future__ import annotations
 
@@ -7,25 +7,25 @@ import msgspec
 from dashboard.decoding.layers import Decoded
 
 
-class Described(msgspec.Struct, frozen=True):
-    """One decoder."""
+class DecoderInfo(msgspec.Struct, frozen=True):
+    """A built-in decoder or a plugin."""
 
     name: str
     label: str
     plugin: bool = False
+    # Why the plugin failed to load, or ''.
     problem: str = ""
-    """Why a plug-in does not work."""
 
 
 class Decode(msgspec.Struct, frozen=True, tag="decode"):
     data: bytes
     path: str
     wanted: str
+    # Plugins to skip, because they hung or crashed earlier.
     without: list[str]
-    """Plug-ins that must not be used, because they took too long before."""
 
 
-class Describe(msgspec.Struct, frozen=True, tag="describe"):
+class ListDecoders(msgspec.Struct, frozen=True, tag="describe"):
     without: list[str]
 
 
@@ -33,31 +33,31 @@ class Ready(msgspec.Struct, frozen=True, tag="ready"):
     """The worker has started."""
 
 
-class Trying(msgspec.Struct, frozen=True, tag="trying"):
-    """This plug-in runs now, or with '' a decoder of our own. If no other message comes, it is the one that failed."""
+class PluginRunning(msgspec.Struct, frozen=True, tag="trying"):
+    """Names the plugin that is about to run, or '' for a built-in decoder, so that a hang can be attributed."""
 
     name: str
 
 
-class Done(msgspec.Struct, frozen=True, tag="done"):
+class DecodeResult(msgspec.Struct, frozen=True, tag="done"):
     decoded: Decoded
 
 
-class Listed(msgspec.Struct, frozen=True, tag="listed"):
-    decoders: list[Described]
+class DecoderList(msgspec.Struct, frozen=True, tag="listed"):
+    decoders: list[DecoderInfo]
 
 
-Question = Decode | Describe
-Word = Ready | Trying | Done | Listed
+Request = Decode | ListDecoders
+Response = Ready | PluginRunning | DecodeResult | DecoderList
 
-questions: msgspec.msgpack.Decoder[Question] = msgspec.msgpack.Decoder(Question)
-words: msgspec.msgpack.Decoder[Word] = msgspec.msgpack.Decoder(Word)
+request_decoder: msgspec.msgpack.Decoder[Request] = msgspec.msgpack.Decoder(Request)
+response_decoder: msgspec.msgpack.Decoder[Response] = msgspec.msgpack.Decoder(Response)
 _encoder = msgspec.msgpack.Encoder()
 
-LENGTH = 4
-MAX_MESSAGE = 16 * 1024 * 1024
+LENGTH_PREFIX_BYTES = 4
+MAX_MESSAGE_BYTES = 16 * 1024 * 1024
 
 
-def packed(message: Question | Word) -> bytes:
+def encode(message: Request | Response) -> bytes:
     body = _encoder.encode(message)
-    return len(body).to_bytes(LENGTH, "big") + body
+    return len(body).to_bytes(LENGTH_PREFIX_BYTES, "big") + body

@@ -1,6 +1,6 @@
-"""Decoder plugins, found by the entry point ``zooscope.decoders``. See docs/guide/decoders.md.
+"""Decoder plugins, registered under the entry point ``zooscope.decoders``. See docs/guide/decoders.md.
 
-Their code runs only in a worker. The web process reads their names, and loads none.
+Plugin code runs only in worker processes. The web process reads only their names.
 """
 
 from __future__ import annotations
@@ -10,59 +10,60 @@ from collections.abc import Callable
 from importlib.metadata import EntryPoint, entry_points
 from typing import Any
 
-from dashboard.decoding.builtin import BUILTIN
-from dashboard.decoding.interface import Bytes, Result, Text, Undecodable
+from dashboard.decoding.builtin import BUILTIN_DECODERS
+from dashboard.decoding.interface import Bytes, DecodeError, Result, Text
 
-GROUP = "zooscope.decoders"
-_NAME = re.compile(r"[a-z][a-z0-9_-]{0,39}")
-_TAKEN = frozenset(decoder.name for decoder in BUILTIN) | {"auto"}
+ENTRY_POINT_GROUP = "zooscope.decoders"
+_NAME_PATTERN = re.compile(r"[a-z][a-z0-9_-]{0,39}")
+_RESERVED_NAMES = frozenset(decoder.name for decoder in BUILTIN_DECODERS) | {"auto"}
 _LANGUAGES = ("json", "xml", "yaml", "properties", "text")
 
 
-def found() -> dict[str, EntryPoint]:
-    """The installed plug-ins by name. If two have the same name, the first one."""
-    points: dict[str, EntryPoint] = {}
-    for point in entry_points(group=GROUP):
-        points.setdefault(point.name, point)
-    return dict(sorted(points.items()))
+def find_plugins() -> dict[str, EntryPoint]:
+    """Return the installed plugins by name. If names collide, the first one wins."""
+    plugins: dict[str, EntryPoint] = {}
+    for entry_point in entry_points(group=ENTRY_POINT_GROUP):
+        plugins.setdefault(entry_point.name, entry_point)
+    return dict(sorted(plugins.items()))
 
 
-class BadPlugin(Exception):
-    """Raised if a plug-in cannot be used. The message tells its author why."""
+class PluginError(Exception):
+    """A plugin cannot be loaded. The message explains why to its author."""
 
 
 class Plugin:
     """A decoder from an entry point. Call `load` first."""
 
-    quick = False
+    is_cheap = False
 
-    def __init__(self, point: EntryPoint) -> None:
-        self._point = point
+    def __init__(self, entry_point: EntryPoint) -> None:
+        self._entry_point = entry_point
         self._detect: Callable[..., Any] | None = None
         self._decode: Callable[..., Any] | None = None
-        self.name = point.name
-        self.label = point.name
+        self.name = entry_point.name
+        self.label = entry_point.name
         self.language = "text"
 
     def load(self) -> None:
-        """Import it, once. Raise `BadPlugin` if it is not a valid plug-in."""
-        if not _NAME.fullmatch(self.name):
-            raise BadPlugin("A decoder name can have up to 40 lowercase letters, digits, '-' and '_'.")
-        if self.name in _TAKEN:
-            raise BadPlugin("Zooscope already has a decoder with this name.")
+        """Import the plugin, and raise `PluginError` if it is invalid."""
+        if not _NAME_PATTERN.fullmatch(self.name):
+            raise PluginError("A decoder name can have up to 40 lowercase letters, digits, '-' and '_'.")
+        if self.name in _RESERVED_NAMES:
+            raise PluginError("Zooscope already has a decoder with this name.")
         try:
-            made = self._point.load()
-            made = made() if isinstance(made, type) else made
+            instance = self._entry_point.load()
+            instance = instance() if isinstance(instance, type) else instance
         except Exception as error:
-            raise BadPlugin(f"Loading {self._point.value} failed: {_told(error)}") from None
+            raise PluginError(f"Loading {self._entry_point.value} failed: {_describe_error(error)}") from None
         for name in ("detect", "decode"):
-            if not callable(getattr(made, name, None)):
-                raise BadPlugin(f"{self._point.value} has no method {name}().")
-        self.label = str(getattr(made, "label", self.name))[:60]
-        self.language = str(getattr(made, "language", "text"))
+            if not callable(getattr(instance, name, None)):
+                raise PluginError(f"{self._entry_point.value} has no method {name}().")
+        self.label = str(getattr(instance, "label", self.name))[:60]
+        self.language = str(getattr(instance, "language", "text"))
         if self.language not in _LANGUAGES:
-            raise BadPlugin(f"The language must be one of {', '.join(_LANGUAGES)}.")
-        self._detect, self._decode = made.detect, made.decode
+            raise PluginError(f"The language must be one of {', '.join(_LANGUAGES)}.")
+        self._detect = instance.detect
+        self._decode = instance.decode
 
     def detect(self, data: bytes, path: str) -> float:
         assert self._detect is not None
@@ -71,15 +72,15 @@ class Plugin:
     def decode(self, data: bytes, limit: int) -> Result:
         assert self._decode is not None
         try:
-            made = self._decode(data)
+            result = self._decode(data)
         except ValueError as error:
-            raise Undecodable(str(error)[:200]) from None
-        if isinstance(made, bytes):
-            return Bytes(made)
-        if isinstance(made, str):
-            return Text(made, self.language)
+            raise DecodeError(str(error)[:200]) from None
+        if isinstance(result, bytes):
+            return Bytes(result)
+        if isinstance(result, str):
+            return Text(result, self.language)
         raise TypeError("decode() must return str or bytes")
 
 
-def _told(error: Exception) -> str:
+def _describe_error(error: Exception) -> str:
     return f"{type(error).__name__}: {error}"[:200]

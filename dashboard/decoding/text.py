@@ -1,4 +1,4 @@
-"""JSON over several lines. Every string and number stays exactly as it was written."""
+"""Decoders for JSON, YAML, Java properties, URLs and plain text, and the fallback to raw bytes."""
 
 from __future__ import annotations
 
@@ -9,221 +9,236 @@ from urllib.parse import unquote
 
 import yaml
 
-from dashboard.decoding.interface import DEEPEST, UNCHANGED, Bytes, Result, Text, Undecodable, readable, text
+from dashboard.decoding.interface import (
+    MAX_DEPTH,
+    UNFORMATTED_NOTE,
+    Bytes,
+    DecodeError,
+    Result,
+    Text,
+    decode_printable,
+    decode_utf8,
+)
 
-_TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|[\[\]{},:]|[^\s\[\]{},:"]+')
+_JSON_TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|[\[\]{},:]|[^\s\[\]{},:"]+')
 
 
 class Json:
     name = "json"
     label = "JSON"
-    quick = True
+    is_cheap = True
 
     def detect(self, data: bytes, path: str) -> float:
         return 0.95 if data[:64].removeprefix(BOM_UTF8).lstrip(b" \t\r\n")[:1] in (b"{", b"[") else 0
 
     def decode(self, data: bytes, limit: int) -> Result:
-        found = text(data)
-        if found is None:
-            raise Undecodable("Not valid UTF-8 text.")
-        check(found)
-        laid = lay_out(found, limit)
-        if laid is None:
-            return Text(found, "json", warning=f"The data is nested too deeply to format. {UNCHANGED}")
-        return Text(laid, "json")
+        text = decode_utf8(data)
+        if text is None:
+            raise DecodeError("Not valid UTF-8 text.")
+        validate_json(text)
+        formatted = format_json(text, limit)
+        if formatted is None:
+            return Text(text, "json", warning=f"The data is nested too deeply to format. {UNFORMATTED_NOTE}")
+        return Text(formatted, "json")
 
 
-def check(found: str) -> None:
-    """Raise `Undecodable` unless it is a single JSON value. Numbers are not converted, because they can have any
-    length."""
+def validate_json(text: str) -> None:
+    """Raise `DecodeError` unless the text is one JSON value. Numbers can have any length, so they stay strings."""
     try:
-        json.loads(found, parse_int=str, parse_float=str, parse_constant=_no_constant)
+        json.loads(text, parse_int=str, parse_float=str, parse_constant=_reject_constant)
     except RecursionError:
-        raise Undecodable("The JSON is nested too deeply to parse.") from None
+        raise DecodeError("The JSON is nested too deeply to parse.") from None
     except json.JSONDecodeError as error:
-        raise Undecodable(f"Invalid JSON: {error.msg}, line {error.lineno}, column {error.colno}.") from None
+        raise DecodeError(f"Invalid JSON: {error.msg}, line {error.lineno}, column {error.colno}.") from None
 
 
-def lay_out(found: str, limit: int) -> str | None:
-    """The same tokens over several lines; None if that is nested too deeply, and ``found`` itself if it is longer than
-    ``limit``."""
+def format_json(text: str, limit: int) -> str | None:
+    """Indent JSON, leaving every string and number exactly as written.
+
+    Returns:
+        None if it is nested too deeply, or ``text`` itself if the result would exceed ``limit``.
+    """
     parts: list[str] = []
-    depth, length, before = 0, 0, ""
-    for match in _TOKEN.finditer(found):
-        word = match.group()
-        closes = word in ("}", "]")
-        if closes:
+    depth = 0
+    length = 0
+    previous = ""
+    for match in _JSON_TOKEN.finditer(text):
+        lexeme = match.group()
+        is_closing = lexeme in ("}", "]")
+        if is_closing:
             depth -= 1
         # An empty object or array stays on its line.
-        if before == "," or (before not in ("{", "[") if closes else before in ("{", "[")):
+        if previous == "," or (previous not in ("{", "[") if is_closing else previous in ("{", "[")):
             parts.append("\n" + "  " * depth)
             length += 1 + 2 * depth
-        if word in ("{", "["):
+        if lexeme in ("{", "["):
             depth += 1
-        parts.append(": " if word == ":" else word)
-        length += len(word) + 1
-        if depth > DEEPEST:
+        parts.append(": " if lexeme == ":" else lexeme)
+        length += len(lexeme) + 1
+        if depth > MAX_DEPTH:
             return None
         if length > limit:
-            return found
-        before = word
+            return text
+        previous = lexeme
     return "".join(parts)
 
 
-def _no_constant(name: str) -> None:
-    raise Undecodable(f"Invalid JSON: {name} is not allowed.")
+def _reject_constant(name: str) -> None:
+    raise DecodeError(f"Invalid JSON: {name} is not allowed.")
 
 
-_MARK = re.compile(r"^(?:---|%YAML|%TAG)(?:\s|$)", re.MULTILINE)
-_LINE = re.compile(r"""^[ ]*(?:- |-$|(?:[\w.$/-]+|"[^"\n]*"|'[^'\n]*'):(?:[ ]|$))""", re.MULTILINE)
+_YAML_MARKER = re.compile(r"^(?:---|%YAML|%TAG)(?:\s|$)", re.MULTILINE)
+_YAML_LINE = re.compile(r"""^[ ]*(?:- |-$|(?:[\w.$/-]+|"[^"\n]*"|'[^'\n]*'):(?:[ ]|$))""", re.MULTILINE)
 
 
 class Yaml:
-    """YAML, as it is: it is only read as far as its syntax, so neither aliases nor tags make anything of it."""
+    """YAML, shown unchanged. Only its syntax is checked, so aliases are not expanded and tags are not evaluated."""
 
     name = "yaml"
     label = "YAML"
-    quick = False
+    is_cheap = False
 
     def detect(self, data: bytes, path: str) -> float:
-        found = readable(data)
-        if found is None:
+        text = decode_printable(data)
+        if text is None:
             return 0
-        if _MARK.match(found):
+        if _YAML_MARKER.match(text):
             return 0.9
-        lines = sum(1 for _ in _LINE.finditer(found))
-        written = sum(1 for line in found.splitlines() if line.strip() and not line.lstrip().startswith("#"))
-        return 0 if not lines else 0.6 if lines * 2 >= written else 0.3
+        yaml_lines = sum(1 for _ in _YAML_LINE.finditer(text))
+        content_lines = sum(1 for line in text.splitlines() if line.strip() and not line.lstrip().startswith("#"))
+        return 0 if not yaml_lines else 0.6 if yaml_lines * 2 >= content_lines else 0.3
 
     def decode(self, data: bytes, limit: int) -> Result:
-        found = readable(data)
-        if found is None:
-            raise Undecodable("Not valid UTF-8 text.")
-        depth, collections = 0, 0
+        text = decode_printable(data)
+        if text is None:
+            raise DecodeError("Not valid UTF-8 text.")
+        depth = 0
+        collections = 0
         try:
-            for event in yaml.parse(found, Loader=yaml.CSafeLoader):
+            for event in yaml.parse(text, Loader=yaml.CSafeLoader):
                 if isinstance(event, yaml.CollectionStartEvent):
-                    depth, collections = depth + 1, collections + 1
+                    depth = depth + 1
+                    collections = collections + 1
                 elif isinstance(event, yaml.CollectionEndEvent):
                     depth -= 1
-                if depth > DEEPEST:
-                    raise Undecodable("The data is nested too deeply to parse.")
+                if depth > MAX_DEPTH:
+                    raise DecodeError("The data is nested too deeply to parse.")
         except yaml.MarkedYAMLError as error:
             mark = error.problem_mark
-            where = f", line {mark.line + 1}, column {mark.column + 1}" if mark else ""
-            raise Undecodable(f"Invalid YAML: {error.problem or 'it cannot be read'}{where}.") from None
+            location = f", line {mark.line + 1}, column {mark.column + 1}" if mark else ""
+            raise DecodeError(f"Invalid YAML: {error.problem or 'it cannot be read'}{location}.") from None
         except (yaml.YAMLError, RecursionError, ValueError):
-            raise Undecodable("Invalid YAML.") from None
+            raise DecodeError("Invalid YAML.") from None
         if not collections:
-            raise Undecodable("The text has no YAML mapping or sequence.")
-        return Text(found, "yaml")
+            raise DecodeError("The text has no YAML mapping or sequence.")
+        return Text(text, "yaml")
 
 
-_PAIR = re.compile(r"[ \t]*[\w.$/-]+[ \t]*[=:]")
-_EQUALS = re.compile(r"[ \t]*[A-Za-z_][\w.$/-]*[ \t]*=")
+_PROPERTY = re.compile(r"[ \t]*[\w.$/-]+[ \t]*[=:]")
+_PROPERTY_WITH_EQUALS = re.compile(r"[ \t]*[A-Za-z_][\w.$/-]*[ \t]*=")
 
 
 class Properties:
-    """Java's properties: lines of ``key=value``, as they are."""
+    """Java properties (``key=value`` lines), shown unchanged."""
 
     name = "properties"
     label = "properties"
-    quick = True
+    is_cheap = True
 
     def detect(self, data: bytes, path: str) -> float:
-        lines = list(_lines(readable(data) or ""))
+        lines = list(_list_property_lines(decode_printable(data) or ""))
         if not lines:
             return 0
-        if not all(_EQUALS.match(line) for line in lines):
-            return 0.2 if _EQUALS.match(lines[0]) else 0
+        if not all(_PROPERTY_WITH_EQUALS.match(line) for line in lines):
+            return 0.2 if _PROPERTY_WITH_EQUALS.match(lines[0]) else 0
         return 0.65 if len(lines) > 1 else 0.55
 
     def decode(self, data: bytes, limit: int) -> Result:
-        found = readable(data)
-        if found is None:
-            raise Undecodable("Not valid UTF-8 text.")
-        if not any(_PAIR.match(line) for line in _lines(found)):
-            raise Undecodable("No key=value line found.")
-        return Text(found, "properties")
+        text = decode_printable(data)
+        if text is None:
+            raise DecodeError("Not valid UTF-8 text.")
+        if not any(_PROPERTY.match(line) for line in _list_property_lines(text)):
+            raise DecodeError("No key=value line found.")
+        return Text(text, "properties")
 
 
-def _lines(found: str) -> list[str]:
-    """Where a pair may begin: no comments, no blanks, nothing that goes on from the line before."""
+def _list_property_lines(text: str) -> list[str]:
+    """Return the lines that can start a property, skipping comments, blank lines and continuation lines."""
     lines: list[str] = []
-    goes_on = False
-    for line in found.splitlines():
-        if not goes_on and (not line.strip() or line.lstrip()[0] in "#!"):
+    is_continuation = False
+    for line in text.splitlines():
+        if not is_continuation and (not line.strip() or line.lstrip()[0] in "#!"):
             continue
-        if not goes_on:
+        if not is_continuation:
             lines.append(line)
-        goes_on = (len(line) - len(line.rstrip("\\"))) % 2 == 1
+        is_continuation = (len(line) - len(line.rstrip("\\"))) % 2 == 1
     return lines
 
 
 _ESCAPE = re.compile(r"%[0-9A-Fa-f]{2}")
 _URL = re.compile(r"[A-Za-z][A-Za-z0-9+.-]*://[^\s?]+\?[^\s]+")
-_SOME = 2
-"""Parameters of a query from which on each stands on a line of its own."""
+# A query with at least this many parameters is shown with one per line.
+_MIN_SPLIT_PARAMETERS = 2
 
 
 class UrlEncoded:
-    """URLs, and text that is percent-encoded, as Dubbo writes both; a long query stands over lines."""
+    """URLs and percent-encoded text, both of which Dubbo stores."""
 
     name = "url"
     label = "URL"
-    quick = True
+    is_cheap = True
 
     def detect(self, data: bytes, path: str) -> float:
-        found = (readable(data) or "").strip()
-        if not found or re.search(r"\s", found):
+        text = (decode_printable(data) or "").strip()
+        if not text or re.search(r"\s", text):
             return 0
-        escapes = len(_ESCAPE.findall(found))
-        if escapes != found.count("%"):
+        escapes = len(_ESCAPE.findall(text))
+        if escapes != text.count("%"):
             return 0
-        if re.match(r"[A-Za-z][A-Za-z0-9+.-]*%3[aA]%2[fF]%2[fF]", found):
+        if re.match(r"[A-Za-z][A-Za-z0-9+.-]*%3[aA]%2[fF]%2[fF]", text):
             return 0.9
-        if _URL.fullmatch(found) and found.count("&") >= _SOME - 1:
+        if _URL.fullmatch(text) and text.count("&") >= _MIN_SPLIT_PARAMETERS - 1:
             return 0.7
         return 0.6 if escapes > 1 else 0.2 if escapes else 0
 
     def decode(self, data: bytes, limit: int) -> Result:
-        found = readable(data)
-        if found is None:
-            raise Undecodable("Not valid UTF-8 text.")
-        found = found.strip()
-        if not _ESCAPE.search(found) and not _URL.fullmatch(found):
-            raise Undecodable("Not a URL or percent-encoded text.")
-        # A URL that was encoded as a whole, to be the name of a znode, has its own encoding within.
-        if "://" not in found and not re.search(r"\s", found):
-            found = _decoded(found)
-        if _URL.fullmatch(found):
-            place, _, query = found.partition("?")
+        text = decode_printable(data)
+        if text is None:
+            raise DecodeError("Not valid UTF-8 text.")
+        text = text.strip()
+        if not _ESCAPE.search(text) and not _URL.fullmatch(text):
+            raise DecodeError("Not a URL or percent-encoded text.")
+        # A URL that was encoded as a whole, for use as a znode name, has a second layer of encoding inside.
+        if "://" not in text and not re.search(r"\s", text):
+            text = _percent_decode(text)
+        if _URL.fullmatch(text):
+            base_url, _, query = text.partition("?")
             pairs = query.split("&")
-            if len(pairs) >= _SOME:
-                return Text("\n".join([_decoded(place), *map(_decoded, pairs)]), "properties")
-        return Text(_decoded(found))
+            if len(pairs) >= _MIN_SPLIT_PARAMETERS:
+                return Text("\n".join([_percent_decode(base_url), *map(_percent_decode, pairs)]), "properties")
+        return Text(_percent_decode(text))
 
 
-def _decoded(words: str) -> str:
+def _percent_decode(text: str) -> str:
     try:
-        return unquote(words, errors="strict")
+        return unquote(text, errors="strict")
     except UnicodeDecodeError:
-        raise Undecodable("The percent-encoded part is not UTF-8 text.") from None
+        raise DecodeError("The percent-encoded part is not UTF-8 text.") from None
 
 
 class PlainText:
     name = "text"
     label = "text"
-    quick = True
+    is_cheap = True
 
     def detect(self, data: bytes, path: str) -> float:
-        return 0.5 if readable(data) is not None else 0.1 if text(data) is not None else 0
+        return 0.5 if decode_printable(data) is not None else 0.1 if decode_utf8(data) is not None else 0
 
     def decode(self, data: bytes, limit: int) -> Result:
-        found = text(data)
-        if found is None:
-            raise Undecodable("Not valid UTF-8 text.")
-        return Text(found)
+        text = decode_utf8(data)
+        if text is None:
+            raise DecodeError("Not valid UTF-8 text.")
+        return Text(text)
 
 
 class Raw:
@@ -231,7 +246,7 @@ class Raw:
 
     name = "raw"
     label = "bytes"
-    quick = True
+    is_cheap = True
 
     def detect(self, data: bytes, path: str) -> float:
         return 0.01

@@ -1,4 +1,4 @@
-"""Starts worker processes, gives each question to one of them, and ends those that take too long."""
+"""A pool of decoding workers, which are started on demand and killed if they time out."""
 
 from __future__ import annotations
 
@@ -12,85 +12,81 @@ from typing import TypeVar
 from dashboard.core.sharing import Claimant, FairQueue
 from dashboard.decoding import messages
 
-WORKERS = 2
-WAITING = 400
-"""Questions that can wait for a worker."""
+MAX_WORKERS = 2
+MAX_QUEUED_REQUESTS = 400
 
-BEGIN = 15.0
-"""Seconds that a worker can take to start."""
+START_TIMEOUT_SECONDS = 15.0
 
-SMALL = 16_384
-"""Data with fewer bytes take a worker almost no time."""
+# Values up to this size take almost no time to decode.
+SMALL_VALUE_BYTES = 16_384
 
-IDLE = 60.0
-"""Seconds after which an unused worker is ended."""
+IDLE_TIMEOUT_SECONDS = 60.0
 
-_PASSED_ON = ("PATH", "LANG", "LC_ALL", "TZ", "TMPDIR", "HOME", "LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH")
+_INHERITED_VARIABLES = ("PATH", "LANG", "LC_ALL", "TZ", "TMPDIR", "HOME", "LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH")
 
-Answer = TypeVar("Answer", messages.Done, messages.Listed)
+ResponseT = TypeVar("Answer", messages.DecodeResult, messages.DecoderList)
 
 
-class Ended(Exception):
-    """Raised if the worker did not answer in time and was ended, or (``died``) ended by itself. ``at``: the plug-in
-    that was running, or ''."""
+class WorkerError(Exception):
+    """A worker timed out or crashed. ``plugin`` is the plugin that was running, or ''."""
 
-    def __init__(self, at: str, died: bool) -> None:
-        super().__init__(at)
-        self.at = at
-        self.died = died
+    def __init__(self, plugin: str, crashed: bool) -> None:
+        super().__init__(plugin)
+        self.plugin = plugin
+        self.crashed = crashed
 
 
-class Workers:
-    """Starts a worker when one is needed. ``seconds`` is the limit for an answer. `stop` ends all workers."""
+class WorkerPool:
+    """Share the workers fairly among users. ``timeout_seconds`` limits each request."""
 
-    def __init__(self, seconds: float) -> None:
-        self._seconds = seconds
-        self._turns = FairQueue(WORKERS, WAITING)
-        self._resting: dict[Process, asyncio.TimerHandle] = {}
+    def __init__(self, timeout_seconds: float) -> None:
+        self._timeout_seconds = timeout_seconds
+        self._queue = FairQueue(MAX_WORKERS, MAX_QUEUED_REQUESTS)
+        self._idle: dict[Process, asyncio.TimerHandle] = {}
 
-    async def ask(self, question: messages.Question, answer: type[Answer], person: Claimant) -> Answer:
-        """Let a worker answer ``person``. Raise `Full` if too many people ask, and `Ended` if there is no answer."""
-        weight = len(question.data) // SMALL if isinstance(question, messages.Decode) else 0
-        async with self._turns.enqueue(person, weight):
-            process = await self._worker()
+    async def submit(self, request: messages.Request, response_type: type[ResponseT], claimant: Claimant) -> ResponseT:
+        """Wait for a worker, and return its response. Raise `WorkerError` if it hangs or crashes."""
+        weight = len(request.data) // SMALL_VALUE_BYTES if isinstance(request, messages.Decode) else 0
+        async with self._queue.enqueue(claimant, weight):
+            process = await self._acquire_worker()
             try:
-                found = await self._answered(process, question, answer)
+                response = await self._exchange(process, request, response_type)
             except BaseException:
-                # Also where whoever asked has gone away: what it says later must not be taken for another answer.
-                await _end(process)
+                # This includes cancellation: a late response must not be mistaken for that of the next request.
+                await _kill(process)
                 raise
-            later = asyncio.get_running_loop().call_later(IDLE, self._retire, process)
-            self._resting[process] = later
-            return found
+            idle_timer = asyncio.get_running_loop().call_later(IDLE_TIMEOUT_SECONDS, self._retire, process)
+            self._idle[process] = idle_timer
+            return response
 
     async def stop(self) -> None:
-        for process, later in self._resting.items():
-            later.cancel()
-            await _end(process)
-        self._resting = {}
+        for process, idle_timer in self._idle.items():
+            idle_timer.cancel()
+            await _kill(process)
+        self._idle = {}
 
-    async def _answered(self, process: Process, question: messages.Question, answer: type[Answer]) -> Answer:
-        at = ""
+    async def _exchange(self, process: Process, request: messages.Request, response_type: type[ResponseT]) -> ResponseT:
+        plugin = ""
         try:
-            async with asyncio.timeout(self._seconds):
+            async with asyncio.timeout(self._timeout_seconds):
                 assert process.stdin is not None
-                process.stdin.write(messages.packed(question))
+                process.stdin.write(messages.encode(request))
                 await process.stdin.drain()
-                while not isinstance(word := await _heard(process), answer):
-                    at = word.name if isinstance(word, messages.Trying) else at
-                return word
+                while not isinstance(response := await _read_response(process), response_type):
+                    plugin = response.name if isinstance(response, messages.PluginRunning) else plugin
+                return response
         except TimeoutError:
-            raise Ended(at, died=False) from None
+            raise WorkerError(plugin, crashed=False) from None
         except (asyncio.IncompleteReadError, OSError, ValueError):
-            raise Ended(at, died=True) from None
+            raise WorkerError(plugin, crashed=True) from None
 
-    async def _worker(self) -> Process:
-        while self._resting:
-            process, later = self._resting.popitem()
-            later.cancel()
+    async def _acquire_worker(self) -> Process:
+        while self._idle:
+            process, idle_timer = self._idle.popitem()
+            idle_timer.cancel()
             if process.returncode is None:
                 return process
-        environment = {name: os.environ[name] for name in _PASSED_ON if name in os.environ}
+        environment = {name: os.environ[name] for name in _INHERITED_VARIABLES if name in os.environ}
         environment["PYTHONPATH"] = os.pathsep.join(path for path in sys.path if path)
         process = await asyncio.create_subprocess_exec(
             sys.executable,
@@ -103,32 +99,32 @@ class Workers:
             start_new_session=True,
         )
         try:
-            async with asyncio.timeout(BEGIN):
-                word = await _heard(process)
-            assert isinstance(word, messages.Ready)
+            async with asyncio.timeout(START_TIMEOUT_SECONDS):
+                response = await _read_response(process)
+            assert isinstance(response, messages.Ready)
         except (TimeoutError, asyncio.IncompleteReadError):
-            await _end(process)
-            raise Ended("", died=True) from None
+            await _kill(process)
+            raise WorkerError("", crashed=True) from None
         except BaseException:
-            await _end(process)
+            await _kill(process)
             raise
         return process
 
     def _retire(self, process: Process) -> None:
-        if self._resting.pop(process, None) is not None:
+        if self._idle.pop(process, None) is not None:
             assert process.stdin is not None
             process.stdin.close()
 
 
-async def _heard(process: Process) -> messages.Word:
+async def _read_response(process: Process) -> messages.Response:
     assert process.stdout is not None
-    length = int.from_bytes(await process.stdout.readexactly(messages.LENGTH), "big")
-    if length > messages.MAX_MESSAGE:
+    length = int.from_bytes(await process.stdout.readexactly(messages.LENGTH_PREFIX_BYTES), "big")
+    if length > messages.MAX_MESSAGE_BYTES:
         raise ValueError("a worker's response exceeds the size limit")
-    return messages.words.decode(await process.stdout.readexactly(length))
+    return messages.response_decoder.decode(await process.stdout.readexactly(length))
 
 
-async def _end(process: Process) -> None:
+async def _kill(process: Process) -> None:
     with contextlib.suppress(ProcessLookupError):
         process.kill()
     await process.wait()

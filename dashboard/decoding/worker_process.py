@@ -1,7 +1,7 @@
-"""The worker process that decodes: ``python -m dashboard.decoding.worker_process``.
+"""The decoding worker: ``python -m dashboard.decoding.worker_process``.
 
-It answers questions on its standard input. It has no secrets in its environment, and a limit for its memory. It ends
-when its input ends, and also if an answer takes much too long, so no worker is ever left behind.
+It reads requests from stdin, has a memory limit, and has no secrets in its environment. It exits when stdin closes or
+when a request takes far too long, so it cannot be orphaned.
 """
 
 from __future__ import annotations
@@ -15,91 +15,91 @@ from collections.abc import Iterator
 from typing import BinaryIO
 
 from dashboard.decoding import messages, plugins
-from dashboard.decoding.builtin import BUILTIN
+from dashboard.decoding.builtin import BUILTIN_DECODERS
 from dashboard.decoding.interface import Decoder
-from dashboard.decoding.layers import Layers
-from dashboard.decoding.plugins import BadPlugin, Plugin
+from dashboard.decoding.layers import LayeredDecoder
+from dashboard.decoding.plugins import Plugin, PluginError
 
-MEMORY = 768 * 1024 * 1024
-LAST_RESORT = 10.0
-"""Seconds after which a worker ends itself. The web process waits less."""
+MAX_MEMORY_BYTES = 768 * 1024 * 1024
+# Longer than the web process's timeout, so this matters only if that process has died.
+WATCHDOG_SECONDS = 10.0
 
 
 class Worker:
-    def __init__(self, asked: BinaryIO, answers: BinaryIO) -> None:
-        self._asked = asked
-        self._answers = answers
-        self._plugins = {name: Plugin(point) for name, point in plugins.found().items()}
-        self._loaded: dict[str, str] = {}
-        """Plug-ins that were loaded, with what is wrong with each."""
-        self._at = ""
+    def __init__(self, requests: BinaryIO, responses: BinaryIO) -> None:
+        self._requests = requests
+        self._responses = responses
+        self._plugins = {name: Plugin(entry_point) for name, entry_point in plugins.find_plugins().items()}
+        # Has an entry for every plugin that was tried; '' if it loaded.
+        self._load_errors: dict[str, str] = {}
+        self._running_plugin = ""
 
     def run(self) -> None:
-        self._say(messages.Ready())
-        while (question := self._next()) is not None:
-            signal.setitimer(signal.ITIMER_REAL, LAST_RESORT)
-            self.step(question)
+        self._send(messages.Ready())
+        while (request := self._read_request()) is not None:
+            signal.setitimer(signal.ITIMER_REAL, WATCHDOG_SECONDS)
+            self.handle(request)
             signal.setitimer(signal.ITIMER_REAL, 0)
 
-    def step(self, question: messages.Question) -> None:
-        self._at = ""
-        if isinstance(question, messages.Decode):
-            decoders = [*self._usable(question.without), *BUILTIN]
-            reading = Layers(decoders, question.data, question.path, trying=self._trying)
-            self._say(messages.Done(reading.read(question.wanted)))
+    def handle(self, request: messages.Request) -> None:
+        self._running_plugin = ""
+        if isinstance(request, messages.Decode):
+            decoders = [*self._load_plugins(request.without), *BUILTIN_DECODERS]
+            layers = LayeredDecoder(decoders, request.data, request.path, on_decoder=self._announce)
+            self._send(messages.DecodeResult(layers.decode(request.wanted)))
         else:
-            list(self._usable(question.without))
-            ours = [messages.Described(decoder.name, decoder.label) for decoder in BUILTIN]
-            theirs = [
-                messages.Described(name, plugin.label, True, self._loaded.get(name, ""))
+            list(self._load_plugins(request.without))
+            builtin = [messages.DecoderInfo(decoder.name, decoder.label) for decoder in BUILTIN_DECODERS]
+            installed = [
+                messages.DecoderInfo(name, plugin.label, True, self._load_errors.get(name, ""))
                 for name, plugin in self._plugins.items()
             ]
-            self._say(messages.Listed([*ours, *theirs]))
+            self._send(messages.DecoderList([*builtin, *installed]))
 
-    def _usable(self, without: list[str]) -> Iterator[Decoder]:
+    def _load_plugins(self, excluded: list[str]) -> Iterator[Decoder]:
         for name, plugin in self._plugins.items():
-            if name in without:
+            if name in excluded:
                 continue
-            if name not in self._loaded:
-                self._trying(name)
+            if name not in self._load_errors:
+                self._announce(name)
                 try:
                     plugin.load()
-                    self._loaded[name] = ""
-                except BadPlugin as error:
-                    self._loaded[name] = str(error)
-            if not self._loaded[name]:
+                    self._load_errors[name] = ""
+                except PluginError as error:
+                    self._load_errors[name] = str(error)
+            if not self._load_errors[name]:
                 yield plugin
 
-    def _trying(self, name: str) -> None:
-        """Say which plug-in runs now, if any: it is to blame if nothing more is heard."""
-        at = name if name in self._plugins else ""
-        if at != self._at:
-            self._at = at
-            self._say(messages.Trying(at))
+    def _announce(self, name: str) -> None:
+        """Report which plugin is about to run, so that the web process can attribute a hang or a crash."""
+        plugin_name = name if name in self._plugins else ""
+        if plugin_name != self._running_plugin:
+            self._running_plugin = plugin_name
+            self._send(messages.PluginRunning(plugin_name))
 
-    def _next(self) -> messages.Question | None:
-        length = self._asked.read(messages.LENGTH)
-        if len(length) < messages.LENGTH:
+    def _read_request(self) -> messages.Request | None:
+        prefix = self._requests.read(messages.LENGTH_PREFIX_BYTES)
+        if len(prefix) < messages.LENGTH_PREFIX_BYTES:
             return None
-        body = self._asked.read(int.from_bytes(length, "big"))
-        return messages.questions.decode(body)
+        body = self._requests.read(int.from_bytes(prefix, "big"))
+        return messages.request_decoder.decode(body)
 
-    def _say(self, word: messages.Word) -> None:
-        self._answers.write(messages.packed(word))
-        self._answers.flush()
+    def _send(self, response: messages.Response) -> None:
+        self._responses.write(messages.encode(response))
+        self._responses.flush()
 
 
 def main() -> None:
-    # What a plug-in prints must not be taken for an answer: the answers go where standard output was.
-    answers = os.fdopen(os.dup(1), "wb")
+    # Keep the original stdout for responses, and redirect anything that a plugin prints to stderr.
+    responses = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)
-    with contextlib.suppress(ValueError, OSError):  # not on every system
-        resource.setrlimit(resource.RLIMIT_AS, (MEMORY, MEMORY))
+    with contextlib.suppress(ValueError, OSError):  # Not every platform supports these limits.
+        resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
     with contextlib.suppress(ValueError, OSError):
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     with contextlib.suppress(BrokenPipeError):
-        Worker(sys.stdin.buffer, answers).run()
+        Worker(sys.stdin.buffer, responses).run()
 
 
 if __name__ == "__main__":

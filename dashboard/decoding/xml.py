@@ -1,17 +1,17 @@
-"""XML over several lines. A document type declaration is refused, so there are no entities and nothing is loaded."""
+"""The XML decoder. It rejects document type declarations, so no entity is ever expanded or fetched."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
 from xml.parsers import expat
 
-from dashboard.decoding.interface import DEEPEST, UNCHANGED, Result, Text, Undecodable, text
+from dashboard.decoding.interface import MAX_DEPTH, UNFORMATTED_NOTE, DecodeError, Result, Text, decode_utf8
 
 
 class Xml:
     name = "xml"
     label = "XML"
-    quick = False
+    is_cheap = False
 
     def detect(self, data: bytes, path: str) -> float:
         start = data[:256].removeprefix(b"\xef\xbb\xbf").lstrip(b" \t\r\n")
@@ -20,143 +20,150 @@ class Xml:
         return 0.8 if start[:1] == b"<" and (start[1:2].isalpha() or start[1:2] == b"_") else 0
 
     def decode(self, data: bytes, limit: int) -> Result:
-        laid = _Layout(limit).of(data)
-        if laid is None:
-            found = text(data)
-            if found is None:
-                raise Undecodable("The data is too large.")
-            return Text(found, "xml", warning=f"The data is too large to format. {UNCHANGED}")
-        return Text(laid, "xml")
+        formatted = _Formatter(limit).format(data)
+        if formatted is None:
+            text = decode_utf8(data)
+            if text is None:
+                raise DecodeError("The data is too large.")
+            return Text(text, "xml", warning=f"The data is too large to format. {UNFORMATTED_NOTE}")
+        return Text(formatted, "xml")
 
 
 @dataclass
 class _Element:
     start: str
-    keeps: bool
-    """Its white space says something: it holds text, or asks for it by xml:space."""
+    # True if the element contains text or `xml:space` applies.
+    keeps_whitespace: bool
     end: str = ""
-    inside: list[str | _Element] = field(default_factory=list)
-    asked: bool = False
+    children: list[str | _Element] = field(default_factory=list)
+    has_xml_space_preserve: bool = False
 
 
-class _TooLong(Exception):
+class _OutputLimitError(Exception):
     pass
 
 
-class _Layout:
-    """Takes in one document, once."""
+class _Formatter:
+    """Indent one XML document. An instance can be used only once."""
 
     def __init__(self, limit: int) -> None:
         self._limit = limit
-        self._top = _Element("", keeps=False)
-        self._open = [self._top]
+        self._root = _Element("", keeps_whitespace=False)
+        self._stack = [self._root]
         self._cdata: list[str] | None = None
         self._length = 0
 
-    def of(self, data: bytes) -> str | None:
-        """The document over lines, None where it would be longer than the limit."""
-        # What is UTF-8 is read as that, whatever its declaration says: it may have been in another encoding before.
-        parser = expat.ParserCreate(None if text(data) is None else "utf-8")
+    def format(self, data: bytes) -> str | None:
+        """Return the indented document, or None if it would exceed the limit."""
+        # Valid UTF-8 overrides the declared encoding, because an earlier layer may have transcoded the document.
+        parser = expat.ParserCreate(None if decode_utf8(data) is None else "utf-8")
         parser.buffer_text = True
         parser.ordered_attributes = True
-        parser.XmlDeclHandler = self._declaration
-        parser.StartDoctypeDeclHandler = self._doctype
-        parser.StartElementHandler = self._start
-        parser.EndElementHandler = self._end
-        parser.CharacterDataHandler = self._text
-        parser.CommentHandler = lambda words: self._piece(f"<!--{words}-->")
-        parser.ProcessingInstructionHandler = lambda target, words: self._piece(f"<?{target} {words}".rstrip() + "?>")
+        parser.XmlDeclHandler = self._on_declaration
+        parser.StartDoctypeDeclHandler = self._on_doctype
+        parser.StartElementHandler = self._on_start
+        parser.EndElementHandler = self._on_end
+        parser.CharacterDataHandler = self._on_text
+        parser.CommentHandler = lambda text: self._append(f"<!--{text}-->")
+        parser.ProcessingInstructionHandler = lambda target, text: self._append(f"<?{target} {text}".rstrip() + "?>")
         parser.StartCdataSectionHandler = lambda: setattr(self, "_cdata", [])
-        parser.EndCdataSectionHandler = self._end_cdata
+        parser.EndCdataSectionHandler = self._on_end_cdata
         try:
             parser.Parse(data, True)
-        except _TooLong:
+        except _OutputLimitError:
             return None
         except expat.ExpatError as error:
-            words = expat.ErrorString(error.code)
-            raise Undecodable(f"Invalid XML: {words}, line {error.lineno}, column {error.offset + 1}.") from None
+            reason = expat.ErrorString(error.code)
+            raise DecodeError(f"Invalid XML: {reason}, line {error.lineno}, column {error.offset + 1}.") from None
         except (LookupError, ValueError):
-            raise Undecodable("Invalid XML: unknown encoding.") from None
+            raise DecodeError("Invalid XML: unknown encoding.") from None
         lines: list[str] = []
-        for piece in self._top.inside:
-            self._lay(piece, 0, lines)
-        laid = "\n".join(lines)
-        return laid if len(laid) <= self._limit else None
+        for node in self._root.children:
+            self._format_node(node, 0, lines)
+        formatted = "\n".join(lines)
+        return formatted if len(formatted) <= self._limit else None
 
-    def _lay(self, piece: str | _Element, depth: int, lines: list[str]) -> None:
+    def _format_node(self, node: str | _Element, depth: int, lines: list[str]) -> None:
         indent = "  " * depth
-        if isinstance(piece, _Element) and not piece.keeps and piece.inside:
-            lines.append(indent + piece.start)
-            for inner in piece.inside:
-                self._lay(inner, depth + 1, lines)
-            lines.append(indent + piece.end)
+        if isinstance(node, _Element) and not node.keeps_whitespace and node.children:
+            lines.append(indent + node.start)
+            for child in node.children:
+                self._format_node(child, depth + 1, lines)
+            lines.append(indent + node.end)
         else:
-            lines.append(indent + _flat(piece))
+            lines.append(indent + _serialize(node))
 
-    def _start(self, name: str, attributes: list[str]) -> None:
-        if len(self._open) > DEEPEST:
-            raise Undecodable("The data is nested too deeply to parse.")
+    def _on_start(self, name: str, attributes: list[str]) -> None:
+        if len(self._stack) > MAX_DEPTH:
+            raise DecodeError("The data is nested too deeply to parse.")
         pairs = list(zip(attributes[::2], attributes[1::2], strict=True))
-        written = "".join(f' {key}="{_attribute(value)}"' for key, value in pairs)
+        attribute_text = "".join(f' {key}="{_escape_attribute(value)}"' for key, value in pairs)
         space = dict(pairs).get("xml:space")
-        asked = self._open[-1].asked if space is None else space == "preserve"
-        self._length += len(name) + len(written) + 2 + len(self._open)
+        has_xml_space_preserve = self._stack[-1].has_xml_space_preserve if space is None else space == "preserve"
+        self._length += len(name) + len(attribute_text) + 2 + len(self._stack)
         if self._length > self._limit:
-            raise _TooLong
-        element = _Element(f"<{name}{written}", keeps=asked, asked=asked)
-        self._open[-1].inside.append(element)
-        self._open.append(element)
+            raise _OutputLimitError
+        element = _Element(
+            f"<{name}{attribute_text}",
+            keeps_whitespace=has_xml_space_preserve,
+            has_xml_space_preserve=has_xml_space_preserve,
+        )
+        self._stack[-1].children.append(element)
+        self._stack.append(element)
 
-    def _end(self, name: str) -> None:
-        element = self._open.pop()
-        if not element.keeps and all(isinstance(piece, str) and not piece.strip() for piece in element.inside):
-            element.keeps = True  # a leaf of white space alone
-        if not element.keeps:
-            element.inside = [piece for piece in element.inside if not isinstance(piece, str) or piece.strip()]
-        element.start += ">" if element.inside else "/>"
-        element.end = f"</{name}>" if element.inside else ""
+    def _on_end(self, name: str) -> None:
+        element = self._stack.pop()
+        if not element.keeps_whitespace and all(
+            isinstance(node, str) and not node.strip() for node in element.children
+        ):
+            element.keeps_whitespace = True  # The element contains only whitespace.
+        if not element.keeps_whitespace:
+            element.children = [node for node in element.children if not isinstance(node, str) or node.strip()]
+        element.start += ">" if element.children else "/>"
+        element.end = f"</{name}>" if element.children else ""
 
-    def _text(self, words: str) -> None:
+    def _on_text(self, text: str) -> None:
         if self._cdata is not None:
-            self._cdata.append(words)
+            self._cdata.append(text)
             return
-        inside = self._open[-1]
-        if inside is self._top:
+        parent = self._stack[-1]
+        if parent is self._root:
             return
-        if words.strip():
-            inside.keeps = True
-        inside.inside.append(_escaped(words))
+        if text.strip():
+            parent.keeps_whitespace = True
+        parent.children.append(_escape_text(text))
 
-    def _end_cdata(self) -> None:
-        words, self._cdata = "".join(self._cdata or []), None
-        self._open[-1].keeps = True
-        self._piece(f"<![CDATA[{words}]]>")
+    def _on_end_cdata(self) -> None:
+        text = "".join(self._cdata or [])
+        self._cdata = None
+        self._stack[-1].keeps_whitespace = True
+        self._append(f"<![CDATA[{text}]]>")
 
-    def _piece(self, piece: str) -> None:
-        self._open[-1].inside.append(piece)
+    def _append(self, node: str) -> None:
+        self._stack[-1].children.append(node)
 
-    def _declaration(self, version: str, encoding: str | None, standalone: int) -> None:
-        named = f' encoding="{encoding}"' if encoding else ""
-        alone = "" if standalone < 0 else f' standalone="{"yes" if standalone else "no"}"'
-        self._piece(f'<?xml version="{version}"{named}{alone}?>')
+    def _on_declaration(self, version: str, encoding: str | None, standalone: int) -> None:
+        encoding_attribute = f' encoding="{encoding}"' if encoding else ""
+        standalone_attribute = "" if standalone < 0 else f' standalone="{"yes" if standalone else "no"}"'
+        self._append(f'<?xml version="{version}"{encoding_attribute}{standalone_attribute}?>')
 
-    def _doctype(self, *declaration: object) -> None:
-        raise Undecodable(
+    def _on_doctype(self, *declaration: object) -> None:
+        raise DecodeError(
             "XML with a document type declaration is not parsed, because it could reference external entities."
         )
 
 
-def _flat(piece: str | _Element) -> str:
-    if isinstance(piece, str):
-        return piece
-    return piece.start + "".join(map(_flat, piece.inside)) + piece.end
+def _serialize(node: str | _Element) -> str:
+    if isinstance(node, str):
+        return node
+    return node.start + "".join(map(_serialize, node.children)) + node.end
 
 
-def _escaped(words: str) -> str:
-    escaped = words.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+def _escape_text(text: str) -> str:
+    escaped = text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     return escaped.replace("\r", "&#13;")
 
 
-def _attribute(words: str) -> str:
-    escaped = _escaped(words).replace('"', "&quot;")
+def _escape_attribute(text: str) -> str:
+    escaped = _escape_text(text).replace('"', "&quot;")
     return escaped.replace("\t", "&#9;").replace("\n", "&#10;")

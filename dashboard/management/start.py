@@ -15,8 +15,8 @@ from msgspec.structs import replace
 from dashboard.core import clusters
 from dashboard.management.base import ZooscopeCommand, check_environment
 from zkbridge.alerts import apprise
-from zkbridge.alerts.notifier import Monitoring
-from zkbridge.alerts.store import book_of
+from zkbridge.alerts.notifier import MonitoringConfig
+from zkbridge.alerts.store import get_alert_directory
 from zkbridge.history import time_series_store
 from zkbridge.history.change_recorder import HistoryConfig
 from zkbridge.lab import java
@@ -249,7 +249,7 @@ def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]
     return found
 
 
-def monitoring(cluster: Cluster, alerts: str = "") -> Monitoring:
+def monitoring(cluster: Cluster, alerts: str = "") -> MonitoringConfig:
     """The settings for a bridge's plots and alerts, which are kept below the folder ``alerts``. Raise `SettingError` if
     the webhook's address is not valid."""
     rules = DEFAULT_RULES if cluster.alerts is None else cluster.alerts
@@ -261,7 +261,7 @@ def monitoring(cluster: Cluster, alerts: str = "") -> Monitoring:
             raise SettingError("webhook.url_env", f"{webhook.url_env} must be an http:// or https:// URL.")
     addresses = _addresses(cluster.notifications) if cluster.notifications is not None else ()
     book = str(_own(cluster, alerts)) if alerts else ""
-    return Monitoring(cluster.name, rules, cluster.history_dir, book, url, addresses, cluster.election_path)
+    return MonitoringConfig(cluster.name, rules, cluster.history_dir, book, url, addresses, cluster.election_path)
 
 
 def kept(cluster: Cluster, alerts: str) -> HistoryConfig:
@@ -277,16 +277,16 @@ def kept(cluster: Cluster, alerts: str) -> HistoryConfig:
 
 def _own(cluster: Cluster, alerts: str) -> Path:
     """Zooscope's own folder for a cluster."""
-    return book_of(alerts, cluster.name, connect_string.parse_connect_string(cluster.zookeeper).normalized)
+    return get_alert_directory(alerts, cluster.name, connect_string.parse_connect_string(cluster.zookeeper).normalized)
 
 
-def _addresses(wanted: Notifications) -> tuple[apprise.Address, ...]:
+def _addresses(wanted: Notifications) -> tuple[apprise.AppriseTarget, ...]:
     """Where notices are sent. Raise `SettingError` where that cannot be read."""
     if wanted.urls_env:
         lines = secret_files.read_secret_variable("notifications.urls_env", wanted.urls_env, os.environ).split()
     else:
         lines = secret_files.read_text_file("notifications.urls_file", wanted.urls_file).splitlines()
-    return tuple(apprise.Address.read(line) for line in lines if line.strip() and not line.startswith("#"))
+    return tuple(apprise.AppriseTarget.parse(line) for line in lines if line.strip() and not line.startswith("#"))
 
 
 def attempt(cluster: Cluster) -> None:
@@ -308,8 +308,8 @@ def examine(cluster: Cluster, file: str) -> None:
         seen = monitoring(cluster)
         if cluster.notifications is not None:
             try:
-                apprise.check(seen.notices)
-            except apprise.BadAddresses as bad:
+                apprise.validate_targets(seen.notices)
+            except apprise.InvalidTargetsError as bad:
                 key = "urls_env" if cluster.notifications.urls_env else "urls_file"
                 raise SettingError(f"notifications.{key}", str(bad)) from None
         attempt(cluster)

@@ -12,8 +12,15 @@ import pytest
 
 from tests.alerts.test_webhook import SECRET, Receiver
 from tests.live.support import until
-from zkbridge.alerts.apprise import Address, BadAddresses, Notice, check, notices, written
-from zkbridge.alerts.notifier import Monitoring, MonitoringService
+from zkbridge.alerts.apprise import (
+    AppriseOutbox,
+    AppriseTarget,
+    InvalidTargetsError,
+    create_apprise_outboxes,
+    format_notification,
+    validate_targets,
+)
+from zkbridge.alerts.notifier import MonitoringConfig, MonitoringService
 from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.tree import Tree
@@ -37,14 +44,14 @@ async def test_an_address_that_fails_keeps_no_other_waiting(caplog: pytest.LogCa
     receiver, told = Receiver(), list[Delivery]()
     await receiver.start()
     nobody = f"json://ann:{SECRET}@127.0.0.1:1/"
-    addresses = [Address("", nobody), Address("", f"json://127.0.0.1:{receiver.port}/")]
-    outboxes = notices(addresses, told.append, lambda: 5.0)
+    addresses = [AppriseTarget("", nobody), AppriseTarget("", f"json://127.0.0.1:{receiver.port}/")]
+    outboxes = create_apprise_outboxes(addresses, told.append, lambda: 5.0)
     running = [asyncio.create_task(outbox.run()) for outbox in outboxes]
     try:
         with caplog.at_level(logging.INFO):
             for outbox in outboxes:
-                outbox.post(ALERT)
-                outbox.post({**ALERT, "state": "resolved", "message": "Again."})
+                outbox.enqueue(ALERT)
+                outbox.enqueue({**ALERT, "state": "resolved", "message": "Again."})
             await until("both came", lambda: len(receiver.taken) == 2, 20)
             await until("the other one fails", lambda: told[-1].state == "failing" and told[-1].queued == 2, 20)
     finally:
@@ -65,11 +72,13 @@ async def test_a_test_message_goes_to_each_address_of_a_name() -> None:
     receiver = Receiver()
     await receiver.start()
     nobody, there = "json://127.0.0.1:1/", f"json://127.0.0.1:{receiver.port}/"
-    monitoring = Monitoring("zoo", {}, notices=(Address("ops", nobody), Address("", there), Address("ops", there)))
+    monitoring = MonitoringConfig(
+        "zoo", {}, notices=(AppriseTarget("ops", nobody), AppriseTarget("", there), AppriseTarget("ops", there))
+    )
     cluster_state = ClusterState(Tree(), ChangeLog(), "x", None, 0.0, {})
     service = MonitoringService(monitoring, cluster_state, NO_FILTER, lambda: 0.0)
     assert service.receivers == ["ops"]
-    assert await service.test("stale", Rule("stale"), "bob") == {"ops": "delivery failed", "URL 2": ""}
+    assert await service.send_test("stale", Rule("stale"), "bob") == {"ops": "delivery failed", "URL 2": ""}
     assert len(receiver.taken) == 2
     service.close()
     await receiver.runner.cleanup()
@@ -93,7 +102,12 @@ async def test_words_are_no_markup_in_a_mail() -> None:
     async with await asyncio.start_server(take, "127.0.0.1", 0) as server:
         port = server.sockets[0].getsockname()[1]
         url = f"mailto://127.0.0.1:{port}/?from=zooscope@example.com&to=ann@example.com&mode=insecure"
-        assert await Notice(Address("", url), 1, lambda _: None, lambda: 5.0).send({**ALERT, "message": words}) == ""
+        assert (
+            await AppriseOutbox(AppriseTarget("", url), 1, lambda _: None, lambda: 5.0).send(
+                {**ALERT, "message": words}
+            )
+            == ""
+        )
     sent = message_from_bytes(mail, policy=default)
     assert (sent.get_content_type(), sent.get_content().strip()) == ("text/plain", words)
 
@@ -103,9 +117,10 @@ async def test_no_name_of_a_znode_calls_a_whole_channel() -> None:
     receiver = Receiver()
     await receiver.start()
     words = "/a/@channel and /b<!here> have 1 member. Ask @ann or all@example.com."
-    address = Address("", f"mmost://127.0.0.1:{receiver.port}/{'a' * 32}")
+    address = AppriseTarget("", f"mmost://127.0.0.1:{receiver.port}/{'a' * 32}")
     assert (
-        await Notice(address, 1, lambda _: None, lambda: 5.0).send({**ALERT, "alert": "@all", "message": words}) == ""
+        await AppriseOutbox(address, 1, lambda _: None, lambda: 5.0).send({**ALERT, "alert": "@all", "message": words})
+        == ""
     )
     await receiver.runner.cleanup()
     said = receiver.taken[0]["text"]
@@ -130,15 +145,15 @@ async def test_no_name_of_a_znode_calls_a_whole_channel() -> None:
     ],
 )
 def test_each_way_to_call_a_channel_is_broken(call: str) -> None:
-    assert call not in written({**ALERT, "message": f"/a{call} has 1 member."})["body"]
+    assert call not in format_notification({**ALERT, "message": f"/a{call} has 1 member."})["body"]
 
 
 def test_an_address_that_is_none_is_named_by_its_place() -> None:
-    with pytest.raises(BadAddresses, match=r"does not support \(number 2\)") as bad:
-        check([Address("", f"json://127.0.0.1:1/{SECRET}"), Address("", f"nothing://{SECRET}")])
+    with pytest.raises(InvalidTargetsError, match=r"does not support \(number 2\)") as bad:
+        validate_targets([AppriseTarget("", f"json://127.0.0.1:1/{SECRET}"), AppriseTarget("", f"nothing://{SECRET}")])
     assert SECRET not in str(bad.value)
 
 
 def test_an_address_can_have_a_name() -> None:
-    assert Address.read("oncall = mailto://ann:a=b@mail.example") == ("oncall", "mailto://ann:a=b@mail.example")
-    assert Address.read("json://host/?x=y") == ("", "json://host/?x=y")
+    assert AppriseTarget.parse("oncall = mailto://ann:a=b@mail.example") == ("oncall", "mailto://ann:a=b@mail.example")
+    assert AppriseTarget.parse("json://host/?x=y") == ("", "json://host/?x=y")

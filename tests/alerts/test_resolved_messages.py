@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from zkbridge.alerts.rules import ended
+from zkbridge.alerts.rules import describe_resolution
 from zkbridge.protocol.alert_rules import Rule
 
 LAG = Rule("lag", above=10)
@@ -28,4 +28,4 @@ LAG = Rule("lag", above=10)
 def test_each_kind_ends_in_words_of_its_own(
     rule: Rule | None, subject: str, value: float | None, gone: bool, words: str
 ) -> None:
-    assert ended(rule, subject, value, 12_000.0, gone) == words
+    assert describe_resolution(rule, subject, value, 12_000.0, gone) == words

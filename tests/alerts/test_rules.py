@@ -36,7 +36,7 @@ class Watched(SimulatedCluster):
         return [alert.message for alert in self.alerts.firing.values()]
 
     def events(self) -> list[AlertEvent]:
-        return self.cluster_state.alert_monitor.alerts.take()
+        return self.cluster_state.alert_monitor.alerts.drain_events()
 
     def answer(self, **fields: Any) -> None:
         """Servers that tell more than their mode."""
@@ -242,7 +242,7 @@ def test_what_fired_in_an_earlier_life_goes_on_and_ends_when_it_is_seen_to_be_ov
     before = Watched(rules).start_nodes(0)
     before.probe(s1="")
     before.advance(4_000)
-    kept = before.cluster_state.alert_monitor.alerts.firing()
+    kept = before.cluster_state.alert_monitor.alerts.list_firing()
     gone = msgspec.structs.replace(kept[0], rule="removed")
     after = Watched(rules, live=False)
     after.cluster_state.restore([*kept, gone], after.now)

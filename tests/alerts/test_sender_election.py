@@ -7,9 +7,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from zkbridge.alerts.deduplication import Book
-from zkbridge.alerts.notifier import Monitoring, MonitoringService
-from zkbridge.alerts.sender_election import Election
+from zkbridge.alerts.deduplication import AlertSnapshot
+from zkbridge.alerts.notifier import MonitoringConfig, MonitoringService
+from zkbridge.alerts.sender_election import SenderElection
 from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.tree import Tree
@@ -30,42 +30,42 @@ class Ensemble:
     """What the bridges have in common."""
 
     def __init__(self) -> None:
-        self.book = Book()
+        self.book = AlertSnapshot()
         self.elected: Bridge | None = None
         self.quorum = True
 
 
-class Elected(Election):
+class Elected(SenderElection):
     """An election in which the test decides who leads."""
 
     def __init__(self, ensemble: Ensemble, bridge: Bridge) -> None:
         self._ensemble, self._bridge = ensemble, bridge
-        self.place = f"/zooscope/{id(bridge)}"
+        self.elected_znode = f"/zooscope/{id(bridge)}"
         self.seen = ensemble.book
 
     @property
-    def connected(self) -> bool:
+    def is_writable(self) -> bool:
         return self._ensemble.quorum
 
-    current = connected
+    is_current = is_writable
 
     @property
-    def sends(self) -> bool:
+    def is_sender(self) -> bool:
         return self._ensemble.elected is self._bridge
 
     @property
     def sender(self) -> Any:
-        return "this" if self.sends else "another"
+        return "this" if self.is_sender else "another"
 
-    async def news(self) -> Book | None:
+    async def read_if_changed(self) -> AlertSnapshot | None:
         return await self.read() if self._ensemble.quorum and self.seen is not self._ensemble.book else None
 
-    async def read(self) -> Book | None:
+    async def read(self) -> AlertSnapshot | None:
         self.seen = self._ensemble.book
         return self.seen
 
-    async def write(self, book: Book) -> bool:
-        self._ensemble.book = msgspec.json.decode(msgspec.json.encode(book), type=Book)
+    async def write(self, book: AlertSnapshot) -> bool:
+        self._ensemble.book = msgspec.json.decode(msgspec.json.encode(book), type=AlertSnapshot)
         return True
 
 
@@ -75,7 +75,7 @@ class Bridge:
     def __init__(self, ensemble: Ensemble, now: float = 1_000_000.0) -> None:
         self.now = now
         self.cluster_state = ClusterState(Tree(), ChangeLog(), "x", None, now, RULES)
-        monitoring = Monitoring("zoo", RULES, webhook="http://127.0.0.1:1/")
+        monitoring = MonitoringConfig("zoo", RULES, webhook="http://127.0.0.1:1/")
         self.election = Elected(ensemble, self)
         self.service = MonitoringService(monitoring, self.cluster_state, NO_FILTER, lambda: self.now, self.election)
 
@@ -84,12 +84,12 @@ class Bridge:
             self.cluster_state.on_session(SessionStatus(state, self.now, 1), self.now)
             self.now += 1_500
             self.cluster_state.tick(self.now)
-            await self.service.step()
+            await self.service.process()
 
     @property
     def messages(self) -> list[tuple[str, str]]:
         assert self.service._webhook is not None
-        return [(one["id"], one["state"]) for one in self.service._webhook.waiting]
+        return [(one["id"], one["state"]) for one in self.service._webhook.queued]
 
     @property
     def states(self) -> list[str]:
@@ -160,7 +160,7 @@ async def test_the_end_of_an_alert_is_sent_though_the_book_was_lost() -> None:
     first, second = await two(ensemble)
     await first.sees("stale")
     await second.sees("stale")
-    ensemble.book = Book()
+    ensemble.book = AlertSnapshot()
     await second.sees("stale", "live")
     ensemble.elected = second
     await second.sees("live")
@@ -224,43 +224,43 @@ def tree() -> Tree:
     return tree
 
 
-async def elected(session: Clocked, tree: Tree) -> Election:
-    election = Election("/z", session, Caught(), tree, lambda: session.now)  # type: ignore[arg-type]
+async def elected(session: Clocked, tree: Tree) -> SenderElection:
+    election = SenderElection("/z", session, Caught(), tree, lambda: session.now)  # type: ignore[arg-type]
     session.now += 200
     await look(election)
     return election
 
 
-async def look(election: Election) -> None:
-    election.look()
+async def look(election: SenderElection) -> None:
+    election.poll()
     if election._task is not None:
         await election._task
 
 
 async def test_the_lowest_number_is_elected(session: Clocked, tree: Tree) -> None:
     election = await elected(session, tree)
-    assert election.sends and election.sender == "this"
+    assert election.is_sender and election.sender == "this"
     session.id = 8
-    assert not election.sends
+    assert not election.is_sender
     await look(election)
-    assert not election.sends and election.sender == "another"
+    assert not election.is_sender and election.sender == "another"
     tree.apply({"/z/zooscope-0000000009": None})
     await look(election)
-    assert election.sends
+    assert election.is_sender
 
 
 async def test_without_a_quorum_the_last_one_goes_on(session: Clocked, tree: Tree) -> None:
     election = await elected(session, tree)
     session.up = False
-    assert not election.sends, "another server may still take this session"
+    assert not election.is_sender, "another server may still take this session"
     session.failed_round_started_at = session.now
-    assert election.sends
+    assert election.is_sender
     session.id, session.up, session.failed_round_started_at, session.last = 9, True, 0, session.now
-    assert not election.sends, "its session has expired, so another one may be elected"
+    assert not election.is_sender, "its session has expired, so another one may be elected"
     election._mirror.live = False  # type: ignore[misc]
-    election.look()
+    election.poll()
     session.up, session.failed_round_started_at = False, session.now
-    assert not election.sends, "nor after the quorum was lost again before the tree was read"
+    assert not election.is_sender, "nor after the quorum was lost again before the tree was read"
 
 
 @pytest.mark.parametrize("connected", [True, False])
@@ -270,13 +270,13 @@ async def test_after_a_pause_it_sends_nothing_before_it_has_asked(
     election = await elected(session, tree)
     if not connected:
         session.up, session.failed_round_started_at = False, session.now
-    assert election.sends
+    assert election.is_sender
     session.now += 20_000
     session.last = session.now  # what had arrived before the pause is read only now
-    assert not election.sends
-    election.look()
-    assert not election.sends
+    assert not election.is_sender
+    election.poll()
+    assert not election.is_sender
     session.now += 200
     session.failed_round_started_at = session.now * (not connected)
     await look(election)
-    assert election.sends
+    assert election.is_sender

@@ -14,7 +14,7 @@ from aiohttp import web
 from tests.live.support import until
 from tests.zookeeper.certificates import Authority
 from zkbridge.alerts import webhook as hooks
-from zkbridge.alerts.webhook import MOST, Webhook
+from zkbridge.alerts.webhook import MAX_QUEUED_MESSAGES, Webhook
 from zkbridge.protocol.alerts import Delivery
 
 SECRET = "hunter2-token"  # noqa: S105
@@ -68,7 +68,7 @@ async def receiver() -> AsyncIterator[Receiver]:
 
 @pytest_asyncio.fixture
 async def begin(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Callable[[str], tuple[Webhook, list[Delivery]]]]:
-    monkeypatch.setattr(hooks, "FIRST_PAUSE", 0.01)
+    monkeypatch.setattr(hooks, "INITIAL_BACKOFF_SECONDS", 0.01)
     tasks = []
 
     def begun(url: str) -> tuple[Webhook, list[Delivery]]:
@@ -84,11 +84,11 @@ async def begin(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Callable[[str]
 
 
 async def test_in_order_and_again_until_taken(receiver: Receiver, begin: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(hooks, "DEADLINE", 0.3)
+    monkeypatch.setattr(hooks, "REQUEST_TIMEOUT_SECONDS", 0.3)
     receiver.answers = [500, "break", 404, "hang", 200]
     hook, told = begin(receiver.url)
     for number in range(3):
-        hook.post({"id": f"a-{number}"})
+        hook.enqueue({"id": f"a-{number}"})
     await until("all were taken", lambda: len(receiver.taken) == 3)
     await until("that is told", lambda: told[-1] == Delivery("ok"))
     assert [one["id"] for one in receiver.taken] == ["a-0", "a-1", "a-2"] and len(receiver.paths) == 7
@@ -101,7 +101,7 @@ async def test_redirects_are_not_followed(receiver: Receiver, begin: Any) -> Non
     await other.start()
     receiver.answers = [other.url, other.url]
     hook, told = begin(receiver.url)
-    hook.post({"id": "1"})
+    hook.enqueue({"id": "1"})
     await until("it was taken", lambda: receiver.taken)
     assert other.paths == [] and any("redirects are not followed" in one.reason for one in told)
     await other.runner.cleanup()
@@ -110,10 +110,10 @@ async def test_redirects_are_not_followed(receiver: Receiver, begin: Any) -> Non
 async def test_nobody_waits_and_what_waits_is_bounded(begin: Any, caplog: pytest.LogCaptureFixture) -> None:
     with caplog.at_level(logging.INFO):
         hook, told = begin(f"http://127.0.0.1:1/{SECRET}")
-        for number in range(MOST + 5):
-            hook.post({"id": str(number)})
+        for number in range(MAX_QUEUED_MESSAGES + 5):
+            hook.enqueue({"id": str(number)})
         await until("it failed", lambda: told[-1].state == "failing")
-    assert told[-1].queued == MOST and told[-1].dropped == 5 and told[-1].since is not None
+    assert told[-1].queued == MAX_QUEUED_MESSAGES and told[-1].dropped == 5 and told[-1].since is not None
     assert told[-1].reason == "connection refused"
     assert SECRET not in caplog.text and "127.0.0.1:1" not in caplog.text
 
@@ -122,7 +122,7 @@ async def test_a_certificate_that_nobody_vouches_for_is_refused(begin: Any, tmp_
     context = Authority(tmp_path).server("127.0.0.1")
     server = await asyncio.start_server(lambda reader, writer: writer.close(), "127.0.0.1", 0, ssl=context)
     hook, told = begin(f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}/{SECRET}")
-    hook.post({"id": "1"})
+    hook.enqueue({"id": "1"})
     await until("it is refused", lambda: told[-1].state == "failing")
     assert told[-1].reason == "certificate verification failed"
     server.close()

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from dashboard.decoding.decoders import Decoders
+from dashboard.decoding.decoders import DecodingService
 
 Installs = Callable[..., None]
 
@@ -31,7 +31,7 @@ def install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Installs:
 
 
 @pytest.fixture
-async def decoders() -> AsyncIterator[Decoders]:
-    decoders = Decoders()
+async def decoders() -> AsyncIterator[DecodingService]:
+    decoders = DecodingService()
     yield decoders
     await decoders.stop()

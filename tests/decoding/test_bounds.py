@@ -15,9 +15,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dashboard.decoding.builtin import BUILTIN
-from dashboard.decoding.interface import ALLOWANCE, MAGIC, MAX_LAYERS, MAX_OUTPUT, RATIO, Decoder, Undecodable, allowed
-from dashboard.decoding.layers import Decoded, Layers
+from dashboard.decoding.builtin import BUILTIN_DECODERS
+from dashboard.decoding.interface import (
+    MAGIC_NUMBERS,
+    MAX_EXPANSION_RATIO,
+    MAX_LAYERS,
+    MAX_OUTPUT_BYTES,
+    MIN_OUTPUT_LIMIT_BYTES,
+    DecodeError,
+    Decoder,
+    get_output_limit,
+)
+from dashboard.decoding.layers import Decoded, LayeredDecoder
 from tests.decoding.samples import SAMPLES
 
 SCALE = float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
@@ -28,7 +37,7 @@ SECONDS = 1.0
 
 def within_bounds(data: bytes, found: Decoded) -> None:
     shown = found.text.encode() if found.text is not None else bytes.fromhex(found.hex or "")
-    assert len(shown) <= max(allowed(len(data)), len(data)) and len(shown) <= MAX_OUTPUT
+    assert len(shown) <= max(get_output_limit(len(data)), len(data)) and len(shown) <= MAX_OUTPUT_BYTES
     assert (found.text is None) != (found.hex is None)
     assert len(found.layers) <= MAX_LAYERS + 1
     assert found.choices and found.choices[-1].name == "raw"
@@ -36,24 +45,24 @@ def within_bounds(data: bytes, found: Decoded) -> None:
 
 hostile = st.binary(max_size=200) | st.builds(
     lambda start, rest: start + rest,
-    st.sampled_from((*MAGIC, b"{", b"<a", b"a: ", b"\x9f", b"\xdf", b"%41%", b"AAAA")),
+    st.sampled_from((*MAGIC_NUMBERS, b"{", b"<a", b"a: ", b"\x9f", b"\xdf", b"%41%", b"AAAA")),
     st.binary(max_size=100),
 )
 
 
 @given(hostile)
 def test_any_bytes_are_read(data: bytes) -> None:
-    within_bounds(data, Layers(BUILTIN, data, "/a").read())
+    within_bounds(data, LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode())
 
 
-@given(hostile, st.sampled_from(BUILTIN))
+@given(hostile, st.sampled_from(BUILTIN_DECODERS))
 def test_any_decoder_takes_any_bytes(data: bytes, decoder: Decoder) -> None:
     assert 0 <= decoder.detect(data, "/a") <= 1
     try:
-        decoder.decode(data, allowed(len(data)))
-    except Undecodable as error:
+        decoder.decode(data, get_output_limit(len(data)))
+    except DecodeError as error:
         assert str(error).endswith(".")
-    within_bounds(data, Layers(BUILTIN, data, "/a").read(decoder.name))
+    within_bounds(data, LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode(decoder.name))
 
 
 @given(st.sampled_from(sorted(SAMPLES)), st.randoms(use_true_random=False))
@@ -65,13 +74,15 @@ def test_damaged_data_is_read(sample: str, chance: random.Random) -> None:
         if chance.random() < 0.2:
             del data[place:]
         data = data or bytearray(b"\0")
-    within_bounds(bytes(data), Layers(BUILTIN, bytes(data), "/a").read())
+    within_bounds(bytes(data), LayeredDecoder(BUILTIN_DECODERS, bytes(data), "/a").decode())
 
 
 def test_text_is_not_lost() -> None:
     """Whatever it is taken for, a text of a few words comes whole."""
     for data in (b"plain words", b"a=b", b"x: y", b"[not json", b"<not xml", b"1234", b"ABCDEFGHIJKLMNOP"):
-        assert "".join((Layers(BUILTIN, data, "/a").read().text or "").split()) == "".join(data.decode().split())
+        assert "".join((LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode().text or "").split()) == "".join(
+            data.decode().split()
+        )
 
 
 def aliases() -> bytes:
@@ -147,22 +158,24 @@ BOMBS = {
 def test_bombs_end(bomb: str, asked: bool) -> None:
     data = BOMBS[bomb]
     begun = time.process_time()
-    within_bounds(data, Layers(BUILTIN, data, "/a").read(re.split("[ ,]", bomb)[0] if asked else "auto"))
+    within_bounds(
+        data, LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode(re.split("[ ,]", bomb)[0] if asked else "auto")
+    )
     assert time.process_time() - begun < SECONDS * SCALE
 
 
 def test_what_is_cut_is_told() -> None:
-    found = Layers(BUILTIN, BOMBS["gzip"], "/a").read()
+    found = LayeredDecoder(BUILTIN_DECODERS, BOMBS["gzip"], "/a").decode()
     assert found.truncated and "Only the first 1,000,000 bytes" in found.warning
 
 
 def test_little_may_become_little() -> None:
     data = gzip.compress(b"a " * 400_000)
-    found = Layers(BUILTIN, data, "/a").read()
-    most = max(ALLOWANCE, RATIO * len(data))
+    found = LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode()
+    most = max(MIN_OUTPUT_LIMIT_BYTES, MAX_EXPANSION_RATIO * len(data))
     assert most < 800_000 and len(found.text or "") == most and found.truncated
 
 
 def test_a_cut_goes_through_no_character() -> None:
-    found = Layers(BUILTIN, gzip.compress(b"a" + "ä".encode() * 400_000), "/a").read()
+    found = LayeredDecoder(BUILTIN_DECODERS, gzip.compress(b"a" + "ä".encode() * 400_000), "/a").decode()
     assert found.truncated and (found.text or "").endswith("ä") and found.decoder == "text"

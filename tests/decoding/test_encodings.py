@@ -6,9 +6,9 @@ import gzip
 
 import pytest
 
-from dashboard.decoding.builtin import BUILTIN
+from dashboard.decoding.builtin import BUILTIN_DECODERS
 from dashboard.decoding.encodings import ENCODINGS, Encoding
-from dashboard.decoding.layers import Decoded, Layers
+from dashboard.decoding.layers import Decoded, LayeredDecoder
 
 WORDS = {
     "text-utf-16le": "hello, Größe",
@@ -28,7 +28,7 @@ WORDS = {
 
 
 def read(data: bytes, wanted: str = "auto") -> Decoded:
-    return Layers(BUILTIN, data, "/a").read(wanted)
+    return LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode(wanted)
 
 
 @pytest.mark.parametrize("encoding", ENCODINGS, ids=lambda one: one.name)

@@ -9,14 +9,14 @@ import json
 import msgpack
 import pytest
 
-from dashboard.decoding.builtin import BUILTIN
-from dashboard.decoding.interface import MAX_OUTPUT, Bytes, Result, Text
-from dashboard.decoding.layers import Costly, Decoded, Layers
+from dashboard.decoding.builtin import BUILTIN_DECODERS
+from dashboard.decoding.interface import MAX_OUTPUT_BYTES, Bytes, Result, Text
+from dashboard.decoding.layers import Decoded, LayeredDecoder, WorkerRequiredError
 from tests.decoding.samples import GZIP, PLAIN, SAMPLES, VALUE
 
 
 def read(data: bytes, wanted: str = "auto") -> Decoded:
-    return Layers(BUILTIN, data, "/a").read(wanted)
+    return LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode(wanted)
 
 
 def names(found: Decoded) -> list[str]:
@@ -71,7 +71,9 @@ def test_a_wrapper_that_is_asked_for_is_followed_by_what_is_in_it() -> None:
     assert names(read(base64.b64encode(GZIP), "base64")) == ["base64", "gzip", "json"]
 
 
-@pytest.mark.parametrize("wanted", [one.name for one in BUILTIN if not one.name.startswith(("raw", "text", "number"))])
+@pytest.mark.parametrize(
+    "wanted", [one.name for one in BUILTIN_DECODERS if not one.name.startswith(("raw", "text", "number"))]
+)
 def test_what_cannot_be_read_as_asked_comes_as_it_is(wanted: str) -> None:
     found = read(b"a b\x00", wanted)
     assert found.hex == b"a b\x00".hex() and found.warning.startswith("Cannot decode as ")
@@ -119,19 +121,19 @@ def test_xml_keeps_what_white_space_says() -> None:
 def test_quick_reading_runs_nothing_that_is_costly() -> None:
     for data, layers, part in SAMPLES.values():
         try:
-            found = Layers(BUILTIN, data, "/a", quick=True).read()
-        except Costly:
+            found = LayeredDecoder(BUILTIN_DECODERS, data, "/a", cheap_only=True).decode()
+        except WorkerRequiredError:
             continue
         assert names(found) == layers and part in (found.text or "")
-    with pytest.raises(Costly):
-        Layers(BUILTIN, GZIP, "/a", quick=True).read()
+    with pytest.raises(WorkerRequiredError):
+        LayeredDecoder(BUILTIN_DECODERS, GZIP, "/a", cheap_only=True).decode()
 
 
 class Broken:
     """A decoder that does everything wrong."""
 
     name = label = "broken"
-    quick = True
+    is_cheap = True
 
     def __init__(self, detects: object = 1.0, makes: object = None) -> None:
         self.detects, self.makes = detects, makes
@@ -161,28 +163,30 @@ class Broken:
     ],
 )
 def test_a_broken_decoder_harms_nothing(broken: Broken) -> None:
-    found = Layers([broken, *BUILTIN], PLAIN, "/a").read()
+    found = LayeredDecoder([broken, *BUILTIN_DECODERS], PLAIN, "/a").decode()
     assert found.decoder == "json"
     assert "secret" not in found.warning
 
 
 def test_a_broken_decoder_is_named() -> None:
-    found = Layers([Broken(makes=KeyError()), *BUILTIN], PLAIN, "/a").read()
+    found = LayeredDecoder([Broken(makes=KeyError()), *BUILTIN_DECODERS], PLAIN, "/a").decode()
     assert found.warning == "The decoder broken failed with KeyError."
 
 
 def test_no_decoder_gives_more_than_all_may() -> None:
-    found = Layers([Broken(makes=Text("ä" * MAX_OUTPUT)), *BUILTIN], b"x", "/a").read()
-    assert found.truncated and found.text == "ä" * (MAX_OUTPUT // 2)
-    found = Layers([Broken(0.0, makes=Bytes(b"\xff" * 3 * MAX_OUTPUT)), *BUILTIN], b"x", "/a").read("broken")
-    assert found.truncated and len(found.hex or "") == MAX_OUTPUT
+    found = LayeredDecoder([Broken(makes=Text("ä" * MAX_OUTPUT_BYTES)), *BUILTIN_DECODERS], b"x", "/a").decode()
+    assert found.truncated and found.text == "ä" * (MAX_OUTPUT_BYTES // 2)
+    found = LayeredDecoder(
+        [Broken(0.0, makes=Bytes(b"\xff" * 3 * MAX_OUTPUT_BYTES)), *BUILTIN_DECODERS], b"x", "/a"
+    ).decode("broken")
+    assert found.truncated and len(found.hex or "") == MAX_OUTPUT_BYTES
 
 
 def test_half_a_surrogate_pair_is_no_trouble() -> None:
-    assert Layers([Broken(makes=Text("\ud800")), *BUILTIN], b"x", "/a").read().text == "\\ud800"
+    assert LayeredDecoder([Broken(makes=Text("\ud800")), *BUILTIN_DECODERS], b"x", "/a").decode().text == "\\ud800"
 
 
 def test_hadoops_znodes_are_known_by_their_names() -> None:
     data = b"\x0a\x02ns\x12\x03nn1\x1a\x02h1\x20\x50"
-    found = Layers(BUILTIN, data, "/hadoop-ha/ns/ActiveStandbyElectorLock").read()
+    found = LayeredDecoder(BUILTIN_DECODERS, data, "/hadoop-ha/ns/ActiveStandbyElectorLock").decode()
     assert (found.decoder, found.text) == ("protobuf", '{\n  1: "ns",\n  2: "nn1",\n  3: "h1",\n  4: 80\n}')

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from dashboard.decoding.builtin import BUILTIN
-from dashboard.decoding.decoders import Decoders
+from dashboard.decoding.builtin import BUILTIN_DECODERS
+from dashboard.decoding.decoders import DecodingService
 from dashboard.decoding.layers import Decoded
 from tests.decoding.conftest import Installs
 from tests.decoding.samples import PLAIN
@@ -123,11 +123,11 @@ def names(found: Decoded) -> list[str]:
 
 
 @pytest.fixture
-async def impatient(decoders: Decoders) -> Decoders:
-    return Decoders(seconds=QUICKLY)
+async def impatient(decoders: DecodingService) -> DecodingService:
+    return DecodingService(timeout_seconds=QUICKLY)
 
 
-async def test_a_plugin_is_found_and_used(install: Installs, decoders: Decoders) -> None:
+async def test_a_plugin_is_found_and_used(install: Installs, decoders: DecodingService) -> None:
     install(TEAM, team="Numbers", envelope="envelope")
     found = await decoders.decode(b"TEAM\x01\x02", "/a")
     assert (names(found), found.text, found.language) == (["team"], '{"first": 1, "second": 2}', "json")
@@ -138,7 +138,7 @@ async def test_a_plugin_is_found_and_used(install: Installs, decoders: Decoders)
     assert names(await decoders.decode(PLAIN, "/a")) == ["json"]
 
 
-async def test_a_plugin_says_why_not(install: Installs, decoders: Decoders) -> None:
+async def test_a_plugin_says_why_not(install: Installs, decoders: DecodingService) -> None:
     install(TEAM, team="Numbers")
     found = await decoders.decode(b"TEAM", "/a", "team")
     assert (
@@ -146,11 +146,13 @@ async def test_a_plugin_says_why_not(install: Installs, decoders: Decoders) -> N
     )
 
 
-async def test_plugins_are_listed_with_what_is_wrong(install: Installs, decoders: Decoders) -> None:
+async def test_plugins_are_listed_with_what_is_wrong(install: Installs, decoders: DecodingService) -> None:
     install(TEAM, team="Numbers", gzip="Numbers", Team="Numbers", nothing="Nothing")
     install(BROKEN, cannot="Cannot", half="Half")
-    listed = {one.name: one for one in await decoders.listed()}
-    assert [name for name in listed if not listed[name].plugin] == [one.name for one in BUILTIN if one.name != "gzip"]
+    listed = {one.name: one for one in await decoders.list_decoders()}
+    assert [name for name in listed if not listed[name].plugin] == [
+        one.name for one in BUILTIN_DECODERS if one.name != "gzip"
+    ]
     assert listed["team"].problem == "" and listed["team"].label == "the team's numbers"
     assert "already has a decoder with this name" in listed["gzip"].problem
     assert "lowercase letters" in listed["Team"].problem
@@ -161,7 +163,9 @@ async def test_plugins_are_listed_with_what_is_wrong(install: Installs, decoders
 
 
 @pytest.mark.parametrize("broken", ["Hangs", "Sleeps", "Dies", "Exits", "Bound"])
-async def test_one_that_does_not_end_is_ended_and_named(install: Installs, impatient: Decoders, broken: str) -> None:
+async def test_one_that_does_not_end_is_ended_and_named(
+    install: Installs, impatient: DecodingService, broken: str
+) -> None:
     install(BROKEN, bad=broken)
     found = await impatient.decode(PLAIN, "/a")
     assert names(found) == ["json"] and found.warning in (
@@ -174,7 +178,7 @@ async def test_one_that_does_not_end_is_ended_and_named(install: Installs, impat
     await impatient.stop()
 
 
-async def test_one_that_is_asked_for_is_tried_again(install: Installs, impatient: Decoders) -> None:
+async def test_one_that_is_asked_for_is_tried_again(install: Installs, impatient: DecodingService) -> None:
     install(BROKEN, bad="Hangs")
     for _ in range(2):
         found = await impatient.decode(PLAIN, "/a", "bad")
@@ -186,7 +190,7 @@ async def test_one_that_is_asked_for_is_tried_again(install: Installs, impatient
     ("broken", "told"),
     [("Eats", "MemoryError"), ("Raises", "KeyError"), ("Wrong", "TypeError")],
 )
-async def test_one_that_fails_is_named(install: Installs, impatient: Decoders, broken: str, told: str) -> None:
+async def test_one_that_fails_is_named(install: Installs, impatient: DecodingService, broken: str, told: str) -> None:
     install(BROKEN, bad=broken)
     found = await impatient.decode(PLAIN, "/a")
     assert names(found) == ["json"] and "bad" in found.warning and told in found.warning
@@ -194,24 +198,26 @@ async def test_one_that_fails_is_named(install: Installs, impatient: Decoders, b
     await impatient.stop()
 
 
-async def test_what_one_prints_is_no_answer(install: Installs, decoders: Decoders) -> None:
+async def test_what_one_prints_is_no_answer(install: Installs, decoders: DecodingService) -> None:
     install(BROKEN, loud="Prints")
     assert (await decoders.decode(PLAIN, "/a")).text == "printed"
 
 
-async def test_one_that_never_comes_to_an_end_of_layers(install: Installs, decoders: Decoders) -> None:
+async def test_one_that_never_comes_to_an_end_of_layers(install: Installs, decoders: DecodingService) -> None:
     install(BROKEN, more="Endless")
     found = await decoders.decode(b"x", "/a")
     assert names(found) == ["more"] * 4 + ["text"] and "limit of 4 layers" in found.warning
 
 
-async def test_no_plugin_makes_more_than_a_decoder_may(install: Installs, decoders: Decoders) -> None:
+async def test_no_plugin_makes_more_than_a_decoder_may(install: Installs, decoders: DecodingService) -> None:
     install(BROKEN, large="Large")
     found = await decoders.decode(b"x", "/a")
     assert found.truncated and len(found.text or "") == 1_000_000
 
 
-async def test_a_plugin_sees_no_secret(install: Installs, decoders: Decoders, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_plugin_sees_no_secret(
+    install: Installs, decoders: DecodingService, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("ZOOSCOPE_SECRET_KEY_FILE", "/secret")
     monkeypatch.setenv("DATABASE_URL", "postgres://u:secret@h/d")
     install(BROKEN, looks="Looks")
@@ -219,14 +225,14 @@ async def test_a_plugin_sees_no_secret(install: Installs, decoders: Decoders, mo
     assert "PATH" in seen and not [name for name in seen if "ZOOSCOPE" in name or "DATABASE" in name]
 
 
-async def test_the_web_process_loads_none(install: Installs, decoders: Decoders) -> None:
+async def test_the_web_process_loads_none(install: Installs, decoders: DecodingService) -> None:
     install(TEAM, team="Numbers")
     await decoders.decode(b"TEAM\x01\x02", "/a")
-    await decoders.listed()
+    await decoders.list_decoders()
     assert not [name for name in sys.modules if name.startswith("their_decoders")]
 
 
-async def test_the_example_of_the_document_works(install: Installs, decoders: Decoders) -> None:
+async def test_the_example_of_the_document_works(install: Installs, decoders: DecodingService) -> None:
     """With the module that protoc would make replaced by one that is used alike."""
     code = re.findall(r"```python\n(.*?)```", DOCUMENT, re.DOTALL)[0]
     [(name, what)] = re.findall(r'^([\w-]+) = "acme_zooscope:(\w+)"$', DOCUMENT, re.MULTILINE)
@@ -261,7 +267,7 @@ module("acme.registry_pb2", Instance=Instance)
     assert names(await decoders.decode(PLAIN, "/other")) == ["json"]
 
 
-async def test_workers_do_not_outlive_who_asked(install: Installs, impatient: Decoders) -> None:
+async def test_workers_do_not_outlive_who_asked(install: Installs, impatient: DecodingService) -> None:
     install(BROKEN, bad="Hangs")
     before = children()
     asked = [asyncio.create_task(impatient.decode(PLAIN, "/a", "bad")) for _ in range(4)]

@@ -14,7 +14,7 @@ import pytest
 
 from dashboard.core.sharing import CapacityError, Claimant
 from dashboard.decoding import messages, worker_pool
-from dashboard.decoding.decoders import Decoders
+from dashboard.decoding.decoders import DecodingService
 from tests.decoding.samples import GZIP, PLAIN
 
 
@@ -26,50 +26,50 @@ def workers() -> list[psutil.Process]:
     ]
 
 
-async def test_small_plain_data_needs_no_process(decoders: Decoders) -> None:
+async def test_small_plain_data_needs_no_process(decoders: DecodingService) -> None:
     for data in (PLAIN, b"text", b"42", b"a=b", PLAIN.hex().encode(), b"\x00\xff\x13", b""):
         await decoders.decode(data, "/a")
     assert workers() == []
-    await decoders.decode(b" " * worker_pool.SMALL + b" ", "/a")
+    await decoders.decode(b" " * worker_pool.SMALL_VALUE_BYTES + b" ", "/a")
     assert len(workers()) == 1
 
 
-async def test_workers_are_few_and_used_again(decoders: Decoders) -> None:
+async def test_workers_are_few_and_used_again(decoders: DecodingService) -> None:
     found = await asyncio.gather(*(decoders.decode(gzip.compress(b'{"n": %d}' % n), "/a") for n in range(20)))
     assert [one.text for one in found] == [f'{{\n  "n": {n}\n}}' for n in range(20)]
     before = {worker.pid for worker in workers()}
-    assert len(before) <= worker_pool.WORKERS
+    assert len(before) <= worker_pool.MAX_WORKERS
     await decoders.decode(GZIP, "/a")
     assert {worker.pid for worker in workers()} == before
     await decoders.stop()
     assert workers() == []
 
 
-async def test_too_many_are_refused(decoders: Decoders) -> None:
+async def test_too_many_are_refused(decoders: DecodingService) -> None:
     """Of one person; somebody else is served all the same."""
-    most = worker_pool.WORKERS // 2 + worker_pool.WAITING // 10
+    most = worker_pool.MAX_WORKERS // 2 + worker_pool.MAX_QUEUED_REQUESTS // 10
     ann, bob = Claimant("ann"), Claimant("bob")
     await decoders.decode(GZIP, "/a")
-    many = [asyncio.create_task(decoders.decode(GZIP, "/a", person=ann)) for _ in range(most + 3)]
+    many = [asyncio.create_task(decoders.decode(GZIP, "/a", claimant=ann)) for _ in range(most + 3)]
     await asyncio.sleep(0)
-    assert (await decoders.decode(GZIP, "/a", person=bob)).decoder == "json"
+    assert (await decoders.decode(GZIP, "/a", claimant=bob)).decoder == "json"
     found = await asyncio.gather(*many, return_exceptions=True)
     assert sum(isinstance(one, CapacityError) for one in found) == 3
     assert sum(not isinstance(one, BaseException) and one.decoder == "json" for one in found) == most
 
 
-async def test_small_data_go_before_large_ones_whoever_asks(decoders: Decoders) -> None:
+async def test_small_data_go_before_large_ones_whoever_asks(decoders: DecodingService) -> None:
     """For somebody who has joined twenty times looks like twenty people."""
     large = b"".join(b"k%d: [a, b]\n" % n for n in range(4_000))
     await decoders.decode(GZIP, "/a")
     many = [asyncio.create_task(decoders.decode(large, "/a", "yaml", Claimant(f"again-{n}"))) for n in range(20)]
     await asyncio.sleep(0)
-    assert (await decoders.decode(GZIP, "/a", person=Claimant("ann"))).decoder == "json"
-    assert sum(one.done() for one in many) <= 2 * worker_pool.WORKERS
+    assert (await decoders.decode(GZIP, "/a", claimant=Claimant("ann"))).decoder == "json"
+    assert sum(one.done() for one in many) <= 2 * worker_pool.MAX_WORKERS
     assert all(found.language == "yaml" for found in await asyncio.gather(*many))
 
 
-async def test_a_worker_that_was_killed_is_replaced(decoders: Decoders) -> None:
+async def test_a_worker_that_was_killed_is_replaced(decoders: DecodingService) -> None:
     await decoders.decode(GZIP, "/a")
     [worker] = workers()
     worker.kill()
@@ -79,15 +79,15 @@ async def test_a_worker_that_was_killed_is_replaced(decoders: Decoders) -> None:
 
 
 async def test_what_takes_too_long_comes_as_it_is() -> None:
-    hasty = Decoders(seconds=0.0)
+    hasty = DecodingService(timeout_seconds=0.0)
     found = await hasty.decode(GZIP, "/a")
     assert (found.decoder, found.hex) == ("raw", GZIP.hex())
     assert found.warning == "Decoding timed out after 0 s."
     assert workers() == []
 
 
-async def test_an_idle_worker_is_ended(decoders: Decoders, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(worker_pool, "IDLE", 0.05)
+async def test_an_idle_worker_is_ended(decoders: DecodingService, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(worker_pool, "IDLE_TIMEOUT_SECONDS", 0.05)
     await decoders.decode(GZIP, "/a")
     [worker] = workers()
     await asyncio.to_thread(worker.wait, 30)
@@ -105,12 +105,12 @@ def test_a_worker_ends_with_its_input() -> None:
 def test_a_worker_that_is_forgotten_ends_itself() -> None:
     """Its web process was killed in the middle: no one will end it but itself."""
     code = (
-        "import signal; from dashboard.decoding import worker_process as worker; worker.LAST_RESORT = 0.3; "
-        "worker.Layers.read = lambda *_: signal.pause(); worker.main()"
+        "import signal; from dashboard.decoding import worker_process as worker; worker.WATCHDOG_SECONDS = 0.3; "
+        "worker.LayeredDecoder.decode = lambda *_: signal.pause(); worker.main()"
     )
     worker = begun("-c", code)
     assert worker.stdin
-    worker.stdin.write(messages.packed(messages.Decode(GZIP, "/a", "auto", [])))
+    worker.stdin.write(messages.encode(messages.Decode(GZIP, "/a", "auto", [])))
     worker.stdin.flush()
     assert worker.wait(30) == -signal.SIGALRM
 
@@ -123,6 +123,6 @@ def begun(*arguments: str) -> subprocess.Popen[bytes]:
         cwd=Path(__file__).resolve().parents[2],
     )
     assert worker.stdout
-    length = int.from_bytes(worker.stdout.read(messages.LENGTH), "big")
-    assert isinstance(messages.words.decode(worker.stdout.read(length)), messages.Ready)
+    length = int.from_bytes(worker.stdout.read(messages.LENGTH_PREFIX_BYTES), "big")
+    assert isinstance(messages.response_decoder.decode(worker.stdout.read(length)), messages.Ready)
     return worker

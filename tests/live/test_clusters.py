@@ -19,7 +19,7 @@ from django.contrib.auth.models import User
 from django.core.exceptions import ImproperlyConfigured
 
 from dashboard.asgi import create_application
-from dashboard.decoding.decoders import Decoders
+from dashboard.decoding.decoders import DecodingService
 from dashboard.live.consumer import CLOSE_FORBIDDEN
 from dashboard.live.hub import TOPIC_GRACE_SECONDS, ClusterBoard, Hub
 from dashboard.models import Grant
@@ -47,7 +47,7 @@ class Both:
         for place in places:
             board.add(*place)
         self.hubs = [hub for _, hub in places]
-        self.app = create_application(places, [ORIGIN], Decoders())
+        self.app = create_application(places, [ORIGIN], DecodingService())
 
 
 @pytest_asyncio.fixture
@@ -171,7 +171,7 @@ async def test_requests_are_of_the_cluster_of_their_address(both: Both) -> None:
 @pytest.mark.usefixtures("database")
 async def test_a_proxy_may_remove_the_path_of_all_addresses_or_pass_it_on(both: Both, settings: Any) -> None:
     settings.PREFIX, cookie = "/zoo", await join()
-    app = create_application([(ONE, both.hubs[0]), (TWO, both.hubs[1])], [ORIGIN], Decoders())
+    app = create_application([(ONE, both.hubs[0]), (TWO, both.hubs[1])], [ORIGIN], DecodingService())
     for path, root in (("/", "/zoo"), ("/c/two/", "/zoo/c/two")):
         for sent in (path, f"/zoo{path}"):
             assert b'<html lang="en" data-home="/zoo">' in (await get(app, sent, cookie))[1]
@@ -211,7 +211,7 @@ async def test_health_is_true_from_the_first_answer_on_and_outlives_one_of_two_b
 @pytest.mark.usefixtures("database")
 async def test_a_stranger_does_not_read_the_names_of_private_clusters(both: Both) -> None:
     hidden = msgspec.structs.replace(TWO, private=True)
-    app = create_application([(ONE, both.hubs[0]), (hidden, both.hubs[1])], [ORIGIN], Decoders())
+    app = create_application([(ONE, both.hubs[0]), (hidden, both.hubs[1])], [ORIGIN], DecodingService())
     assert msgspec.json.decode((await get(app, "/readyz"))[1])["bridges"] == {"one": "up"}
 
 

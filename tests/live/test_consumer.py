@@ -22,7 +22,7 @@ from dashboard.accounts.permissions import OPERATORS
 from dashboard.asgi import create_application
 from dashboard.core import csrf
 from dashboard.core.sharing import FairPool
-from dashboard.decoding.decoders import Decoders
+from dashboard.decoding.decoders import DecodingService
 from dashboard.live import consumer
 from dashboard.live.consumer import CLOSE_FORBIDDEN
 from dashboard.live.hub import Hub
@@ -54,7 +54,7 @@ class Socket(WebsocketCommunicator):
             headers.append((b"cookie", f"{settings.SESSION_COOKIE_NAME}={cookie}".encode()))
         if origin is not None:
             headers.append((b"origin", origin.encode()))
-        app = app or create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], Decoders())
+        app = app or create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], DecodingService())
         super().__init__(app, path, headers)
 
     async def frame(self, *kinds: str) -> dict[str, Any]:
@@ -316,7 +316,7 @@ async def test_signing_out_ends_the_socket(opened: Socket, hub: Hub) -> None:
 
 async def test_signing_out_ends_the_sessions_sockets_at_once_and_no_others(hub: Hub, bridge: FakeBridge) -> None:
     """Without the page asking anything, and long before the next look at who it is."""
-    app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], Decoders())
+    app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], DecodingService())
     cookie, other = await join(), await join("bob")
     pages = [Socket(hub, key, app=app) for key in (cookie, cookie, other)]
     for page in pages:
@@ -339,7 +339,7 @@ async def test_an_open_page_says_that_its_user_was_seen(hub: Hub, bridge: FakeBr
     cookies = [await join(name) for name in ("ann", "bob")]
     await User.objects.filter(username="ann").aupdate(last_login="2020-01-01T00:00Z")
     await User.objects.filter(username="bob").aupdate(last_login=None)  # as for somebody who has never logged in
-    app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], Decoders())
+    app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], DecodingService())
     pages = [Socket(hub, cookie, app=app) for cookie in cookies]
     for page in pages:
         await page.connect()

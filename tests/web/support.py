@@ -16,7 +16,7 @@ from django.test import AsyncClient
 from msgspec.structs import replace
 
 from dashboard.accounts import access_links
-from dashboard.decoding.decoders import Decoders
+from dashboard.decoding.decoders import DecodingService
 from dashboard.live.bridge_connection import CallFailed
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
@@ -103,7 +103,7 @@ class Browser(AsyncClient):
     def __init__(self, hub: FakeHub | None, address: str = "127.0.0.1") -> None:
         super().__init__(enforce_csrf_checks=True, raise_request_exception=False)
         self.hub = hub
-        self.decoders: Decoders | None = None
+        self.decoders: DecodingService | None = None
         self.address = address
         self.cluster: Cluster | None = None
         """The cluster in the addresses of its requests; None for the first one."""

@@ -15,7 +15,7 @@ from django.conf import settings
 from dashboard.accounts import access_links
 from dashboard.asgi import create_application
 from dashboard.core.addresses import parse_networks
-from dashboard.decoding.decoders import Decoders
+from dashboard.decoding.decoders import DecodingService
 from dashboard.live import hub as hubs
 from dashboard.live.hub import Hub
 from tests.live.conftest import bridge, hub, socket_path
@@ -38,7 +38,7 @@ WHOLE = ZnodeContents(
 class Student:
     """``address``: where from; through `PROXY`, where that is trusted."""
 
-    def __init__(self, hub: Hub, app: Any, decoders: Decoders, address: str) -> None:
+    def __init__(self, hub: Hub, app: Any, decoders: DecodingService, address: str) -> None:
         self.browser = Browser(hub, address)  # type: ignore[arg-type]
         self.browser.decoders = decoders
         self._hub, self._app = hub, app
@@ -58,8 +58,8 @@ class Student:
 
 
 @pytest.fixture
-async def decoders() -> AsyncIterator[Decoders]:
-    decoders = Decoders()
+async def decoders() -> AsyncIterator[DecodingService]:
+    decoders = DecodingService()
     yield decoders
     await decoders.stop()
 
@@ -69,7 +69,7 @@ async def decoders() -> AsyncIterator[Decoders]:
 @pytest.mark.usefixtures("database")
 @pytest.mark.parametrize("behind", ["one address", "one reverse proxy"])
 async def test_three_hundred_get_in_and_work(
-    hub: Hub, bridge: FakeBridge, decoders: Decoders, monkeypatch: pytest.MonkeyPatch, behind: str
+    hub: Hub, bridge: FakeBridge, decoders: DecodingService, monkeypatch: pytest.MonkeyPatch, behind: str
 ) -> None:
     proxied = behind == "one reverse proxy"
     monkeypatch.setattr(settings, "PROXIES", parse_networks(PROXY) if proxied else ())

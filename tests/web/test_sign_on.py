@@ -23,7 +23,7 @@ from dashboard import asgi
 from dashboard.accounts import access_links, permissions, sso, users
 from dashboard.core import addresses
 from dashboard.core.errors import RequestError
-from dashboard.decoding.decoders import Decoders
+from dashboard.decoding.decoders import DecodingService
 from dashboard.live import consumer
 from dashboard.live.hub import Hub
 from dashboard.models import AuditEntry, SsoAccount
@@ -40,7 +40,7 @@ class Company:
     from."""
 
     def __init__(self, hub: Hub) -> None:
-        self.app = asgi.create_application([(current.CLUSTERS[0], hub)], ["http://testserver"], Decoders())
+        self.app = asgi.create_application([(current.CLUSTERS[0], hub)], ["http://testserver"], DecodingService())
         self.cookies: SimpleCookie = SimpleCookie()
         self.at = PROXY
         self.headers: list[tuple[bytes, bytes]] = []

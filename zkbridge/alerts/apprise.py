@@ -1,4 +1,4 @@
-"""Alerts by mail, chat and pager: each address is one of Apprise's, which knows the services."""
+"""Send alert notifications by email, chat and pager through Apprise."""
 
 from __future__ import annotations
 
@@ -17,111 +17,119 @@ from zkbridge.protocol.alert_rules import RECEIVER_NAME_PATTERN, WEBHOOK_RECEIVE
 from zkbridge.protocol.alerts import Delivery
 from zkbridge.protocol.base import Ms
 
-PATIENCE = 60.0
-"""Seconds that Apprise may take: it has to load its services first, and a mail server may be slow."""
+# Apprise must load its plugins first, and a mail server can be slow.
+SEND_TIMEOUT_SECONDS = 60.0
 
-COMMAND = (sys.executable, "-P", str(Path(__file__).with_name("apprise_worker.py")))
+WORKER_COMMAND = (sys.executable, "-P", str(Path(__file__).with_name("apprise_worker.py")))
 
-_CALLS = re.compile(
+# Matches the position after the '@' or '<' in '@all', '<!channel>', '@**all**' and '<at id="all">'.
+_BROADCAST_MENTION = re.compile(
     r"(?<=@)(?=_?\**(everyone|here|(all|channel|online|room|stream|team|topic)(?![^\W_])))"
     r"|(?<=<)(?=!|@&|@all|at\b)",
     re.I,
 )
-"""Where a mention of a whole channel has its '@' or '<': '@all', '<!channel>', '@**all**', '<at id="all">'."""
 
-_TYPES = {"critical": "failure", "warning": "warning", "info": "info"}
+_APPRISE_TYPES = {"critical": "failure", "warning": "warning", "info": "info"}
 
 
-class Address(NamedTuple):
-    """Where notices go: ``name`` is what rules call it, or ''. ``url`` is one of Apprise's, and a secret."""
+class AppriseTarget(NamedTuple):
+    """An Apprise URL, which is a secret, and the receiver name that rules use for it, or ''."""
 
     name: str
     url: str
 
     @classmethod
-    def read(cls, line: str) -> Address:
-        """From 'URL' or 'NAME=URL'."""
-        name, mark, url = line.partition("=")
-        named = mark and RECEIVER_NAME_PATTERN.fullmatch(name.strip()) and "://" in url
-        return cls(name.strip(), url.strip()) if named else cls("", line.strip())
+    def parse(cls, line: str) -> AppriseTarget:
+        """Parse 'URL' or 'NAME=URL'."""
+        name, separator, url = line.partition("=")
+        is_named = separator and RECEIVER_NAME_PATTERN.fullmatch(name.strip()) and "://" in url
+        return cls(name.strip(), url.strip()) if is_named else cls("", line.strip())
 
 
-class BadAddresses(ValueError):
-    """Raised for addresses that notices cannot be sent to; the text says which by their places, and never repeats
-    one."""
+class InvalidTargetsError(ValueError):
+    """The configured targets are unusable. The message identifies a URL by position, since URLs are secrets."""
 
 
-def check(addresses: Sequence[Address]) -> None:
-    """Raise `BadAddresses` where Apprise is missing, or does not know an address. Sends nothing."""
-    if not addresses:
-        raise BadAddresses("contains no URL.")
+def validate_targets(targets: Sequence[AppriseTarget]) -> None:
+    """Raise `InvalidTargetsError` unless Apprise is installed and supports every URL. Nothing is sent."""
+    if not targets:
+        raise InvalidTargetsError("contains no URL.")
     if importlib.util.find_spec("apprise") is None:
-        raise BadAddresses("requires Apprise. Install zooscope[notifications].")
-    if any(address.name == WEBHOOK_RECEIVER for address in addresses):
-        raise BadAddresses(f"names a receiver {WEBHOOK_RECEIVER}, but that name is reserved. Choose another one.")
-    asked = json.dumps({"addresses": [address.url for address in addresses]})
-    done = subprocess.run(COMMAND, input=asked, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-    if done.returncode:
-        raise BadAddresses("cannot be validated because Apprise failed to start.")
-    if unknown := json.loads(done.stdout):
-        raise BadAddresses(f"has a URL that Apprise does not support (number {unknown[0] + 1}).")
+        raise InvalidTargetsError("requires Apprise. Install zooscope[notifications].")
+    if any(target.name == WEBHOOK_RECEIVER for target in targets):
+        raise InvalidTargetsError(
+            f"names a receiver {WEBHOOK_RECEIVER}, but that name is reserved. Choose another one."
+        )
+    request = json.dumps({"addresses": [target.url for target in targets]})
+    result = subprocess.run(WORKER_COMMAND, input=request, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+    if result.returncode:
+        raise InvalidTargetsError("cannot be validated because Apprise failed to start.")
+    if unsupported := json.loads(result.stdout):
+        raise InvalidTargetsError(f"has a URL that Apprise does not support (number {unsupported[0] + 1}).")
 
 
-class Notice(Outbox):
-    """Sends to one address, the one with this ``number``."""
+class AppriseOutbox(Outbox):
+    """Deliver to one target. ``number`` is its position in the configuration, and labels an unnamed target."""
 
     def __init__(
-        self, address: Address, number: int, tell: Callable[[Delivery], None], clock: Callable[[], Ms]
+        self, target: AppriseTarget, number: int, on_status: Callable[[Delivery], None], clock: Callable[[], Ms]
     ) -> None:
-        super().__init__("an Apprise receiver", tell, clock)
-        self.receiver, self._url = address
+        super().__init__("an Apprise receiver", on_status, clock)
+        self.receiver, self._url = target
         self.label = self.receiver or f"URL {number}"
 
     async def send(self, message: Mapping[str, Any]) -> str:
-        asked = {"addresses": [self._url], **written(message)}
+        request = {"addresses": [self._url], **format_notification(message)}
         process = await asyncio.create_subprocess_exec(
-            *COMMAND, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+            *WORKER_COMMAND, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
         )
         try:
-            async with asyncio.timeout(PATIENCE):
-                answer, _ = await process.communicate(json.dumps(asked).encode())
+            async with asyncio.timeout(SEND_TIMEOUT_SECONDS):
+                output, _ = await process.communicate(json.dumps(request).encode())
         except TimeoutError:
-            return f"timed out after {PATIENCE:g} s"
+            return f"timed out after {SEND_TIMEOUT_SECONDS:g} s"
         finally:
             if process.returncode is None:
                 process.kill()
                 await process.wait()
-        return "" if process.returncode == 0 and answer == b"[]" else "delivery failed"
+        return "" if process.returncode == 0 and output == b"[]" else "delivery failed"
 
 
-def notices(addresses: Sequence[Address], tell: Callable[[Delivery], None], clock: Callable[[], Ms]) -> list[Notice]:
-    """One for each address, so that one that fails keeps no other waiting. ``tell`` hears how all do, as one."""
+def create_apprise_outboxes(
+    targets: Sequence[AppriseTarget], on_status: Callable[[Delivery], None], clock: Callable[[], Ms]
+) -> list[AppriseOutbox]:
+    """Create one outbox per target, so that a failing target delays no other. ``on_status`` gets their total."""
 
-    def tell_all(_: Delivery) -> None:
-        tell(_together([one.delivery for one in found]))
+    def report_combined(_: Delivery) -> None:
+        on_status(_combine_deliveries([outbox.delivery for outbox in outboxes]))
 
-    found = [Notice(address, number, tell_all, clock) for number, address in enumerate(addresses, 1)]
-    return found
+    outboxes = [AppriseOutbox(target, number, report_combined, clock) for number, target in enumerate(targets, 1)]
+    return outboxes
 
 
-def _together(said: Sequence[Delivery]) -> Delivery:
-    """How all addresses do, as one."""
-    failing = [one for one in said if one.state == "failing"]
-    waiting, lost = sum(one.queued for one in said), sum(one.dropped for one in said)
+def _combine_deliveries(deliveries: Sequence[Delivery]) -> Delivery:
+    failing = [delivery for delivery in deliveries if delivery.state == "failing"]
+    queued = sum(delivery.queued for delivery in deliveries)
+    dropped = sum(delivery.dropped for delivery in deliveries)
     if not failing:
-        return Delivery("ok" if all(one.state == "ok" for one in said) else "unknown", waiting, lost)
-    since = min(one.since for one in failing if one.since is not None)
-    words = f"{failing[0].reason} ({len(failing)} of {len(said)} URLs)" if len(said) > 1 else failing[0].reason
-    return Delivery("failing", waiting, lost, since, words)
+        return Delivery("ok" if all(delivery.state == "ok" for delivery in deliveries) else "unknown", queued, dropped)
+    since = min(delivery.since for delivery in failing if delivery.since is not None)
+    reason = (
+        f"{failing[0].reason} ({len(failing)} of {len(deliveries)} URLs)" if len(deliveries) > 1 else failing[0].reason
+    )
+    return Delivery("failing", queued, dropped, since, reason)
 
 
-def written(message: Mapping[str, Any]) -> dict[str, str]:
-    """A message of the webhook as a notice for people. Anybody may have chosen the name of a znode in it, so it must
-    not call everybody in a chat. Apprise escapes only for some chats: a zero-width space breaks each such mention."""
-    over = message["state"] == "resolved"
-    title = f"[{'RESOLVED' if over else 'FIRING'}] {message['alert']} on {message['cluster']} (Zooscope)"
+def format_notification(message: Mapping[str, Any]) -> dict[str, str]:
+    """Convert a webhook message to an Apprise notification.
+
+    Anyone can choose a znode name, so the text must not be able to mention a whole chat channel. Apprise escapes
+    mentions for only some services, so a zero-width space is inserted into each one.
+    """
+    is_resolved = message["state"] == "resolved"
+    title = f"[{'RESOLVED' if is_resolved else 'FIRING'}] {message['alert']} on {message['cluster']} (Zooscope)"
     return {
-        "title": _CALLS.sub("\u200b", title),
-        "body": _CALLS.sub("\u200b", str(message["message"])),
-        "type": "success" if over else _TYPES[message["severity"]],
+        "title": _BROADCAST_MENTION.sub("\u200b", title),
+        "body": _BROADCAST_MENTION.sub("\u200b", str(message["message"])),
+        "type": "success" if is_resolved else _APPRISE_TYPES[message["severity"]],
     }

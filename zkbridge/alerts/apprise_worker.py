@@ -1,7 +1,7 @@
-"""Sends one notice through Apprise, in a process of its own, for its services take 45 MB of memory. Run by `notices`.
+"""Send one notification through Apprise. This is a separate process because Apprise's plugins use 45 MB.
 
-Reads ``{"addresses", "title", "body", "type"}`` from its input; without a title it only looks at the addresses. Prints
-the places of those that did not take it, or that Apprise does not know. Nothing else is printed: addresses are secrets.
+It reads ``{"addresses", "title", "body", "type"}`` from stdin; without a title it only validates the URLs. It prints
+the indexes of the URLs that failed or are unsupported, and nothing else, because URLs are secrets.
 """
 
 import json
@@ -13,16 +13,16 @@ import apprise
 
 def main() -> None:
     logging.disable()
-    asked = json.load(sys.stdin)
-    failed = []
-    for place, address in enumerate(asked["addresses"]):
+    request = json.load(sys.stdin)
+    failed_indexes = []
+    for index, url in enumerate(request["addresses"]):
         service = apprise.Apprise()
-        done = service.add(address)
-        if done and asked.get("title"):
-            done = bool(service.notify(asked["body"], asked["title"], asked["type"], body_format="text"))
-        if not done:
-            failed.append(place)
-    json.dump(failed, sys.stdout)
+        succeeded = service.add(url)
+        if succeeded and request.get("title"):
+            succeeded = bool(service.notify(request["body"], request["title"], request["type"], body_format="text"))
+        if not succeeded:
+            failed_indexes.append(index)
+    json.dump(failed_indexes, sys.stdout)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Reads, changes and tests the rules of alerts, for the page."""
+"""The commands that read, change and test alert rules."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from typing import Any
 import msgspec
 
 from zkbridge.alerts.notifier import MonitoringService
-from zkbridge.alerts.rules import describe
-from zkbridge.alerts.topic import Alerts
+from zkbridge.alerts.rules import describe_rule
+from zkbridge.alerts.topic import AlertsTopic
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol import calls
 from zkbridge.protocol.alert_rules import InvalidRuleError, Rule, parse_rules
@@ -19,10 +19,10 @@ from zkbridge.runtime.dispatcher import Dispatcher
 
 
 class AlertCommands:
-    """``alerts`` has the rules that are in use."""
-
-    def __init__(self, monitoring: MonitoringService, alerts: Alerts, hidden: PathFilter) -> None:
-        self._monitoring, self._alerts, self._hidden = monitoring, alerts, hidden
+    def __init__(self, monitoring: MonitoringService, alerts: AlertsTopic, hidden: PathFilter) -> None:
+        self._monitoring = monitoring
+        self._alerts = alerts
+        self._hidden = hidden
 
     def register(self, dispatcher: Dispatcher) -> None:
         dispatcher.register(calls.ALERTS_READ, self.read)
@@ -30,35 +30,37 @@ class AlertCommands:
         dispatcher.register(calls.ALERTS_TEST, self.test)
 
     async def read(self, request: Request) -> AlertRules:
-        changed = self._monitoring.changed
+        edited = self._monitoring.edited_rules
         rules = {name: msgspec.to_builtins(rule) for name, rule in self._alerts.rules.items()}
-        by, at = (changed.by, changed.at) if changed is not None else ("", None)
-        return AlertRules(rules, self._monitoring.receivers, by, at)
+        user, edited_at = (edited.by, edited.at) if edited is not None else ("", None)
+        return AlertRules(rules, self._monitoring.receivers, user, edited_at)
 
-    async def change(self, asked: ChangeRules) -> AlertRules:
-        await self._monitoring.change(self._parsed(asked.rules) if asked.rules is not None else None, asked.by)
+    async def change(self, request: ChangeRules) -> AlertRules:
+        await self._monitoring.change_rules(
+            self._parse_rules(request.rules) if request.rules is not None else None, request.by
+        )
         return await self.read(Request())
 
-    async def test(self, asked: EvaluateRule) -> RuleTestResult:
-        (rule,) = self._parsed({asked.name: asked.rule}).values()
-        now = self._alerts.look(rule)
-        sent = await self._monitoring.test(asked.name, rule, asked.by) if asked.send else {}
-        return RuleTestResult(describe(rule), now is not None, now or [], sent)
+    async def test(self, request: EvaluateRule) -> RuleTestResult:
+        (rule,) = self._parse_rules({request.name: request.rule}).values()
+        breaches = self._alerts.preview(rule)
+        delivery_errors = await self._monitoring.send_test(request.name, rule, request.by) if request.send else {}
+        return RuleTestResult(describe_rule(rule), breaches is not None, breaches or [], delivery_errors)
 
-    def _parsed(self, tables: Mapping[str, Any]) -> dict[str, Rule]:
-        """Raise `CommandError` if a rule cannot be used here."""
+    def _parse_rules(self, tables: Mapping[str, Any]) -> dict[str, Rule]:
+        """Parse the rules, and raise `CommandError` if one is invalid for this cluster."""
         try:
             rules = parse_rules(tables)
-        except InvalidRuleError as bad:
-            where = f"Rule {bad.name!r}{f', {bad.key}' if bad.key else ''}" if bad.name else "Rules"
-            raise CommandError("bad-request", f"{where}: {bad.message}") from None
+        except InvalidRuleError as error:
+            location = f"Rule {error.name!r}{f', {error.key}' if error.key else ''}" if error.name else "Rules"
+            raise CommandError("bad-request", f"{location}: {error.message}") from None
         for name, rule in rules.items():
-            unknown = [one for one in rule.to if one not in self._monitoring.receivers]
+            unknown = [receiver for receiver in rule.to if receiver not in self._monitoring.receivers]
             if unknown:
-                known = ", ".join(self._monitoring.receivers) or "none"
-                words = f"Rule {name!r}, to: unknown receiver {unknown[0]!r}."
-                raise CommandError("bad-request", words, f"Configured receivers: {known}.")
+                configured = ", ".join(self._monitoring.receivers) or "none"
+                message = f"Rule {name!r}, to: unknown receiver {unknown[0]!r}."
+                raise CommandError("bad-request", message, f"Configured receivers: {configured}.")
             if rule.path and self._hidden.hides(rule.path):
-                words = f"Rule {name!r}, path: is hidden on this cluster, so its members cannot be counted."
-                raise CommandError("bad-request", words)
+                message = f"Rule {name!r}, path: is hidden on this cluster, so its members cannot be counted."
+                raise CommandError("bad-request", message)
         return rules

@@ -1,7 +1,8 @@
-"""Counts how often each alert was told, and names each message by this. Pure.
+"""Deduplicate alert notifications across restarts and across bridges.
 
-Of several bridges that watch one cluster, each counts what it sees itself, and only one sends. All count from the same
-`Book`, so they have the same id for the same message.
+Each alert has a count of its transitions, from which the message ID is derived. When several bridges watch one cluster,
+all of them count but only one sends. They continue from the same `AlertSnapshot`, so they assign the same ID to the
+same message.
 """
 
 from __future__ import annotations
@@ -18,120 +19,137 @@ from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alert
 from zkbridge.protocol.base import Ms
 
-MOST = 1_000
-"""Events that are remembered while they are not in the book."""
+MAX_PENDING_TRANSITIONS = 1_000
 
 
-class ChangedRules(msgspec.Struct, frozen=True):
+class EditedRules(msgspec.Struct, frozen=True):
+    """Rules that a user saved in the dashboard. They override the configured ones."""
+
     rules: dict[str, Rule]
     by: str
     at: Ms
 
 
-class Book(msgspec.Struct, frozen=True):
-    """What is kept for whoever sends the next alerts."""
+class AlertSnapshot(msgspec.Struct, frozen=True):
+    """The persistent alert state, from which the next sender continues."""
 
     firing: list[Alert] = []
+    # Undelivered webhook messages, oldest first.
     waiting: list[dict[str, Any]] = []
-    """Messages, oldest first."""
+    # Changes whenever a bridge becomes the sender, so that no message ID is reused even if a count was lost.
     run: str = ""
-    """Is another one each time that a bridge begins to send. So an id is never used again, even if a count was lost."""
+    # The number of notified transitions, by alert key. An odd count means that the alert is firing.
     told: dict[str, int] = {}
-    """How often each alert was said to begin or to end, by rule and subject. It fires if the number is odd."""
-    changed: ChangedRules | None = None
-    """The rules, if somebody changed them on the page."""
+    changed: EditedRules | None = None
 
 
-class Seen(msgspec.Struct, frozen=True):
-    """An event that is not in the book yet. ``number``: what ``told`` will be with it."""
+class PendingTransition(msgspec.Struct, frozen=True):
+    """A transition that is not in the snapshot yet. ``number`` is the alert's count including it."""
 
     key: str
     number: int
     event: AlertEvent
 
 
-class Ledger:
+class Deduplicator:
+    """Count the transitions of each alert, and ignore those that were already notified."""
+
     def __init__(self) -> None:
-        self.run = new_run()
-        self.told: dict[str, int] = {}
-        self.seen: list[Seen] = []
+        self.run_id = new_run_id()
+        self.committed_counts: dict[str, int] = {}
+        self.pending: list[PendingTransition] = []
 
-    def take(self, book: Book) -> bool:
-        """Go on from ``book``. Returns False if another bridge has begun to send since. Then only its counts are
-        right. If the book was lost, its ``run`` is '', and what this bridge knows is the best there is."""
-        ours, told = book.run in ("", self.run), book.told
-        if ours:
-            told = {key: max(told.get(key, 0), self.told.get(key, 0)) for key in told | self.told}
-        self.run, self.told = book.run or self.run, told
-        self.seen = [one for one in self.seen if one.number > told.get(one.key, 0)]
-        return ours
+    def merge(self, snapshot: AlertSnapshot) -> bool:
+        """Continue from a snapshot, and return False if another bridge has become the sender.
 
-    def note(self, event: AlertEvent) -> None:
-        """Take in what was seen here, unless the book has it already."""
-        key = key_of(event)
-        if self.fires(key) != (event.state == "firing"):
-            self.seen = [*self.seen[1 - MOST :], Seen(key, self._number(key) + 1, event)]
+        In that case the snapshot's counts replace the local ones. A lost snapshot has an empty ``run``, and leaves the
+        local counts in place.
+        """
+        is_same_run = snapshot.run in ("", self.run_id)
+        counts = snapshot.told
+        if is_same_run:
+            counts = {
+                key: max(counts.get(key, 0), self.committed_counts.get(key, 0))
+                for key in counts | self.committed_counts
+            }
+        self.run_id = snapshot.run or self.run_id
+        self.committed_counts = counts
+        self.pending = [transition for transition in self.pending if transition.number > counts.get(transition.key, 0)]
+        return is_same_run
 
-    def fires(self, key: str) -> bool:
-        return self._number(key) % 2 == 1
+    def observe(self, event: AlertEvent) -> None:
+        """Add a pending transition, unless the alert is already in that state."""
+        key = get_alert_key(event)
+        if self.is_firing(key) != (event.state == "firing"):
+            self.pending = [
+                *self.pending[1 - MAX_PENDING_TRANSITIONS :],
+                PendingTransition(key, self._get_count(key) + 1, event),
+            ]
 
-    def forget(self, before: Ms) -> None:
-        """Whoever sends has told what was seen ``before`` this time, or has not seen it so."""
-        self.seen = [one for one in self.seen if one.event.at >= before]
+    def is_firing(self, key: str) -> bool:
+        return self._get_count(key) % 2 == 1
 
-    def messages(self, cluster: str) -> list[dict[str, Any]]:
-        """For all events that are not in the book yet."""
-        return [message(one.event, cluster, self._ident(one)) for one in self.seen]
+    def discard_pending(self, before_ms: Ms) -> None:
+        """Discard old transitions, which the sender has either notified or never observed."""
+        self.pending = [transition for transition in self.pending if transition.event.at >= before_ms]
 
-    def told_all(self, run: str) -> None:
-        """These events are in the book now, which is for ``run``."""
-        self.told, self.seen, self.run = self.counts(), [], run
+    def build_messages(self, cluster: str) -> list[dict[str, Any]]:
+        """Return a message for each pending transition."""
+        return [build_message(transition.event, cluster, self._message_id(transition)) for transition in self.pending]
 
-    def counts(self) -> dict[str, int]:
-        """``told`` with these events."""
-        return self.told | {one.key: one.number for one in self.seen}
+    def commit(self, run_id: str) -> None:
+        """Mark all pending transitions as saved in the snapshot for ``run_id``."""
+        self.committed_counts = self.get_counts_with_pending()
+        self.pending = []
+        self.run_id = run_id
 
-    def _number(self, key: str) -> int:
-        return next((one.number for one in reversed(self.seen) if one.key == key), self.told.get(key, 0))
+    def get_counts_with_pending(self) -> dict[str, int]:
+        return self.committed_counts | {transition.key: transition.number for transition in self.pending}
 
-    def _ident(self, one: Seen) -> str:
-        return hashlib.sha256(f"{self.run} {one.number} {one.key}".encode()).hexdigest()[:24]
+    def _get_count(self, key: str) -> int:
+        return next(
+            (transition.number for transition in reversed(self.pending) if transition.key == key),
+            self.committed_counts.get(key, 0),
+        )
+
+    def _message_id(self, transition: PendingTransition) -> str:
+        return hashlib.sha256(f"{self.run_id} {transition.number} {transition.key}".encode()).hexdigest()[:24]
 
 
-def without_hidden(book: Book, hidden: PathFilter) -> Book:
-    """Drop the rules, alerts and messages about paths that were hidden after the book was written."""
-    changed = book.changed
+def without_hidden(snapshot: AlertSnapshot, hidden: PathFilter) -> AlertSnapshot:
+    """Drop the rules, alerts and messages about paths that were hidden after the snapshot was written."""
+    changed = snapshot.changed
     if changed is not None:
         rules = {name: rule for name, rule in changed.rules.items() if not hidden.hides(rule.path)}
         changed = msgspec.structs.replace(changed, rules=rules)
     return msgspec.structs.replace(
-        book,
-        firing=[alert for alert in book.firing if not hidden.hides(alert.subject)],
-        waiting=[waiting for waiting in book.waiting if not hidden.hides(waiting.get("subject", ""))],
-        told={key: count for key, count in book.told.items() if not hidden.hides("/" + key.partition(":/")[2])},
+        snapshot,
+        firing=[alert for alert in snapshot.firing if not hidden.hides(alert.subject)],
+        waiting=[waiting for waiting in snapshot.waiting if not hidden.hides(waiting.get("subject", ""))],
+        told={key: count for key, count in snapshot.told.items() if not hidden.hides("/" + key.partition(":/")[2])},
         changed=changed,
     )
 
 
-def new_run() -> str:
+def new_run_id() -> str:
     return uuid.uuid4().hex[:12]
 
 
-def key_of(one: Alert | AlertEvent) -> str:
-    return f"{one.rule}:{one.subject}"
+def get_alert_key(alert: Alert | AlertEvent) -> str:
+    return f"{alert.rule}:{alert.subject}"
 
 
-def began(alert: Alert) -> AlertEvent:
-    """The event with which ``alert`` began to fire."""
+def to_firing_event(alert: Alert) -> AlertEvent:
+    """Return the event with which the alert started firing."""
     return AlertEvent(
         "firing", alert.rule, alert.severity, alert.subject, alert.since, alert.fired_at, alert.message, alert.value
     )
 
 
-def message(event: AlertEvent, cluster: str, ident: str) -> dict[str, Any]:
-    """The message for the webhook. ``id`` stays the same if it is sent again."""
+def build_message(event: AlertEvent, cluster: str, message_id: str) -> dict[str, Any]:
+    """Build the webhook payload. Its ``id`` stays the same if it is sent again."""
     return {
-        "id": ident,
+        "id": message_id,
         "alert": event.rule,
         "state": event.state,
         "severity": event.severity,

@@ -1,11 +1,11 @@
-"""Measures the cluster once a second, for the topics ``alerts`` and ``plots``. Pure."""
+"""Sample the cluster once a second for the ``alerts`` and ``charts`` topics."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Container, Iterable, Mapping
 
-from zkbridge.alerts.rules import Figures
-from zkbridge.alerts.topic import Alerts
+from zkbridge.alerts.rules import RuleInputs
+from zkbridge.alerts.topic import AlertsTopic
 from zkbridge.ensemble.time_series import SPANS, TimeSeries, server_samples
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol import topics
@@ -17,88 +17,90 @@ from zkbridge.protocol.sessions import SessionChurn
 from zkbridge.protocol.status import CURRENT_STATES
 from zkbridge.protocol.topics import Topic
 
-WHOLE = ("rate", "")
+CHANGE_RATE_SERIES = ("rate", "")
 
 
 class AlertMonitor:
-    """Measures and checks once a second, for the plots and the alerts.
+    """Feed measurements to the charts and the alert rules.
 
-    Methods that return a list return the topics whose values have changed, by the names that `stamped` gives.
+    Methods that return a list return the invalidation keys of the topics that changed. See
+    `zkbridge.alerts.rules.RuleInputs` for the arguments.
     """
 
     def __init__(
         self,
         rules: Mapping[str, Rule],
-        members: Callable[[str], int | None],
+        count_members: Callable[[str], int | None],
         list_groups: Callable[[], Iterable[Group]],
-        untold: Container[str] = (),
-        passing: Container[str] = (),
-        restarting: Collection[str] = (),
+        lifetime_latency_servers: Container[str] = (),
+        unidentified_servers: Container[str] = (),
+        restarting_servers: Collection[str] = (),
     ) -> None:
-        self.plots, self.alerts = TimeSeries(), Alerts(rules)
+        self.charts = TimeSeries()
+        self.alerts = AlertsTopic(rules)
         self._list_groups = list_groups
-        self._members = members
-        self._untold = untold
-        """Servers that tell no more of latency than the average since they began."""
-        self._restarting = restarting
-        """Servers that are away because somebody restarts them."""
-        self._passing = passing
-        """Servers that have only a temporary name, because the configuration is not read yet."""
+        self._count_members = count_members
+        self._lifetime_latency_servers = lifetime_latency_servers
+        self._restarting_servers = restarting_servers
+        self._unidentified_servers = unidentified_servers
 
-    def probed(self, ensemble: Ensemble, now: Ms) -> list[str]:
-        """What a round of probes has shown."""
-        return self._stamped(
-            self.plots.add(server_samples(ensemble.servers.values(), self._untold, self._passing), now)
+    def on_probe_round(self, ensemble: Ensemble, now_ms: Ms) -> list[str]:
+        """Add the results of a round of probes to the charts."""
+        return self._chart_keys(
+            self.charts.add(
+                server_samples(ensemble.servers.values(), self._lifetime_latency_servers, self._unidentified_servers),
+                now_ms,
+            )
         )
 
-    def second(
+    def on_tick(
         self,
-        facts: SessionStatus,
+        session: SessionStatus,
         ensemble: Ensemble | None,
         no_quorum: bool,
         rate: int,
         churn: SessionChurn | None,
-        now: Ms,
+        now_ms: Ms,
     ) -> list[str]:
-        """A second is over, in which there were ``rate`` changes."""
+        """Sample the charts and evaluate the rules. ``rate`` is the number of changes in the past second."""
         servers = ensemble.servers.values() if ensemble is not None else ()
-        samples = server_samples(servers, self._untold, self._passing)
-        if facts.state in CURRENT_STATES:
-            samples[WHOLE] = float(rate)
+        samples = server_samples(servers, self._lifetime_latency_servers, self._unidentified_servers)
+        if session.state in CURRENT_STATES:
+            samples[CHANGE_RATE_SERIES] = float(rate)
         if churn is not None and churn.complete:
             samples["sessions", ""] = float(churn.ended)
-        differ = self._stamped(self.plots.add(samples, now))
-        figures = Figures(
-            facts,
+        changed_topics = self._chart_keys(self.charts.add(samples, now_ms))
+        inputs = RuleInputs(
+            session,
             ensemble,
             no_quorum,
-            self._members,
+            self._count_members,
             self._list_groups(),
             churn,
-            self._untold,
-            self._passing,
-            self._restarting,
+            self._lifetime_latency_servers,
+            self._unidentified_servers,
+            self._restarting_servers,
         )
-        return [*differ, "alerts"] if self.alerts.step(figures, now) else differ
+        return [*changed_topics, "alerts"] if self.alerts.evaluate(inputs, now_ms) else changed_topics
 
-    def kept(self, problem: Problem | None) -> list[str]:
-        """Why plots cannot be kept on disk, None while they are."""
-        self.plots.problem = problem
-        return self._stamped(list(SPANS))
+    def set_storage_problem(self, problem: Problem | None) -> list[str]:
+        """Set the reason why chart data cannot be saved, or None if it can."""
+        self.charts.problem = problem
+        return self._chart_keys(list(SPANS))
 
     def value(self, topic: Topic) -> Message:
-        """Of ``alerts`` or ``plots``; raise `BadTopic` for a span that there is not."""
-        return self.alerts.value() if topic.name == "alerts" else self.plots.value(span(topic))
+        """Return the value of ``alerts`` or ``charts``. An unknown span raises a topic error."""
+        return self.alerts.value() if topic.name == "alerts" else self.charts.value(parse_span(topic))
 
     @staticmethod
-    def _stamped(spans: list[str]) -> list[str]:
-        return [f"charts {one}" for one in spans]
+    def _chart_keys(spans: list[str]) -> list[str]:
+        return [f"charts {span_name}" for span_name in spans]
 
 
-def span(topic: Topic) -> str:
+def parse_span(topic: Topic) -> str:
     return topics.get_choice_parameter(topic, "span", SPANS)
 
 
-def stamped(topic: Topic) -> str:
-    """What a topic is called where its stamp is kept: each span of ``plots`` has its own."""
+def get_invalidation_key(topic: Topic) -> str:
+    """Return the key under which a topic is invalidated. Each span of ``charts`` has its own."""
     return f"charts {topic.parameters.get('span', SPANS[0])}" if topic.name == "charts" else topic.name

@@ -1,4 +1,4 @@
-"""Sends plots to the disk, and alerts to a webhook and to people."""
+"""Deliver alert notifications, and persist the alert state and the chart data."""
 
 from __future__ import annotations
 
@@ -11,10 +11,19 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from zkbridge.alerts.apprise import Address, notices
-from zkbridge.alerts.deduplication import Book, ChangedRules, Ledger, began, key_of, message, new_run, without_hidden
-from zkbridge.alerts.sender_election import Election
-from zkbridge.alerts.store import AlertFile
+from zkbridge.alerts.apprise import AppriseTarget, create_apprise_outboxes
+from zkbridge.alerts.deduplication import (
+    AlertSnapshot,
+    Deduplicator,
+    EditedRules,
+    build_message,
+    get_alert_key,
+    new_run_id,
+    to_firing_event,
+    without_hidden,
+)
+from zkbridge.alerts.sender_election import SenderElection
+from zkbridge.alerts.store import AlertStore
 from zkbridge.alerts.topic import AlertEvent
 from zkbridge.alerts.webhook import Outbox, Webhook
 from zkbridge.cluster_state import ClusterState
@@ -23,272 +32,293 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.alert_rules import DEFAULT_RULES, WEBHOOK_RECEIVER, Rule
 from zkbridge.protocol.base import CommandError, Ms
 
-Done = TypeVar("Done")
+T = TypeVar("Done")
 
 logger = logging.getLogger(__name__)
 
-PERIOD = 0.5
-"""Seconds between two checks for something to send."""
+POLL_INTERVAL_SECONDS = 0.5
 
-REMEMBERED: Ms = 60_000.0
-"""ms for which a bridge that does not send remembers what the one that sends may not have sent. After its end, another
-one is elected within the session timeout."""
+# How long a standby bridge retains transitions that the sender may not have delivered. If the sender exits, another
+# bridge is elected within the session timeout.
+STANDBY_RETENTION_MS: Ms = 60_000.0
 
 
-class Monitoring(msgspec.Struct, frozen=True):
-    """The configuration of plots and alerts. ``history``: a folder, or '' to keep plots in memory only. ``book``: where
-    alerts are remembered if there is no ``history``, or ''. ``webhook``: a secret address, or ''."""
+class MonitoringConfig(msgspec.Struct, frozen=True):
+    """The configuration of charts and alerts.
+
+    Attributes:
+        cluster: The cluster's name in URLs.
+        history: The history directory, or '' to keep chart data in memory only.
+        book: The directory for the alert state if there is no history directory, or ''.
+        webhook: The webhook URL, which is a secret, or ''.
+        notices: The Apprise targets.
+        election: The path of the sender election, or ''.
+    """
 
     cluster: str = ""
-    """Its name in addresses."""
     rules: Mapping[str, Rule] = msgspec.field(default_factory=lambda: DEFAULT_RULES)
     history: str = ""
     book: str = ""
     webhook: str = ""
-    notices: tuple[Address, ...] = ()
+    notices: tuple[AppriseTarget, ...] = ()
     election: str = ""
-    """That of `zkbridge.protocol.clusters.Cluster`."""
 
 
 class MonitoringService:
-    """Call `open` once, then run all `works`. Without an ``election``, this bridge always sends."""
+    """Route alert transitions to their receivers.
+
+    Call `open` once, then run all of `create_coroutines`. Without an ``election``, this bridge is always the sender.
+    """
 
     def __init__(
         self,
-        monitoring: Monitoring,
+        config: MonitoringConfig,
         cluster_state: ClusterState,
         hidden: PathFilter,
         clock: Callable[[], Ms],
-        election: Election | None = None,
+        election: SenderElection | None = None,
     ) -> None:
-        self._cluster, self._cluster_state, self._clock = monitoring.cluster, cluster_state, clock
+        self._cluster = config.cluster
+        self._cluster_state = cluster_state
+        self._clock = clock
         self._alerts = cluster_state.alert_monitor.alerts
-        self._keeper: TimeSeriesStore | None = None
-        self._file: AlertFile | None = None
+        self._time_series_store: TimeSeriesStore | None = None
+        self._alert_store: AlertStore | None = None
         self._webhook: Webhook | None = None
-        self._configured = monitoring.rules
+        self._configured_rules = config.rules
         self._hidden = hidden
-        self._changed: ChangedRules | None = None
-        self._ledger = Ledger()
+        self._edited_rules: EditedRules | None = None
+        self._deduplicator = Deduplicator()
         self._election = election
-        self._place = ""
-        """With which znode this bridge was elected when it last took over."""
-        self._shared: tuple[object, ...] = ()
-        """What of the book in the ensemble was written last."""
-        self._turn = asyncio.Lock()
-        self._apart_at: Ms = clock()
-        """When it was last not known who is elected."""
-        # Of its own: names of servers are looked up in the usual threads, where each may hang for many seconds.
-        self._thread = ThreadPoolExecutor(1, "alerts")
-        if monitoring.history:
-            plots = cluster_state.alert_monitor.plots
-            place = get_time_series_directory(
-                monitoring.history, monitoring.cluster, has_hidden_paths=bool(hidden.hidden)
+        # This bridge's candidate znode when it last took over as the sender.
+        self._sender_znode = ""
+        # Identifies the snapshot that was last written to ZooKeeper.
+        self._last_shared: tuple[object, ...] = ()
+        self._lock = asyncio.Lock()
+        # The last time at which the outcome of the election was unknown.
+        self._out_of_sync_at_ms: Ms = clock()
+        # The default executor also runs DNS lookups, each of which can block a thread for many seconds.
+        self._executor = ThreadPoolExecutor(1, "alerts")
+        if config.history:
+            charts = cluster_state.alert_monitor.charts
+            directory = get_time_series_directory(config.history, config.cluster, has_hidden_paths=bool(hidden.hidden))
+            self._time_series_store = TimeSeriesStore(
+                directory, charts.take_pending_rows, cluster_state.kept, lambda rows: charts.load(rows, clock())
             )
-            self._keeper = TimeSeriesStore(
-                place, plots.take_pending_rows, cluster_state.kept, lambda rows: plots.load(rows, clock())
-            )
-            self._file = AlertFile(get_time_series_directory(monitoring.history, monitoring.cluster))
-        elif monitoring.book:
-            self._file = AlertFile(Path(monitoring.book))
-        if monitoring.webhook:
-            self._webhook = Webhook(monitoring.webhook, cluster_state.delivers, clock)
+            self._alert_store = AlertStore(get_time_series_directory(config.history, config.cluster))
+        elif config.book:
+            self._alert_store = AlertStore(Path(config.book))
+        if config.webhook:
+            self._webhook = Webhook(config.webhook, cluster_state.delivers, clock)
         self._outboxes: list[Outbox] = [self._webhook] if self._webhook is not None else []
-        self._outboxes += notices(monitoring.notices, cluster_state.notifies, clock)
+        self._outboxes += create_apprise_outboxes(config.notices, cluster_state.notifies, clock)
         if election is not None:
             for outbox in self._outboxes:
-                outbox.may_send = lambda: election.sends and election.place == self._place
+                outbox.can_send = lambda: election.is_sender and election.elected_znode == self._sender_znode
 
     def open(self) -> None:
-        """Read what an earlier run has kept."""
-        if self._keeper is not None:
-            self._cluster_state.alert_monitor.plots.is_persisted = True
-            self._keeper.load()
-        if self._file is not None:
-            self._go_on(self._file.open())
+        """Load the chart data and the alert state of the previous run."""
+        if self._time_series_store is not None:
+            self._cluster_state.alert_monitor.charts.is_persisted = True
+            self._time_series_store.load()
+        if self._alert_store is not None:
+            self._resume(self._alert_store.open())
 
     def close(self) -> None:
-        """Write what was sent and what was not, and release the files."""
-        self._thread.shutdown(cancel_futures=True)
-        if self._keeper is not None:
-            self._keeper.close()
-        if self._file is not None:
-            self._note()
-            self._file.write(self._book(self._ledger.messages(self._cluster) if self._election is None else []))
-            self._file.close()
+        """Save the alert state, including undelivered messages, and release the files."""
+        self._executor.shutdown(cancel_futures=True)
+        if self._time_series_store is not None:
+            self._time_series_store.close()
+        if self._alert_store is not None:
+            self._collect_events()
+            self._alert_store.write(
+                self._build_snapshot(self._deduplicator.build_messages(self._cluster) if self._election is None else [])
+            )
+            self._alert_store.close()
 
     @property
     def receivers(self) -> list[str]:
-        """The names that ``to`` of a rule can have."""
+        """The receiver names that rules can use in ``to``."""
         return sorted(
             {outbox.receiver for outbox in self._outboxes} - {""}, key=lambda name: (name != WEBHOOK_RECEIVER, name)
         )
 
     @property
-    def changed(self) -> ChangedRules | None:
-        """The rules, if somebody changed them on the page."""
-        return self._changed
+    def edited_rules(self) -> EditedRules | None:
+        """The rules that a user saved in the dashboard, if any."""
+        return self._edited_rules
 
-    async def change(self, rules: Mapping[str, Rule] | None, by: str) -> None:
-        """Use these rules from now on, or those of the configuration. They are kept when this returns. Raise `CommandError`
-        if another bridge sends the alerts: it has the rules for all of them."""
-        await self.step()  # which takes over the rules of the bridge before, if this one has just been elected
-        if self._election is not None and not (self._election.sends and self._election.place == self._place):
-            words = "Only the instance that sends this cluster's alerts can change the rules."
-            raise CommandError("invalid-state", words, "Edit them in the other Zooscope instance.")
-        self._adopt(ChangedRules(dict(rules), by, self._clock()) if rules is not None else None)
-        await self.step()
+    async def change_rules(self, rules: Mapping[str, Rule] | None, user: str) -> None:
+        """Apply and save new rules. None restores the configured ones.
 
-    async def test(self, name: str, rule: Rule, by: str) -> dict[str, str]:
-        """Send a message that says that it is a test, to the receivers of the rule. Returns why each did not accept it,
-        or ''."""
+        Raises:
+            CommandError: Another bridge is the sender, and therefore owns the rules.
+        """
+        await self.process()  # If this bridge has just been elected, it must take over first.
+        if self._election is not None and not (
+            self._election.is_sender and self._election.elected_znode == self._sender_znode
+        ):
+            text = "Only the instance that sends this cluster's alerts can change the rules."
+            raise CommandError("invalid-state", text, "Edit them in the other Zooscope instance.")
+        self._apply_rules(EditedRules(dict(rules), user, self._clock()) if rules is not None else None)
+        await self.process()
+
+    async def send_test(self, name: str, rule: Rule, user: str) -> dict[str, str]:
+        """Send a test notification to the rule's receivers, and return each one's error, or ''."""
         now = self._clock()
-        words = f"Test notification for the rule {name}, sent by {by}. {rule.text}".strip()
-        event = AlertEvent("firing", name, rule.severity, "", now, now, words, None)
-        sent = message(event, self._cluster, f"test-{new_run()}")
-        outboxes = self._outboxes_of(rule.to)
-        answers = await asyncio.gather(*(outbox.send(sent) for outbox in outboxes))
-        said: dict[str, str] = {}
-        for outbox, why in zip(outboxes, answers, strict=True):  # of which several may have one name
-            said[outbox.label] = said.get(outbox.label) or why
-        return said
+        text = f"Test notification for the rule {name}, sent by {user}. {rule.text}".strip()
+        event = AlertEvent("firing", name, rule.severity, "", now, now, text, None)
+        payload = build_message(event, self._cluster, f"test-{new_run_id()}")
+        outboxes = self._select_outboxes(rule.to)
+        errors = await asyncio.gather(*(outbox.send(payload) for outbox in outboxes))
+        errors_by_label: dict[str, str] = {}
+        for outbox, error in zip(outboxes, errors, strict=True):  # Several outboxes can share a label.
+            errors_by_label[outbox.label] = errors_by_label.get(outbox.label) or error
+        return errors_by_label
 
-    def _outboxes_of(self, receivers: Collection[str]) -> list[Outbox]:
-        """Those of these receivers; all of them for ()."""
+    def _select_outboxes(self, receivers: Collection[str]) -> list[Outbox]:
+        """Return the outboxes of these receivers, or all outboxes if there are none."""
         return [outbox for outbox in self._outboxes if not receivers or outbox.receiver in receivers]
 
-    def _adopt(self, changed: ChangedRules | None) -> None:
-        if changed != self._changed:
-            self._changed = changed
-            rules, at = (changed.rules, changed.at) if changed is not None else (self._configured, None)
-            self._cluster_state.use_rules(rules, at, self._clock())
+    def _apply_rules(self, edited_rules: EditedRules | None) -> None:
+        if edited_rules != self._edited_rules:
+            self._edited_rules = edited_rules
+            rules, edited_at = (
+                (edited_rules.rules, edited_rules.at) if edited_rules is not None else (self._configured_rules, None)
+            )
+            self._cluster_state.use_rules(rules, edited_at, self._clock())
 
-    def _go_on(self, book: Book | None) -> None:
-        """Where an earlier life was when it wrote ``book``."""
-        if book is None:
+    def _resume(self, snapshot: AlertSnapshot | None) -> None:
+        """Continue from the snapshot that a previous run saved on disk."""
+        if snapshot is None:
             return
-        book = without_hidden(book, self._hidden)
-        self._adopt(book.changed)
+        snapshot = without_hidden(snapshot, self._hidden)
+        self._apply_rules(snapshot.changed)
         if self._election is None:
-            self._ledger.told = dict.fromkeys(map(key_of, book.firing), 1) | self._ledger.told
+            self._deduplicator.committed_counts = (
+                dict.fromkeys(map(get_alert_key, snapshot.firing), 1) | self._deduplicator.committed_counts
+            )
         else:
-            self._ledger.take(book)
-        self._take_in(book)
+            self._deduplicator.merge(snapshot)
+        self._restore(snapshot)
 
-    def _take_in(self, book: Book) -> None:
-        """Go on with the alerts that fire, and with the messages that wait."""
-        self._cluster_state.restore([one for one in book.firing if self._ledger.fires(key_of(one))], self._clock())
+    def _restore(self, snapshot: AlertSnapshot) -> None:
+        """Restore the snapshot's firing alerts and queued webhook messages."""
+        self._cluster_state.restore(
+            [alert for alert in snapshot.firing if self._deduplicator.is_firing(get_alert_key(alert))], self._clock()
+        )
         if self._webhook is not None:
-            known = [one.get("id") for one in self._webhook.waiting]
-            for waiting in book.waiting:
-                if waiting.get("id") not in known:
-                    self._webhook.post(waiting)
+            queued_ids = [payload.get("id") for payload in self._webhook.queued]
+            for queued in snapshot.waiting:
+                if queued.get("id") not in queued_ids:
+                    self._webhook.enqueue(queued)
 
-    def works(self) -> list[Coroutine[Any, Any, None]]:
-        """Run each of these until it is cancelled."""
-        works = [self._keeper.run()] if self._keeper is not None else []
-        works += [self._election.run()] if self._election is not None else []
-        return [*works, *(outbox.run() for outbox in self._outboxes), self._telling()]
+    def create_coroutines(self) -> list[Coroutine[Any, Any, None]]:
+        """Return the background jobs, which the caller must run until shutdown."""
+        coroutines = [self._time_series_store.run()] if self._time_series_store is not None else []
+        coroutines += [self._election.run()] if self._election is not None else []
+        return [*coroutines, *(outbox.run() for outbox in self._outboxes), self._process_periodically()]
 
-    async def step(self) -> None:
-        """Send what happened. It is first written to disk, and if bridges elect who sends, into the ensemble. So no
-        message is lost when this process ends."""
-        async with self._turn:
-            await self._step()
+    async def process(self) -> None:
+        """Send notifications for new transitions.
 
-    async def _step(self) -> None:
-        if self._file is not None and not self._file.held:
-            # An earlier life of the bridge may still be about to end.
-            self._go_on(await self._apart(self._file.open))
-        self._note()
+        They are first saved on disk, and in ZooKeeper if there is an election, so that a crash loses no message.
+        """
+        async with self._lock:
+            await self._process()
+
+    async def _process(self) -> None:
+        if self._alert_store is not None and not self._alert_store.is_locked:
+            # The previous bridge process may have held the lock until now.
+            self._resume(await self._run_in_thread(self._alert_store.open))
+        self._collect_events()
         if self._election is not None:
             self._cluster_state.sent_by(self._election.sender)
-            if not self._election.sends:
+            if not self._election.is_sender:
                 await self._stand_by(self._election)
                 return
-            if self._election.place != self._place and not await self._take_over(self._election):
+            if self._election.elected_znode != self._sender_znode and not await self._take_over(self._election):
                 return
-        await self._send(self._ledger.run)
+        await self._send(self._deduplicator.run_id)
 
-    async def _send(self, run: str) -> bool:
-        """Write the book for ``run``, then send what is new in it. Returns False if another bridge may have to do
-        that."""
+    async def _send(self, run_id: str) -> bool:
+        """Save the snapshot, then queue its new messages. Return False if this bridge may no longer be the sender."""
         for alert in self._alerts.value().firing.values():
             if not (alert.unknown or alert.recovering):
-                self._ledger.note(began(alert))  # the bridge that sent before may not have seen it
-        messages = self._ledger.messages(self._cluster)
-        for one in messages:
-            if one["state"] == "firing":
-                one["message"] = f"{one['message']} {self._alerts.text(one['alert'])}".strip()
-        book = self._book(messages, run)
-        if self._election is not None and self._election.connected:
-            shared = run, book.told, [waiting.get("id") for waiting in book.waiting], book.changed
-            if shared != self._shared:
-                if not await self._election.write(book):
+                self._deduplicator.observe(to_firing_event(alert))  # The previous sender may have missed it.
+        messages = self._deduplicator.build_messages(self._cluster)
+        for payload in messages:
+            if payload["state"] == "firing":
+                payload["message"] = f"{payload['message']} {self._alerts.get_custom_text(payload['alert'])}".strip()
+        snapshot = self._build_snapshot(messages, run_id)
+        if self._election is not None and self._election.is_writable:
+            fingerprint = run_id, snapshot.told, [queued.get("id") for queued in snapshot.waiting], snapshot.changed
+            if fingerprint != self._last_shared:
+                if not await self._election.write(snapshot):
                     return False
-                self._shared = shared
-        if self._file is not None:
-            await self._apart(self._file.write, book)
-        self._ledger.told_all(run)
-        for one in messages:
-            for outbox in self._outboxes_of(self._alerts.receivers(one["alert"])):
-                outbox.post(one)
+                self._last_shared = fingerprint
+        if self._alert_store is not None:
+            await self._run_in_thread(self._alert_store.write, snapshot)
+        self._deduplicator.commit(run_id)
+        for payload in messages:
+            for outbox in self._select_outboxes(self._alerts.get_receivers(payload["alert"])):
+                outbox.enqueue(payload)
         return True
 
-    async def _stand_by(self, election: Election) -> None:
-        """Another bridge sends, or it is not known which one. Follow what it has sent, and remember what it may not
-        have sent."""
+    async def _stand_by(self, election: SenderElection) -> None:
+        """Follow the sender's snapshot, and retain recent transitions in case this bridge takes over."""
         now = self._clock()
-        if not election.current:
-            self._apart_at = now
-        elif now - self._apart_at > REMEMBERED:
-            self._ledger.forget(now - REMEMBERED)
-        book = await election.news()
-        if book is not None:
-            book = without_hidden(book, self._hidden)
-            self._adopt(book.changed)
-            if not self._ledger.take(book):
+        if not election.is_current:
+            self._out_of_sync_at_ms = now
+        elif now - self._out_of_sync_at_ms > STANDBY_RETENTION_MS:
+            self._deduplicator.discard_pending(now - STANDBY_RETENTION_MS)
+        snapshot = await election.read_if_changed()
+        if snapshot is not None:
+            snapshot = without_hidden(snapshot, self._hidden)
+            self._apply_rules(snapshot.changed)
+            if not self._deduplicator.merge(snapshot):
                 for outbox in self._outboxes:
                     outbox.clear()
-        if self._file is not None:
-            await self._apart(self._file.write, self._book([]))
+        if self._alert_store is not None:
+            await self._run_in_thread(self._alert_store.write, self._build_snapshot([]))
 
-    async def _take_over(self, election: Election) -> bool:
-        """This bridge was elected: go on where the one before has ended. Returns False if that must be tried again."""
-        place, book = election.place, await election.read()
-        if book is None or not election.connected:
+    async def _take_over(self, election: SenderElection) -> bool:
+        """Continue from the previous sender's snapshot. Return False if this must be retried."""
+        sender_znode = election.elected_znode
+        snapshot = await election.read()
+        if snapshot is None or not election.is_writable:
             return False
-        book = without_hidden(book, self._hidden)
-        self._adopt(book.changed)
-        if not self._ledger.take(book):
+        snapshot = without_hidden(snapshot, self._hidden)
+        self._apply_rules(snapshot.changed)
+        if not self._deduplicator.merge(snapshot):
             for outbox in self._outboxes:
                 outbox.clear()
-        self._take_in(book)
-        self._note()
-        if not await self._send(new_run()):
+        self._restore(snapshot)
+        self._collect_events()
+        if not await self._send(new_run_id()):
             return False
-        self._place = place
+        self._sender_znode = sender_znode
         return True
 
-    def _note(self) -> None:
-        """Take in what happened since the last time."""
-        for event in self._alerts.take():
-            self._ledger.note(event)
+    def _collect_events(self) -> None:
+        for event in self._alerts.drain_events():
+            self._deduplicator.observe(event)
 
-    def _book(self, messages: list[dict[str, Any]], run: str = "") -> Book:
-        """As it is with ``messages`` waiting too."""
-        waiting = [*self._webhook.waiting, *messages] if self._webhook is not None else []
-        told = self._ledger.counts() if messages else self._ledger.told
-        return Book(self._alerts.firing(), waiting, run or self._ledger.run, told, self._changed)
+    def _build_snapshot(self, messages: list[dict[str, Any]], run_id: str = "") -> AlertSnapshot:
+        """Return the current state, with ``messages`` added to the queued ones."""
+        queued = [*self._webhook.queued, *messages] if self._webhook is not None else []
+        counts = self._deduplicator.get_counts_with_pending() if messages else self._deduplicator.committed_counts
+        return AlertSnapshot(
+            self._alerts.list_firing(), queued, run_id or self._deduplicator.run_id, counts, self._edited_rules
+        )
 
-    def _apart(self, work: Callable[..., Done], *arguments: Any) -> asyncio.Future[Done]:
-        """Have it done in a thread."""
-        return asyncio.get_running_loop().run_in_executor(self._thread, work, *arguments)
+    def _run_in_thread(self, function: Callable[..., T], *arguments: Any) -> asyncio.Future[T]:
+        return asyncio.get_running_loop().run_in_executor(self._executor, function, *arguments)
 
-    async def _telling(self) -> None:
+    async def _process_periodically(self) -> None:
         while True:
-            await asyncio.sleep(PERIOD)
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)
             try:
-                await self.step()
+                await self.process()
             except Exception:
                 logger.exception("Failed to send alerts")

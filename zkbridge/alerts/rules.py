@@ -1,4 +1,4 @@
-"""What each kind of alert rule looks at, and how its alerts are worded. Pure."""
+"""The evaluation and the messages of each kind of alert rule."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from zkbridge.alerts.state import IDLE, UNKNOWN, Finding
+from zkbridge.alerts.state import IDLE, NO_DATA, Evaluation
 from zkbridge.ensemble.status_topic import describe_foreign_addresses
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.text import format_count, format_duration, format_list, sanitize_name
@@ -17,291 +17,316 @@ from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, SERVING_ROLES, Ensembl
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.sessions import SessionChurn
 
-LEADS = frozenset({"leading", "standalone"})
+LEADER_ROLES = frozenset({"leading", "standalone"})
 
 
-class Figures(msgspec.Struct, frozen=True):
-    """All that rules look at. ``ensemble`` is None until servers were asked; ``no_quorum`` says that it is known to be
-    lost; ``members(path)`` counts a group, or is None if Zooscope cannot list it; ``churn`` is None if no
-    source counts sessions."""
+class RuleInputs(msgspec.Struct, frozen=True):
+    """The cluster state that rules are evaluated against.
+
+    Attributes:
+        ensemble: None until the servers have been probed.
+        no_quorum: Whether the quorum is known to be lost.
+        count_members: Returns the size of the group at a path, or None if Zooscope cannot list it.
+        churn: None if no source counts sessions.
+    """
 
     session: SessionStatus
     ensemble: Ensemble | None
     no_quorum: bool
-    members: Callable[[str], int | None]
+    count_members: Callable[[str], int | None]
     groups: Iterable[Group]
     churn: SessionChurn | None
-    untold: Container[str] = ()
-    """Servers that tell no more of latency than the average since they began."""
-    passing: Container[str] = ()
-    """Servers that have only a temporary name, because the configuration is not read yet. No alert names them."""
-    restarting: Collection[str] = ()
-    """Servers that are away because somebody restarts them. Nobody needs an alert of that."""
+    # Servers that report latency only as an average since they started.
+    lifetime_latency_servers: Container[str] = ()
+    # Servers that have a temporary ID because the ensemble configuration has not been read yet. They get no alerts.
+    unidentified_servers: Container[str] = ()
+    # Servers that a rolling restart has stopped. Their alerts are suppressed.
+    restarting_servers: Collection[str] = ()
 
 
-Findings = dict[str, Finding]
-"""By what they are about: a server's id, a path, or '' for the ensemble."""
+# Keyed by subject: a server ID, a path, or '' for the ensemble.
+Evaluations = dict[str, Evaluation]
 
 
-def _no_quorum(rule: Rule, figures: Figures) -> Findings | None:
-    ensemble = figures.ensemble
+def _check_quorum(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
+    ensemble = inputs.ensemble
     if ensemble is None or not ensemble.answered:
         return None
-    held = ensemble.quorum.has_quorum
-    if not held and not figures.no_quorum:
-        return {"": UNKNOWN}
-    words = f"The ensemble has no quorum: it {ensemble.quorum.message}."
+    has_quorum = ensemble.quorum.has_quorum
+    if not has_quorum and not inputs.no_quorum:
+        return {"": NO_DATA}
+    message = f"The ensemble has no quorum: it {ensemble.quorum.message}."
     if ensemble.quorum.up >= ensemble.quorum.required:
-        words = "The ensemble has no leader: enough servers are up, but writes fail until one is elected."
-    return {"": Finding(not held, held, words=words, since=ensemble.lost_since)}
+        message = "The ensemble has no leader: enough servers are up, but writes fail until one is elected."
+    return {"": Evaluation(not has_quorum, has_quorum, message=message, since_ms=ensemble.lost_since)}
 
 
-def _no_spare(rule: Rule, figures: Figures) -> Findings | None:
-    ensemble = figures.ensemble
+def _check_fault_tolerance(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
+    ensemble = inputs.ensemble
     if ensemble is None or not ensemble.answered:
         return None
     quorum = ensemble.quorum
-    if quorum.uncertain or (quorum.lower_bound and not quorum.fault_tolerance) or figures.restarting:
-        return {"": UNKNOWN}
-    words = f"The ensemble has no fault tolerance left: it {quorum.message}."
-    return {"": Finding(not quorum.fault_tolerance, quorum.fault_tolerance > 0, words=words)}
+    if quorum.uncertain or (quorum.lower_bound and not quorum.fault_tolerance) or inputs.restarting_servers:
+        return {"": NO_DATA}
+    message = f"The ensemble has no fault tolerance left: it {quorum.message}."
+    return {"": Evaluation(not quorum.fault_tolerance, quorum.fault_tolerance > 0, message=message)}
 
 
-def _server_down(rule: Rule, figures: Figures) -> Findings | None:
-    def one(server: Server) -> Finding:
-        if server.role == "unknown" or server.id in figures.restarting:
-            return UNKNOWN
-        why = f": {sanitize_name(server.reason.rstrip('.'), 120)}" if server.reason else ""
-        down = server.role == "down"
-        return Finding(
-            down, not down and server.role != "looking", words=f"Server {sanitize_name(server.id)} is down{why}."
+def _check_server_down(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
+    def evaluate(server: Server) -> Evaluation:
+        if server.role == "unknown" or server.id in inputs.restarting_servers:
+            return NO_DATA
+        reason = f": {sanitize_name(server.reason.rstrip('.'), 120)}" if server.reason else ""
+        is_down = server.role == "down"
+        return Evaluation(
+            is_down,
+            not is_down and server.role != "looking",
+            message=f"Server {sanitize_name(server.id)} is down{reason}.",
         )
 
-    return _each(figures, one)
+    return _evaluate_servers(inputs, evaluate)
 
 
-def _outside_quorum(rule: Rule, figures: Figures) -> Findings | None:
+def _check_outside_quorum(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
     """Find voters that are missing from the quorum in a way that ``server-down`` and ``no-quorum`` do not report."""
-    ensemble = figures.ensemble
+    ensemble = inputs.ensemble
     if ensemble is None:
         return None
 
-    def evaluate(server: Server) -> Finding:
+    def evaluate(server: Server) -> Evaluation:
         name = f"Server {sanitize_name(server.id)}"
         if server.role in SERVING_ROLES or not server.voter:
-            return Finding(False, True)
-        if figures.no_quorum or server.id in figures.restarting:
-            return UNKNOWN
+            return Evaluation(False, True)
+        if inputs.no_quorum or server.id in inputs.restarting_servers:
+            return NO_DATA
         if server.role in NOT_SERVING_ROLES:
-            return Finding(True, False, words=f"{name} is running but has not joined the quorum. Check its log.")
+            return Evaluation(True, False, message=f"{name} is running but has not joined the quorum. Check its log.")
         if server.role == "unknown" and server.contact == "lost" and ensemble.quorum.has_quorum:
             reason = sanitize_name(server.reason, 160)
-            return Finding(True, False, words=f"{name} stopped responding and may be outside the quorum: {reason}.")
-        return UNKNOWN
+            return Evaluation(
+                True, False, message=f"{name} stopped responding and may be outside the quorum: {reason}."
+            )
+        return NO_DATA
 
-    findings = _each(figures, evaluate)
-    if findings is None:
+    evaluations = _evaluate_servers(inputs, evaluate)
+    if evaluations is None:
         return None
-    findings[""] = UNKNOWN if ensemble.quorum.unknown or figures.no_quorum else Finding(False, True)
-    if (missing := ensemble.unidentified_outside) and not figures.restarting:
+    evaluations[""] = NO_DATA if ensemble.quorum.unknown or inputs.no_quorum else Evaluation(False, True)
+    if (missing := ensemble.unidentified_outside) and not inputs.restarting_servers:
         suspects = [
             sanitize_name(server.id)
             for server in ensemble.servers.values()
             if server.voter and server.role == "unknown"
         ]
         message = f"{missing} of servers {format_list(suspects)} {'is' if missing == 1 else 'are'} outside the quorum."
-        findings[""] = Finding(True, False, words=f"{message} Zooscope cannot determine which. Check their logs.")
-    return findings
+        evaluations[""] = Evaluation(
+            True, False, message=f"{message} Zooscope cannot determine which. Check their logs."
+        )
+    return evaluations
 
 
-def _separate_installations(rule: Rule, figures: Figures) -> Findings | None:
-    ensemble = figures.ensemble
+def _check_separate_installations(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
+    ensemble = inputs.ensemble
     if ensemble is not None and ensemble.foreign:
-        return {"": Finding(True, False, words=describe_foreign_addresses(ensemble.foreign))}
-    return {"": Finding(False, True)} if figures.session.is_serving else None
+        return {"": Evaluation(True, False, message=describe_foreign_addresses(ensemble.foreign))}
+    return {"": Evaluation(False, True)} if inputs.session.is_serving else None
 
 
-def _lag(rule: Rule, figures: Figures) -> Findings | None:
-    def one(server: Server) -> Finding:
-        behind = 0 if server.role in LEADS else server.behind
-        words = f"is {format_count(behind or 0, 'transaction')} behind the leader, more than {_number(rule.above)}"
-        return _above(rule, behind, f"Server {sanitize_name(server.id)} {words}.")
+def _check_lag(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
+    def evaluate(server: Server) -> Evaluation:
+        behind = 0 if server.role in LEADER_ROLES else server.behind
+        message = (
+            f"is {format_count(behind or 0, 'transaction')} behind the leader, more than {_format_number(rule.above)}"
+        )
+        return _check_threshold(rule, behind, f"Server {sanitize_name(server.id)} {message}.")
 
-    return _each(figures, one)
+    return _evaluate_servers(inputs, evaluate)
 
 
-def _latency(rule: Rule, figures: Figures) -> Findings | None:
-    def one(server: Server) -> Finding:
+def _check_latency(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
+    def evaluate(server: Server) -> Evaluation:
         if server.requests == 0 and server.outstanding == 0:
             return IDLE
-        value, over = server.recent, "on average"
-        if server.id in figures.untold and server.role not in ("down", "unknown"):
-            value, over = server.latency, "on average since its role last changed"
-        words = f"has a latency of {_number(value)} ms {over}, more than {_number(rule.above)} ms"
-        return _above(rule, value, f"Server {sanitize_name(server.id)} {words}.")
+        value = server.recent
+        qualifier = "on average"
+        if server.id in inputs.lifetime_latency_servers and server.role not in ("down", "unknown"):
+            value = server.latency
+            qualifier = "on average since its role last changed"
+        message = f"has a latency of {_format_number(value)} ms {qualifier}, more than {_format_number(rule.above)} ms"
+        return _check_threshold(rule, value, f"Server {sanitize_name(server.id)} {message}.")
 
-    return _each(figures, one)
+    return _evaluate_servers(inputs, evaluate)
 
 
-def _each(figures: Figures, one: Callable[[Server], Finding]) -> Findings | None:
-    if figures.ensemble is None or not figures.ensemble.answered:
+def _evaluate_servers(inputs: RuleInputs, evaluate: Callable[[Server], Evaluation]) -> Evaluations | None:
+    if inputs.ensemble is None or not inputs.ensemble.answered:
         return None
-    named = {ident: server for ident, server in figures.ensemble.servers.items() if ident not in figures.passing}
-    return {ident: one(server) for ident, server in named.items()} if named else None
+    servers = {
+        server_id: server
+        for server_id, server in inputs.ensemble.servers.items()
+        if server_id not in inputs.unidentified_servers
+    }
+    return {server_id: evaluate(server) for server_id, server in servers.items()} if servers else None
 
 
-def _members(rule: Rule, figures: Figures) -> Findings | None:
-    if not figures.session.is_serving:
+def _check_members(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
+    if not inputs.session.is_serving:
         return None
-    found, wanted = figures.members(rule.path), rule.below or 0
-    if found is None:
-        return {rule.path: UNKNOWN}
-    words = f"{sanitize_name(rule.path)} has {format_count(found, 'member')}, fewer than {wanted:,}."
-    return {rule.path: Finding(found < wanted, found >= rule.clear_threshold, float(found), words)}
+    count = inputs.count_members(rule.path)
+    minimum = rule.below or 0
+    if count is None:
+        return {rule.path: NO_DATA}
+    message = f"{sanitize_name(rule.path)} has {format_count(count, 'member')}, fewer than {minimum:,}."
+    return {rule.path: Evaluation(count < minimum, count >= rule.clear_threshold, float(count), message)}
 
 
-def _application(rule: Rule, figures: Figures) -> Findings | None:
-    if not figures.session.is_serving:
+def _check_applications(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
+    if not inputs.session.is_serving:
         return None
-    findings = {}
-    for group in figures.groups:
+    evaluations = {}
+    for group in inputs.groups:
         if group.critical:
-            words = f"{group.layout} at {sanitize_name(group.path)}: {' '.join(group.critical)}"
-            findings[group.path] = Finding(True, False, words=words)
+            message = f"{group.layout} at {sanitize_name(group.path)}: {' '.join(group.critical)}"
+            evaluations[group.path] = Evaluation(True, False, message=message)
         elif group.incomplete:
-            findings[group.path] = UNKNOWN
-    return findings
+            evaluations[group.path] = NO_DATA
+    return evaluations
 
 
-def _sessions(rule: Rule, figures: Figures) -> Findings | None:
-    churn = figures.churn
+def _check_session_churn(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
+    churn = inputs.churn
     if churn is None:
         return None
     qualifier = "About " if churn.estimated else "" if churn.complete else "At least "
-    message = (
-        f"{qualifier}{format_count(churn.ended, 'session')} ended within a minute, more than {_number(rule.above)}."
-    )
-    finding = _above(rule, churn.ended, message)
+    message = f"{qualifier}{format_count(churn.ended, 'session')} ended within a minute, more than {_format_number(rule.above)}."
+    evaluation = _check_threshold(rule, churn.ended, message)
     # A lower bound can show that the threshold is exceeded, but not that it is met.
-    return {"": finding if finding.wrong or churn.complete else UNKNOWN}
+    return {"": evaluation if evaluation.is_breached or churn.complete else NO_DATA}
 
 
-def _stale(rule: Rule, figures: Figures) -> Findings | None:
-    state, served, problem = figures.session.state, figures.session.is_serving, figures.session.problem
+def _check_connection(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
+    state = inputs.session.state
+    is_serving = inputs.session.is_serving
+    problem = inputs.session.problem
     if state == "connecting" and problem is None:
         return None
-    words = "Zooscope has lost its connection to the ensemble, so its data is stale."
+    message = "Zooscope has lost its connection to the ensemble, so its data is stale."
     if state == "connecting":
-        words = "Zooscope has not connected to the ensemble yet."
-    return {"": Finding(not served, served, words=words)}
+        message = "Zooscope has not connected to the ensemble yet."
+    return {"": Evaluation(not is_serving, is_serving, message=message)}
 
 
-def _above(rule: Rule, value: float | None, words: str) -> Finding:
+def _check_threshold(rule: Rule, value: float | None, message: str) -> Evaluation:
     if value is None:
-        return UNKNOWN
-    return Finding(value > (rule.above or 0), value <= rule.clear_threshold, float(value), words)
+        return NO_DATA
+    return Evaluation(value > (rule.above or 0), value <= rule.clear_threshold, float(value), message)
 
 
-def _number(value: float | None) -> str:
+def _format_number(value: float | None) -> str:
     return "?" if value is None else f"{value:,.0f}" if value >= 100 or value == int(value) else f"{value:.3g}"
 
 
-class Kind(NamedTuple):
-    """Of the rules of one kind."""
+class RuleKind(NamedTuple):
+    """The behavior of one kind of rule."""
 
-    read: Callable[[Rule, Figures], Findings | None]
-    """What is seen now; None where nothing at all is known."""
-    condition: Callable[[Rule], str]
-    """When an alert fires, in words."""
-    over: Callable[[str, float], str]
-    """That this is over, of a subject for which a value was measured."""
-    of_servers: bool = False
-    """Whether each alert is about one server."""
+    # Returns None if there is no data at all.
+    evaluate: Callable[[Rule, RuleInputs], Evaluations | None]
+    describe_condition: Callable[[Rule], str]
+    # Takes the subject and its last measured value.
+    describe_recovery: Callable[[str, float], str]
+    is_per_server: bool = False
 
 
-KINDS: dict[str, Kind] = {
-    "no-quorum": Kind(
-        _no_quorum,
+RULE_KINDS: dict[str, RuleKind] = {
+    "no-quorum": RuleKind(
+        _check_quorum,
         lambda rule: "there is no quorum",
         lambda subject, value: "The ensemble has a quorum and a leader again",
     ),
-    "no-fault-tolerance": Kind(
-        _no_spare,
+    "no-fault-tolerance": RuleKind(
+        _check_fault_tolerance,
         lambda rule: "one more failure would break the quorum",
         lambda subject, value: "The ensemble can tolerate a server failure again",
     ),
-    "server-down": Kind(
-        _server_down,
+    "server-down": RuleKind(
+        _check_server_down,
         lambda rule: "a server is down",
         lambda subject, value: f"Server {subject} is up again",
-        True,
+        is_per_server=True,
     ),
-    "outside-quorum": Kind(
-        _outside_quorum,
+    "outside-quorum": RuleKind(
+        _check_outside_quorum,
         lambda rule: "a voter is outside the quorum",
         lambda subject, value: (
             f"Server {subject} is in the quorum again" if subject else "All voters are accounted for"
         ),
-        of_servers=True,
+        is_per_server=True,
     ),
-    "separate-installations": Kind(
-        _separate_installations,
+    "separate-installations": RuleKind(
+        _check_separate_installations,
         lambda rule: "the connect string leads to separate installations",
         lambda subject, value: "The connect string leads to a single installation again",
     ),
-    "lag": Kind(
-        _lag,
-        lambda rule: f"a server is more than {_number(rule.above)} transactions behind the leader",
+    "lag": RuleKind(
+        _check_lag,
+        lambda rule: f"a server is more than {_format_number(rule.above)} transactions behind the leader",
         lambda subject, value: f"Server {subject} is {format_count(int(value), 'transaction')} behind the leader",
-        of_servers=True,
+        is_per_server=True,
     ),
-    "latency": Kind(
-        _latency,
-        lambda rule: f"a server's average latency exceeds {_number(rule.above)} ms",
+    "latency": RuleKind(
+        _check_latency,
+        lambda rule: f"a server's average latency exceeds {_format_number(rule.above)} ms",
         lambda subject, value: (
             f"Server {subject} is back to a latency of {value:.3g} ms"
             if value
             else f"Server {subject} is no longer slow"
         ),
-        of_servers=True,
+        is_per_server=True,
     ),
-    "members": Kind(
-        _members,
+    "members": RuleKind(
+        _check_members,
         lambda rule: f"{sanitize_name(rule.path)} has fewer than {rule.below or 0:,} members",
         lambda subject, value: f"{subject} has {format_count(int(value), 'member')} again",
     ),
-    "sessions": Kind(
-        _sessions,
-        lambda rule: f"more than {_number(rule.above)} sessions end within a minute",
+    "sessions": RuleKind(
+        _check_session_churn,
+        lambda rule: f"more than {_format_number(rule.above)} sessions end within a minute",
         lambda subject, value: f"No more than {format_count(int(value), 'session')} ended within a minute",
     ),
-    "application": Kind(
-        _application,
+    "application": RuleKind(
+        _check_applications,
         lambda rule: "an application has a critical problem, such as shards without a leader",
         lambda subject, value: f"The application at {subject} no longer has a critical problem",
     ),
-    "stale": Kind(
-        _stale,
+    "stale": RuleKind(
+        _check_connection,
         lambda rule: "Zooscope has no connection to the ensemble",
         lambda subject, value: "Zooscope has reconnected to the ensemble",
     ),
 }
 
 
-def describe(rule: Rule) -> str:
-    """What a rule watches for, in words."""
-    words = KINDS[rule.kind].condition(rule)
-    return f"{words} for at least {rule.for_seconds:g} s" if rule.for_seconds else words
+def describe_rule(rule: Rule) -> str:
+    """Describe the condition under which the rule fires."""
+    condition = RULE_KINDS[rule.kind].describe_condition(rule)
+    return f"{condition} for at least {rule.for_seconds:g} s" if rule.for_seconds else condition
 
 
-def ended(rule: Rule | None, subject: str, value: float | None, lasted: Ms, gone: bool = False) -> str:
-    """That an alert is over, in a sentence, with how long it was. ``value``: what was measured as it ended.
+def describe_resolution(
+    rule: Rule | None, subject: str, value: float | None, duration_ms: Ms, is_subject_gone: bool = False
+) -> str:
+    """Return the message for a resolved alert.
 
-    ``gone``: what it was about is there no more. ``rule`` is None where there is no such rule any more.
+    Args:
+        rule: None if the rule was deleted.
+        subject: What the alert was about.
+        value: The measurement when it resolved.
+        duration_ms: How long the condition lasted.
+        is_subject_gone: Whether the subject no longer exists.
     """
-    after = f"after {format_duration(lasted)}"
+    after = f"after {format_duration(duration_ms)}"
     if rule is None:
         return f"The alert's rule was deleted {after}, so it is no longer evaluated."
-    if gone and KINDS[rule.kind].of_servers:
+    if is_subject_gone and RULE_KINDS[rule.kind].is_per_server:
         return f"Server {sanitize_name(subject)} left the ensemble {after}."
-    return f"{KINDS[rule.kind].over(sanitize_name(subject), value or 0)}, {after}."
+    return f"{RULE_KINDS[rule.kind].describe_recovery(sanitize_name(subject), value or 0)}, {after}."

@@ -1,12 +1,12 @@
-"""Elects which one of several bridges for the same cluster sends alerts.
+"""Elect the one bridge that sends alerts when several watch the same cluster.
 
-It is the recipe that the course teaches: each bridge has an ephemeral sequential znode below one path, and the lowest
-number leads. Nobody needs another watch for this, because the mirror has the whole tree.
+This is ZooKeeper's standard leader election recipe: each bridge creates an ephemeral sequential znode, and the lowest
+number wins. No extra watch is needed, because the mirror has the whole tree.
 
-Beside these znodes is one with the `Book`. The elected bridge writes it in one transaction with a check that its own
-znode still exists. So no bridge can write there after its session has ended.
+A sibling znode holds the `AlertSnapshot`. The sender writes it in a transaction that also checks its own candidate
+znode, which fences off a bridge whose session has expired.
 
-While there is no quorum, nobody can be elected. Then the last one that was elected goes on.
+No election is possible without a quorum, so the last elected bridge keeps sending during an outage.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator
 
 import msgspec
 
-from zkbridge.alerts.deduplication import Book
+from zkbridge.alerts.deduplication import AlertSnapshot
 from zkbridge.applications.zooscope import ALERTS_ZNODE, CANDIDATE_PREFIX
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import TreeReader
@@ -42,209 +42,231 @@ from zkbridge.zookeeper.requests import (
 )
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
-PERIOD = 0.2
-"""Seconds between two looks at the tree."""
+POLL_INTERVAL_SECONDS = 0.2
 
-AGAIN = 1.0
-"""Seconds until something is tried again that failed."""
+RETRY_DELAY_SECONDS = 1.0
 
-ASLEEP: Ms = 2_000.0
-"""ms between two looks after which this process may have slept, and another one may have been elected."""
+# After a longer pause between polls, the process may have been suspended and another bridge elected.
+SUSPEND_THRESHOLD_MS: Ms = 2_000.0
 
-LONGEST = 500_000
-"""Bytes of a book that is read. No bridge writes so many. After a longer one, the next could be too long for the
-servers, which would end the connection each time."""
+# No bridge writes a larger snapshot. Continuing from one could exceed the servers' request size limit, and every write
+# would then drop the connection.
+MAX_SNAPSHOT_BYTES = 500_000
 
-OWN = (AclEntry("auth", "", "cdrwa"),)
-"""Only for the identity of this session."""
+CREATOR_ONLY_ACL = (AclEntry("auth", "", "cdrwa"),)
 
 logger = logging.getLogger(__name__)
 
 
-class Election:
-    """Run `run`. ``path`` is created if it does not exist; its parent must exist."""
+class SenderElection:
+    """This bridge's candidacy. ``path`` is created if necessary, but its parent must exist."""
 
     def __init__(self, path: Path, session: Session, mirror: Mirror, tree: TreeReader, clock: Callable[[], Ms]) -> None:
-        self._path, self._book = path, join(path, ALERTS_ZNODE)
-        self._session, self._mirror, self._tree, self._clock = session, mirror, tree, clock
-        self.place: Path = ""
-        """This bridge's znode, if it was elected when that was last known."""
-        self._owner = 0
-        """The session that was elected."""
-        self._known: Sender = "unknown"
-        """Who was elected when that was last known."""
-        self._looked = self._woke = clock()
-        self._confirmed: Ms = 0
-        """When a question was sent that the ensemble has answered to this session."""
-        self._acl = OWN
+        self._path = path
+        self._snapshot_path = join(path, ALERTS_ZNODE)
+        self._session = session
+        self._mirror = mirror
+        self._tree = tree
+        self._clock = clock
+        # This bridge's candidate znode if it won the last known election, otherwise ''.
+        self.elected_znode: Path = ""
+        self._elected_session = 0
+        self._last_sender: Sender = "unknown"
+        self._polled_at_ms = clock()
+        # When the process started, or last resumed from a suspension.
+        self._resumed_at_ms = self._polled_at_ms
+        # When the last successful sync was sent, which proves that the session was alive then.
+        self._confirmed_at_ms: Ms = 0
+        self._acl = CREATOR_ONLY_ACL
         self._task: asyncio.Task[None] | None = None
-        self._read = 0
-        """The transaction that wrote the book that was read last."""
-        self._refused: dict[str, int] = {}
-        """The last errors that were logged, by what could not be done."""
+        self._last_read_zxid = 0
+        # The last logged error code for each action.
+        self._logged_errors: dict[str, int] = {}
 
     @property
-    def current(self) -> bool:
-        """Whether the tree tells now who is elected."""
-        return self._mirror.is_live and self.connected and self._heard()
+    def is_current(self) -> bool:
+        """Whether the tree is recent enough to show who is elected."""
+        return self._mirror.is_live and self.is_writable and self._is_session_fresh()
 
     @property
-    def connected(self) -> bool:
-        """Whether the book can be read and written."""
+    def is_writable(self) -> bool:
+        """Whether the snapshot can be read and written."""
         return self._session.connected and not self._session.read_only
 
     @property
-    def sends(self) -> bool:
-        """Whether this bridge must send alerts now. False while that is not certain."""
-        if not self.place or self._clock() - self._looked > ASLEEP:
+    def is_sender(self) -> bool:
+        """Whether this bridge must send alerts now. False while that is uncertain."""
+        if not self.elected_znode or self._clock() - self._polled_at_ms > SUSPEND_THRESHOLD_MS:
             return False
         if not self._session.connected:
-            return self._session.failed_round_started_at > self._woke
+            return self._session.failed_round_started_at > self._resumed_at_ms
         if self._session.read_only:
-            return self._heard()
-        return self._heard() and self._session.id == self._owner and self._confirmed > self._woke
+            return self._is_session_fresh()
+        return (
+            self._is_session_fresh()
+            and self._session.id == self._elected_session
+            and self._confirmed_at_ms > self._resumed_at_ms
+        )
 
     @property
     def sender(self) -> Sender:
-        if self.sends:
+        if self.is_sender:
             return "this"
-        return self._known if self._known != "this" and self.current else "unknown"
+        return self._last_sender if self._last_sender != "this" and self.is_current else "unknown"
 
-    def _heard(self) -> bool:
-        """Whether the server answered so recently that the session cannot have expired."""
+    def _is_session_fresh(self) -> bool:
+        """Return whether the server responded so recently that the session cannot have expired."""
         return (
             self._session.connected
             and self._clock() - self._session.last_received_at < self._session.timeout_ms * 2 / 3
         )
 
     async def run(self) -> None:
-        """Take part, until cancelled."""
+        """Take part in the election until canceled."""
         try:
             while True:
-                self.look()
-                await asyncio.sleep(PERIOD)
+                self.poll()
+                await asyncio.sleep(POLL_INTERVAL_SECONDS)
         finally:
             if self._task is not None:
                 self._task.cancel()
 
-    def look(self) -> None:
-        """Find out who is elected. While the tree does not tell, the last word counts."""
+    def poll(self) -> None:
+        """Update who is elected. While the tree is not current, the last known result stands."""
         now = self._clock()
-        if now - self._looked > ASLEEP:
-            self._woke = now
-        self._looked = now
-        if self.connected and self._session.id != self._owner:
-            self.place = ""  # the session that was elected has ended
-        if not self.current:
+        if now - self._polled_at_ms > SUSPEND_THRESHOLD_MS:
+            self._resumed_at_ms = now
+        self._polled_at_ms = now
+        if self.is_writable and self._session.id != self._elected_session:
+            self.elected_znode = ""  # The elected session has ended.
+        if not self.is_current:
             return
-        line, own = self._line(), self._own()
-        self.place = own if line[:1] == [own] else ""
-        self._owner = self._session.id
-        self._known = "this" if self.place else "another" if line else "nobody" if self._refused else "unknown"
-        if (not own or self._confirmed <= self._woke) and (self._task is None or self._task.done()):
-            self._task = asyncio.create_task(self._take_part())
+        candidates = self._list_candidates()
+        own_znode = self._find_own_znode()
+        self.elected_znode = own_znode if candidates[:1] == [own_znode] else ""
+        self._elected_session = self._session.id
+        self._last_sender = (
+            "this"
+            if self.elected_znode
+            else "another"
+            if candidates
+            else "nobody"
+            if self._logged_errors
+            else "unknown"
+        )
+        if (not own_znode or self._confirmed_at_ms <= self._resumed_at_ms) and (
+            self._task is None or self._task.done()
+        ):
+            self._task = asyncio.create_task(self._join())
 
-    def _line(self) -> list[Path]:
-        """The znodes of all bridges, lowest number first. Copies of them, which belong to no session, are left
-        out."""
+    def _list_candidates(self) -> list[Path]:
+        """Return the candidate znodes in sequence order, ignoring persistent copies of them."""
         names = [name for name in self._tree.names(self._path) if name.startswith(CANDIDATE_PREFIX)]
-        line = [join(self._path, name) for name in sorted(names, key=lambda name: get_sequence_number(name) or 0)]
-        return [path for path in line if (znode := self._tree.get(path)) is not None and znode.kind == "ephemeral"]
+        candidates = [join(self._path, name) for name in sorted(names, key=lambda name: get_sequence_number(name) or 0)]
+        return [
+            path for path in candidates if (znode := self._tree.get(path)) is not None and znode.kind == "ephemeral"
+        ]
 
-    def _own(self) -> Path:
-        """This session's znode, or ''."""
+    def _find_own_znode(self) -> Path:
+        """Return this session's candidate znode, or ''."""
         owned = self._tree.owners.get(self._session.id, ())
-        return next((path for path in self._line() if path in owned), "")
+        return next((path for path in self._list_candidates() if path in owned), "")
 
-    async def _take_part(self) -> None:
-        """Ask whether this session still exists, and create its znode if there is none. There may be one though the
-        answer was lost; after `Mirror.catch_up` the tree has it."""
-        with self._refusing("join the alert sender election"):
-            began = self._clock()
+    async def _join(self) -> None:
+        """Confirm that the session is alive, and create its candidate znode if there is none.
+
+        An earlier create may have succeeded although its response was lost, so the mirror catches up first.
+        """
+        with self._logging_errors("join the alert sender election"):
+            started_at_ms = self._clock()
             await self._sync()
-            self._confirmed = began
-            if self._own():
+            self._confirmed_at_ms = started_at_ms
+            if self._find_own_znode():
                 return
             await self._mirror.catch_up()
             if self._tree.get(self._path) is None:
-                await self._make(self._path, b"", "persistent")
-            if not self._own():
-                await self._make(join(self._path, CANDIDATE_PREFIX), socket.gethostname().encode(), "ephemeral")
+                await self._create(self._path, b"", "persistent")
+            if not self._find_own_znode():
+                await self._create(join(self._path, CANDIDATE_PREFIX), socket.gethostname().encode(), "ephemeral")
                 await self._mirror.catch_up()
             return
-        await asyncio.sleep(AGAIN)
+        await asyncio.sleep(RETRY_DELAY_SECONDS)
 
     async def _sync(self) -> None:
-        """Wait until the server knows all changes until now, also whether this session has ended."""
+        """Wait until the server has applied all earlier transactions, including any expiry of this session."""
         await self._session.request(Sync(self._session.hosts.to_absolute(self._path)))
 
-    async def _make(self, path: Path, data: bytes, kind: ZnodeKind) -> None:
-        absolute, sequential = self._session.hosts.to_absolute(path), kind == "ephemeral"
+    async def _create(self, path: Path, data: bytes, kind: ZnodeKind) -> None:
+        absolute = self._session.hosts.to_absolute(path)
+        sequential = kind == "ephemeral"
         try:
             await self._session.request(CreateRequest(absolute, data, self._acl, kind, sequential=sequential))
         except ZooKeeperError as error:
-            if error.code == INVALID_ACL and self._acl is OWN:
-                self._acl = OPEN_ACL  # this session has no identity
-                await self._make(path, data, kind)
+            if error.code == INVALID_ACL and self._acl is CREATOR_ONLY_ACL:
+                self._acl = OPEN_ACL  # The session is not authenticated.
+                await self._create(path, data, kind)
             elif error.code != NODE_EXISTS:
                 raise
 
-    async def news(self) -> Book | None:
-        """The book, if another bridge has written it since it was read last. None also if it cannot be read."""
-        znode = self._tree.get(self._book) if self.current else None
-        return await self.read() if znode is not None and znode.mzxid != self._read else None
+    async def read_if_changed(self) -> AlertSnapshot | None:
+        """Return the snapshot if it has changed since the last read and is readable, otherwise None."""
+        znode = self._tree.get(self._snapshot_path) if self.is_current else None
+        return await self.read() if znode is not None and znode.mzxid != self._last_read_zxid else None
 
-    async def read(self) -> Book | None:
-        """The book as it is now; None if it cannot be read."""
-        with self._refusing("read the shared alert state"):
+    async def read(self) -> AlertSnapshot | None:
+        """Return the current snapshot, or None if it cannot be read."""
+        with self._logging_errors("read the shared alert state"):
             await self._sync()
             try:
-                znode = unpack(await self._session.request(GetDataRequest(self._session.hosts.to_absolute(self._book))))
+                znode = unpack(
+                    await self._session.request(GetDataRequest(self._session.hosts.to_absolute(self._snapshot_path)))
+                )
             except ZooKeeperError as error:
                 if error.code != NO_NODE:
                     raise
-                return Book()
-            self._read = znode.mzxid
+                return AlertSnapshot()
+            self._last_read_zxid = znode.mzxid
             try:
-                if len(znode.data) > LONGEST:
+                if len(znode.data) > MAX_SNAPSHOT_BYTES:
                     raise ValueError("the data is too large")
-                return msgspec.json.decode(znode.data, type=Book)
+                return msgspec.json.decode(znode.data, type=AlertSnapshot)
             except (ValueError, RecursionError) as error:
-                logger.warning("Cannot parse the shared alert state at %s: %s", self._book, error)
-                return Book()
+                logger.warning("Cannot parse the shared alert state at %s: %s", self._snapshot_path, error)
+                return AlertSnapshot()
         return None
 
-    async def write(self, book: Book) -> bool:
-        """Write the book if this bridge is still elected. Returns False if it is not, or if that is not known."""
-        absolute, data = self._session.hosts.to_absolute, msgspec.json.encode(book)
-        there = self._tree.get(self._book) is not None
+    async def write(self, snapshot: AlertSnapshot) -> bool:
+        """Write the snapshot if this bridge is still elected. Return False if it is not, or if that is unknown."""
+        absolute = self._session.hosts.to_absolute
+        data = msgspec.json.encode(snapshot)
+        exists = self._tree.get(self._snapshot_path) is not None
         write = (
-            SetDataRequest(absolute(self._book), data, -1)
-            if there
-            else CreateRequest(absolute(self._book), data, self._acl)
+            SetDataRequest(absolute(self._snapshot_path), data, -1)
+            if exists
+            else CreateRequest(absolute(self._snapshot_path), data, self._acl)
         )
-        with self._refusing("write the shared alert state"):
-            codes = await self._session.request(Multi([CheckVersion(absolute(self.place), -1), write]))
-            wrong = find_failed_operation(codes)
-            if wrong == 1 and codes[1] not in (NO_NODE, NODE_EXISTS):
-                self._refuse("write the shared alert state", codes[1])
+        with self._logging_errors("write the shared alert state"):
+            codes = await self._session.request(Multi([CheckVersion(absolute(self.elected_znode), -1), write]))
+            failed_index = find_failed_operation(codes)
+            if failed_index == 1 and codes[1] not in (NO_NODE, NODE_EXISTS):
+                self._log_error("write the shared alert state", codes[1])
                 return True
-            return wrong is None
+            return failed_index is None
         return False
 
     @contextlib.contextmanager
-    def _refusing(self, what: str) -> Iterator[None]:
-        """Log an error once, and go on after the block. If the connection broke, that is no error."""
+    def _logging_errors(self, action: str) -> Iterator[None]:
+        """Suppress ZooKeeper errors, logging each one once. Connection loss and timeouts are not logged."""
         try:
             yield
-            self._refused.pop(what, None)
+            self._logged_errors.pop(action, None)
         except ZooKeeperError as error:
             if error.code != CONNECTION_LOST:
-                self._refuse(what, error.code)
+                self._log_error(action, error.code)
         except TimeoutError:
             pass
 
-    def _refuse(self, what: str, code: int) -> None:
-        if code != self._refused.get(what):
-            logger.warning("Cannot %s at %s: %s", what, self._path, format_error_code(code))
-        self._refused[what] = code
+    def _log_error(self, action: str, code: int) -> None:
+        if code != self._logged_errors.get(action):
+            logger.warning("Cannot %s at %s: %s", action, self._path, format_error_code(code))
+        self._logged_errors[action] = code

@@ -1,4 +1,8 @@
-"""When something counts as wrong, and when as over. Pure."""
+"""The lifecycle of one alert: inactive, pending, firing.
+
+The states and the ``for`` duration follow Prometheus alerting rules. In addition, a firing alert resolves only after
+its clear condition has held for some time, so that a value near the threshold does not flap.
+"""
 
 from __future__ import annotations
 
@@ -8,97 +12,108 @@ import msgspec
 
 from zkbridge.protocol.base import Ms
 
-LONGEST_STEP = 5_000.0
-"""ms between two looks beyond which the time between them says nothing: the process slept, or the clock was set."""
+# A longer gap between evaluations means that the process was suspended or the clock jumped.
+MAX_EVALUATION_GAP_MS = 5_000.0
 
 
-class Finding(msgspec.Struct, frozen=True):
-    """What is seen of it now. ``wrong``: beyond the threshold; ``over``: far enough on the good side of it; neither:
-    between the two. Both None: not known."""
+class Evaluation(msgspec.Struct, frozen=True):
+    """The result of evaluating a rule once for one subject.
 
-    wrong: bool | None = None
-    over: bool | None = None
-    value: float | None = None
-    words: str = ""
-    """What is wrong, in a sentence."""
-    gone: bool = False
-    """Whether its subject is no longer there. Then nothing can be wrong with it."""
-    since: Ms | None = None
-    """When the condition began, if that is known more exactly than from this evaluation."""
-
-    @property
-    def known(self) -> bool:
-        return self.wrong is not None
-
-
-UNKNOWN = Finding()
-GONE = Finding(False, True, gone=True)
-
-IDLE = Finding(False, True)
-"""A server that nobody asked for anything of late, and in which nothing waits: nothing is slow."""
-
-State = Literal["quiet", "pending", "firing"]
-
-
-class Alarm:
-    """One thing that can be wrong: when it counts as wrong, and when as over.
-
-    ``hold`` and ``clear_for`` in ms. Only time between two looks that both saw it so counts; not known stops the count,
-    and neither begins nor ends anything.
+    Between the alert threshold and the clear threshold, both flags are False. Without data, both are None.
     """
 
-    def __init__(self, hold: Ms, clear_for: Ms) -> None:
-        self.hold, self.clear_for = hold, clear_for
-        self.state: State = "quiet"
-        self.since: Ms = 0
-        """When it began to be wrong."""
-        self.fired: Ms = 0
-        self._at: Ms | None = None
-        self._counted: Ms = 0
-        self._counts = False
-        """Whether the last look already saw what is being timed, so that the time since then counts."""
+    is_breached: bool | None = None
+    is_cleared: bool | None = None
+    value: float | None = None
+    # Describes the breach in one sentence.
+    message: str = ""
+    is_subject_gone: bool = False
+    # When the condition began, if that is known more exactly than from this evaluation.
+    since_ms: Ms | None = None
 
-    def resume(self, since: Ms, fired: Ms) -> None:
-        """It fires since an earlier life of this process."""
-        self.state, self.since, self.fired = "firing", since, fired
-        self._restart()
+    @property
+    def has_data(self) -> bool:
+        return self.is_breached is not None
 
-    def step(self, finding: Finding, now: Ms) -> Literal["", "firing", "resolved"]:
-        """Look at ``now``. Returns what happened to it."""
-        passed = now - self._at if self._at is not None else 0.0
-        self._at = now
-        if not 0 <= passed <= LONGEST_STEP:
-            passed, self._counts = 0.0, False
-        if not finding.known:
-            self._counts = False
+
+NO_DATA = Evaluation()
+SUBJECT_GONE = Evaluation(False, True, is_subject_gone=True)
+
+# A server with no recent or outstanding requests, which therefore cannot be slow.
+IDLE = Evaluation(False, True)
+
+AlertStatus = Literal["inactive", "pending", "firing"]
+
+
+class AlertState:
+    """Track one alert across evaluations.
+
+    Args:
+        for_ms: How long the rule must stay breached before the alert fires.
+        clear_for_ms: How long it must stay cleared before the alert resolves.
+    """
+
+    def __init__(self, for_ms: Ms, clear_for_ms: Ms) -> None:
+        self.for_ms = for_ms
+        self.clear_for_ms = clear_for_ms
+        self.status: AlertStatus = "inactive"
+        self.active_since_ms: Ms = 0
+        self.fired_at_ms: Ms = 0
+        self._last_evaluation_ms: Ms | None = None
+        self._held_ms: Ms = 0
+        # Whether the timed condition already held at the last evaluation. Only then does the time since count.
+        self._is_timing = False
+
+    def restore(self, active_since_ms: Ms, fired_at_ms: Ms) -> None:
+        """Restore an alert that was firing before the bridge restarted."""
+        self.status = "firing"
+        self.active_since_ms = active_since_ms
+        self.fired_at_ms = fired_at_ms
+        self._reset_timer()
+
+    def update(self, evaluation: Evaluation, now_ms: Ms) -> Literal["", "firing", "resolved"]:
+        """Apply one evaluation, and return the resulting transition, or ''.
+
+        Missing data pauses the timer. It never fires or resolves an alert.
+        """
+        elapsed_ms = now_ms - self._last_evaluation_ms if self._last_evaluation_ms is not None else 0.0
+        self._last_evaluation_ms = now_ms
+        if not 0 <= elapsed_ms <= MAX_EVALUATION_GAP_MS:
+            elapsed_ms = 0.0
+            self._is_timing = False
+        if not evaluation.has_data:
+            self._is_timing = False
             return ""
-        if self.state == "firing":
-            if not self._count(finding.over is True, passed, self.clear_for):
+        if self.status == "firing":
+            if not self._advance_timer(evaluation.is_cleared is True, elapsed_ms, self.clear_for_ms):
                 return ""
-            self.state = "quiet"
-            self._restart()
+            self.status = "inactive"
+            self._reset_timer()
             return "resolved"
-        if not finding.wrong:
-            self.state = "quiet"
-            self._restart()
+        if not evaluation.is_breached:
+            self.status = "inactive"
+            self._reset_timer()
             return ""
-        if self.state == "quiet":
-            self.state, self.since = "pending", finding.since or now
-        if not self._count(True, passed, self.hold):
+        if self.status == "inactive":
+            self.status = "pending"
+            self.active_since_ms = evaluation.since_ms or now_ms
+        if not self._advance_timer(True, elapsed_ms, self.for_ms):
             return ""
-        self.state, self.fired = "firing", now
-        self._restart()
+        self.status = "firing"
+        self.fired_at_ms = now_ms
+        self._reset_timer()
         return "firing"
 
-    def _count(self, so: bool, passed: Ms, enough: Ms) -> bool:
-        """Count the time for which it is ``so``; True once it is ``enough``."""
-        if not so:
-            self._restart()
+    def _advance_timer(self, condition_holds: bool, elapsed_ms: Ms, required_ms: Ms) -> bool:
+        """Return whether the condition has now held for ``required_ms``."""
+        if not condition_holds:
+            self._reset_timer()
             return False
-        if self._counts:
-            self._counted += passed
-        self._counts = True
-        return self._counted >= enough
+        if self._is_timing:
+            self._held_ms += elapsed_ms
+        self._is_timing = True
+        return self._held_ms >= required_ms
 
-    def _restart(self) -> None:
-        self._counted, self._counts = 0.0, False
+    def _reset_timer(self) -> None:
+        self._held_ms = 0.0
+        self._is_timing = False

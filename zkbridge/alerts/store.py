@@ -1,4 +1,4 @@
-"""Keeps on disk which alerts fire and which messages wait, so that a restarted bridge can continue."""
+"""Persist firing alerts and queued messages, so that a restarted bridge can continue."""
 
 from __future__ import annotations
 
@@ -11,42 +11,43 @@ from urllib.parse import quote
 
 import msgspec
 
-from zkbridge.alerts.deduplication import Book
+from zkbridge.alerts.deduplication import AlertSnapshot
 
-LARGEST = 4 * 1024 * 1024
+MAX_FILE_BYTES = 4 * 1024 * 1024
 
 logger = logging.getLogger(__name__)
 
 
-class AlertFile:
-    """One file in ``folder``, which is always replaced as a whole. Only one process can use it: call `open` first."""
+class AlertStore:
+    """One `AlertSnapshot` file, which is replaced atomically and locked by one process. Call `open` first."""
 
-    def __init__(self, folder: Path) -> None:
-        self._folder, self._path = folder, folder / "alerts.json"
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self._path = directory / "alerts.json"
         self._lock: int | None = None
-        self._written: Book | None = None
-        self._failed = False
+        self._last_written: AlertSnapshot | None = None
+        self._has_logged_failure = False
 
     @property
-    def held(self) -> bool:
+    def is_locked(self) -> bool:
         return self._lock is not None
 
-    def open(self) -> Book | None:
-        """Lock the file until `close`, and return its content. Returns None and logs this once if that is not
-        possible."""
+    def open(self) -> AlertSnapshot | None:
+        """Lock the file until `close`, and return its content. On failure, log once and return None."""
         try:
-            self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-            lock = os.open(self._folder / "alerts.lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+            self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+            lock = os.open(self._directory / "alerts.lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except OSError:
                 os.close(lock)
-                self._fail("the directory is locked by another Zooscope instance")
+                self._log_failure("the directory is locked by another Zooscope instance")
                 return None
         except OSError as error:
-            self._fail(error.strerror or str(error))
+            self._log_failure(error.strerror or str(error))
             return None
-        self._lock, self._failed = lock, False
+        self._lock = lock
+        self._has_logged_failure = False
         return self._read()
 
     def close(self) -> None:
@@ -54,44 +55,45 @@ class AlertFile:
             os.close(self._lock)
             self._lock = None
 
-    def write(self, book: Book) -> None:
-        """Write the content if it has changed and the file is ours. An error is logged once."""
-        if book == self._written or self._lock is None:
+    def write(self, snapshot: AlertSnapshot) -> None:
+        """Write the snapshot if it has changed and the lock is held. A failure is logged once."""
+        if snapshot == self._last_written or self._lock is None:
             return
-        draft = self._path.with_suffix(".new")
+        temporary_path = self._path.with_suffix(".new")
         try:
-            descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
+            descriptor = os.open(temporary_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
             with open(descriptor, "wb") as file:
-                file.write(msgspec.json.encode(book))
+                file.write(msgspec.json.encode(snapshot))
                 file.flush()
-                # Else a machine that loses its power may come back with the new name and no content.
+                # Without this, a power failure could leave the renamed file empty.
                 os.fsync(descriptor)
-            os.replace(draft, self._path)
+            os.replace(temporary_path, self._path)
         except OSError as error:
-            self._fail(error.strerror or str(error))
+            self._log_failure(error.strerror or str(error))
             return
-        self._failed, self._written = False, book
+        self._has_logged_failure = False
+        self._last_written = snapshot
 
-    def _read(self) -> Book:
-        """Nothing where it cannot be read."""
+    def _read(self) -> AlertSnapshot:
+        """Return the stored snapshot, or an empty one if the file is missing or unreadable."""
         try:
             with self._path.open("rb") as file:
-                self._written = msgspec.json.decode(file.read(LARGEST), type=Book)
+                self._last_written = msgspec.json.decode(file.read(MAX_FILE_BYTES), type=AlertSnapshot)
         except FileNotFoundError:
-            return Book()
+            return AlertSnapshot()
         except (OSError, msgspec.DecodeError) as error:
             logger.warning("Cannot read the saved alert state: %s", error)
-            return Book()
-        return self._written
+            return AlertSnapshot()
+        return self._last_written
 
-    def _fail(self, why: str) -> None:
-        if not self._failed:
-            logger.warning("Cannot save the alert state: %s. Keeping it in memory.", why)
-        self._failed = True
+    def _log_failure(self, reason: str) -> None:
+        if not self._has_logged_failure:
+            logger.warning("Cannot save the alert state: %s. Keeping it in memory.", reason)
+        self._has_logged_failure = True
 
 
-def book_of(folder: str, cluster: str, zookeeper: str) -> Path:
-    """The folder for the alerts of a cluster, below ``folder``. Other clusters can use ``folder`` too."""
-    servers, slash, chroot = zookeeper.partition("/")
-    known = ",".join(sorted(server.strip() for server in servers.split(","))) + slash + chroot
-    return Path(folder) / f"{quote(cluster, safe='')}-{zlib.crc32(known.encode()):08x}"
+def get_alert_directory(directory: str, cluster: str, connect_string: str) -> Path:
+    """Return a cluster's own subdirectory of ``directory``, which several clusters can share."""
+    servers, slash, chroot = connect_string.partition("/")
+    normalized = ",".join(sorted(server.strip() for server in servers.split(","))) + slash + chroot
+    return Path(directory) / f"{quote(cluster, safe='')}-{zlib.crc32(normalized.encode()):08x}"

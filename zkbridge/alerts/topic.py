@@ -1,4 +1,4 @@
-"""Topic ``alerts``: which alerts fire, and what has to be sent. Pure."""
+"""The ``alerts`` topic: evaluate the rules, track the firing alerts, and emit their transitions."""
 
 from __future__ import annotations
 
@@ -7,28 +7,26 @@ from collections.abc import Callable, Iterable, Mapping
 
 import msgspec
 
-from zkbridge.alerts.rules import KINDS, Figures, describe, ended
-from zkbridge.alerts.state import GONE, UNKNOWN, Alarm, Finding
+from zkbridge.alerts.rules import RULE_KINDS, RuleInputs, describe_resolution, describe_rule
+from zkbridge.alerts.state import NO_DATA, SUBJECT_GONE, AlertState, Evaluation
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alert, AlertRule, Delivery, ResolvedAlert, Sender, Severity
 from zkbridge.protocol.alerts import Alerts as Value
 from zkbridge.protocol.base import Ms, Sources
 
-PAST = 50
-"""Alerts that ended, and are remembered."""
+MAX_RESOLVED_ALERTS = 50
 
-MOST_SUBJECTS = 200
-"""Alarms of one rule."""
+MAX_SUBJECTS_PER_RULE = 200
 
-CALM = 5_000.0
-"""ms for which the words of an alert that fires stay as they are, though its value changes all the time."""
+# The message of a firing alert is updated at most this often, although its value changes constantly.
+MESSAGE_REFRESH_MS = 5_000.0
 
 
 class AlertEvent(msgspec.Struct, frozen=True):
-    """An alert began to fire, or ended, at ``at``."""
+    """A transition: an alert fired or resolved at the time ``at``."""
 
+    # 'firing' or 'resolved'.
     state: str
-    """'firing' or 'resolved'."""
     rule: str
     severity: Severity
     subject: str
@@ -39,214 +37,262 @@ class AlertEvent(msgspec.Struct, frozen=True):
 
 
 class FiringAlert(msgspec.Struct, frozen=True):
-    """Of an alarm that fires: what is told of it, as of ``at``. ``cause``: what was wrong, as it was last seen."""
+    """A firing alert as it is displayed. ``cause`` is the message of the last breach."""
 
     alert: Alert
-    at: Ms
+    updated_at_ms: Ms
     cause: str
-    wrong: bool | None = None
-    """What was seen of it, since ``turned``."""
-    turned: Ms = 0
+    # The result of the last evaluation, which has been the same since `flipped_at_ms`.
+    is_breached: bool | None = None
+    flipped_at_ms: Ms = 0
 
 
-class Alerts:
-    """`step` each second. ``rules`` by their names."""
+class AlertsTopic:
+    """The state of all alerts. Call `evaluate` once a second."""
 
     def __init__(self, rules: Mapping[str, Rule]) -> None:
         self._rules: dict[str, Rule] = {}
-        self._alarms: dict[str, dict[str, Alarm]] = {}
-        self._known: dict[str, bool] = {}
+        self._states: dict[str, dict[str, AlertState]] = {}
+        self._has_data: dict[str, bool] = {}
         self._firing: dict[tuple[str, str], FiringAlert] = {}
-        self._past: dict[int, ResolvedAlert] = {}
-        self._ended = 0
+        self._resolved: dict[int, ResolvedAlert] = {}
+        self._resolved_count = 0
         self._events: deque[AlertEvent] = deque(maxlen=1_000)
-        self.readers: list[Callable[[AlertEvent], None]] = []
-        """Are told of each event as it comes."""
-        self.delivery: Delivery | None = None
-        self.notices: Delivery | None = None
+        self.listeners: list[Callable[[AlertEvent], None]] = []
+        self.webhook_delivery: Delivery | None = None
+        self.apprise_delivery: Delivery | None = None
         self.sender: Sender = ""
-        self.changed: Ms | None = None
-        """When somebody changed the rules on the page."""
-        self._to: dict[str, tuple[str, ...]] = {}
-        """The receivers of each rule, also of those that were removed."""
-        self._figures: Figures | None = None
+        # When a user last saved the rules in the dashboard.
+        self.rules_edited_at: Ms | None = None
+        # Includes deleted rules, whose alerts still have to be resolved.
+        self._receivers: dict[str, tuple[str, ...]] = {}
+        self._inputs: RuleInputs | None = None
         self._value = Value()
-        self.use(rules, 0, None)
+        self.set_rules(rules, 0, None)
 
     @property
     def rules(self) -> Mapping[str, Rule]:
         return self._rules
 
-    def use(self, rules: Mapping[str, Rule], now: Ms, changed: Ms | None) -> None:
-        """Go on with other ``rules``. What fires goes on until it is seen to be over. ``changed``: when somebody
-        changed them on the page."""
-        firing = self.firing()
-        self._rules, self.changed = dict(rules), changed
-        self._to |= {name: rule.to for name, rule in rules.items()}
-        self._alarms = {name: {} for name in rules}
-        self._known = dict.fromkeys(rules, False)
+    def set_rules(self, rules: Mapping[str, Rule], now_ms: Ms, rules_edited_at: Ms | None) -> None:
+        """Replace the rules. Firing alerts continue until an evaluation resolves them."""
+        firing = self.list_firing()
+        self._rules = dict(rules)
+        self.rules_edited_at = rules_edited_at
+        self._receivers |= {name: rule.to for name, rule in rules.items()}
+        self._states = {name: {} for name in rules}
+        self._has_data = dict.fromkeys(rules, False)
         self._firing = {}
-        self.restore(firing, now)
+        self.restore(firing, now_ms)
 
-    def receivers(self, rule: str) -> tuple[str, ...]:
-        """Who gets the alerts of a rule, which may have been removed; () for everybody."""
-        return self._to.get(rule, ())
+    def get_receivers(self, rule: str) -> tuple[str, ...]:
+        """Return the receivers of a current or deleted rule. An empty tuple means all receivers."""
+        return self._receivers.get(rule, ())
 
-    def text(self, rule: str) -> str:
-        """The text of its own that a rule has, or ''."""
+    def get_custom_text(self, rule: str) -> str:
         return self._rules[rule].text if rule in self._rules else ""
 
-    def look(self, rule: Rule) -> list[str] | None:
-        """What is wrong now by this rule, in sentences. None if that is not known."""
-        findings = KINDS[rule.kind].read(rule, self._figures) if self._figures is not None else None
-        if findings is None or not any(finding.known for finding in findings.values()):
+    def preview(self, rule: Rule) -> list[str] | None:
+        """Evaluate a rule without tracking it. Return the messages of its breaches, or None if there is no data."""
+        evaluations = RULE_KINDS[rule.kind].evaluate(rule, self._inputs) if self._inputs is not None else None
+        if evaluations is None or not any(evaluation.has_data for evaluation in evaluations.values()):
             return None
-        return [finding.words for finding in findings.values() if finding.wrong]
+        return [evaluation.message for evaluation in evaluations.values() if evaluation.is_breached]
 
-    def step(self, figures: Figures, now: Ms) -> bool:
-        """Look at ``now``; True when the value is another."""
-        self._figures = figures
+    def evaluate(self, inputs: RuleInputs, now_ms: Ms) -> bool:
+        """Evaluate all rules, and return whether the topic's value has changed."""
+        self._inputs = inputs
         for name, rule in self._rules.items():
-            self._look(name, rule, figures, now)
-        return self._tell()
+            self._evaluate_rule(name, rule, inputs, now_ms)
+        return self._rebuild()
 
-    def firing(self) -> list[Alert]:
-        """With what is or was wrong, for a later life."""
+    def list_firing(self) -> list[Alert]:
+        """Return the firing alerts with their original messages, for `restore`."""
         return [
-            msgspec.structs.replace(told.alert, message=told.cause, recovering=False) for told in self._firing.values()
+            msgspec.structs.replace(firing_alert.alert, message=firing_alert.cause, recovering=False)
+            for firing_alert in self._firing.values()
         ]
 
-    def restore(self, alerts: Iterable[Alert], now: Ms) -> None:
-        """Take in what fired in an earlier life: it goes on until it is seen to be over. Of a rule that there is no
-        more it is over now."""
+    def restore(self, alerts: Iterable[Alert], now_ms: Ms) -> None:
+        """Restore firing alerts. Those whose rule no longer exists resolve immediately."""
         for alert in alerts:
             rule = self._rules.get(alert.rule)
             if rule is None:
-                self._note("resolved", alert, now, None, ended(None, alert.subject, None, now - alert.since))
+                self._emit(
+                    "resolved",
+                    alert,
+                    now_ms,
+                    None,
+                    describe_resolution(None, alert.subject, None, now_ms - alert.since),
+                )
                 continue
             if (alert.rule, alert.subject) in self._firing:
                 continue
-            alarm = self._alarms[alert.rule][alert.subject] = Alarm(rule.for_seconds * 1000, rule.clear_for * 1000)
-            alarm.resume(alert.since, alert.fired_at)
-            known = msgspec.structs.replace(alert, severity=rule.severity, unknown=True)
-            self._firing[alert.rule, alert.subject] = FiringAlert(known, now, known.message)
-        self._tell()
+            state = self._states[alert.rule][alert.subject] = AlertState(rule.for_seconds * 1000, rule.clear_for * 1000)
+            state.restore(alert.since, alert.fired_at)
+            restored = msgspec.structs.replace(alert, severity=rule.severity, unknown=True)
+            self._firing[alert.rule, alert.subject] = FiringAlert(restored, now_ms, restored.message)
+        self._rebuild()
 
-    def retain(self, is_allowed: Callable[[Sources], bool], now: Ms) -> None:
-        """End and forget the alerts about paths that may no longer be shown, unless a user entered the path."""
+    def retain(self, is_allowed: Callable[[Sources], bool], now_ms: Ms) -> None:
+        """Resolve and drop the alerts about paths that may no longer be shown, unless a user entered the path."""
         entered_paths = {rule.path for rule in self._rules.values()}
 
         def is_visible(subject: str) -> bool:
             return not subject.startswith("/") or subject in entered_paths or is_allowed(Sources([subject]))
 
         for name, subject in [key for key in self._firing if not is_visible(key[1])]:
-            del self._alarms[name][subject]
+            del self._states[name][subject]
             alert = self._firing.pop((name, subject)).alert
-            self._note("resolved", alert, now, None, "Zooscope lost read access, so this alert is no longer evaluated.")
-        self._past = {number: past for number, past in self._past.items() if is_visible(past.subject)}
-        self._tell()
+            self._emit(
+                "resolved", alert, now_ms, None, "Zooscope lost read access, so this alert is no longer evaluated."
+            )
+        self._resolved = {
+            number: resolved for number, resolved in self._resolved.items() if is_visible(resolved.subject)
+        }
+        self._rebuild()
 
-    def take(self) -> list[AlertEvent]:
-        """What happened since the last time, in its order."""
+    def drain_events(self) -> list[AlertEvent]:
+        """Remove and return the transitions since the last call, oldest first."""
         events = list(self._events)
         self._events.clear()
         return events
 
-    def delivers(self, delivery: Delivery | None) -> bool:
-        """Take in how the webhook does; True when that is news."""
-        differs, self.delivery = delivery != self.delivery, delivery
-        return self._tell() or differs
+    def set_webhook_delivery(self, delivery: Delivery | None) -> bool:
+        """Set the webhook's delivery status, and return whether anything has changed."""
+        has_changed = delivery != self.webhook_delivery
+        self.webhook_delivery = delivery
+        return self._rebuild() or has_changed
 
-    def notifies(self, delivery: Delivery) -> bool:
-        """The same of notices."""
-        self.notices = delivery
-        return self._tell()
+    def set_apprise_delivery(self, delivery: Delivery) -> bool:
+        """Set the Apprise delivery status, and return whether the topic's value has changed."""
+        self.apprise_delivery = delivery
+        return self._rebuild()
 
-    def sent_by(self, sender: Sender) -> bool:
-        """The same of which Zooscope sends alerts."""
+    def set_sender(self, sender: Sender) -> bool:
+        """Set which instance sends alerts, and return whether the topic's value has changed."""
         self.sender = sender
-        return self._tell()
+        return self._rebuild()
 
     def value(self) -> Value:
         return self._value
 
-    def _look(self, name: str, rule: Rule, figures: Figures, now: Ms) -> None:
-        findings, alarms = KINDS[rule.kind].read(rule, figures), self._alarms[name]
-        self._known[name] = findings is not None and (not findings or any(one.known for one in findings.values()))
-        for subject in findings or ():
-            if subject not in alarms and len(alarms) < MOST_SUBJECTS:
-                alarms[subject] = Alarm(rule.for_seconds * 1000, rule.clear_for * 1000)
-        for subject, alarm in list(alarms.items()):
-            finding = UNKNOWN if findings is None else findings.get(subject, GONE)
-            happened = alarm.step(finding, now)
-            self._follow(name, rule, subject, alarm, finding, happened, now)
-            if findings is not None and subject not in findings and alarm.state == "quiet":
-                del alarms[subject]
+    def _evaluate_rule(self, name: str, rule: Rule, inputs: RuleInputs, now_ms: Ms) -> None:
+        evaluations = RULE_KINDS[rule.kind].evaluate(rule, inputs)
+        states = self._states[name]
+        self._has_data[name] = evaluations is not None and (
+            not evaluations or any(result.has_data for result in evaluations.values())
+        )
+        for subject in evaluations or ():
+            if subject not in states and len(states) < MAX_SUBJECTS_PER_RULE:
+                states[subject] = AlertState(rule.for_seconds * 1000, rule.clear_for * 1000)
+        for subject, state in list(states.items()):
+            evaluation = NO_DATA if evaluations is None else evaluations.get(subject, SUBJECT_GONE)
+            transition = state.update(evaluation, now_ms)
+            self._apply_transition(name, rule, subject, state, evaluation, transition, now_ms)
+            if evaluations is not None and subject not in evaluations and state.status == "inactive":
+                del states[subject]
 
-    def _follow(
-        self, name: str, rule: Rule, subject: str, alarm: Alarm, finding: Finding, happened: str, now: Ms
+    def _apply_transition(
+        self,
+        name: str,
+        rule: Rule,
+        subject: str,
+        state: AlertState,
+        evaluation: Evaluation,
+        transition: str,
+        now_ms: Ms,
     ) -> None:
         key = (name, subject)
-        if happened == "firing":
-            alert = Alert(name, rule.severity, alarm.since, alarm.fired, finding.words, subject, finding.value)
-            self._firing[key] = FiringAlert(alert, now, alert.message, True, now)
-            self._note("firing", alert, now, finding.value)
-        elif happened == "resolved":
-            told = self._firing.pop(key)
-            alert = told.alert
-            self._ended += 1
-            # It was seen to be over for a while before this is told.
-            end = max(alert.since, told.turned if told.wrong is False else now)
-            self._past[self._ended] = ResolvedAlert(
-                name, alert.severity, alert.since, alert.fired_at, end, told.cause, subject
+        if transition == "firing":
+            alert = Alert(
+                name,
+                rule.severity,
+                state.active_since_ms,
+                state.fired_at_ms,
+                evaluation.message,
+                subject,
+                evaluation.value,
             )
-            self._past.pop(self._ended - PAST, None)
-            over = ended(rule, subject, finding.value, end - alert.since, finding.gone)
-            self._note("resolved", alert, now, finding.value, over)
-        elif alarm.state == "firing":
-            self._firing[key] = self._now(rule, subject, self._firing[key], finding, now)
+            self._firing[key] = FiringAlert(alert, now_ms, alert.message, True, now_ms)
+            self._emit("firing", alert, now_ms, evaluation.value)
+        elif transition == "resolved":
+            firing_alert = self._firing.pop(key)
+            alert = firing_alert.alert
+            self._resolved_count += 1
+            # The condition ended when it first cleared, not when the clear period elapsed.
+            ended_at_ms = max(alert.since, firing_alert.flipped_at_ms if firing_alert.is_breached is False else now_ms)
+            self._resolved[self._resolved_count] = ResolvedAlert(
+                name, alert.severity, alert.since, alert.fired_at, ended_at_ms, firing_alert.cause, subject
+            )
+            self._resolved.pop(self._resolved_count - MAX_RESOLVED_ALERTS, None)
+            message = describe_resolution(
+                rule, subject, evaluation.value, ended_at_ms - alert.since, evaluation.is_subject_gone
+            )
+            self._emit("resolved", alert, now_ms, evaluation.value, message)
+        elif state.status == "firing":
+            self._firing[key] = self._refresh(rule, subject, self._firing[key], evaluation, now_ms)
 
     @staticmethod
-    def _now(rule: Rule, subject: str, told: FiringAlert, finding: Finding, now: Ms) -> FiringAlert:
-        """What is told of an alert that fires, also for the while that it does so after what was wrong is over."""
-        turned = now if finding.wrong is not told.wrong else told.turned
-        if finding.wrong is told.wrong and 0 <= now - told.at < CALM:
-            return told
-        if not finding.known:
-            alert = msgspec.structs.replace(told.alert, unknown=True)
-            return FiringAlert(alert, now, told.cause, None, turned)
-        cause = finding.words if finding.wrong else told.cause
-        words = cause
-        if not finding.wrong:
-            words = ended(rule, subject, finding.value, max(0.0, turned - told.alert.since), finding.gone)
+    def _refresh(
+        rule: Rule, subject: str, firing_alert: FiringAlert, evaluation: Evaluation, now_ms: Ms
+    ) -> FiringAlert:
+        """Update the display of a firing alert, which may already be recovering."""
+        flipped_at_ms = now_ms if evaluation.is_breached is not firing_alert.is_breached else firing_alert.flipped_at_ms
+        if (
+            evaluation.is_breached is firing_alert.is_breached
+            and 0 <= now_ms - firing_alert.updated_at_ms < MESSAGE_REFRESH_MS
+        ):
+            return firing_alert
+        if not evaluation.has_data:
+            alert = msgspec.structs.replace(firing_alert.alert, unknown=True)
+            return FiringAlert(alert, now_ms, firing_alert.cause, None, flipped_at_ms)
+        cause = evaluation.message if evaluation.is_breached else firing_alert.cause
+        message = cause
+        if not evaluation.is_breached:
+            message = describe_resolution(
+                rule,
+                subject,
+                evaluation.value,
+                max(0.0, flipped_at_ms - firing_alert.alert.since),
+                evaluation.is_subject_gone,
+            )
         alert = msgspec.structs.replace(
-            told.alert, message=words, value=finding.value, unknown=False, recovering=not finding.wrong
+            firing_alert.alert,
+            message=message,
+            value=evaluation.value,
+            unknown=False,
+            recovering=not evaluation.is_breached,
         )
-        return FiringAlert(alert, now, cause, finding.wrong, turned)
+        return FiringAlert(alert, now_ms, cause, evaluation.is_breached, flipped_at_ms)
 
-    def _note(self, state: str, alert: Alert, now: Ms, value: float | None, words: str = "") -> None:
+    def _emit(self, state: str, alert: Alert, now_ms: Ms, value: float | None, message: str = "") -> None:
         event = AlertEvent(
-            state, alert.rule, alert.severity, alert.subject, alert.since, now, words or alert.message, value
+            state, alert.rule, alert.severity, alert.subject, alert.since, now_ms, message or alert.message, value
         )
         self._events.append(event)
-        for reader in self.readers:
-            reader(event)
+        for listener in self.listeners:
+            listener(event)
 
-    def _tell(self) -> bool:
-        before, sends = self._value, self.sender in ("", "this")
+    def _rebuild(self) -> bool:
+        previous = self._value
+        is_sender = self.sender in ("", "this")
         self._value = Value(
-            {name: self._rule(name, rule) for name, rule in self._rules.items()},
-            {f"{name}:{subject}": told.alert for (name, subject), told in self._firing.items()},
-            {str(number): past for number, past in self._past.items()},
-            self.delivery if sends else None,
-            self.notices if sends else None,
-            self.changed,
+            {name: self._describe_rule(name, rule) for name, rule in self._rules.items()},
+            {f"{name}:{subject}": firing_alert.alert for (name, subject), firing_alert in self._firing.items()},
+            {str(number): resolved for number, resolved in self._resolved.items()},
+            self.webhook_delivery if is_sender else None,
+            self.apprise_delivery if is_sender else None,
+            self.rules_edited_at,
             self.sender,
         )
-        return self._value != before
+        return self._value != previous
 
-    def _rule(self, name: str, rule: Rule) -> AlertRule:
-        states = {alarm.state for alarm in self._alarms[name].values()}
-        known = self._known[name]
-        state = "firing" if "firing" in states else "unknown" if not known else "pending" if "pending" in states else ""
-        return AlertRule(rule.kind, rule.severity, describe(rule), state or "inactive")  # type: ignore[arg-type]
+    def _describe_rule(self, name: str, rule: Rule) -> AlertRule:
+        statuses = {state.status for state in self._states[name].values()}
+        description = describe_rule(rule)
+        if "firing" in statuses:
+            return AlertRule(rule.kind, rule.severity, description, "firing")
+        if not self._has_data[name]:
+            return AlertRule(rule.kind, rule.severity, description, "unknown")
+        return AlertRule(rule.kind, rule.severity, description, "pending" if "pending" in statuses else "inactive")

@@ -1,7 +1,7 @@
-"""Posts alerts to an address: each at least once, in order, with longer and longer pauses between attempts.
+"""At-least-once, in-order delivery of alerts with exponential backoff, and its webhook implementation.
 
-It never blocks anybody: the queue has a limit, and each attempt has a deadline. Certificates are checked. Redirects are
-not followed, so that nothing goes to a host that nobody has configured.
+Delivery never blocks the bridge: the queue is bounded, and each attempt has a timeout. Certificates are verified.
+Redirects are not followed, so that alerts reach only the configured host.
 """
 
 from __future__ import annotations
@@ -21,141 +21,153 @@ from zkbridge.protocol.alert_rules import WEBHOOK_RECEIVER
 from zkbridge.protocol.alerts import Delivery
 from zkbridge.protocol.base import Ms
 
-MOST = 200
-"""Messages that can wait. If there are more, the oldest is dropped."""
+# Beyond this, the oldest message is dropped.
+MAX_QUEUED_MESSAGES = 200
 
-DEADLINE = 5.0
-FIRST_PAUSE, LONGEST_PAUSE = 1.0, 60.0
-"""Seconds before the second attempt, and the longest pause."""
+REQUEST_TIMEOUT_SECONDS = 5.0
+INITIAL_BACKOFF_SECONDS = 1.0
+MAX_BACKOFF_SECONDS = 60.0
 
-HELD = 0.2
-"""Seconds between two questions whether messages may be sent."""
+PAUSED_POLL_INTERVAL_SECONDS = 0.2
 
 logger = logging.getLogger(__name__)
 
 
 class Outbox(ABC):
-    """Messages on their way to ``name``, as the log calls it. ``tell`` hears how it goes."""
+    """A queue of messages for one destination.
 
+    Args:
+        name: Describes the destination in log messages.
+        on_status: Called with the delivery status whenever it may have changed.
+    """
+
+    # The name that rules use in `to`, or ''.
     receiver: str
-    """What rules call it, or ''."""
+    # Shown to users, so it must not contain the URL.
     label: str
-    """What people read. It is no secret."""
 
-    def __init__(self, name: str, tell: Callable[[Delivery], None], clock: Callable[[], Ms]) -> None:
-        self._name, self._tell, self._clock = name, tell, clock
-        self._waiting: deque[Mapping[str, Any]] = deque()
-        self._come = asyncio.Event()
-        self._lost = 0
-        self._failing: Ms | None = None
-        self._why = ""
-        self._accepted = False
-        self.may_send: Callable[[], bool] = lambda: True
-        """Is asked just before each attempt. Until it is so, messages wait."""
+    def __init__(self, name: str, on_status: Callable[[Delivery], None], clock: Callable[[], Ms]) -> None:
+        self._name = name
+        self._on_status = on_status
+        self._clock = clock
+        self._queue: deque[Mapping[str, Any]] = deque()
+        self._has_messages = asyncio.Event()
+        self._dropped_count = 0
+        self._failing_since_ms: Ms | None = None
+        self._last_error = ""
+        self._has_delivered = False
+        # Checked before each attempt. Messages stay queued while it returns False.
+        self.can_send: Callable[[], bool] = lambda: True
 
     @abstractmethod
     async def send(self, message: Mapping[str, Any]) -> str:
-        """'' when it was taken, else why not, without the address, which is a secret."""
+        """Make one attempt. Return '' on success, or else the reason, without the secret URL."""
 
     @property
-    def waiting(self) -> list[dict[str, Any]]:
-        """Messages that were not taken yet, oldest first."""
-        return [dict(message) for message in self._waiting]
+    def queued(self) -> list[dict[str, Any]]:
+        """The undelivered messages, oldest first."""
+        return [dict(message) for message in self._queue]
 
     @property
     def delivery(self) -> Delivery:
-        """How it goes."""
+        """The current delivery status."""
         return Delivery(
-            "failing" if self._why else "ok" if self._accepted else "unknown",
-            len(self._waiting),
-            self._lost,
-            self._failing,
-            self._why,
+            "failing" if self._last_error else "ok" if self._has_delivered else "unknown",
+            len(self._queue),
+            self._dropped_count,
+            self._failing_since_ms,
+            self._last_error,
         )
 
-    def post(self, message: Mapping[str, Any]) -> None:
-        """Have a message sent. Returns at once."""
-        if len(self._waiting) >= MOST:
-            self._waiting.popleft()
-            self._lost += 1
-            if self._lost == 1:
-                logger.error("More than %d alerts are queued for %s. Dropping the oldest.", MOST, self._name)
-        self._waiting.append(message)
-        self._come.set()
-        self._say()
+    def enqueue(self, message: Mapping[str, Any]) -> None:
+        """Queue a message without blocking."""
+        if len(self._queue) >= MAX_QUEUED_MESSAGES:
+            self._queue.popleft()
+            self._dropped_count += 1
+            if self._dropped_count == 1:
+                logger.error(
+                    "More than %d alerts are queued for %s. Dropping the oldest.", MAX_QUEUED_MESSAGES, self._name
+                )
+        self._queue.append(message)
+        self._has_messages.set()
+        self._report_status()
 
     def clear(self) -> None:
-        """Forget all messages that wait."""
-        self._waiting.clear()
-        self._say()
+        """Discard all queued messages."""
+        self._queue.clear()
+        self._report_status()
 
     async def run(self) -> None:
-        """Send for ever, until cancelled."""
-        self._say()
-        wait = FIRST_PAUSE
+        """Deliver messages until canceled."""
+        self._report_status()
+        backoff_seconds = INITIAL_BACKOFF_SECONDS
         while True:
-            if not self._waiting:
-                self._come.clear()
-                await self._come.wait()
-            elif not self.may_send():
-                await asyncio.sleep(HELD)
-            elif await self._step():
-                wait = FIRST_PAUSE
+            if not self._queue:
+                self._has_messages.clear()
+                await self._has_messages.wait()
+            elif not self.can_send():
+                await asyncio.sleep(PAUSED_POLL_INTERVAL_SECONDS)
+            elif await self._send_oldest():
+                backoff_seconds = INITIAL_BACKOFF_SECONDS
             else:
-                await asyncio.sleep(wait * random.uniform(0.75, 1.25))  # noqa: S311 - spreads attempts
-                wait = min(wait * 2, LONGEST_PAUSE)
+                await asyncio.sleep(backoff_seconds * random.uniform(0.75, 1.25))  # noqa: S311 - jitter
+                backoff_seconds = min(backoff_seconds * 2, MAX_BACKOFF_SECONDS)
 
-    async def _step(self) -> bool:
-        """Send the oldest message, once; True when it was taken."""
-        message = self._waiting[0]
-        why = await self.send(message)
-        if why:
-            if why != self._why:
-                logger.warning("Cannot deliver alerts to %s: %s. Retrying.", self._name, why)
-            self._failing, self._why = self._failing or self._clock(), why
+    async def _send_oldest(self) -> bool:
+        """Attempt to deliver the oldest message, and return whether that succeeded."""
+        message = self._queue[0]
+        error = await self.send(message)
+        if error:
+            if error != self._last_error:
+                logger.warning("Cannot deliver alerts to %s: %s. Retrying.", self._name, error)
+            self._failing_since_ms = self._failing_since_ms or self._clock()
+            self._last_error = error
         else:
-            if self._why:
+            if self._last_error:
                 logger.info("Alert delivery to %s has recovered", self._name)
-            self._failing, self._why, self._accepted = None, "", True
-            if self._waiting and self._waiting[0] is message:
-                self._waiting.popleft()
-        self._say()
-        return not why
+            self._failing_since_ms = None
+            self._last_error = ""
+            self._has_delivered = True
+            if self._queue and self._queue[0] is message:
+                self._queue.popleft()
+        self._report_status()
+        return not error
 
-    def _say(self) -> None:
-        self._tell(self.delivery)
+    def _report_status(self) -> None:
+        self._on_status(self.delivery)
 
 
 class Webhook(Outbox):
-    """Posts to ``url``."""
+    """Post each message as JSON to a URL."""
 
     receiver = label = WEBHOOK_RECEIVER
 
-    def __init__(self, url: str, tell: Callable[[Delivery], None], clock: Callable[[], Ms]) -> None:
-        super().__init__("the webhook", tell, clock)
+    def __init__(self, url: str, on_status: Callable[[Delivery], None], clock: Callable[[], Ms]) -> None:
+        super().__init__("the webhook", on_status, clock)
         self._url = url
         self._session: aiohttp.ClientSession | None = None
 
     async def run(self) -> None:
-        timeout = aiohttp.ClientTimeout(total=DEADLINE)
-        headers, jar = {"User-Agent": "Zooscope"}, aiohttp.DummyCookieJar()
+        timeout = aiohttp.ClientTimeout(total=REQUEST_TIMEOUT_SECONDS)
+        headers = {"User-Agent": "Zooscope"}
+        jar = aiohttp.DummyCookieJar()
         async with aiohttp.ClientSession(timeout=timeout, headers=headers, cookie_jar=jar) as self._session:
             await super().run()
 
     async def send(self, message: Mapping[str, Any]) -> str:
         assert self._session is not None
         try:
-            async with self._session.post(self._url, json=message, allow_redirects=False) as answer:
-                status = answer.status
+            async with self._session.post(self._url, json=message, allow_redirects=False) as response:
+                status = response.status
         except TimeoutError:
-            return f"timed out after {DEADLINE:g} s"
+            return f"timed out after {REQUEST_TIMEOUT_SECONDS:g} s"
         except aiohttp.ClientConnectorCertificateError:
             return "certificate verification failed"
         except aiohttp.ClientSSLError:
             return "TLS handshake failed"
         except aiohttp.ClientConnectorError as error:
-            number = error.os_error.errno
-            return os.strerror(number).lower() if number and number > 0 else "host not found"
+            code = error.os_error.errno
+            return os.strerror(code).lower() if code and code > 0 else "host not found"
         except (aiohttp.ClientError, OSError, ValueError):
             return "connection lost"
         if 200 <= status < 300:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 
-from zkbridge.alerts.topic import AlertEvent, Alerts
+from zkbridge.alerts.topic import AlertEvent, AlertsTopic
 from zkbridge.events import types as ev
 from zkbridge.events.correlator import EventCorrelator, session_end_cause
 from zkbridge.events.descriptions import event_sources, format_sentence, is_implied
@@ -45,14 +45,14 @@ MARKER_KINDS: dict[type[Event], MarkerKind] = {
 class MarkerCollector:
     """Buffer notable events and alerts until `collect` turns them into markers."""
 
-    def __init__(self, correlator: EventCorrelator, alerts: Alerts) -> None:
+    def __init__(self, correlator: EventCorrelator, alerts: AlertsTopic) -> None:
         self._correlator = correlator
         self._events = deque[Event](maxlen=MAX_PENDING_EVENTS)
         self._alerts = deque[AlertEvent](maxlen=MAX_PENDING_EVENTS)
         self._leader_markers = deque[RecordedMark](maxlen=MAX_PENDING_EVENTS)
         self._classroom_leader = ""
         correlator.log.listeners.append(self._on_event)
-        alerts.readers.append(self._alerts.append)
+        alerts.listeners.append(self._alerts.append)
 
     def _on_event(self, event: Event) -> None:
         if type(event) in MARKER_KINDS and event.at >= self._correlator.started_at and not event.is_inferred:
