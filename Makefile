@@ -64,9 +64,8 @@ dev: .venv/.zooscope-test .venv/.java $(DIST)
 	@exec .venv/bin/python -m zkbridge.lab.autoreload $(DEMO_OPTIONS)
 
 # The version includes the commit, because pip does not replace an installed package with one of the same version.
-# build/ is removed first, because setuptools would package stale files from it.
-wheel: .venv/.zooscope $(DIST)
-	@rm -rf build $(WHEELS)/zooscope-*.whl
+wheel: .venv/.zooscope .venv/.node
+	@rm -f $(WHEELS)/zooscope-*.whl
 	@commit=$$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=+%cd.%h 2>/dev/null); \
 		.ci/install "the wheel build tools" $(PIP) wheel --no-deps --wheel-dir $(WHEELS) \
 		"--config-settings=--global-option=egg_info --tag-build=$$commit" .

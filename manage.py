@@ -1,76 +1,7 @@
 #!/usr/bin/env python
-"""The ``zooscope`` command. In a checkout it also runs as ``python manage.py``."""
+"""Run the ``zooscope`` command from a checkout."""
 
-import os
-import sys
-from importlib.metadata import version
-from pathlib import Path
-
-HERE = Path(__file__).resolve().parent
-
-USAGE = """\
-usage: zooscope COMMAND [options]
-
-A live web dashboard for Apache ZooKeeper.
-
-commands:
-  demo      start a local ensemble, sample clients and the dashboard
-  serve     start the dashboard for existing clusters
-  trace     like serve, plus a proxy that traces client requests
-  replay    view a saved recording
-  scenario  run a failure scenario against the demo
-  links     print new login and invite links
-  users     manage users, roles, permissions and API tokens
-  audit     show or prune the audit log
-  accept    accept the state of an ensemble that was restored from a backup
-
-commands for service managers, instead of serve:
-  migrate   create or upgrade the database
-  bridge    run the bridge process of one cluster
-  web       run the web process
-
-options:
-  -h, --help  show this help message and exit
-  --version   show the version and exit
-
-examples:
-  zooscope demo --servers 5 --port 9000
-  zooscope serve --zookeeper zk1:2181,zk2:2181,zk3:2181
-  zooscope users add ann --role admin
-
-Run 'zooscope COMMAND --help' for the options of a command."""
-
-
-def main() -> None:
-    # Django would print its own version and commands here, and would need valid settings to do so.
-    match sys.argv[1:]:
-        case []:
-            sys.exit(USAGE)
-        case ["-h" | "--help", *_] | ["help"]:
-            print(USAGE)
-            return
-        case ["--version" | "version", *_]:
-            print(version("zooscope"))
-            return
-
-    # A wheel has this file and all packages in the one folder 'zooscope', so that they meet no others of their names.
-    sys.path.insert(0, str(HERE))
-    # Not setdefault: the user may have set this variable for another Django project.
-    os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.settings"
-
-    from django.core.exceptions import ImproperlyConfigured
-    from django.core.management import execute_from_command_line
-    from django.db import InterfaceError, OperationalError, ProgrammingError
-
-    try:
-        execute_from_command_line(sys.argv)
-    except ImproperlyConfigured as error:
-        sys.exit(str(error))
-    except (InterfaceError, OperationalError, ProgrammingError) as error:
-        from dashboard.core import database
-
-        sys.exit(database.explain(error))
-
+from dashboard.__main__ import main
 
 if __name__ == "__main__":
     main()

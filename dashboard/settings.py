@@ -23,8 +23,11 @@ from django.core.exceptions import ImproperlyConfigured
 from dashboard import environment
 from dashboard.core import clusters
 
-# The directory of manage.py: a checkout, or the "zooscope" package of an installed wheel.
-BASE_DIR = Path(__file__).resolve().parent.parent
+PACKAGE_DIR = Path(__file__).resolve().parent
+# The root of the checkout, or site-packages.
+BASE_DIR = PACKAGE_DIR.parent
+# setup.py copies the templates and the front end into the installed package.
+IS_CHECKOUT = not (PACKAGE_DIR / "templates").is_dir()
 
 _general, _sso = environment.load(os.environ)
 
@@ -50,7 +53,7 @@ def _read_secret_key(path: Path) -> str:
 
 
 def _get_default_home() -> Path:
-    if (BASE_DIR / "pyproject.toml").exists():
+    if IS_CHECKOUT:
         return BASE_DIR / ".run"
     if sys.platform == "darwin":
         return Path.home() / "Library/Application Support/zooscope"
@@ -139,7 +142,7 @@ MIDDLEWARE = [
 TEMPLATES = [
     {
         "BACKEND": "django.template.backends.django.DjangoTemplates",
-        "DIRS": [BASE_DIR / "templates"],
+        "DIRS": [(BASE_DIR if IS_CHECKOUT else PACKAGE_DIR) / "templates"],
         "OPTIONS": {"context_processors": ["dashboard.core.clusters.url_prefixes"]},
     }
 ]
@@ -227,7 +230,7 @@ DATA_UPLOAD_MAX_MEMORY_SIZE = max(MAX_BODY, *MAX_BODIES.values())
 
 # The front end: vite writes it to static/dist with a hash in each name below assets/.
 STATIC_URL = f"{PREFIX}/static/"
-STATIC_ROOT = BASE_DIR / "static" / "dist"
+STATIC_ROOT = BASE_DIR / "static" / "dist" if IS_CHECKOUT else PACKAGE_DIR / "static"
 
 LOGGING = {
     "version": 1,

@@ -100,7 +100,7 @@ With a configuration file, they are only read if a key that ends in `_env` names
 
 ## Optional dependencies
 
-Zooscope has no published package yet, so install extras from the [wheel](../get-started.md#install-zooscope).
+Zooscope has no published package yet, so install extras from the [clone](../get-started.md#install-zooscope).
 List all that you need:
 
 ```sh

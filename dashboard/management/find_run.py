@@ -27,5 +27,5 @@ class RunCommand(ZooscopeCommand):
             if found:
                 # Settings are read once, so this starts again with the right ones.
                 environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(found[0])}
-                os.execve(sys.executable, [sys.executable, *sys.argv], environment)  # noqa: S606
+                os.execve(sys.executable, [sys.executable, *sys.orig_argv[1:]], environment)  # noqa: S606
         return super().execute(*arguments, **options)

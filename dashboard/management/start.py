@@ -19,7 +19,6 @@ from zkbridge.alerts.notifier import MonitoringConfig
 from zkbridge.alerts.store import get_alert_directory
 from zkbridge.history import time_series_store
 from zkbridge.history.change_recorder import HistoryConfig
-from zkbridge.lab import java
 from zkbridge.launcher import options, run_dir, site
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.model import connect_string
@@ -47,7 +46,7 @@ from zkbridge.zookeeper.tls import TlsContext
 DEFAULT_HOST = "127.0.0.1"
 DEFAULT_PORT = 8000
 
-Maker = Callable[[run_dir.RunDirectory, site.Address, Path, Terminal], site.Site]
+Maker = Callable[[run_dir.RunDirectory, site.Address, Terminal], site.Site]
 
 
 class SiteCommand(ZooscopeCommand):
@@ -93,7 +92,6 @@ class SiteCommand(ZooscopeCommand):
             run_dir.DataDirectoryError,
             connect_string.ConnectStringError,
             options.OptionError,
-            java.JavaMissingError,
             site.StartupError,
         ) as error:
             self.stderr.write(str(error))
@@ -102,7 +100,7 @@ class SiteCommand(ZooscopeCommand):
             terminal.print_line(f"  Stopped {len(ended)} processes left over from a previous run.")
 
         async def main() -> int:
-            return await make(run, address, settings.BASE_DIR / "manage.py", terminal).run()
+            return await make(run, address, terminal).run()
 
         raise SystemExit(asyncio.run(main()))
 

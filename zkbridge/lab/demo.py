@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from pathlib import Path
 
 from zkbridge.lab import credentials, description, fenced_storage, network
 from zkbridge.lab.java import Java, supports_hosts_file
@@ -14,7 +13,7 @@ from zkbridge.lab.supervisor import LabSupervisor
 from zkbridge.launcher import readiness
 from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.launcher.run_dir import RunDirectory
-from zkbridge.launcher.site import DATABASE_VARIABLE, DEFAULT_TRACE_PORT, Address, Site, StartupError
+from zkbridge.launcher.site import DATABASE_VARIABLE, DEFAULT_TRACE_PORT, IMPORT_ROOT, Address, Site, StartupError
 from zkbridge.launcher.supervisor import SERVER_GRACE_SECONDS, Program
 from zkbridge.launcher.terminal import Terminal
 from zkbridge.protocol.clusters import Cluster
@@ -36,7 +35,6 @@ class Demo(Site):
         self,
         run: RunDirectory,
         address: Address,
-        manage: Path,
         java: Java,
         servers: int,
         nodes: int,
@@ -61,7 +59,7 @@ class Demo(Site):
         self.records = run.path / "records.jsonl"
         lab_network = network.Network(run.path, run.sockets) if relayed else None
         self.lab = LabSupervisor(run, ProcessLogWriter(self.records), lab_network)
-        super().__init__(self.lab, address, manage, (cluster,), terminal, trace_port)
+        super().__init__(self.lab, address, (cluster,), terminal, trace_port)
         self.java = java
         self.nodes = nodes
         self.storage = f"{fenced_storage.HOST}:{readiness.free_ports(1)[0]}"
@@ -113,7 +111,7 @@ class Demo(Site):
         command = [sys.executable, "-m", "zkbridge.lab.relay", *lab_network.initialize(self.ensemble)]
         log = self.run_dir.logs / "relay.log"
         relay = Program(
-            "relay", "network", command, log, excluded_env=(DATABASE_VARIABLE,), cwd=self.manage.parent, respawn=True
+            "relay", "network", command, log, excluded_env=(DATABASE_VARIABLE,), cwd=IMPORT_ROOT, respawn=True
         )
         self.lab.launch(relay)
         try:
@@ -193,15 +191,13 @@ class Demo(Site):
     def _build_node_template(self) -> Program:
         command = [sys.executable, "-m", "zkbridge.lab.node", "--records", str(self.records), "--storage", self.storage]
         command += ["--identity", self._identity_path]
-        return Program(
-            "node", "node", command, self.run_dir.logs, excluded_env=(DATABASE_VARIABLE,), cwd=self.manage.parent
-        )
+        return Program("node", "node", command, self.run_dir.logs, excluded_env=(DATABASE_VARIABLE,), cwd=IMPORT_ROOT)
 
     def _build_classroom_program(self) -> Program:
         command = [sys.executable, "-m", "zkbridge.lab.classroom.participants", "--lab", str(self.run_dir.path)]
         log = self.run_dir.logs / "phones.log"
         return Program(
-            "phones", "helper", command, log, excluded_env=(DATABASE_VARIABLE,), cwd=self.manage.parent, respawn=True
+            "phones", "helper", command, log, excluded_env=(DATABASE_VARIABLE,), cwd=IMPORT_ROOT, respawn=True
         )
 
     def _build_storage_program(self) -> Program:
@@ -218,5 +214,5 @@ class Demo(Site):
         ]
         log = self.run_dir.logs / "storage.log"
         return Program(
-            "storage", "helper", command, log, excluded_env=(DATABASE_VARIABLE,), cwd=self.manage.parent, respawn=True
+            "storage", "helper", command, log, excluded_env=(DATABASE_VARIABLE,), cwd=IMPORT_ROOT, respawn=True
         )

@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import getpass
 from collections.abc import AsyncIterator, Callable, Sequence
-from pathlib import Path
 from typing import Any, NamedTuple
 
 import msgspec
@@ -244,7 +243,6 @@ class ScenarioDemo(Demo):
         self,
         run: RunDirectory,
         address: Address,
-        manage: Path,
         java: Java,
         servers: int,
         nodes: int,
@@ -253,7 +251,7 @@ class ScenarioDemo(Demo):
         *,
         hold: bool = False,
     ) -> None:
-        super().__init__(run, address, manage, java, servers, nodes, DEFAULT_PREVIEW_BYTES, terminal)
+        super().__init__(run, address, java, servers, nodes, DEFAULT_PREVIEW_BYTES, terminal)
         self.names = names
         self.hold = hold
         self.outcomes: list[ScenarioOutcome] = []

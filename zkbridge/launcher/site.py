@@ -83,6 +83,10 @@ STEP_TIMEOUT_SECONDS = 60.0
 MAX_CRASHES = 3
 CRASH_WINDOW_SECONDS = 15
 
+# The working directory of child processes: the checkout, or site-packages. "python -m" searches the working directory
+# first, so children import the same code as this process, even if the user's directory has a package of the same name.
+IMPORT_ROOT = Path(__file__).resolve().parents[2]
+
 WILDCARD_HOSTS = ("0.0.0.0", "::")
 LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "::1")
 
@@ -140,7 +144,6 @@ class Site(ABC):
     """Run the dashboard's processes until a signal arrives. Instances must be created in a running event loop.
 
     Args:
-        manage: The path of manage.py.
         clusters: The clusters to monitor. The first one is shown by default.
     """
 
@@ -148,7 +151,6 @@ class Site(ABC):
         self,
         supervisor: Supervisor,
         address: Address,
-        manage: Path,
         clusters: Sequence[Cluster],
         terminal: Terminal,
         trace_port: int = DEFAULT_TRACE_PORT,
@@ -156,7 +158,6 @@ class Site(ABC):
         self.supervisor = supervisor
         self.run_dir = supervisor.run_dir
         self.address = address
-        self.manage = manage
         self.terminal = terminal
         self.bridges = plan_bridges(clusters, self.run_dir.sockets)
         self.supervisor.on_exit = self._on_process_exit
@@ -322,7 +323,7 @@ class Site(ABC):
         )
 
     def _manage_command(self, *arguments: str) -> list[str]:
-        return [sys.executable, str(self.manage), *arguments]
+        return [sys.executable, "-m", "dashboard", *arguments]
 
     def _build_helper(
         self, name: str, command: list[str], respawn: bool = False, needed_secrets: Sequence[str] = (DATABASE_VARIABLE,)
@@ -337,9 +338,7 @@ class Site(ABC):
         secrets = {DATABASE_VARIABLE, *(name for bridge in self.bridges for name in bridge.secrets)}
         # The cluster variables are already part of the written configuration, and are rejected next to a file.
         excluded = tuple({*secrets, *list_cluster_variables()} - set(needed_secrets))
-        return Program(
-            name, "helper", command, log, environment, excluded, self.manage.parent, respawn, grace_seconds=1.5
-        )
+        return Program(name, "helper", command, log, environment, excluded, IMPORT_ROOT, respawn, grace_seconds=1.5)
 
     def _format_failure(self, name: str, reason: str) -> str:
         log = self.run_dir.logs / f"{name}.log"
@@ -370,7 +369,7 @@ class Site(ABC):
 
 
 def build_web_command(*listen_options: str) -> list[str]:
-    """Return the command line of the web process. It must run in the directory of ``manage.py``."""
+    """Return the command line of the web process. It must run in `IMPORT_ROOT`."""
     return [sys.executable, "-m", "dashboard.server", *listen_options]
 
 

@@ -14,7 +14,6 @@ from dashboard.core import clusters
 from dashboard.management import start
 from dashboard.management.base import ZooscopeCommand
 from zkbridge.bridge import Bridge, ReadAlong
-from zkbridge.lab import description
 from zkbridge.launcher import options
 from zkbridge.model import connect_string
 from zkbridge.model.hidden import PathFilter
@@ -79,7 +78,7 @@ class Command(ZooscopeCommand):
             if not cluster and socket is None:
                 raise CommandError("--zookeeper requires --socket, the Unix socket to listen on.")
             path = Path(socket or found.socket).absolute()
-            described = description.read(lab) if lab is not None else None
+            described = _read_lab_description(lab) if lab is not None else None
             tls = TlsContext(found.tls) if found.tls is not None else None
             start.attempt(found)
 
@@ -109,7 +108,6 @@ class Command(ZooscopeCommand):
             options.OptionError,
             ConfigError,
             SettingError,
-            description.NoLabError,
             CannotListen,
         ) as error:
             raise CommandError(str(error)) from None
@@ -119,3 +117,13 @@ class Command(ZooscopeCommand):
         if name not in known:
             raise CommandError(f"Unknown cluster {name[:60]!r}. Available: {', '.join(known)}.")
         return known[name]
+
+
+def _read_lab_description(run_dir: Path) -> Any:
+    # Imported here so that a production bridge does not load the lab.
+    from zkbridge.lab import description
+
+    try:
+        return description.read(run_dir)
+    except description.NoLabError as error:
+        raise CommandError(str(error)) from None

@@ -11,6 +11,7 @@ from zkbridge.lab import java
 from zkbridge.lab.demo import MAX_NODES, Demo
 from zkbridge.lab.servers import ENSEMBLE_SIZES
 from zkbridge.launcher import options
+from zkbridge.launcher.site import StartupError
 from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, PREVIEW_BYTES_RANGE, ConfigError, reject_cluster_variables
 
 DEFAULT_SERVERS = 3
@@ -49,7 +50,8 @@ class Command(SiteCommand):
             "--preview-bytes", arguments["preview_bytes"], PREVIEW_BYTES_RANGE, DEFAULT_PREVIEW_BYTES
         )
         trace_port = start.read_trace_port(arguments["trace_port"])
-        runtime = java.find()
-        return lambda run, address, manage, terminal: Demo(
-            run, address, manage, runtime, servers, nodes, preview, terminal, trace_port
-        )
+        try:
+            runtime = java.find()
+        except java.JavaMissingError as error:
+            raise StartupError(str(error)) from None
+        return lambda run, address, terminal: Demo(run, address, runtime, servers, nodes, preview, terminal, trace_port)

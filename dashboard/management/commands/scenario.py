@@ -100,8 +100,7 @@ class Command(ZooscopeCommand):
         terminal.print_line(f"Starting a temporary lab with {servers} server{'s' * (servers > 1)} and {NODES} nodes.")
 
         async def main() -> list[ScenarioOutcome]:
-            manage = settings.BASE_DIR / "manage.py"
-            lab = ScenarioDemo(run, address, manage, runtime, servers, NODES, terminal, names, hold=hold)
+            lab = ScenarioDemo(run, address, runtime, servers, NODES, terminal, names, hold=hold)
             await lab.run()
             return lab.outcomes
 

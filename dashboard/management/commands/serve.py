@@ -32,6 +32,6 @@ class Command(SiteCommand):
 
     def prepare(self, **arguments: Any) -> Maker:
         clusters = start.chosen(**arguments)
-        return lambda run, address, manage, terminal: Serve(
-            Supervisor(run, ProcessLogWriter(run.path / "records.jsonl")), address, manage, clusters, terminal
+        return lambda run, address, terminal: Serve(
+            Supervisor(run, ProcessLogWriter(run.path / "records.jsonl")), address, clusters, terminal
         )

@@ -33,10 +33,9 @@ class Command(serve.Command):
         clusters = start.chosen(**arguments)
         if len(clusters) > 1:
             raise ConfigError("Client tracing supports only one cluster. Select it with --zookeeper.")
-        return lambda run, address, manage, terminal: Trace(
+        return lambda run, address, terminal: Trace(
             Supervisor(run, ProcessLogWriter(run.path / "records.jsonl")),
             address,
-            manage,
             clusters,
             terminal,
             proxy_port,

@@ -10,7 +10,7 @@ from dashboard.core import clusters, database
 from dashboard.management import start
 from dashboard.management.base import ZooscopeCommand
 from zkbridge.launcher.options import OptionError
-from zkbridge.launcher.site import build_web_command
+from zkbridge.launcher.site import IMPORT_ROOT, build_web_command
 
 
 class Command(ZooscopeCommand):
@@ -41,5 +41,5 @@ class Command(ZooscopeCommand):
         except (OptionError, clusters.ConfigError, database.Unusable) as error:
             raise CommandError(str(error)) from None
         command = build_web_command(*server_arguments)
-        os.chdir(settings.BASE_DIR)
+        os.chdir(IMPORT_ROOT)
         os.execv(command[0], command)  # noqa: S606 - Runs this interpreter, without a shell.
