@@ -12,7 +12,7 @@ import pytest_asyncio
 from aiohttp import web
 
 from tests.live.support import until
-from tests.zookeeper.certificates import Authority
+from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.alerts import webhook as hooks
 from zkbridge.alerts.webhook import MAX_QUEUED_MESSAGES, Webhook
 from zkbridge.protocol.alerts import Delivery
@@ -119,7 +119,7 @@ async def test_nobody_waits_and_what_waits_is_bounded(begin: Any, caplog: pytest
 
 
 async def test_a_certificate_that_nobody_vouches_for_is_refused(begin: Any, tmp_path: Any) -> None:
-    context = Authority(tmp_path).server("127.0.0.1")
+    context = CertificateAuthority(tmp_path).server_context("127.0.0.1")
     server = await asyncio.start_server(lambda reader, writer: writer.close(), "127.0.0.1", 0, ssl=context)
     hook, told = begin(f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}/{SECRET}")
     hook.enqueue({"id": "1"})

@@ -12,7 +12,7 @@ from tests.benchmarks.figures import Figure
 from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.support.mirroring import Mirroring, mirroring
+from tests.support.mirroring import MirrorHarness, running_mirror
 from zkbridge.mirror.mirror import MIN_BATCH_INTERVAL_SECONDS
 
 ZNODES = 10_000
@@ -34,8 +34,8 @@ def change(client: KazooClient) -> int:
 
 
 async def watch(hosts: str, client: KazooClient) -> list[Figure]:
-    async with mirroring(hosts) as m:
-        await m.live()
+    async with running_mirror(hosts) as m:
+        await m.wait_until_live()
         resting = await rates(m, asyncio.sleep(SECONDS))
         busy = await rates(m, asyncio.to_thread(change, client))
         watches = m.mirror.overhead.watches
@@ -48,7 +48,7 @@ async def watch(hosts: str, client: KazooClient) -> list[Figure]:
     ]
 
 
-async def rates(m: Mirroring, meanwhile: Awaitable[object]) -> tuple[float, float]:
+async def rates(m: MirrorHarness, meanwhile: Awaitable[object]) -> tuple[float, float]:
     """Requests and bytes a second until ``meanwhile`` is over."""
     before, began = m.mirror.overhead, time.monotonic()
     await meanwhile

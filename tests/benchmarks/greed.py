@@ -28,7 +28,7 @@ from tests.benchmarks.servers import servers
 from tests.support.api_client import ApiClient
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
-from tests.support.strangers import sending, unfinished
+from tests.support.strangers import unfinished_requests, upload_request_head
 from zkbridge.protocol.topics import format_topic
 
 SECONDS = 8.0
@@ -278,7 +278,7 @@ async def requests(stack: Stack, client: KazooClient) -> list[Figure]:
     whose = "2,500 unfinished requests of strangers"
     async with await watching(stack) as page:
         calm = percentile(await timed(page, client), 0.99)
-        async with unfinished(stack.origin, 2_500):
+        async with unfinished_requests(stack.origin, 2_500):
             times = await timed(page, client)
             shut_out = await refused(stack)
     await waited(stack.is_responding)
@@ -293,7 +293,9 @@ async def requests(stack: Stack, client: KazooClient) -> list[Figure]:
             except OSError:
                 return False
 
-        async with unfinished(stack.origin, 3, sending(stack.origin, LARGEST) + b"x" * (LARGEST - 1)):
+        async with unfinished_requests(
+            stack.origin, 3, upload_request_head(stack.origin, LARGEST) + b"x" * (LARGEST - 1)
+        ):
             begun = [await asyncio.to_thread(begins) for _ in range(NEWCOMERS)]
     return [
         Figure(

@@ -17,7 +17,7 @@ from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
 from tests.support.ensemble import RunningEnsemble
-from tests.support.listening import Listening, until
+from tests.support.listening import LearnerHarness, wait_until
 
 WRITERS = 2
 IN_FLIGHT = 500
@@ -43,41 +43,41 @@ def flood(hosts: str, seconds: float) -> int:
 
 
 async def listen(ensemble: RunningEnsemble, client: KazooClient) -> list[Figure]:
-    listening = Listening(ensemble)
+    listening = LearnerHarness(ensemble)
     async with listening.running():
         slowest = asyncio.create_task(stall())
-        await until("it has joined", lambda: listening.heard)
+        await wait_until("it has joined", lambda: listening.items)
         slowest.cancel()
 
-        listening.heard.clear()
+        listening.items.clear()
         spent, began = time.thread_time(), time.monotonic()
         count = await asyncio.to_thread(change, client)
-        await until("all are heard", lambda: writes(listening) >= count)
+        await wait_until("all are heard", lambda: writes(listening) >= count)
         share = (time.thread_time() - spent) / (time.monotonic() - began)
 
-        listening.heard.clear()
+        listening.items.clear()
         with multiprocessing.get_context("spawn").Pool(WRITERS) as pool:
             counts = await asyncio.to_thread(pool.starmap, flood, [(ensemble.hosts, SECONDS)] * WRITERS)
         await asyncio.to_thread(client.create, "/end")
-        await listening.hears("/end")
+        await listening.wait_for_write("/end")
         heard = writes(listening) - 1
         await asyncio.to_thread(client.delete, "/end")
     wait = await replay(ensemble, client, listening)
     return [
         Figure(f"hearing {RATE:,} transactions a second, of a core", share * 100, "%", 10),
         Figure("most that the servers took while they were heard", sum(counts) / SECONDS, "/s"),
-        Figure("  of these not heard", sum(counts) - heard + len(listening.missed), "", 0),
+        Figure("  of these not heard", sum(counts) - heard + len(listening.gaps), "", 0),
         Figure(f"snapshot of {ZNODES:,} znodes, longest wait of the event loop", await slowest, "ms", 50),
         Figure(f"replay of {MINUTE * RATE:,} transactions, longest wait of a client", wait, "ms"),
     ]
 
 
-def writes(listening: Listening) -> int:
+def writes(listening: LearnerHarness) -> int:
     """Transactions that changed something."""
     return sum(bool(one.writes) for one in listening.transactions)
 
 
-async def replay(ensemble: RunningEnsemble, client: KazooClient, listening: Listening) -> float:
+async def replay(ensemble: RunningEnsemble, client: KazooClient, listening: LearnerHarness) -> float:
     """The learner was away for a minute: the longest write, in ms, while it catches up."""
 
     def miss() -> None:
@@ -91,12 +91,12 @@ async def replay(ensemble: RunningEnsemble, client: KazooClient, listening: List
         return (time.monotonic() - began) * 1_000
 
     await asyncio.to_thread(miss)
-    listening.heard.clear()
+    listening.items.clear()
     longest = 0.0
     async with listening.running():
-        while len(listening.heard) < MINUTE * RATE:
+        while len(listening.items) < MINUTE * RATE:
             longest = max(longest, await asyncio.to_thread(write))
-    assert not listening.missed
+    assert not listening.gaps
     return longest
 
 

@@ -12,7 +12,7 @@ import psutil
 from kazoo.client import KazooClient
 from kazoo.recipe.cache import TreeCache, TreeEvent
 
-from tests.support.mirroring import mirroring
+from tests.support.mirroring import running_mirror
 from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
@@ -104,8 +104,8 @@ async def mirror(hosts: str) -> None:
 
     MultiRead.deserialize = weighed  # type: ignore[method-assign]
     began = time.monotonic()
-    async with mirroring(hosts, 20.0) as m:
-        await m.until("live", lambda: m.mirror.is_live, 300.0)
+    async with running_mirror(hosts, 20.0) as m:
+        await m.wait_until("live", lambda: m.mirror.is_live, 300.0)
         ended = time.monotonic()
         finder = ApplicationDetector(m.tree)
         finder.rescan()

@@ -34,9 +34,9 @@ async def work(ensemble: RunningEnsemble, home: Path) -> float:
     async with labour(ensemble, home, NODES) as working:
         began = time.monotonic()
         await working.ordering.start(StartWorkload(tasks=TASKS, work=0))
-        await working.made.until("all is done", lambda: working.workload.done == TASKS, 120)
+        await working.made.wait_until("all is done", lambda: working.workload.done == TASKS, 120)
         took = time.monotonic() - began
-        await working.made.until("all is checked", lambda: working.workload.checked == TASKS)
+        await working.made.wait_until("all is checked", lambda: working.workload.checked == TASKS)
         assert working.workload.violation_count == 0
         return took
 

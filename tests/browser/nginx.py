@@ -11,7 +11,7 @@ from types import MappingProxyType
 
 from tests.support.ensemble import wait_for
 from tests.support.stack import ROOT
-from tests.zookeeper.certificates import Authority
+from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.launcher.readiness import free_ports, is_free
 
 HOST = "tools.localhost"
@@ -39,7 +39,7 @@ class Nginx:
         self, directory: Path, *upstream_ports: int, replacements: Mapping[str, str] = MappingProxyType({})
     ) -> None:
         self.prefix_passing_port, self.prefix_stripping_port = free_ports(2)
-        certificate, key = Authority(directory).issue("site", HOST)
+        certificate, key = CertificateAuthority(directory).issue("site", HOST)
         config = (ROOT / "docs/deploy/nginx.conf").read_text()
         for placeholder, value in {
             "server 127.0.0.1:8000 max_fails=0;": " ".join(

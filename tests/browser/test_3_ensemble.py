@@ -102,9 +102,10 @@ def test_a_server_that_answers_nonsense_does_no_harm_and_is_said_to(operator: Pa
     act(operator, number, "Kill")
     expect(operator.find("#ens-quorum")).to_contain_text("2 of 3 up")
     good = SRVR % (b"3.8.0", b"follower")
-    bomb = hostile.http(hostile.BOMB, more="Content-Encoding: gzip\r\n")
-    with hostile.instead(
-        (member.port, hostile.words(srvr=good, mntr=hostile.flood(hostile.PAGE))), (member.admin_port, bomb)
+    bomb = hostile.http_response(hostile.GZIP_BOMB, extra_headers="Content-Encoding: gzip\r\n")
+    with hostile.impersonate_servers(
+        (member.port, hostile.four_letter_word_server(srvr=good, mntr=hostile.flood(hostile.WEB_PAGE))),
+        (member.admin_port, bomb),
     ):
         lacks = operator.find(".lacks")
         expect(lacks).to_contain_text("it returned a web page larger than 512 KiB", timeout=40_000 * TIMEOUT_SCALE)
@@ -113,7 +114,9 @@ def test_a_server_that_answers_nonsense_does_no_harm_and_is_said_to(operator: Pa
         row(operator, number).click()
         expect(operator.find(".insp")).to_contain_text("Missing metrics: mntr:")
         operator.wait_until_live()
-    with hostile.instead((member.port, hostile.words(srvr=hostile.PAGE, mntr=b"", ruok=b""))):
+    with hostile.impersonate_servers(
+        (member.port, hostile.four_letter_word_server(srvr=hostile.WEB_PAGE, mntr=b"", ruok=b""))
+    ):
         said = "its process was killed; the service on this port is not ZooKeeper: it returned a web page"
         expect(row(operator, number)).to_contain_text(said)
         expect(operator.find("#ens-quorum")).to_contain_text("2 of 3 up: can lose none")

@@ -6,7 +6,7 @@ import asyncio
 import time
 from contextlib import AsyncExitStack
 
-from tests.zookeeper.fakes import SRVR, Handler, saying, serving, silent
+from tests.zookeeper.fakes import SRVR, Handler, fake_server, never_respond, respond_with
 from zkbridge.ensemble.reconfig import FAILED_PROBE_DELAY_SECONDS, ReconfigCommands
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.model.connect_string import parse_connect_string
@@ -45,11 +45,11 @@ async def send_ssh_banner(reader: asyncio.StreamReader, writer: asyncio.StreamWr
 
 
 NON_ZOOKEEPER_HANDLERS: dict[str, Handler] = {
-    "silent": silent,
+    "silent": never_respond,
     "hangs up": close_immediately,
     "greets": send_ssh_banner,
-    "a web server": saying(b"HTTP/1.1 400 Bad Request\r\n\r\n"),
-    "nearly ZooKeeper": saying(b"Zookeeper version: 3.8.0\nMode: of its own\n"),
+    "a web server": respond_with(b"HTTP/1.1 400 Bad Request\r\n\r\n"),
+    "nearly ZooKeeper": respond_with(b"Zookeeper version: 3.8.0\nMode: of its own\n"),
 }
 
 
@@ -57,7 +57,8 @@ async def test_preview_does_not_distinguish_open_from_closed_ports() -> None:
     commands = SingleServerCommands()
     async with AsyncExitStack() as stack:
         ports = {
-            name: await stack.enter_async_context(serving(handler)) for name, handler in NON_ZOOKEEPER_HANDLERS.items()
+            name: await stack.enter_async_context(fake_server(handler))
+            for name, handler in NON_ZOOKEEPER_HANDLERS.items()
         }
         ports["closed"] = free_ports(1)[0]
         results = dict(zip(ports, await asyncio.gather(*map(commands.preview_port, ports.values())), strict=True))
@@ -68,6 +69,6 @@ async def test_preview_does_not_distinguish_open_from_closed_ports() -> None:
 
 
 async def test_preview_reports_the_state_of_a_zookeeper_server() -> None:
-    async with serving(saying(SRVR % (b"3.8.0", b"follower"))) as port:
+    async with fake_server(respond_with(SRVR % (b"3.8.0", b"follower"))) as port:
         message, _ = await SingleServerCommands().preview_port(port)
     assert message == "is a follower, in sync"

@@ -21,7 +21,7 @@ from dashboard.live import bridge_connection
 from dashboard.live.hub import MAX_USER_CONNECTIONS, MAX_USER_SEARCHES, Hub
 from tests.live.support import SCALE, Page, until
 from tests.runtime.test_subscriptions import ClusterState
-from tests.zookeeper.certificates import Authority
+from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import HEARTBEAT_TIMEOUT_SECONDS, Call, Hello, Result
@@ -37,11 +37,11 @@ def folder() -> Iterator[Path]:
 
 
 @pytest.fixture
-def authority(folder: Path) -> Authority:
-    return Authority(folder / "certificates")
+def authority(folder: Path) -> CertificateAuthority:
+    return CertificateAuthority(folder / "certificates")
 
 
-def certified(authority: Authority, name: str = "host", **how: timedelta) -> Bridges:
+def certified(authority: CertificateAuthority, name: str = "host", **how: timedelta) -> Bridges:
     certificate, key = authority.issue(name, "127.0.0.1", **how)
     return Bridges(str(authority.ca), str(certificate), str(key))
 
@@ -78,7 +78,7 @@ async def start(folder: Path, run: str, bridges: Bridges, port: int, late: float
 
 
 @pytest_asyncio.fixture
-async def both(folder: Path, authority: Authority) -> AsyncIterator[tuple[Hub, list[StreamServer]]]:
+async def both(folder: Path, authority: CertificateAuthority) -> AsyncIterator[tuple[Hub, list[StreamServer]]]:
     ports, bridges = free_ports(2), certified(authority)
     servers = [await start(folder, f"run-{port}", bridges, port) for port in ports]
     hub = Hub(on(bridges, *ports))
@@ -108,7 +108,9 @@ async def test_another_bridge_takes_over_and_pages_are_not_told_that_one_is_gone
     await until("both are gone", lambda: hub.get_bridge_state() == "down")
 
 
-async def test_all_web_processes_use_the_bridge_that_has_answered_longest(folder: Path, authority: Authority) -> None:
+async def test_all_web_processes_use_the_bridge_that_has_answered_longest(
+    folder: Path, authority: CertificateAuthority
+) -> None:
     """Also one that begins when the first bridge is back, and when the second one has paused."""
     ports, bridges = free_ports(2), certified(authority)
     first, second = [await start(folder, f"run-{port}", bridges, port) for port in ports]
@@ -134,7 +136,7 @@ async def test_all_web_processes_use_the_bridge_that_has_answered_longest(folder
 
 
 async def test_a_bridge_that_has_just_begun_takes_nothing_over_whatever_its_clock_says(
-    folder: Path, authority: Authority
+    folder: Path, authority: CertificateAuthority
 ) -> None:
     """It may end again in a moment."""
     ports, bridges = free_ports(2), certified(authority)
@@ -182,7 +184,7 @@ async def test_the_end_of_a_bridge_that_is_not_in_use_is_told(
 
 
 async def test_bridges_that_accept_connections_and_say_nothing_are_passed_over(
-    folder: Path, authority: Authority
+    folder: Path, authority: CertificateAuthority
 ) -> None:
     """As if their hosts hang. If there are only such bridges, pages are told."""
     ports, bridges = free_ports(3), certified(authority)
@@ -211,13 +213,13 @@ async def test_bridges_that_accept_connections_and_say_nothing_are_passed_over(
     ],
 )
 async def test_nobody_without_a_valid_certificate_gets_a_byte(
-    folder: Path, authority: Authority, caplog: pytest.LogCaptureFixture, whose: str, web: str, bridge: str
+    folder: Path, authority: CertificateAuthority, caplog: pytest.LogCaptureFixture, whose: str, web: str, bridge: str
 ) -> None:
     """Whoever refuses the other one logs why."""
     publisher._tell_refused.cache_clear()
     (port,) = free_ports(1)
     server = await start(folder, "run", certified(authority), port)
-    stranger = certified(Authority(folder / "others", "others"), "stranger")
+    stranger = certified(CertificateAuthority(folder / "others", "others"), "stranger")
     if whose == "nobody":
         reader, writer = await asyncio.open_connection(
             "127.0.0.1", port, ssl=ssl.create_default_context(cafile=authority.ca)
@@ -242,7 +244,7 @@ async def test_nobody_without_a_valid_certificate_gets_a_byte(
 
 
 async def test_strangers_who_show_no_certificate_do_not_keep_a_web_process_out(
-    folder: Path, authority: Authority
+    folder: Path, authority: CertificateAuthority
 ) -> None:
     """They come from the same address, and are too many. The oldest connections are ended."""
     (port,) = free_ports(1)
@@ -274,7 +276,7 @@ async def test_strangers_who_show_no_certificate_do_not_keep_a_web_process_out(
         await server.close()
 
 
-async def test_certificates_are_renewed_while_a_bridge_runs(folder: Path, authority: Authority) -> None:
+async def test_certificates_are_renewed_while_a_bridge_runs(folder: Path, authority: CertificateAuthority) -> None:
     (port,) = free_ports(1)
     server = await start(folder, "run", certified(authority, lasting=timedelta(days=-1)), port)
     hub = Hub(on(certified(authority), port))  # the same file, now with another certificate
@@ -284,7 +286,7 @@ async def test_certificates_are_renewed_while_a_bridge_runs(folder: Path, author
     await server.close()
 
 
-async def test_what_keeps_a_bridge_from_listening_is_named(folder: Path, authority: Authority) -> None:
+async def test_what_keeps_a_bridge_from_listening_is_named(folder: Path, authority: CertificateAuthority) -> None:
     (port,) = free_ports(1)
     bridges = certified(authority)
     server = await start(folder, "one", bridges, port)
@@ -298,7 +300,7 @@ async def test_what_keeps_a_bridge_from_listening_is_named(folder: Path, authori
 
 
 async def test_a_file_that_a_web_process_cannot_use_is_named(
-    folder: Path, authority: Authority, caplog: pytest.LogCaptureFixture
+    folder: Path, authority: CertificateAuthority, caplog: pytest.LogCaptureFixture
 ) -> None:
     good, text = certified(authority), folder / "text.pem"
     text.write_text("no certificate")
@@ -312,7 +314,7 @@ async def test_a_file_that_a_web_process_cannot_use_is_named(
         await hub.stop()
 
 
-async def test_pages_of_all_web_processes_are_counted(folder: Path, authority: Authority) -> None:
+async def test_pages_of_all_web_processes_are_counted(folder: Path, authority: CertificateAuthority) -> None:
     (port,) = free_ports(1)
     bridges = certified(authority)
     server = await start(folder, "run", bridges, port)
@@ -330,7 +332,9 @@ async def test_pages_of_all_web_processes_are_counted(folder: Path, authority: A
     await server.close()
 
 
-async def test_nobody_has_more_in_all_web_processes_than_one_person_may(folder: Path, authority: Authority) -> None:
+async def test_nobody_has_more_in_all_web_processes_than_one_person_may(
+    folder: Path, authority: CertificateAuthority
+) -> None:
     (port,) = free_ports(1)
     bridges = certified(authority)
     server = await start(folder, "run", bridges, port)

@@ -1,4 +1,4 @@
-"""Whoever asks the mirror to catch up gets all that was so when they asked."""
+"""`Mirror.catch_up` waits for every change that happened before the call."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from tests.mirror.mirrored import Ensemble, flushed, until
+from tests.mirror.mirrored import FakeSession, wait_for_requests, wait_until
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
@@ -15,84 +15,84 @@ from zkbridge.zookeeper.requests import Sync
 from zkbridge.zookeeper.session import ZooKeeperError
 
 
-async def caught_up(mirror: Mirror, session: Ensemble) -> asyncio.Task[None]:
-    """Somebody waits for the mirror, and their sync has been sent."""
+async def start_catch_up(mirror: Mirror, session: FakeSession) -> asyncio.Task[None]:
+    """Start a catch-up, and wait until its sync has been sent."""
     task = asyncio.create_task(mirror.catch_up())
-    await flushed(session)
+    await wait_for_requests(session)
     return task
 
 
-def live() -> tuple[Ensemble, Tree, Mirror]:
-    session, tree = Ensemble(), Tree()
+def live_mirror() -> tuple[FakeSession, Tree, Mirror]:
+    session, tree = FakeSession(), Tree()
     mirror = Mirror(session, tree, ChangeLog(), lambda: 1_000.0)
-    session.open()
-    session.answer()
+    session.connect()
+    session.reply()
     return session, tree, mirror
 
 
-async def test_catching_up_waits_for_all_events_that_came_before_the_reply() -> None:
-    session, tree, mirror = live()
+async def test_catch_up_waits_for_events_before_sync_reply() -> None:
+    session, tree, mirror = live_mirror()
     event = session.put("/a", Znode(czxid=2, mzxid=2))
-    task = await caught_up(mirror, session)
-    session.tell(event)
-    session.answer(1)
-    await flushed(session)
-    assert not task.done() and tree.get("/a") is None, "the reply is there, what was read of its events is not"
-    session.answer()
+    task = await start_catch_up(mirror, session)
+    session.deliver(event)
+    session.reply(1)
+    await wait_for_requests(session)
+    assert not task.done() and tree.get("/a") is None, "the sync was answered, but the reread was not"
+    session.reply()
     await asyncio.wait_for(task, 5)
     assert tree.get("/a") is not None
 
 
-async def test_catching_up_waits_for_a_batch_under_way_and_for_what_came_after_it() -> None:
-    session, tree, mirror = live()
-    session.tell(session.put("/a", Znode(czxid=2, mzxid=2)))
-    await flushed(session)
+async def test_catch_up_waits_for_running_batch_and_later_events() -> None:
+    session, tree, mirror = live_mirror()
+    session.deliver(session.put("/a", Znode(czxid=2, mzxid=2)))
+    await wait_for_requests(session)
     task = asyncio.create_task(mirror.catch_up())
-    await until(lambda: any(isinstance(request, Sync) for request, _ in session.sent))
-    session.tell(session.put("/b", Znode(czxid=3, mzxid=3)))
-    session.answer()
+    await wait_until(lambda: any(isinstance(request, Sync) for request, _ in session.sent))
+    session.deliver(session.put("/b", Znode(czxid=3, mzxid=3)))
+    session.reply()
     assert tree.get("/b") is None
     await asyncio.sleep(0)
     assert not task.done()
-    await flushed(session)
-    session.answer()
+    await wait_for_requests(session)
+    session.reply()
     await asyncio.wait_for(task, 5)
     assert tree.get("/a") is not None and tree.get("/b") is not None
 
 
-async def test_catching_up_ends_though_more_and_more_comes() -> None:
-    session, tree, mirror = live()
+async def test_catch_up_finishes_under_continuous_changes() -> None:
+    session, tree, mirror = live_mirror()
     event = session.put("/0", Znode(czxid=2, mzxid=2))
-    task = await caught_up(mirror, session)
-    session.tell(event)
-    session.answer(1)
+    task = await start_catch_up(mirror, session)
+    session.deliver(event)
+    session.reply(1)
     for number in range(1, 50):
-        await flushed(session)
+        await wait_for_requests(session)
         if task.done():
             break
-        session.tell(session.put(f"/{number}", Znode(czxid=2 + number, mzxid=2 + number)))
-        session.answer()
+        session.deliver(session.put(f"/{number}", Znode(czxid=2 + number, mzxid=2 + number)))
+        session.reply()
     assert task.done() and number < 10 and tree.get("/0") is not None, number
 
 
-async def test_catching_up_outlives_a_connection_that_is_lost_after_the_reply() -> None:
-    session, tree, mirror = live()
+async def test_catch_up_survives_reconnect_after_sync_reply() -> None:
+    session, tree, mirror = live_mirror()
     event = session.put("/a", Znode(czxid=2, mzxid=2))
-    task = await caught_up(mirror, session)
-    session.tell(event)
-    session.answer(1)
-    await flushed(session)
-    session.lose()
-    session.open()
+    task = await start_catch_up(mirror, session)
+    session.deliver(event)
+    session.reply(1)
+    await wait_for_requests(session)
+    session.disconnect()
+    session.connect()
     assert not task.done()
-    session.answer()
+    session.reply()
     await asyncio.wait_for(task, 5)
     assert tree.get("/a") is not None and tree.epoch == 2
 
 
-async def test_catching_up_fails_with_the_connection() -> None:
-    session, _, mirror = live()
-    task = await caught_up(mirror, session)
-    session.lose()
+async def test_catch_up_fails_if_sync_is_lost() -> None:
+    session, _, mirror = live_mirror()
+    task = await start_catch_up(mirror, session)
+    session.disconnect()
     with pytest.raises(ZooKeeperError):
         await task

@@ -1,4 +1,4 @@
-"""The mirror's order of things, fed by hand: what comes late, what comes from an older connection."""
+"""The mirror's ordering guarantees under late replies, reconnects and backlogs."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from tests.mirror.mirrored import Ensemble, flushed, until
+from tests.mirror.mirrored import FakeSession, wait_for_requests, wait_until
 from zkbridge.mirror.change_log import MAX_LOG_ENTRIES, ChangeLog
 from zkbridge.mirror.mirror import MAX_LIVE_LAG_MS, Mirror
 from zkbridge.mirror.reader import MAX_WINDOW, MIN_WINDOW, ROUND_TRIP_SECONDS_PER_REQUEST, window_size
@@ -21,169 +21,172 @@ from zkbridge.model.znode import Znode, pack
 from zkbridge.zookeeper.requests import MultiRead
 
 
-def mirrored() -> tuple[Ensemble, Tree, ChangeLog, list[SessionStatus]]:
-    session, tree, log, facts = Ensemble(), Tree(), ChangeLog(), list[SessionStatus]()
-    Mirror(session, tree, log, lambda: 1_000.0, on_session=facts.append)
-    return session, tree, log, facts
+def create_mirror() -> tuple[FakeSession, Tree, ChangeLog, list[SessionStatus]]:
+    session, tree, log, statuses = FakeSession(), Tree(), ChangeLog(), list[SessionStatus]()
+    Mirror(session, tree, log, lambda: 1_000.0, on_session=statuses.append)
+    return session, tree, log, statuses
 
 
-async def test_nothing_is_shown_before_the_walk_is_done() -> None:
-    session, tree, _, facts = mirrored()
+async def test_tree_is_published_only_after_walk() -> None:
+    session, tree, _, statuses = create_mirror()
     session.put("/a", Znode(czxid=2, mzxid=2))
-    session.open()
-    assert len(tree) == 0 and facts[-1].state == "connecting"
-    session.answer()
+    session.connect()
+    assert len(tree) == 0 and statuses[-1].state == "connecting"
+    session.reply()
     assert sorted(path for path, _ in tree.walk()) == ["/", "/a"]
-    assert (facts[-1].state, tree.epoch) == ("live", 1)
+    assert (statuses[-1].state, tree.epoch) == ("live", 1)
 
 
-async def test_a_late_reply_never_resurrects_a_znode() -> None:
-    session, tree, log, _ = mirrored()
-    session.open()
-    session.answer()
-    session.tell(session.put("/a", Znode(czxid=2, mzxid=2)))
-    await flushed(session)
-    (request, done) = session.sent.pop(0)
-    stale = session.value(request)
-    session.tell(session.put("/a", None))
-    done(stale, 0)
-    await flushed(session)
-    session.answer()
+async def test_late_reply_does_not_resurrect_deleted_znode() -> None:
+    session, tree, log, _ = create_mirror()
+    session.connect()
+    session.reply()
+    session.deliver(session.put("/a", Znode(czxid=2, mzxid=2)))
+    await wait_for_requests(session)
+    (request, callback) = session.sent.pop(0)
+    stale = session.build_reply(request)
+    session.deliver(session.put("/a", None))
+    callback(stale, 0)
+    await wait_for_requests(session)
+    session.reply()
     assert tree.get("/a") is None
-    assert [(c.kind, c.zxid, c.certain) for c in log.latest()] == [("created", "0x2", False), ("deleted", "0x3", True)]
+    assert [(change.kind, change.zxid, change.certain) for change in log.latest()] == [
+        ("created", "0x2", False),
+        ("deleted", "0x3", True),
+    ]
 
 
-async def test_a_deletion_during_the_walk_is_not_undone_by_it() -> None:
-    session, tree, log, _ = mirrored()
+async def test_walk_does_not_undo_concurrent_deletion() -> None:
+    session, tree, log, _ = create_mirror()
     session.put("/a", Znode(czxid=2, mzxid=2))
-    session.open()
-    held = []
+    session.connect()
+    delayed = []
     while session.sent:
-        request, done = session.sent.pop(0)
+        request, callback = session.sent.pop(0)
         if isinstance(request, MultiRead) and "/a" in request.data:
-            held.append((done, session.value(request)))
+            delayed.append((callback, session.build_reply(request)))
             break
-        done(session.value(request), 0)
-    session.tell(session.put("/a", None))
-    for done, stale in held:
-        done(stale, 0)
-    session.answer()
+        callback(session.build_reply(request), 0)
+    session.deliver(session.put("/a", None))
+    for callback, stale in delayed:
+        callback(stale, 0)
+    session.reply()
     assert [path for path, _ in tree.walk()] == ["/"]
     assert log.last_id == 0
 
 
-async def test_what_a_server_shows_is_told_after_what_the_leader_told_before() -> None:
-    """A server notes the zxid of its reply before it reads. If it pauses between, what it shows is much newer."""
-    session, tree, log, facts = Ensemble(), Tree(), ChangeLog(), list[SessionStatus]()
-    mirror = Mirror(session, tree, log, lambda: 1_000.0, on_session=facts.append, is_stream_available=lambda: True)
+async def test_read_ahead_of_stream_waits_for_stream() -> None:
+    """A server picks a reply's zxid before it reads. If it pauses in between, the data is newer than the zxid."""
+    session, tree, log, statuses = FakeSession(), Tree(), ChangeLog(), list[SessionStatus]()
+    mirror = Mirror(session, tree, log, lambda: 1_000.0, on_session=statuses.append, is_stream_available=lambda: True)
     session.put("/a", Znode(czxid=2, mzxid=2))
-    session.open()
-    session.answer()
-    mirror.on_transactions([TransactionGap(0, session.seen)], session.seen)
-    looking = asyncio.create_task(mirror.run())
-    while not facts[-1].uses_transaction_stream:
-        session.answer()
+    session.connect()
+    session.reply()
+    mirror.on_transactions([TransactionGap(0, session.server_zxid)], session.server_zxid)
+    run_task = asyncio.create_task(mirror.run())
+    while not statuses[-1].uses_transaction_stream:
+        session.reply()
         await asyncio.sleep(0.01)
-    looking.cancel()
-    session.answer()
+    run_task.cancel()
+    session.reply()
     mirror.run_self_check_step()
-    (request, done), *_ = session.sent
+    (request, callback), *_ = session.sent
     session.sent.clear()
-    noted = session.named
+    earlier_zxid = session.reply_zxid
     session.put("/a", Znode(czxid=2, mzxid=3, version=1))
-    shown = session.value(request)
-    session.named = noted
-    done(shown, 0)
-    session.answer()
+    reply = session.build_reply(request)
+    session.reply_zxid = earlier_zxid
+    callback(reply, 0)
+    session.reply()
     assert log.last_id == 0
     mirror.on_transactions([Transaction(3, 1_000.0, 7, (Write("data", "/a", 1),))], 3)
-    await until(lambda: log.last_id)
-    session.answer()
+    await wait_until(lambda: log.last_id)
+    session.reply()
     assert [(change.kind, change.zxid) for change in log.latest()] == [("data", "0x3")]
 
 
-async def test_replies_of_an_older_connection_are_dropped() -> None:
-    session, tree, log, facts = mirrored()
+async def test_replies_from_previous_connection_are_ignored() -> None:
+    session, tree, log, statuses = create_mirror()
     session.put("/a", Znode(czxid=2, mzxid=2))
-    session.open()
-    session.answer()
-    session.tell(session.put("/b", Znode(czxid=3, mzxid=3)))
-    await flushed(session)
+    session.connect()
+    session.reply()
+    session.deliver(session.put("/b", Znode(czxid=3, mzxid=3)))
+    await wait_for_requests(session)
     old = list(session.sent)
-    session.lose()
-    assert facts[-1].state == "stale"
+    session.disconnect()
+    assert statuses[-1].state == "stale"
     session.put("/b", None)
-    session.open()
-    for request, done in old:
-        done([pack(Znode(czxid=3))] * len(request.data) if isinstance(request, MultiRead) else None, 0)
-    session.answer()
+    session.connect()
+    for request, callback in old:
+        callback([pack(Znode(czxid=3))] * len(request.data) if isinstance(request, MultiRead) else None, 0)
+    session.reply()
     assert sorted(path for path, _ in tree.walk()) == ["/", "/a"]
-    assert (tree.epoch, facts[-1].state) == (2, "live")
-    assert [c.kind for c in log.latest()][0] == "gap"
+    assert (tree.epoch, statuses[-1].state) == (2, "live")
+    assert [change.kind for change in log.latest()][0] == "gap"
 
 
-async def test_what_a_restored_ensemble_has_lost_is_said_until_somebody_accepts_it() -> None:
-    session, tree, facts = Ensemble(), Tree(), list[SessionStatus]()
-    mirror = Mirror(session, tree, ChangeLog(), lambda: 1_000.0, on_session=facts.append)
+async def test_data_loss_is_reported_until_accepted() -> None:
+    session, tree, statuses = FakeSession(), Tree(), list[SessionStatus]()
+    mirror = Mirror(session, tree, ChangeLog(), lambda: 1_000.0, on_session=statuses.append)
     session.put("/a", Znode(czxid=2, mzxid=9, version=4))
-    session.open()
-    session.answer()
-    session.lose()
+    session.connect()
+    session.reply()
+    session.disconnect()
     session.put("/a", Znode(czxid=2, mzxid=8, version=3))
-    session.open()
-    session.answer()
-    assert facts[-1].state == "live" and (tree.get("/a") or Znode()).version == 3
-    said = facts[-1].problem
-    assert said is not None and said.code == "restored" and "/a was written at zxid 0x9" in said.message
-    session.lose()
-    session.open()
-    session.answer()
-    assert facts[-1].state == "live" and facts[-1].problem == said
-    assert mirror.accept_data_loss() and facts[-1].problem is None
-    session.lose()
-    session.open()
-    session.answer()
-    assert facts[-1].state == "live" and facts[-1].problem is None
+    session.connect()
+    session.reply()
+    assert statuses[-1].state == "live" and (tree.get("/a") or Znode()).version == 3
+    problem = statuses[-1].problem
+    assert problem is not None and problem.code == "restored" and "/a was written at zxid 0x9" in problem.message
+    session.disconnect()
+    session.connect()
+    session.reply()
+    assert statuses[-1].state == "live" and statuses[-1].problem == problem
+    assert mirror.accept_data_loss() and statuses[-1].problem is None
+    session.disconnect()
+    session.connect()
+    session.reply()
+    assert statuses[-1].state == "live" and statuses[-1].problem is None
 
 
-async def test_of_a_znode_that_may_not_be_read_newer_servers_tell_only_that_it_exists() -> None:
-    """Since 3.8.4 they do not even tell its Stat."""
-    session, tree, log, facts = mirrored()
+async def test_unreadable_znode_keeps_last_known_stat() -> None:
+    """Since 3.8.4, servers do not return the Stat of an unreadable znode."""
+    session, tree, log, statuses = create_mirror()
     session.put("/a", Znode(czxid=2, mzxid=2, data=b"1", data_length=1))
-    session.open()
-    session.answer()
-    session.closed |= {"/a", "/b"}
-    session.lose()
+    session.connect()
+    session.reply()
+    session.unreadable |= {"/a", "/b"}
+    session.disconnect()
     session.put("/b", Znode(czxid=4, mzxid=4))
-    session.open()
-    session.answer()
-    assert (facts[-1].state, facts[-1].problem) == ("live", None)
-    assert tree.get("/a") == Znode(czxid=2, mzxid=2, data_length=1, is_unreadable=True), "as it was known"
+    session.connect()
+    session.reply()
+    assert (statuses[-1].state, statuses[-1].problem) == ("live", None)
+    assert tree.get("/a") == Znode(czxid=2, mzxid=2, data_length=1, is_unreadable=True)
     assert tree.get("/b") == Znode(is_unreadable=True)
     assert [change.kind for change in log.latest() if change.path == "/a"] == ["acl"]
 
 
-async def test_a_backlog_that_costs_more_than_the_tree_has_the_tree_read_again() -> None:
-    session, tree, log, facts = mirrored()
+async def test_large_backlog_triggers_new_walk() -> None:
+    session, tree, log, statuses = create_mirror()
     session.put("/old", Znode(czxid=2, mzxid=2))
-    session.open()
-    session.answer()
-    session.tell(session.put("/old", None))
+    session.connect()
+    session.reply()
+    session.deliver(session.put("/old", None))
     for number in range(MAX_LOG_ENTRIES):
-        session.tell(session.put(f"/{number}", Znode(czxid=4 + number, mzxid=4 + number)))
-    await flushed(session)
-    assert facts[-1].state == "catching-up" and len(tree) == 2
-    answer_until_read(session, "/7")
-    session.answer(1)
-    session.tell(session.put("/7", None))
-    session.answer()
-    assert facts[-1].state == "live" and dict(tree.walk()) == session.states
+        session.deliver(session.put(f"/{number}", Znode(czxid=4 + number, mzxid=4 + number)))
+    await wait_for_requests(session)
+    assert statuses[-1].state == "catching-up" and len(tree) == 2
+    reply_until_read(session, "/7")
+    session.reply(1)
+    session.deliver(session.put("/7", None))
+    session.reply()
+    assert statuses[-1].state == "live" and dict(tree.walk()) == session.states
     gap = log.latest(MAX_LOG_ENTRIES)[0]
     assert (gap.kind, gap.overloaded, tree.epoch, tree.generation) == ("gap", True, 1, 2)
-    session.tell(session.put("/old", Znode(czxid=1 << 20, mzxid=1 << 20)))
-    await flushed(session)
-    session.answer()
-    assert [(c.kind, c.path, c.inferred) for c in log.latest(1)] == [("created", "/old", False)]
+    session.deliver(session.put("/old", Znode(czxid=1 << 20, mzxid=1 << 20)))
+    await wait_for_requests(session)
+    session.reply()
+    assert [(change.kind, change.path, change.inferred) for change in log.latest(1)] == [("created", "/old", False)]
 
 
 STEPS = ("/a", "/a/b", "/a/b/c", "/a/d", "/e", "answer", "answer", "late answer", "self-check")
@@ -191,212 +194,217 @@ STEPS = ("/a", "/a/b", "/a/b/c", "/a/d", "/e", "answer", "answer", "late answer"
 
 @settings(max_examples=300, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(steps=st.lists(st.sampled_from(STEPS), max_size=60))
-def test_a_tree_read_while_it_changes_is_right_in_the_end(monkeypatch: pytest.MonkeyPatch, steps: list[str]) -> None:
-    """Whatever changes at whatever moment, and though few events are followed before the tree is read again. The
-    self-check does not take for a mistake what is only late."""
+def test_tree_converges_under_any_interleaving(monkeypatch: pytest.MonkeyPatch, steps: list[str]) -> None:
+    """A tiny backlog limit forces frequent walks. The self-check must not count late changes as mismatches."""
     monkeypatch.setattr("zkbridge.mirror.mirror.MAX_LOG_ENTRIES", 2)
     monkeypatch.setattr("zkbridge.mirror.mirror.MIN_BATCH_INTERVAL_SECONDS", 0)
 
-    async def play() -> None:
-        session, tree, late = Ensemble(), Tree(), list[Callable[[], None]]()
+    async def run() -> None:
+        session, tree, delayed_replies = FakeSession(), Tree(), list[Callable[[], None]]()
         mirror = Mirror(session, tree, ChangeLog(), lambda: 1_000.0)
-        session.open()
+        session.connect()
         for step in [*steps, *["answer"] * 1_000]:
             if step == "self-check":
                 mirror.run_self_check_step()
             elif "answer" not in step:
                 session.toggle(step)
-            elif late:
-                late.pop()()
+            elif delayed_replies:
+                delayed_replies.pop()()
             elif session.sent and step == "late answer":
-                request, done = session.sent.pop(0)
-                late.append(partial(done, session.value(request), 0))
+                request, callback = session.sent.pop(0)
+                delayed_replies.append(partial(callback, session.build_reply(request), 0))
             elif session.sent:
-                session.answer(1)
+                session.reply(1)
             elif mirror.is_settled:
                 break
             await asyncio.sleep(0)
         assert mirror.is_settled and dict(tree.walk()) == session.states and mirror.self_check.mismatches == 0
 
-    asyncio.run(play())
+    asyncio.run(run())
 
 
-async def test_what_waits_for_long_is_not_called_live() -> None:
-    now, facts, session, tree = 1_000.0, list[SessionStatus](), Ensemble(), Tree()
-    mirror = Mirror(session, tree, ChangeLog(), lambda: now, on_session=facts.append)
-    session.open()
-    session.answer()
-    session.tell(session.put("/a", Znode(czxid=2)))
-    await flushed(session)
+async def test_lagging_tree_is_reported_as_catching_up() -> None:
+    now = 1_000.0
+    statuses: list[SessionStatus] = []
+    session, tree = FakeSession(), Tree()
+    mirror = Mirror(session, tree, ChangeLog(), lambda: now, on_session=statuses.append)
+    session.connect()
+    session.reply()
+    session.deliver(session.put("/a", Znode(czxid=2)))
+    await wait_for_requests(session)
     now += MAX_LIVE_LAG_MS
     mirror.on_problem_changed()
-    assert facts[-1].state == "live"
+    assert statuses[-1].state == "live"
     now += 1
     mirror.on_problem_changed()
-    assert (facts[-1].state, facts[-1].since) == ("catching-up", 1_000.0)
-    session.answer()
-    assert facts[-1].state == "live" and "/a" in tree
+    assert (statuses[-1].state, statuses[-1].since) == ("catching-up", 1_000.0)
+    session.reply()
+    assert statuses[-1].state == "live" and "/a" in tree
 
 
-def test_the_window_is_as_small_as_the_way_to_the_server_allows() -> None:
+def test_window_grows_with_round_trip_time() -> None:
     assert [
         window_size(seconds)
         for seconds in (0.0, 0.001, ROUND_TRIP_SECONDS_PER_REQUEST, 5 * ROUND_TRIP_SECONDS_PER_REQUEST, 1.0)
     ] == [MIN_WINDOW, MIN_WINDOW, MIN_WINDOW + 1, MIN_WINDOW + 5, MAX_WINDOW]
 
 
-@pytest.mark.parametrize("distance", [0.0, 0.1])
-async def test_no_more_than_a_window_of_requests_is_in_flight(distance: float) -> None:
-    session, tree, _, _ = mirrored()
-    session.round_trip_seconds = distance
-    heavy = Znode(czxid=2, mzxid=2, data_length=900_000)
-    session.states |= {f"/{n:02}": heavy for n in range(30)}
+@pytest.mark.parametrize("round_trip_seconds", [0.0, 0.1])
+async def test_requests_in_flight_are_limited_to_window(round_trip_seconds: float) -> None:
+    session, tree, _, _ = create_mirror()
+    session.round_trip_seconds = round_trip_seconds
+    large = Znode(czxid=2, mzxid=2, data_length=900_000)
+    session.states |= {f"/{n:02}": large for n in range(30)}
     session.states["/"] = Znode(num_children=30)
-    session.open()
-    session.answer()
+    session.connect()
+    session.reply()
     for n in range(30):
-        session.tell(session.put(f"/{n:02}", Znode(czxid=2, mzxid=3 + n, data_length=900_000)))
-    await flushed(session)
-    most = 0
+        session.deliver(session.put(f"/{n:02}", Znode(czxid=2, mzxid=3 + n, data_length=900_000)))
+    await wait_for_requests(session)
+    max_in_flight = 0
     while session.sent:
-        most = max(most, len(session.sent))
-        request, done = session.sent.pop(0)
-        done(session.value(request), 0)
-    assert most == window_size(distance)
+        max_in_flight = max(max_in_flight, len(session.sent))
+        request, callback = session.sent.pop(0)
+        callback(session.build_reply(request), 0)
+    assert max_in_flight == window_size(round_trip_seconds)
     assert [(tree.get(f"/{n:02}") or Znode()).mzxid for n in range(30)] == [3 + n for n in range(30)]
 
 
-def answer_until_read(session: Ensemble, path: str) -> None:
+def reply_until_read(session: FakeSession, path: str) -> None:
     """Answer everything before the next read of ``path``."""
     while not isinstance(request := session.sent[0][0], MultiRead) or path not in request.data:
-        session.answer(1)
+        session.reply(1)
 
 
-def resumed(session: Ensemble, *unseen: tuple[str, Znode | None]) -> None:
-    """Lose the connection, do what is ``unseen``, write to /a during the walk, and answer all but its last re-read."""
-    session.lose()
-    for path, znode in unseen:
+def reconnect_with_changes(session: FakeSession, *missed_changes: tuple[str, Znode | None]) -> None:
+    """Reconnect after ``missed_changes``, write to /a during the walk, and stop before its last reread."""
+    session.disconnect()
+    for path, znode in missed_changes:
         session.put(path, znode)
-    session.open()
-    answer_until_read(session, "/a")
-    session.tell(session.put("/a", Znode(czxid=2, mzxid=session.seen + 1, version=2)))
-    session.answer(1)
-    answer_until_read(session, "/a")
+    session.connect()
+    reply_until_read(session, "/a")
+    session.deliver(session.put("/a", Znode(czxid=2, mzxid=session.server_zxid + 1, version=2)))
+    session.reply(1)
+    reply_until_read(session, "/a")
 
 
-def told(log: ChangeLog) -> list[tuple[str, str, str, int, bool]]:
-    return [(c.kind, c.path, c.zxid, c.writes, c.inferred) for c in log.latest() if c.kind != "children"]
+def summarize(log: ChangeLog) -> list[tuple[str, str, str, int, bool]]:
+    return [
+        (change.kind, change.path, change.zxid, change.writes, change.inferred)
+        for change in log.latest()
+        if change.kind != "children"
+    ]
 
 
-async def test_what_is_read_ahead_of_its_event_after_a_gap_is_told_once() -> None:
-    session, tree, log, _ = mirrored()
+async def test_change_read_before_its_event_after_gap_is_logged_once() -> None:
+    session, tree, log, _ = create_mirror()
     for path in ("/a", "/b", "/z"):
         session.put(path, Znode(czxid=2, mzxid=2))
-    session.open()
-    session.answer()
-    resumed(session, ("/a", Znode(czxid=2, mzxid=5, version=1)))
-    session.tell(session.put("/a", Znode(czxid=2, mzxid=7, version=3)))
-    session.tell(session.put("/b", None))
-    session.tell(session.put("/c", Znode(czxid=9, mzxid=9)))
-    session.answer(1)
+    session.connect()
+    session.reply()
+    reconnect_with_changes(session, ("/a", Znode(czxid=2, mzxid=5, version=1)))
+    session.deliver(session.put("/a", Znode(czxid=2, mzxid=7, version=3)))
+    session.deliver(session.put("/b", None))
+    session.deliver(session.put("/c", Znode(czxid=9, mzxid=9)))
+    session.reply(1)
     gap = log.latest()[0]
-    assert (gap.kind, gap.zxid, gap.until) == ("gap", "0x4", "0x6"), "what comes after it is not seen yet"
+    assert (gap.kind, gap.zxid, gap.until) == ("gap", "0x4", "0x6"), "later events are not part of the gap"
     assert tree.get("/a") == Znode(czxid=2, mzxid=7, version=3)
-    await flushed(session)
-    session.answer()
-    assert told(log)[1:] == [
+    await wait_for_requests(session)
+    session.reply()
+    assert summarize(log)[1:] == [
         ("data", "/a", "0x7", 3, False),
         ("deleted", "/b", "0x9", 1, False),
         ("created", "/c", "0x9", 1, False),
     ]
 
 
-async def test_what_a_gap_hid_is_told_before_the_events_that_follow_it() -> None:
-    session, _, log, _ = mirrored()
+async def test_changes_during_gap_are_logged_before_later_events() -> None:
+    session, _, log, _ = create_mirror()
     for path in ("/a", "/b", "/c"):
         session.put(path, Znode(czxid=2, mzxid=2))
-    session.open()
-    session.answer()
-    resumed(session, ("/b", None), ("/c", None), ("/c", Znode(czxid=7, mzxid=7)))
-    session.tell(session.put("/b", Znode(czxid=9, mzxid=9)))
-    session.tell(session.put("/c", Znode(czxid=7, mzxid=10, version=1)))
-    session.answer()
-    await flushed(session)
-    session.answer()
-    hidden = told(log)
-    seen = [hidden.pop(), hidden.pop()]
-    assert sorted(hidden[1:]) == [
+    session.connect()
+    session.reply()
+    reconnect_with_changes(session, ("/b", None), ("/c", None), ("/c", Znode(czxid=7, mzxid=7)))
+    session.deliver(session.put("/b", Znode(czxid=9, mzxid=9)))
+    session.deliver(session.put("/c", Znode(czxid=7, mzxid=10, version=1)))
+    session.reply()
+    await wait_for_requests(session)
+    session.reply()
+    inferred = summarize(log)
+    observed = [inferred.pop(), inferred.pop()]
+    assert sorted(inferred[1:]) == [
         ("created", "/c", "0x7", 1, True),
         ("data", "/a", "0x8", 2, True),
         ("deleted", "/b", "0x8", 1, True),
         ("deleted", "/c", "0x8", 1, True),
     ]
-    assert seen == [("data", "/c", "0xa", 1, False), ("created", "/b", "0x9", 1, False)]
+    assert observed == [("data", "/c", "0xa", 1, False), ("created", "/b", "0x9", 1, False)]
 
 
-async def test_an_older_state_is_not_published() -> None:
-    session, tree, _, facts = mirrored()
-    session.seen = 9
-    session.open()
-    session.answer()
-    session.lose()
-    session.seen = 5
-    session.open()
-    session.answer()
+async def test_older_state_is_not_published() -> None:
+    session, tree, _, statuses = create_mirror()
+    session.server_zxid = 9
+    session.connect()
+    session.reply()
+    session.disconnect()
+    session.server_zxid = 5
+    session.connect()
+    session.reply()
     assert tree.zxid == 9 and tree.epoch == 1
-    problem = facts[-1].problem
+    problem = statuses[-1].problem
     assert problem is not None and problem.code == "moved-backwards"
     assert "accept the current state" in problem.hint
 
 
-async def test_an_older_state_is_published_once_somebody_has_accepted_it() -> None:
-    session, tree, log, facts = Ensemble(), Tree(), ChangeLog(), list[SessionStatus]()
-    mirror = Mirror(session, tree, log, lambda: 1_000.0, on_session=facts.append)
+async def test_older_state_is_published_after_accepting_data_loss() -> None:
+    session, tree, log, statuses = FakeSession(), Tree(), ChangeLog(), list[SessionStatus]()
+    mirror = Mirror(session, tree, log, lambda: 1_000.0, on_session=statuses.append)
     session.put("/lost", Znode(czxid=9, mzxid=9))
-    session.seen = 9
-    session.open()
-    session.answer()
+    session.server_zxid = 9
+    session.connect()
+    session.reply()
     assert not mirror.accept_data_loss(), "nothing was lost"
     session.put("/lost", None)
-    for accepted in (False, True):
-        session.lose()
-        session.seen = 5
-        session.open()
-        session.answer()
-        assert ("/lost" in tree, tree.zxid) == ((False, 5) if accepted else (True, 9))
-        assert mirror.accept_data_loss() is not accepted
-    assert (facts[-1].state, facts[-1].problem) == ("live", None)
-    assert [(c.kind, c.path) for c in log.latest()] == [("gap", "/"), ("deleted", "/lost")]
-    session.lose()
-    session.seen = 3
-    session.open()
-    session.answer()
-    assert tree.zxid == 5, "it was accepted once, not for ever"
+    for is_accepted in (False, True):
+        session.disconnect()
+        session.server_zxid = 5
+        session.connect()
+        session.reply()
+        assert ("/lost" in tree, tree.zxid) == ((False, 5) if is_accepted else (True, 9))
+        assert mirror.accept_data_loss() is not is_accepted
+    assert (statuses[-1].state, statuses[-1].problem) == ("live", None)
+    assert [(change.kind, change.path) for change in log.latest()] == [("gap", "/"), ("deleted", "/lost")]
+    session.disconnect()
+    session.server_zxid = 3
+    session.connect()
+    session.reply()
+    assert tree.zxid == 5, "accepting applies only once"
 
 
-async def test_a_failing_observer_costs_nothing() -> None:
-    session, tree, log = Ensemble(), Tree(), ChangeLog()
+async def test_failing_observer_does_not_break_mirror() -> None:
+    session, tree, log = FakeSession(), Tree(), ChangeLog()
 
     def fail(value: object) -> None:
         raise RuntimeError("observer")
 
     Mirror(session, tree, log, lambda: 1_000.0, on_session=fail, on_changes=fail)
-    session.open()
-    session.answer()
-    session.tell(session.put("/a", Znode(czxid=2)))
-    await flushed(session)
-    session.answer()
+    session.connect()
+    session.reply()
+    session.deliver(session.put("/a", Znode(czxid=2)))
+    await wait_for_requests(session)
+    session.reply()
     assert tree.get("/a") is not None
 
 
-async def test_a_dropped_event_is_found_by_the_self_check() -> None:
-    session, tree, log = Ensemble(), Tree(), ChangeLog()
+async def test_self_check_repairs_dropped_event() -> None:
+    session, tree, log = FakeSession(), Tree(), ChangeLog()
     mirror = Mirror(session, tree, log, lambda: 1_000.0)
-    session.open()
-    session.answer()
+    session.connect()
+    session.reply()
     session.put("/a", Znode(czxid=2, mzxid=2))
     for _ in range(4):
         mirror.run_self_check_step()
-        session.answer()
+        session.reply()
     assert tree.get("/a") == Znode(czxid=2, mzxid=2)
     assert mirror.overhead.mismatches > 0 and mirror.overhead.last_mismatch == 1_000.0

@@ -1,4 +1,4 @@
-"""From events and reads to entries, against a model of what ZooKeeper does."""
+"""Building log entries from events and reads, checked against a model of ZooKeeper."""
 
 from __future__ import annotations
 
@@ -16,117 +16,117 @@ PATHS = ("/a", "/a/x", "/a/y", "/b", "/b/x")
 
 
 class Model:
-    """A ZooKeeper of a few paths, its events, and the record that the log must agree with."""
+    """A minimal ZooKeeper that records its watch events and the true history."""
 
     def __init__(self) -> None:
         self.zxid = 1
         self.states = {"/": Znode()}
-        self.record: list[tuple[str, str, int, int | None]] = []
+        self.history: list[tuple[str, str, int, int | None]] = []
         self.events: list[WatchEvent] = []
 
     def act(self, kind: str, path: str) -> None:
-        """Do it where ZooKeeper would; each deed is one transaction."""
+        """Perform the operation as one transaction, if ZooKeeper would accept it."""
         exists, parent = path in self.states, self.states.get(parent_of(path))
         if kind == "created" and not exists and parent is not None:
             self.zxid += 1
-            z = self.zxid
-            self.states[path] = Znode(z, z, z, owner=z * 16 if path.endswith("x") else 0)
-            self._child_of(path, parent, 1)
-            self._tell(kind, path, 0)
+            zxid = self.zxid
+            self.states[path] = Znode(zxid, zxid, zxid, owner=zxid * 16 if path.endswith("x") else 0)
+            self._update_parent(path, parent, 1)
+            self._record(kind, path, 0)
         elif kind == "data" and exists:
             self.zxid += 1
             old = self.states[path]
             self.states[path] = msgspec.structs.replace(old, mzxid=self.zxid, version=old.version + 1)
-            self._tell(kind, path, old.version + 1)
+            self._record(kind, path, old.version + 1)
         elif kind == "deleted" and exists and not any(parent_of(p) == path for p in self.states):
             self.zxid += 1
             del self.states[path]
             assert parent is not None
-            self._child_of(path, parent, -1)
-            self._tell(kind, path, None)
+            self._update_parent(path, parent, -1)
+            self._record(kind, path, None)
 
-    def _child_of(self, path: str, parent: Znode, by: int) -> None:
+    def _update_parent(self, path: str, parent: Znode, delta: int) -> None:
         self.states[parent_of(path)] = msgspec.structs.replace(
-            parent, pzxid=self.zxid, cversion=parent.cversion + 1, num_children=parent.num_children + by
+            parent, pzxid=self.zxid, cversion=parent.cversion + 1, num_children=parent.num_children + delta
         )
 
-    def _tell(self, kind: str, path: str, version: int | None) -> None:
-        self.record.append((kind, path, self.zxid, version))
+    def _record(self, kind: str, path: str, version: int | None) -> None:
+        self.history.append((kind, path, self.zxid, version))
         self.events.append(WatchEvent(kind, path, at=float(self.zxid)))
 
 
-def touched(events: list[WatchEvent]) -> set[str]:
-    return {e.path for e in events} | {parent_of(e.path) for e in events if e.kind != "data"}
+def affected_paths(events: list[WatchEvent]) -> set[str]:
+    return {item.path for item in events} | {parent_of(item.path) for item in events if item.kind != "data"}
 
 
-deeds = st.tuples(st.sampled_from(["created", "data", "data", "deleted"]), st.sampled_from(PATHS))
-rounds = st.lists(st.tuples(st.lists(deeds, max_size=6), st.lists(deeds, max_size=4)), min_size=1, max_size=6)
+operations = st.tuples(st.sampled_from(["created", "data", "data", "deleted"]), st.sampled_from(PATHS))
+rounds = st.lists(st.tuples(st.lists(operations, max_size=6), st.lists(operations, max_size=4)), min_size=1, max_size=6)
 
 
 @settings(max_examples=400)
-@given(st.lists(deeds, max_size=6), st.lists(deeds, max_size=4), rounds)
-def test_the_log_agrees_with_the_record(
+@given(st.lists(operations, max_size=6), st.lists(operations, max_size=4), rounds)
+def test_log_matches_true_history(
     unwatched: list[tuple[str, str]],
     ahead: list[tuple[str, str]],
     rounds: list[tuple[list[tuple[str, str]], list[tuple[str, str]]]],
 ) -> None:
-    """``ahead``: what the first tree that was read has already, though its events still wait."""
+    """The first tree already includes the operations in ``ahead``, although their events are still pending."""
     model, tree, reconciler = Model(), Tree(), Reconciler()
-    for deed in unwatched:
-        model.act(*deed)
-    model.record, model.events = [], []
-    for deed in ahead:
-        model.act(*deed)
+    for operation in unwatched:
+        model.act(*operation)
+    model.history, model.events = [], []
+    for operation in ahead:
+        model.act(*operation)
     tree.apply(dict(model.states))
     reconciler.begin(tree, model.events)
     log: list[ChangeEntry] = []
-    waiting: list[WatchEvent] = []
+    pending: list[WatchEvent] = []
     for before_send, before_reply in [*rounds, ([], [])]:
-        for deed in before_send:
-            model.act(*deed)
-        batch, model.events = waiting + model.events, []
-        for deed in before_reply:
-            model.act(*deed)
-        waiting, model.events = model.events, []
-        reads = {path: model.states.get(path) for path in touched(batch)}
+        for operation in before_send:
+            model.act(*operation)
+        batch, model.events = pending + model.events, []
+        for operation in before_reply:
+            model.act(*operation)
+        pending, model.events = model.events, []
+        reads = {path: model.states.get(path) for path in affected_paths(batch)}
         differences = tree.apply(reads, model.zxid)
-        log += reconciler.build_entries(batch, EventQueue(waiting), differences, tree, model.zxid, now=0.0)
-    assert waiting == []
+        log += reconciler.build_entries(batch, EventQueue(pending), differences, tree, model.zxid, now=0.0)
+    assert pending == []
     assert dict(tree.walk()) == model.states
-    check(log, model.record)
+    assert_log_matches(log, model.history)
 
 
-def check(log: list[ChangeEntry], record: list[tuple[str, str, int, int | None]]) -> None:
-    """Every deed is in the log once, in order; a sure zxid is the true one, another one is not too low."""
-    deeds: dict[str, list[tuple[str, int, int | None]]] = {}
-    for kind, path, zxid, version in record:
-        deeds.setdefault(path, []).append((kind, zxid, version))
+def assert_log_matches(log: list[ChangeEntry], history: list[tuple[str, str, int, int | None]]) -> None:
+    """Check that each operation is logged once and in order, with the true zxid or, if uncertain, an upper bound."""
+    operations: dict[str, list[tuple[str, int, int | None]]] = {}
+    for kind, path, zxid, version in history:
+        operations.setdefault(path, []).append((kind, zxid, version))
     for entry in log:
-        told = [deeds[entry.path].pop(0) for _ in range(entry.writes)]
-        assert {kind for kind, _, _ in told} == {entry.kind}
-        kind, zxid, version = told[-1]
+        matching = [operations[entry.path].pop(0) for _ in range(entry.writes)]
+        assert {kind for kind, _, _ in matching} == {entry.kind}
+        kind, zxid, version = matching[-1]
         assert entry.zxid == zxid if entry.is_zxid_certain else entry.zxid >= zxid
         if entry.version is not None and kind != "deleted":
             assert entry.version == version
-    assert not any(deeds.values())
+    assert not any(operations.values())
     zxids = [entry.zxid for entry in log if entry.is_zxid_certain]
     assert zxids == sorted(zxids)
 
 
-def test_one_event_at_a_time_is_always_sure() -> None:
+def test_single_event_has_certain_zxid() -> None:
     model, tree, reconciler = Model(), Tree(), Reconciler()
     tree.apply(dict(model.states))
     for kind, path in (("created", "/a"), ("created", "/a/x"), ("data", "/a/x"), ("deleted", "/a/x")):
         model.act(kind, path)
         batch, model.events = model.events, []
-        differences = tree.apply({p: model.states.get(p) for p in touched(batch)}, model.zxid)
+        differences = tree.apply({p: model.states.get(p) for p in affected_paths(batch)}, model.zxid)
         (entry,) = reconciler.build_entries(batch, EventQueue(), differences, tree, model.zxid, now=0.0)
         assert (entry.kind, entry.path, entry.zxid, entry.is_zxid_certain) == (kind, path, model.zxid, True)
         if path == "/a/x":
             assert entry.owner == 3 * 16
 
 
-def test_a_znode_that_nobody_could_read_is_still_told() -> None:
+def test_znode_deleted_before_it_was_read_is_logged() -> None:
     tree = Tree()
     tree.apply({"/": Znode()})
     events = [WatchEvent("created", "/q", 1.0), WatchEvent("deleted", "/q", 2.0)]
@@ -136,52 +136,52 @@ def test_a_znode_that_nobody_could_read_is_still_told() -> None:
     assert (deleted.kind, deleted.is_zxid_certain, deleted.zxid) == ("deleted", True, 9)
 
 
-def test_a_root_that_comes_and_goes_is_told() -> None:
-    """As a chroot does."""
+def test_creation_and_deletion_of_root_are_logged() -> None:
+    """With a chroot, the root can be created and deleted."""
     tree, reconciler = Tree(), Reconciler()
-    told = []
+    entries = []
     for kind, znode in (("created", Znode(5, 5)), ("deleted", None), ("created", Znode(8, 8))):
         differences = tree.apply({"/": znode})
-        told += reconciler.build_entries([WatchEvent(kind, "/", 1.0)], EventQueue(), differences, tree, 9, now=2.0)
-    assert [(entry.kind, entry.zxid, entry.is_zxid_certain) for entry in told] == [
+        entries += reconciler.build_entries([WatchEvent(kind, "/", 1.0)], EventQueue(), differences, tree, 9, now=2.0)
+    assert [(entry.kind, entry.zxid, entry.is_zxid_certain) for entry in entries] == [
         ("created", 5, True),
         ("deleted", 9, False),
         ("created", 8, True),
     ]
 
 
-def test_created_deleted_created_with_equal_versions_is_seen() -> None:
+def test_recreated_znode_with_equal_version_is_detected() -> None:
     tree = Tree()
     tree.apply({"/": Znode(), "/q": Znode(czxid=5, mzxid=5)})
     differences = tree.apply({"/q": Znode(czxid=8, mzxid=8)})
     (entry,) = Reconciler().build_entries([], EventQueue(), differences, tree, 8, now=1.0)
     assert (entry.kind, entry.zxid) == ("created", 8)
-    assert [e.kind for e in infer_gap_entries(ChangeEntry("gap", "/", 1.0), differences)] == [
+    assert [item.kind for item in infer_gap_entries(ChangeEntry("gap", "/", 1.0), differences)] == [
         "gap",
         "deleted",
         "created",
     ]
 
 
-def test_events_that_carry_a_zxid_are_sure() -> None:
+def test_event_with_zxid_is_certain() -> None:
     tree = Tree()
     tree.apply({"/": Znode()})
     events = [WatchEvent("created", "/q", 1.0, 7), WatchEvent("deleted", "/q", 2.0, 8)]
     entries = Reconciler().build_entries(events, EventQueue(), [], tree, 12, now=3.0)
-    assert [(e.zxid, e.is_zxid_certain) for e in entries] == [(7, True), (8, True)]
+    assert [(item.zxid, item.is_zxid_certain) for item in entries] == [(7, True), (8, True)]
 
 
-def test_an_acl_and_a_lock_are_told() -> None:
+def test_acl_and_readability_changes_are_logged() -> None:
     tree = Tree()
     tree.apply({"/": Znode(), "/q": Znode(czxid=5), "/r": Znode(czxid=5)})
     differences = tree.apply({"/q": Znode(czxid=5, aversion=1), "/r": Znode(is_unreadable=True)})
-    assert [e.kind for e in Reconciler().build_entries([], EventQueue(), differences, tree, 12, now=3.0)] == [
+    assert [item.kind for item in Reconciler().build_entries([], EventQueue(), differences, tree, 12, now=3.0)] == [
         "acl",
         "acl",
     ]
 
 
-def test_what_a_gap_hid_is_marked_as_found() -> None:
+def test_changes_during_gap_are_marked_as_inferred() -> None:
     differences = [
         Difference("/", Znode(pzxid=1, num_children=2), Znode(pzxid=9, num_children=2)),
         Difference("/gone", Znode(czxid=1, owner=16), None),
@@ -189,31 +189,31 @@ def test_what_a_gap_hid_is_marked_as_found() -> None:
         Difference("/set", Znode(czxid=1, mzxid=1, version=1), Znode(czxid=1, mzxid=7, version=4)),
     ]
     gap, *entries = infer_gap_entries(ChangeEntry("gap", "/", 5.0, 3, until_zxid=8), differences)
-    assert (gap.zxid, gap.until_zxid) == (3, 9), "what was found is not beyond the gap"
-    assert [(e.kind, e.path, e.is_zxid_certain, e.writes) for e in entries] == [
+    assert (gap.zxid, gap.until_zxid) == (3, 9), "the gap is extended to cover all differences"
+    assert [(item.kind, item.path, item.is_zxid_certain, item.writes) for item in entries] == [
         ("deleted", "/gone", False, 1),
         ("data", "/set", True, 3),
         ("created", "/new", True, 1),
     ]
-    assert all(e.is_inferred and e.at == 5.0 for e in entries)
+    assert all(item.is_inferred and item.at == 5.0 for item in entries)
     assert entries[0].owner == 16
 
 
-def test_no_version_is_told_that_a_gap_makes_doubtful() -> None:
+def test_version_is_omitted_if_gap_makes_it_uncertain() -> None:
     tree, reconciler = Tree(), Reconciler()
     old, new = Znode(czxid=2, mzxid=2, version=1), Znode(czxid=2, mzxid=7, version=3)
     tree.apply({"/": Znode(), "/q": new, "/r": new})
     events = [WatchEvent("data", path, 1.0) for path in ("/q", "/r")]
     assert reconciler.resume([Difference(path, old, new) for path in ("/q", "/r")], events) == []
-    gone = WatchEvent("deleted", "/r", 2.0)
+    delete_event = WatchEvent("deleted", "/r", 2.0)
     differences = tree.apply({"/q": new, "/r": None, "/": Znode(pzxid=9, cversion=1)})
-    entries = reconciler.build_entries([*events, gone], EventQueue(), differences, tree, 9, 3.0)
-    assert [(e.kind, e.path, e.version, e.writes) for e in entries] == [
+    entries = reconciler.build_entries([*events, delete_event], EventQueue(), differences, tree, 9, 3.0)
+    assert [(item.kind, item.path, item.version, item.writes) for item in entries] == [
         ("data", "/q", 3, 2),
         ("data", "/r", None, 1),
         ("deleted", "/r", None, 1),
     ]
 
 
-def test_joining_paths() -> None:
+def test_parent_of_reverses_join() -> None:
     assert [parent_of(join("/", "a")), parent_of(join("/a", "b"))] == ["/", "/a"]

@@ -1,4 +1,4 @@
-"""What transactions change in the tree, also in a tree that already has some of it."""
+"""Applying transactions to a tree, including one that already has some of their changes."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from zkbridge.model.znode import CONTAINER_OWNER, TTL_OWNER, Znode, displayed_ki
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 
 PATHS = ("/a", "/a/b", "/a/b/c", "/a/d", "/e")
-ANN = (AclEntry("digest", "ann:x", "cdrwa"),)
-ANN_AND_ALL = (*ANN, *OPEN_ACL)
+PRIVATE_ACL = (AclEntry("digest", "ann:x", "cdrwa"),)
+SHARED_ACL = (*PRIVATE_ACL, *OPEN_ACL)
 
 States = dict[str, Znode]
 
@@ -28,8 +28,8 @@ def apply(tree: Tree, *transactions: Transaction, preview: int = 4) -> TreeUpdat
     return update
 
 
-def act(states: States, path: str, data: int) -> Write | None:
-    """A write that the ensemble would accept: creations, and then writes or, without data, deletions."""
+def valid_write(states: States, path: str, data: int) -> Write | None:
+    """Return a write that the ensemble would accept: a create, else a setData, or a delete if ``data`` is 0."""
     if path not in states:
         return Write("created", path, 0, b"", acl=OPEN_ACL) if parent_of(path) in states else None
     if data:
@@ -37,19 +37,19 @@ def act(states: States, path: str, data: int) -> Write | None:
     return None if states[path].num_children else Write("deleted", path)
 
 
-def history(acts: Sequence[Sequence[tuple[str, int]]]) -> tuple[list[Transaction], list[States]]:
-    """Transactions, and the states before the first and after each of them."""
+def build_history(acts: Sequence[Sequence[tuple[str, int]]]) -> tuple[list[Transaction], list[States]]:
+    """Return the transactions, and the states before the first and after each one."""
     tree = Tree()
     tree.apply({"/": Znode()})
     transactions, states = list[Transaction](), [dict(tree.walk())]
-    for zxid, parts in enumerate(acts, 1):
+    for zxid, operations in enumerate(acts, 1):
         writes: list[Write] = []
-        for path, data in parts:
-            made = Tree()
-            made.apply(dict(tree.walk()))
+        for path, data in operations:
+            scratch = Tree()
+            scratch.apply(dict(tree.walk()))
             if writes:
-                apply(made, Transaction(zxid, zxid, 7, tuple(writes)))
-            write = act(dict(made.walk()), path, data)
+                apply(scratch, Transaction(zxid, zxid, 7, tuple(writes)))
+            write = valid_write(dict(scratch.walk()), path, data)
             writes += [write] if write is not None else []
         transactions.append(Transaction(zxid, zxid, 7, tuple(writes)))
         apply(tree, transactions[-1])
@@ -61,10 +61,8 @@ def history(acts: Sequence[Sequence[tuple[str, int]]]) -> tuple[list[Transaction
     st.lists(st.lists(st.tuples(st.sampled_from(PATHS), st.integers(0, 2)), max_size=3), min_size=1, max_size=12),
     st.data(),
 )
-def test_a_tree_that_was_read_later_ends_in_the_same_state(
-    acts: list[list[tuple[str, int]]], data: st.DataObject
-) -> None:
-    transactions, states = history(acts)
+def test_tree_read_after_stream_start_converges(acts: list[list[tuple[str, int]]], data: st.DataObject) -> None:
+    transactions, states = build_history(acts)
     after = data.draw(st.integers(0, len(transactions) - 1))
     tree = Tree()
     tree.apply({"/": data.draw(st.sampled_from(states[after:]))["/"]})
@@ -75,11 +73,11 @@ def test_a_tree_that_was_read_later_ends_in_the_same_state(
     assert dict(tree.walk()) == states[-1]
 
 
-def test_a_znode_has_all_that_a_read_would_show() -> None:
+def test_transactions_produce_complete_stat() -> None:
     tree = Tree()
     tree.apply({"/": Znode()})
-    made = Write("created", "/c", 0, b"12345", acl=OPEN_ACL, znode_kind="container")
-    update = apply(tree, Transaction(5, 50, 7, (made, Write("created", "/c/e", 0, None, znode_kind="ephemeral"))))
+    create = Write("created", "/c", 0, b"12345", acl=OPEN_ACL, znode_kind="container")
+    update = apply(tree, Transaction(5, 50, 7, (create, Write("created", "/c/e", 0, None, znode_kind="ephemeral"))))
     assert tree.get("/c") == Znode(5, 5, 5, 50, 50, 0, 1, 0, CONTAINER_OWNER, 5, 1, b"1234")
     assert tree.get("/c/e") == Znode(5, 5, 5, 50, 50, owner=7, is_null=True)
     assert tree.get("/") == Znode(pzxid=5, cversion=1, num_children=1)
@@ -95,39 +93,39 @@ def test_a_znode_has_all_that_a_read_would_show() -> None:
     ]
 
 
-def test_what_zooscope_may_not_read_stays_locked_until_the_server_has_shown_it() -> None:
+def test_znode_stays_unreadable_until_server_confirms_access() -> None:
     tree = Tree()
     tree.apply({"/": Znode(), "/a": Znode(1, 1, data=b"open", data_length=4)})
-    update = apply(tree, Transaction(2, 2, 7, (Write("acl", "/a", 1, acl=ANN),)))
+    update = apply(tree, Transaction(2, 2, 7, (Write("acl", "/a", 1, acl=PRIVATE_ACL),)))
     assert tree.get("/a") == Znode(1, 1, aversion=1, data_length=4, is_unreadable=True) and update.paths_to_verify == [
         "/a"
     ]
     update = apply(tree, Transaction(3, 3, 7, (Write("data", "/a", 1, is_data_unknown=True, length=9),)))
     assert tree.get("/a") == Znode(1, 3, mtime=3, version=1, aversion=1, data_length=9, is_unreadable=True)
     assert not update.paths_to_verify
-    update = apply(tree, Transaction(4, 4, 7, (Write("acl", "/a", 2, acl=ANN_AND_ALL),)))
+    update = apply(tree, Transaction(4, 4, 7, (Write("acl", "/a", 2, acl=SHARED_ACL),)))
     assert (tree.get("/a") or Znode()).is_unreadable and update.paths_to_verify == ["/a"]
 
 
-def test_kinds_are_known_as_long_as_no_transaction_is_missing() -> None:
-    heard, read = TransactionBuffer(), Znode(2, 2)
+def test_kinds_are_known_until_a_gap() -> None:
+    buffer = TransactionBuffer()
 
-    def made(zxid: int) -> Transaction:
+    def create_container(zxid: int) -> Transaction:
         return Transaction(zxid, 0, 7, (Write("created", f"/{zxid}", znode_kind="container"),))
 
-    heard.extend([made(1)], 1)
-    assert heard.kinds_known_zxid == 0, "there may be others"
-    heard.extend([TransactionGap(1, 2, owners={"/2": TTL_OWNER | 5}), made(3)], 3)
-    assert heard.kinds_known_zxid == 3 and heard.correct("/2", read).owner == TTL_OWNER | 5
-    heard.take([TransactionGap(3, 4), made(5)], 5)
-    assert heard.kinds == 3 and heard.correct("/5", Znode(5, 5)).kind == "container"
-    assert [displayed_kind(Znode(zxid), heard.kinds) for zxid in (3, 4)] == ["persistent", "unknown"]
+    buffer.extend([create_container(1)], 1)
+    assert buffer.kinds_known_zxid == 0, "older containers may exist"
+    buffer.extend([TransactionGap(1, 2, owners={"/2": TTL_OWNER | 5}), create_container(3)], 3)
+    assert buffer.kinds_known_zxid == 3 and buffer.with_true_kind("/2", Znode(2, 2)).owner == TTL_OWNER | 5
+    buffer.extend([TransactionGap(3, 4), create_container(5)], 5)
+    assert buffer.kinds_known_zxid == 3 and buffer.with_true_kind("/5", Znode(5, 5)).kind == "container"
+    assert [displayed_kind(Znode(zxid), buffer.kinds_known_zxid) for zxid in (3, 4)] == ["persistent", "unknown"]
 
 
-def test_heard_transactions_continue_a_state_only_if_none_is_missing() -> None:
-    heard = TransactionBuffer()
-    assert not heard.extend([TransactionGap(0, 3), *(Transaction(zxid, 0) for zxid in (4, 5, 6))], 6)
-    assert (heard.after_zxid, heard.complete_zxid) == (3, 6)
-    heard.discard_through(4)
-    assert (heard.after_zxid, [one.zxid for one in heard.transactions]) == (4, [5, 6])
-    assert heard.extend([], 9) and heard.complete_zxid == 9
+def test_buffer_tracks_continuous_range() -> None:
+    buffer = TransactionBuffer()
+    assert not buffer.extend([TransactionGap(0, 3), *(Transaction(zxid, 0) for zxid in (4, 5, 6))], 6)
+    assert (buffer.after_zxid, buffer.complete_zxid) == (3, 6)
+    buffer.discard_through(4)
+    assert (buffer.after_zxid, [transaction.zxid for transaction in buffer.transactions]) == (4, [5, 6])
+    assert buffer.extend([], 9) and buffer.complete_zxid == 9

@@ -1,4 +1,4 @@
-"""The tree: values in, differences out."""
+"""The in-memory tree, checked against a plain dictionary."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from zkbridge.mirror.tree import FreshTree, Tree
+from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import CONTAINER_OWNER, Znode, join, name_of, pack, parent_of, unpack
 
 SERVICE = b'{"name":"db","id":"1","address":"h"}'
@@ -30,40 +31,40 @@ znodes = st.builds(
 paths = st.lists(st.sampled_from("abc"), max_size=4).map(lambda segments: "/" + "/".join(segments))
 
 
-def whole(tree: Tree) -> dict[str, Znode]:
+def all_znodes(tree: Tree) -> dict[str, Znode]:
     return dict(tree.walk())
 
 
 def fresh_tree(states: dict[str, Znode]) -> FreshTree:
-    found = FreshTree(directories={}, unreadable=set())
+    result = FreshTree(directories={}, unreadable=set())
     for path, znode in states.items():
         if path == "/":
-            found.root = pack(znode)
+            result.root = pack(znode)
         else:
-            found.directories.setdefault(parent_of(path), {})[name_of(path)] = pack(znode)
+            result.directories.setdefault(parent_of(path), {})[name_of(path)] = pack(znode)
         if znode.is_unreadable:
-            found.unreadable.add(path)
-    return found
+            result.unreadable.add(path)
+    return result
 
 
 @given(znodes)
-def test_a_znode_survives_packing(znode: Znode) -> None:
+def test_znode_survives_packing(znode: Znode) -> None:
     assert unpack(pack(znode), is_unreadable=znode.is_unreadable) == znode
 
 
 @given(st.lists(st.tuples(paths, st.none() | znodes), max_size=40))
-def test_apply_agrees_with_a_plain_dictionary(steps: list[tuple[str, Znode | None]]) -> None:
+def test_apply_agrees_with_plain_dictionary(steps: list[tuple[str, Znode | None]]) -> None:
     tree, model = Tree(), dict[str, Znode]()
     for path, znode in steps:
         before = dict(model)
         if znode is None:
-            model = {p: z for p, z in model.items() if not (p == path or p.startswith(join(path, "")))}
+            model = {p: state for p, state in model.items() if not (p == path or p.startswith(join(path, "")))}
         elif path == "/" or parent_of(path) in model:
             model[path] = znode
         differences = tree.apply({path: znode})
-        assert whole(tree) == model
+        assert all_znodes(tree) == model
         assert len(tree) == len(model)
-        assert {d.path: (d.old, d.new) for d in differences} == {
+        assert {difference.path: (difference.old, difference.new) for difference in differences} == {
             p: (before.get(p), model.get(p)) for p in before.keys() | model.keys() if before.get(p) != model.get(p)
         }
         check_indexes(tree, model)
@@ -83,37 +84,29 @@ def check_indexes(tree: Tree, model: dict[str, Znode]) -> None:
 
 
 @given(st.dictionaries(paths, znodes), st.dictionaries(paths, znodes))
-def test_replacing_tells_all_that_differs(old: dict[str, Znode], new: dict[str, Znode]) -> None:
+def test_replace_returns_all_differences(old: dict[str, Znode], new: dict[str, Znode]) -> None:
     tree = Tree()
     tree.replace(fresh_tree(old), epoch=1, zxid=1)
-    before = whole(tree)
+    before = all_znodes(tree)
     differences = tree.replace(fresh_tree(new), epoch=2, zxid=9)
-    after = whole(tree)
-    led_to = {p: z for p, z in new.items() if all(a in new for a in ancestors(p))}
-    assert after == led_to
+    after = all_znodes(tree)
+    reachable = {p: state for p, state in new.items() if all(ancestor in new for ancestor in ancestors(p))}
+    assert after == reachable
     assert len(tree) == len(after)
     check_indexes(tree, after)
-    assert {d.path: (d.old, d.new) for d in differences} == {
+    assert {difference.path: (difference.old, difference.new) for difference in differences} == {
         p: (before.get(p), after.get(p)) for p in before.keys() | after.keys() if before.get(p) != after.get(p)
     }
     assert (tree.epoch, tree.zxid) == (2, 9)
 
 
-def ancestors(path: str) -> list[str]:
-    found = []
-    while path != "/":
-        path = parent_of(path)
-        found.append(path)
-    return found
-
-
-def test_a_child_without_a_parent_is_left_out() -> None:
+def test_child_without_parent_is_ignored() -> None:
     tree = Tree()
     assert tree.apply({"/a/b": Znode()}) == []
     assert tree.get("/a/b") is None
 
 
-def test_a_very_deep_tree_is_no_special_case() -> None:
+def test_deep_tree_does_not_overflow_stack() -> None:
     tree, path = Tree(), "/"
     tree.apply({"/": Znode()})
     for _ in range(3_000):
@@ -124,7 +117,7 @@ def test_a_very_deep_tree_is_no_special_case() -> None:
     assert len(tree) == 1
 
 
-def test_zxid_never_falls() -> None:
+def test_zxid_never_decreases() -> None:
     tree = Tree()
     tree.apply({"/": Znode()}, zxid=9)
     tree.apply({}, zxid=3)

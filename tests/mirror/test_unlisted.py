@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.mirror.test_transactions import ANN, apply
+from tests.mirror.test_transactions import PRIVATE_ACL, apply
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.mirror.reconcile import EventQueue
 from zkbridge.mirror.tree import Tree
@@ -15,7 +15,7 @@ from zkbridge.model.znode import Znode
 from zkbridge.protocol.editing import OPEN_ACL
 
 
-class Bench:
+class Harness:
     def __init__(self) -> None:
         self.tree = Tree()
         self.tree.apply({"/": Znode(), "/app": Znode(1), "/app/child": Znode(2)})
@@ -35,41 +35,41 @@ class Bench:
 
 
 @pytest.fixture
-def bench() -> Bench:
-    return Bench()
+def harness() -> Harness:
+    return Harness()
 
 
-def test_protecting_a_znode_removes_its_descendants(bench: Bench) -> None:
-    assert bench.read({"/app": Znode(1, is_unreadable=True), "/app/new": Znode(3)}) == ["/app"]
-    assert not bench.tree.names("/app")
-    assert bench.protected == ["/app"]
-    assert bench.names.mask(WatchEvent("created", "/app/a/b", 0)) == WatchEvent("children", "/app", 0)
+def test_protecting_a_znode_removes_its_descendants(harness: Harness) -> None:
+    assert harness.read({"/app": Znode(1, is_unreadable=True), "/app/new": Znode(3)}) == ["/app"]
+    assert not harness.tree.names("/app")
+    assert harness.protected == ["/app"]
+    assert harness.names.mask(WatchEvent("created", "/app/a/b", 0)) == WatchEvent("children", "/app", 0)
 
 
-def test_only_requested_children_of_a_protected_znode_are_added(bench: Bench) -> None:
-    bench.read({"/app": Znode(1, is_unreadable=True)})
-    with bench.names.requesting(["/app/known"]):
-        assert bench.read({"/app/known": Znode(3), "/app/other": Znode(4)}) == ["/app/known"]
+def test_only_requested_children_of_a_protected_znode_are_added(harness: Harness) -> None:
+    harness.read({"/app": Znode(1, is_unreadable=True)})
+    with harness.names.requesting(["/app/known"]):
+        assert harness.read({"/app/known": Znode(3), "/app/other": Znode(4)}) == ["/app/known"]
 
 
-def test_transactions_below_a_protected_znode_are_only_counted(bench: Bench) -> None:
+def test_transactions_below_a_protected_znode_are_only_counted(harness: Harness) -> None:
     writes = [
-        Write("created", "/vault", 0, is_data_unknown=True, acl=ANN),
+        Write("created", "/vault", 0, is_data_unknown=True, acl=PRIVATE_ACL),
         Write("created", "/vault/a", 0, acl=OPEN_ACL),
     ]
-    assert bench.commit(5, *writes, Write("created", "/vault/a/b", 0, acl=OPEN_ACL)) == ["/vault"]
-    assert (bench.tree.get("/vault") or Znode()).num_children == 1
-    assert bench.commit(6, *(Write("deleted", path) for path in ("/vault/a/b", "/vault/a", "/vault"))) == ["/vault"]
+    assert harness.commit(5, *writes, Write("created", "/vault/a/b", 0, acl=OPEN_ACL)) == ["/vault"]
+    assert (harness.tree.get("/vault") or Znode()).num_children == 1
+    assert harness.commit(6, *(Write("deleted", path) for path in ("/vault/a/b", "/vault/a", "/vault"))) == ["/vault"]
 
 
-def test_server_decides_whether_an_unknown_acl_protects(bench: Bench) -> None:
-    bench.commit(5, Write("acl", "/app", 1, acl=ANN))
-    bench.read({"/app": Znode(1, aversion=1)})
-    assert "/app/child" in bench.tree
-    assert not bench.protected
-    assert bench.names.may_read(ANN)
+def test_server_decides_whether_an_unknown_acl_protects(harness: Harness) -> None:
+    harness.commit(5, Write("acl", "/app", 1, acl=PRIVATE_ACL))
+    harness.read({"/app": Znode(1, aversion=1)})
+    assert "/app/child" in harness.tree
+    assert not harness.protected
+    assert harness.names.may_read(PRIVATE_ACL)
 
 
-def test_events_below_an_ancestor_that_was_never_seen_are_dropped(bench: Bench) -> None:
+def test_events_below_an_ancestor_that_was_never_seen_are_dropped(harness: Harness) -> None:
     entries = [ChangeEntry("created", path, 0) for path in ("/unseen/child/open", "/brief", "/brief/child")]
-    assert [entry.path for entry in bench.names.reportable(entries, [], EventQueue())] == ["/brief", "/brief/child"]
+    assert [entry.path for entry in harness.names.reportable(entries, [], EventQueue())] == ["/brief", "/brief/child"]

@@ -1,4 +1,4 @@
-"""The quorum in words."""
+"""The textual summary of the quorum."""
 
 from __future__ import annotations
 
@@ -11,13 +11,14 @@ from zkbridge.model.quorum import QuorumRule, compute_quorum, summarize_quorum
 from zkbridge.protocol.ensemble import QuorumSummary
 
 
-def told(members: list[Member], up: str, *, led: bool = True, serving: str | None = None) -> QuorumSummary:
-    rule, serves = QuorumRule.from_members(members), up if serving is None else serving
+def summarize(members: list[Member], up: str, *, has_leader: bool = True, serving: str | None = None) -> QuorumSummary:
+    rule = QuorumRule.from_members(members)
+    serving_ids = up if serving is None else serving
     observers = [member.id for member in members if not member.voter]
-    return summarize_quorum(rule, compute_quorum(rule, up, led, serves), up, serves, observers)
+    return summarize_quorum(rule, compute_quorum(rule, up, has_leader, serving_ids), up, serving_ids, observers)
 
 
-def plain(size: int, observers: int = 0) -> list[Member]:
+def majority_members(size: int, observers: int = 0) -> list[Member]:
     return [Member(str(n), "h", n, voter=n <= size) for n in range(1, size + observers + 1)]
 
 
@@ -35,72 +36,72 @@ def plain(size: int, observers: int = 0) -> list[Member]:
         (0, "", "No servers are known", ""),
     ],
 )
-def test_of_a_majority(size: int, up: str, headline: str, sentence: str) -> None:
-    found = told(plain(size), up)
-    assert found.headline == headline
-    assert sentence in " ".join(found.sentences)
+def test_summary_of_simple_majority(size: int, up: str, headline: str, sentence: str) -> None:
+    summary = summarize(majority_members(size), up)
+    assert summary.headline == headline
+    assert sentence in " ".join(summary.sentences)
 
 
-def test_who_does_not_count_is_said() -> None:
-    found = told(plain(3, observers=2), "123", serving="12")
-    assert "Servers 4 and 5 are observers and have no vote." in found.sentences
-    assert "Server 3 is up but not serving." in found.sentences
-    assert found.headline == "3 of 3 up: can lose none"
-    assert [group.weights for group in found.groups] == [{"1": 1, "2": 1, "3": 1}]
+def test_summary_mentions_observers_and_servers_not_serving() -> None:
+    summary = summarize(majority_members(3, observers=2), "123", serving="12")
+    assert "Servers 4 and 5 are observers and have no vote." in summary.sentences
+    assert "Server 3 is up but not serving." in summary.sentences
+    assert summary.headline == "3 of 3 up: can lose none"
+    assert [group.weights for group in summary.groups] == [{"1": 1, "2": 1, "3": 1}]
 
 
-def test_enough_without_a_leader() -> None:
-    found = told(plain(3), "123", led=False, serving="")
-    assert found.headline == "3 of 3 up: no quorum"
-    assert "Enough servers are up, but there is no leader. Writes fail until one is elected." in found.sentences
+def test_summary_reports_missing_leader() -> None:
+    summary = summarize(majority_members(3), "123", has_leader=False, serving="")
+    assert summary.headline == "3 of 3 up: no quorum"
+    assert "Enough servers are up, but there is no leader. Writes fail until one is elected." in summary.sentences
 
 
-def grouped(*groups: str, **weights: int) -> list[Member]:
+def grouped_members(*groups: str, **weights: int) -> list[Member]:
     return [
-        Member(ident, "h", 1, group=str(number), weight=weights.get(f"s{ident}", 1))
+        Member(server_id, "h", 1, group=str(number), weight=weights.get(f"s{server_id}", 1))
         for number, group in enumerate(groups, 1)
-        for ident in group
+        for server_id in group
     ]
 
 
-def test_of_groups() -> None:
-    found = told(grouped("123", "456", "789"), "123456789")
-    assert found.headline == "9 of 9 up: can lose 3"
-    assert found.sentences == [
+def test_summary_of_hierarchical_quorum() -> None:
+    summary = summarize(grouped_members("123", "456", "789"), "123456789")
+    assert summary.headline == "9 of 9 up: can lose 3"
+    assert summary.sentences == [
         "A quorum is 2 of 3 groups. A group counts if it has more than half of its weight.",
         "The quorum survives the failure of any 3 servers.",
         "If servers 1, 2, 4 and 5 fail together, the quorum is lost.",
         "In the best case, the quorum survives 5 failures.",
     ]
-    assert found.required == 2
-    assert [(group.name, group.required, group.up_weight) for group in found.groups] == [
+    assert summary.required == 2
+    assert [(group.name, group.required, group.up_weight) for group in summary.groups] == [
         ("1", 2, 3),
         ("2", 2, 3),
         ("3", 2, 3),
     ]
 
 
-def test_a_group_that_lacks_weight_is_named() -> None:
-    found = told(grouped("123", "456", "789"), "1234")
-    assert found.headline == "4 of 9 up: no quorum"
-    lacks = "group 2 has weight 1 but needs 2 and group 3 has weight 0 but needs 2"
-    assert f"Writes fail: {lacks}." in found.sentences
+def test_summary_names_groups_without_majority() -> None:
+    summary = summarize(grouped_members("123", "456", "789"), "1234")
+    assert summary.headline == "4 of 9 up: no quorum"
+    shortfall = "group 2 has weight 1 but needs 2 and group 3 has weight 0 but needs 2"
+    assert f"Writes fail: {shortfall}." in summary.sentences
 
 
-def test_a_heavy_server_is_named() -> None:
-    found = told(grouped("123", s1=5, s3=0), "123")
-    assert found.headline == "3 of 3 up: can lose none"
-    assert found.sentences[0] == "A quorum is 4 of 6 votes: more than half of the weight."
-    assert "The quorum depends on server 1 and is lost if it fails." in found.sentences
-    assert "Server 3 has weight 0." in found.sentences
-    assert found.worst == ["1"]
+def test_summary_names_critical_server() -> None:
+    summary = summarize(grouped_members("123", s1=5, s3=0), "123")
+    assert summary.headline == "3 of 3 up: can lose none"
+    assert summary.sentences[0] == "A quorum is 4 of 6 votes: more than half of the weight."
+    assert "The quorum depends on server 1 and is lost if it fails." in summary.sentences
+    assert "Server 3 has weight 0." in summary.sentences
+    assert summary.worst == ["1"]
 
 
 @given(ensembles())
-def test_words_agree_with_the_rule(everyone: tuple[Member, ...]) -> None:
-    voters = [member.id for member in everyone if member.voter]
-    found = told(list(everyone), "".join(voters))
-    assert ("no quorum" in found.headline or not voters) == (not is_quorum(everyone, frozenset(voters)))
-    assert all(sentence.endswith(".") and not sentence[0].islower() for sentence in found.sentences)
-    if found.worst:
-        assert not is_quorum(everyone, frozenset(voters) - set(found.worst))
+def test_summary_agrees_with_quorum_rule(members: tuple[Member, ...]) -> None:
+    voters = [member.id for member in members if member.voter]
+    summary = summarize(list(members), "".join(voters))
+    assert ("no quorum" in summary.headline or not voters) == (not is_quorum(members, frozenset(voters)))
+    assert all(sentence.endswith(".") and not sentence[0].islower() for sentence in summary.sentences)
+    if summary.worst:
+        assert not is_quorum(members, frozenset(voters) - set(summary.worst))

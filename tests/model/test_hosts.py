@@ -1,4 +1,4 @@
-"""The connect string, and the members that the configuration names."""
+"""Parsing connect strings, and resolving the members of a configuration."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ from zkbridge.model.observations import Member
         (",a:1,,b:2,/x", ConnectString((("a", 1), ("b", 2)), "/x")),
     ],
 )
-def test_connect_strings(text: str, hosts: ConnectString) -> None:
+def test_parse_accepts_valid_connect_string(text: str, hosts: ConnectString) -> None:
     assert parse_connect_string(text) == hosts
-    assert parse_connect_string(hosts.normalized) == hosts, "what is shown can be pasted back"
+    assert parse_connect_string(hosts.normalized) == hosts
 
 
 @pytest.mark.parametrize(
@@ -44,13 +44,13 @@ def test_connect_strings(text: str, hosts: ConnectString) -> None:
         ("a:1 b:1", "Separate servers with commas"),
     ],
 )
-def test_what_is_wrong_with_a_connect_string_is_said(text: str, words: str) -> None:
-    with pytest.raises(ConnectStringError, match=re.escape(words)):
+def test_parse_error_explains_the_mistake(text: str, message: str) -> None:
+    with pytest.raises(ConnectStringError, match=re.escape(message)):
         parse_connect_string(text)
 
 
 @pytest.mark.parametrize("text", ["", ",", "a:", "a:0x", "a:70000", "a:0", ":1", "::1", "a:1//x", "a:1/../x", "a b:1"])
-def test_bad_connect_strings(text: str) -> None:
+def test_parse_rejects_invalid_connect_string(text: str) -> None:
     if text == "a:":
         assert parse_connect_string(text) == ConnectString((("a", 2181),))
         return
@@ -59,10 +59,10 @@ def test_bad_connect_strings(text: str) -> None:
     assert caught.value.problem.code == "bad-connect-string"
 
 
-def test_chroots() -> None:
+def test_paths_are_converted_relative_to_chroot() -> None:
     hosts = parse_connect_string("a/app")
     assert [hosts.to_absolute("/"), hosts.to_absolute("/x")] == ["/app", "/app/x"]
-    assert [hosts.to_relative(p) for p in ("/app", "/app/x", "/apple", "/")] == ["/", "/x", None, None]
+    assert [hosts.to_relative(path) for path in ("/app", "/app/x", "/apple", "/")] == ["/", "/x", None, None]
 
 
 CONFIG = """server.10=10.0.0.3:2888:3888:observer;0.0.0.0:2183
@@ -72,7 +72,7 @@ server.x=nonsense
 version=100000000"""
 
 
-def test_members_of_a_configuration() -> None:
+def test_members_are_resolved_from_configuration() -> None:
     assert resolve_members(CONFIG, [("fd00::1", 2191), ("b.example", 2182)]) == (
         Member("1", "fd00::1", 2191),
         Member("2", "b.example", 2182),
@@ -89,32 +89,34 @@ def test_an_observer_with_several_addresses_has_no_vote(addresses: str) -> None:
     assert parse_config(text).voters == ["1"]
 
 
-def test_members_without_a_configuration_are_those_of_the_connect_string() -> None:
+def test_members_default_to_connect_string() -> None:
     assert resolve_members("", [("a", 1), ("a", 1), ("::1", 2)]) == (Member("a:1", "a", 1), Member("[::1]:2", "::1", 2))
 
 
-def test_a_client_port_alone() -> None:
+def test_client_port_without_host_uses_server_host() -> None:
     assert resolve_members("server.1=h:1:2;2181", [("h", 9)]) == (Member("1", "h", 2181, address_certainty="guess"),)
 
 
-def test_members_of_secure_connections_use_the_ports_of_the_connect_string() -> None:
+def test_tls_members_use_ports_of_connect_string() -> None:
     config = "server.1=a:1:2;2181\nserver.2=b:1:2;0.0.0.0:2181\nserver.3=c:1:2;2181"
-    assert [m.port for m in resolve_members(config, [("a", 2281), ("b", 2282), ("c", 2283)], secure=True)] == [
+    assert [
+        member.port for member in resolve_members(config, [("a", 2281), ("b", 2282), ("c", 2283)], secure=True)
+    ] == [
         2281,
         2282,
         2283,
     ]
-    assert [m.port for m in resolve_members(config, [("proxy", 2281)], secure=True)] == [2281] * 3
-    unclear = resolve_members(config, [("a", 2281), ("b", 2282)], secure=True)
-    assert unclear == (Member("1", "a", 2281), Member("2", "b", 2282), Member("3", "c", 0, address_certainty="nowhere"))
+    assert [member.port for member in resolve_members(config, [("proxy", 2281)], secure=True)] == [2281] * 3
+    members = resolve_members(config, [("a", 2281), ("b", 2282)], secure=True)
+    assert members == (Member("1", "a", 2281), Member("2", "b", 2282), Member("3", "c", 0, address_certainty="nowhere"))
 
 
-def test_of_several_servers_on_a_host_none_is_asked_at_the_admin_port() -> None:
-    known = (Member("1", "a", 2181), Member("2", "b", 2181), Member("3", "b", 2182))
-    assert [member.admin_port for member in with_admin_port(known, 8080)] == [8080, None, None]
-    assert [member.admin_port for member in with_admin_port(known, None)] == [None, None, None]
+def test_servers_sharing_a_host_get_no_admin_port() -> None:
+    members = (Member("1", "a", 2181), Member("2", "b", 2181), Member("3", "b", 2182))
+    assert [member.admin_port for member in with_admin_port(members, 8080)] == [8080, None, None]
+    assert [member.admin_port for member in with_admin_port(members, None)] == [None, None, None]
 
 
-def test_semicolons_are_told_from_addresses_of_ipv6() -> None:
+def test_semicolon_separator_is_not_mistaken_for_ipv6() -> None:
     with pytest.raises(ConnectStringError, match="Separate servers with commas"):
         parse_connect_string("zk1:2181;zk2:2181")

@@ -1,4 +1,4 @@
-"""What makes a quorum, held against ZooKeeper's own definition, tried out on every set of servers."""
+"""`QuorumRule`, checked against ZooKeeper's definition for every subset of servers."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from zkbridge.model.quorum import QuorumRule, VotingGroup
 
 @st.composite
 def ensembles(draw: st.DrawFn) -> tuple[Member, ...]:
-    """Up to seven servers, half of the time in groups; weights may be 0, and some have no vote."""
+    """Generate up to seven servers, half of the time in groups, including observers and zero weights."""
     size = draw(st.integers(1, 7))
     grouped = draw(st.booleans())
     return tuple(
@@ -32,36 +32,36 @@ def ensembles(draw: st.DrawFn) -> tuple[Member, ...]:
     )
 
 
-def is_quorum(everyone: tuple[Member, ...], up: frozenset[str]) -> bool:
-    """As QuorumMaj and QuorumHierarchical of ZooKeeper define it."""
-    voting = [member for member in everyone if member.voter and member.id in up]
-    if not any(member.group for member in everyone):
-        return len(voting) > sum(member.voter for member in everyone) / 2
-    groups = {member.group for member in everyone}
-    weight = {group: sum(member.weight for member in everyone if member.group == group) for group in groups}
-    won = [
+def is_quorum(members: tuple[Member, ...], up: frozenset[str]) -> bool:
+    """Reference implementation of ZooKeeper's QuorumMaj and QuorumHierarchical."""
+    voting = [member for member in members if member.voter and member.id in up]
+    if not any(member.group for member in members):
+        return len(voting) > sum(member.voter for member in members) / 2
+    groups = {member.group for member in members}
+    weight = {group: sum(member.weight for member in members if member.group == group) for group in groups}
+    majority_groups = [
         group
         for group in groups
         if sum(member.weight for member in voting if member.group == group) > weight[group] // 2
     ]
-    return bool(voting) and len(won) > sum(weight[group] > 0 for group in groups) / 2
+    return bool(voting) and len(majority_groups) > sum(weight[group] > 0 for group in groups) / 2
 
 
-def losses(up: frozenset[str]) -> Iterator[frozenset[str]]:
-    """Every set that may fail, the smallest first."""
+def subsets(up: frozenset[str]) -> Iterator[frozenset[str]]:
+    """Yield every subset, smallest first."""
     for size in range(len(up) + 1):
         yield from map(frozenset, combinations(sorted(up), size))
 
 
 @given(ensembles(), st.sets(st.integers(1, 7)))
-def test_against_every_set_of_servers(everyone: tuple[Member, ...], numbers: set[int]) -> None:
-    voters = {member.id for member in everyone if member.voter}
+def test_rule_agrees_with_brute_force(members: tuple[Member, ...], numbers: set[int]) -> None:
+    voters = {member.id for member in members if member.voter}
     up = frozenset(map(str, numbers)) & voters
-    rule = QuorumRule.from_members(everyone)
-    holds = is_quorum(everyone, up)
-    assert rule.has_quorum(up) == holds
-    assert holds == (rule.size > 0 and rule.count_units(up) >= rule.required), "the numbers in words say the same"
-    if not holds:
+    rule = QuorumRule.from_members(members)
+    has_quorum = is_quorum(members, up)
+    assert rule.has_quorum(up) == has_quorum
+    assert has_quorum == (rule.size > 0 and rule.count_units(up) >= rule.required)
+    if not has_quorum:
         assert (
             rule.fault_tolerance(up),
             rule.smallest_blocking_set(up),
@@ -69,20 +69,20 @@ def test_against_every_set_of_servers(everyone: tuple[Member, ...], numbers: set
             rule.critical_servers(up),
         ) == (0, (), 0, ())
         return
-    fatal = next(lost for lost in losses(up) if not is_quorum(everyone, up - lost))
-    assert rule.fault_tolerance(up) == len(fatal) - 1, "any so many may fail"
+    fatal = next(failed for failed in subsets(up) if not is_quorum(members, up - failed))
+    assert rule.fault_tolerance(up) == len(fatal) - 1
     assert len(set(rule.smallest_blocking_set(up))) == len(rule.smallest_blocking_set(up)) == len(fatal)
-    assert not is_quorum(everyone, up - frozenset(rule.smallest_blocking_set(up)))
-    assert set(rule.critical_servers(up)) == {one for one in up if not is_quorum(everyone, up - {one})}
-    assert rule.min_quorum_size(up) == len(next(kept for kept in losses(up) if is_quorum(everyone, kept)))
+    assert not is_quorum(members, up - frozenset(rule.smallest_blocking_set(up)))
+    assert set(rule.critical_servers(up)) == {server_id for server_id in up if not is_quorum(members, up - {server_id})}
+    assert rule.min_quorum_size(up) == len(next(subset for subset in subsets(up) if is_quorum(members, subset)))
 
 
 @given(ensembles())
-def test_a_vote_that_weighs_nothing_changes_nothing(everyone: tuple[Member, ...]) -> None:
-    voters = frozenset(member.id for member in everyone if member.voter)
-    for idle in QuorumRule.from_members(everyone).zero_weight_voters():
-        for up in losses(voters - {idle}):
-            assert is_quorum(everyone, up) == is_quorum(everyone, up | {idle})
+def test_zero_weight_voter_never_affects_quorum(members: tuple[Member, ...]) -> None:
+    voters = frozenset(member.id for member in members if member.voter)
+    for server_id in QuorumRule.from_members(members).zero_weight_voters():
+        for up in subsets(voters - {server_id}):
+            assert is_quorum(members, up) == is_quorum(members, up | {server_id})
 
 
 HIERARCHICAL = """server.1=h:1:2:participant;2181
@@ -96,57 +96,62 @@ weight.3=5
 version=100000000"""
 
 
-def test_groups_and_weights_of_the_configuration() -> None:
-    found = resolve_members(HIERARCHICAL, [("h", 2181)])
-    assert [(m.id, m.group, m.weight) for m in found] == [("1", "1", 1), ("2", "2", 1), ("3", "2", 5), ("4", "", 0)]
-    rule = QuorumRule.from_members(found)
+def test_rule_uses_configured_groups_and_weights() -> None:
+    members = resolve_members(HIERARCHICAL, [("h", 2181)])
+    assert [(member.id, member.group, member.weight) for member in members] == [
+        ("1", "1", 1),
+        ("2", "2", 1),
+        ("3", "2", 5),
+        ("4", "", 0),
+    ]
+    rule = QuorumRule.from_members(members)
     assert (rule.unit, rule.size, rule.required, rule.voters) == ("groups", 2, 2, ("1", "2", "3"))
     assert rule.critical_servers("123") == ("1", "3")
 
 
 @pytest.mark.parametrize(
-    ("lines", "unit", "size", "needs"),
+    ("lines", "unit", "size", "required"),
     [
         ("", "servers", 3, 2),
         ("group.1=1:2:3\nweight.1=5\n", "votes", 7, 4),
         ("group.1=1\ngroup.2=2\ngroup.3=3\n", "groups", 3, 2),
     ],
 )
-def test_what_is_counted(lines: str, unit: str, size: int, needs: int) -> None:
+def test_unit_depends_on_groups(lines: str, unit: str, size: int, required: int) -> None:
     config = "".join(f"server.{n}=h:1:2:participant;218{n}\n" for n in (1, 2, 3)) + lines
     rule = QuorumRule.from_members(resolve_members(config, [("h", 2181)]))
-    assert (rule.unit, rule.size, rule.required) == (unit, size, needs)
+    assert (rule.unit, rule.size, rule.required) == (unit, size, required)
 
 
-def test_an_ensemble_of_nobody_has_no_quorum() -> None:
+def test_ensemble_without_voters_has_no_quorum() -> None:
     assert not QuorumRule(()).has_quorum(())
     assert not QuorumRule.from_members([Member("1", "h", 1, voter=False)]).has_quorum({"1"})
 
 
-def parted(*pairs: str) -> set[frozenset[str]]:
+def partitions_between(*pairs: str) -> set[frozenset[str]]:
     return {frozenset(pair) for pair in pairs}
 
 
 @pytest.mark.parametrize(
-    ("up", "leader", "cut", "left"),
+    ("up", "leader", "partitions", "expected"),
     [
-        ("123", "1", parted(), "123"),
-        ("123", "1", parted("12"), "13"),
-        ("123", "1", parted("12", "13"), "23"),  # they elect another
-        ("123", "1", parted("12", "13", "23"), ""),
-        ("12", "1", parted("12"), ""),
-        ("12345", "1", parted("23", "24", "25", "34", "35", "45"), "12345"),  # all of them hear the leader
-        ("12345", "", parted("23", "24", "25", "34", "35", "45"), ""),  # nobody could be elected
-        ("12345", "1", parted("12", "13", "14"), "2345"),
-        ("345", "1", parted(), "345"),
+        ("123", "1", partitions_between(), "123"),
+        ("123", "1", partitions_between("12"), "13"),
+        ("123", "1", partitions_between("12", "13"), "23"),  # They elect a new leader.
+        ("123", "1", partitions_between("12", "13", "23"), ""),
+        ("12", "1", partitions_between("12"), ""),
+        ("12345", "1", partitions_between("23", "24", "25", "34", "35", "45"), "12345"),  # All reach the leader.
+        ("12345", "", partitions_between("23", "24", "25", "34", "35", "45"), ""),  # No election can succeed.
+        ("12345", "1", partitions_between("12", "13", "14"), "2345"),
+        ("345", "1", partitions_between(), "345"),
     ],
 )
-def test_who_goes_on_together(up: str, leader: str, cut: set[frozenset[str]], left: str) -> None:
+def test_largest_connected_set(up: str, leader: str, partitions: set[frozenset[str]], expected: str) -> None:
     rule = QuorumRule("12345" if "4" in up else "123")
-    found = rule.largest_connected_set(up, leader, cut)
-    assert found == frozenset(left) if left else not rule.has_quorum(found)
+    connected = rule.largest_connected_set(up, leader, partitions)
+    assert connected == frozenset(expected) if expected else not rule.has_quorum(connected)
 
 
-def test_who_goes_on_together_by_weight() -> None:
+def test_largest_connected_set_respects_weights() -> None:
     rule = QuorumRule("123", [VotingGroup("1", {"1": 3, "2": 1, "3": 1}, "123")])
-    assert rule.largest_connected_set("123", "2", parted("12", "13")) == frozenset("1")
+    assert rule.largest_connected_set("123", "2", partitions_between("12", "13")) == frozenset("1")

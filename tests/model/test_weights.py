@@ -1,32 +1,32 @@
-"""`zkbridge.model.subtree_sizes`: the places that hold most of a tree."""
+"""Finding the subtrees that account for most of a tree's size."""
 
 from __future__ import annotations
 
 from zkbridge.model.subtree_sizes import SubtreeSizes
 
 
-def folded(own: dict[str, int]) -> SubtreeSizes:
-    weights = SubtreeSizes()
-    for path, weight in own.items():
-        weights.add(path, weight)
-    for _ in weights.aggregate():
+def aggregate(own_sizes: dict[str, int]) -> SubtreeSizes:
+    sizes = SubtreeSizes()
+    for path, size in own_sizes.items():
+        sizes.add(path, size)
+    for _ in sizes.aggregate():
         pass
-    return weights
+    return sizes
 
 
-def test_a_place_is_heavy_by_what_is_not_in_heavier_places_below_it() -> None:
+def test_heavy_descendants_do_not_count_toward_their_ancestors() -> None:
     small = {f"/jobs/{day}": 5 for day in range(100)}
-    weights = folded({"/": 1, "/config/app": 300, "/config": 2, **small})
-    assert set(weights.heavy_paths) == {"/config/app", "/jobs"}
-    assert weights.totals["/"] == 803 and weights.totals["/jobs"] == 500 and weights.totals["/config"] == 302
+    sizes = aggregate({"/": 1, "/config/app": 300, "/config": 2, **small})
+    assert set(sizes.heavy_paths) == {"/config/app", "/jobs"}
+    assert sizes.totals["/"] == 803 and sizes.totals["/jobs"] == 500 and sizes.totals["/config"] == 302
 
 
-def test_what_went_here_and_came_there_is_no_growth_above_both() -> None:
-    weights = folded({"/queue/done": 500, "/queue/todo": -500})
-    assert weights.heavy_paths == ["/queue/done"] and weights.totals["/queue"] == 0
+def test_opposite_changes_cancel_out_in_common_parent() -> None:
+    sizes = aggregate({"/queue/done": 500, "/queue/todo": -500})
+    assert sizes.heavy_paths == ["/queue/done"] and sizes.totals["/queue"] == 0
 
 
-def test_there_are_at_most_a_hundred_and_nothing_is_heavy_in_an_empty_tree() -> None:
-    assert len(folded({f"/{number}": 1 for number in range(100)}).heavy_paths) == 100
-    assert folded({f"/{number}": 1 for number in range(101)}).heavy_paths == ["/"]
-    assert folded({}).heavy_paths == []
+def test_heavy_paths_are_limited_to_one_hundred() -> None:
+    assert len(aggregate({f"/{number}": 1 for number in range(100)}).heavy_paths) == 100
+    assert aggregate({f"/{number}": 1 for number in range(101)}).heavy_paths == ["/"]
+    assert aggregate({}).heavy_paths == []

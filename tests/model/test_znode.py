@@ -1,4 +1,4 @@
-"""ZooKeeper's counters, which are signed 32-bit integers that run over."""
+"""Arithmetic on ZooKeeper's counters, which are signed 32-bit integers that overflow."""
 
 from __future__ import annotations
 
@@ -6,18 +6,20 @@ import pytest
 
 from zkbridge.model.znode import next_sequence_number, version_distance
 
-HIGHEST, LOWEST = (1 << 31) - 1, -(1 << 31)
+INT32_MAX = (1 << 31) - 1
+INT32_MIN = -(1 << 31)
 
 
 @pytest.mark.parametrize(
-    ("counter", "of", "by"), [(3, 1, 2), (1, 3, -2), (LOWEST, HIGHEST, 1), (HIGHEST, LOWEST, -1), (0, -1, 1)]
+    ("version", "base_version", "distance"),
+    [(3, 1, 2), (1, 3, -2), (INT32_MIN, INT32_MAX, 1), (INT32_MAX, INT32_MIN, -1), (0, -1, 1)],
 )
-def test_versions_are_compared_across_the_end_of_their_range(counter: int, of: int, by: int) -> None:
-    assert version_distance(counter, of) == by
+def test_version_distance_handles_overflow(version: int, base_version: int, distance: int) -> None:
+    assert version_distance(version, base_version) == distance
 
 
-@pytest.mark.parametrize("made", [0, 2, (1 << 30) + 5, HIGHEST])
-@pytest.mark.parametrize("left", [0, 1])
-def test_the_next_number_is_told_from_a_counter_that_ran_over(made: int, left: int) -> None:
-    told = version_distance(2 * made - left, 0)  # as ZooKeeper tells cversion
-    assert next_sequence_number(told, left) == made
+@pytest.mark.parametrize("created_count", [0, 2, (1 << 30) + 5, INT32_MAX])
+@pytest.mark.parametrize("child_count", [0, 1])
+def test_next_sequence_number_handles_overflow(created_count: int, child_count: int) -> None:
+    cversion = version_distance(2 * created_count - child_count, 0)  # Wrapped to 32 bits, as in the Stat.
+    assert next_sequence_number(cversion, child_count) == created_count

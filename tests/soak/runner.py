@@ -20,7 +20,7 @@ from tests.soak.processes import WatchedStack, Writers, since, znodes
 from tests.soak.writers import DIRECTORIES, WRITERS
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.mirroring import fresh
+from tests.support.mirroring import read_all_znodes
 from tests.support.proxy import Proxy, proxied
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import format_topic
@@ -153,7 +153,7 @@ class Battery:
         """Read the whole tree, and wait for at most ``within`` seconds until the bridge's tree is equal. Returns the
         tree that was read, the differences that are left, and the seconds."""
         with self.field.ensemble.client() as client:
-            real = truth.comparable(await asyncio.to_thread(fresh, client))
+            real = truth.comparable(await asyncio.to_thread(read_all_znodes, client))
         begun = time.monotonic()
         while True:
             dump = await asyncio.to_thread(self.field.stack.dump)

@@ -17,7 +17,7 @@ from tests.soak.history import judge
 from tests.soak.processes import WatchedStack, Writers, znodes
 from tests.soak.runner import servers
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.mirroring import fresh
+from tests.support.mirroring import read_all_znodes
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
@@ -64,7 +64,7 @@ async def test_the_history_has_each_transaction_though_the_bridge_is_killed(tmp_
                 wait_for("it follows the leader again", lambda: stack.dump().transactions, 60)
                 client.retry(client.create, "/last")
                 wait_for("it has the end", lambda: "/last" in (dump := stack.dump()).znodes and dump.settled)
-                real = truth.comparable(fresh(client))
+                real = truth.comparable(read_all_znodes(client))
                 wrong = checks.same_tree(real, truth.comparable(znodes(stack.dump())), "the bridge")
             finally:
                 writers.release()
@@ -80,7 +80,7 @@ def test_a_transaction_lost_in_a_thousand_is_found(tmp_path: Path) -> None:
                 for one in [client.create_async("/first/", sequence=True) for _ in range(500)]:
                     one.get()
             wait_for("it has the rest", lambda: stack.dump().settled)
-            real = truth.comparable(fresh(client))
+            real = truth.comparable(read_all_znodes(client))
         dump = stack.dump()
         assert len(checks.same_tree(real, truth.comparable(znodes(dump)), "the bridge")) >= 2
         wrong = judge(ensemble, stack, tmp_path, "/first")

@@ -17,7 +17,7 @@ REALM = "ZOOSCOPE.TEST"
 CLIENT = f"bridge@{REALM}"
 SERVICE = f"zookeeper/localhost@{REALM}"
 
-CONFIGURATION = """[libdefaults]
+KRB5_CONF = """[libdefaults]
     default_realm = {realm}
     dns_lookup_kdc = false
     dns_lookup_realm = false
@@ -30,14 +30,14 @@ CONFIGURATION = """[libdefaults]
     }}
 """
 
-KDC = """[kdcdefaults]
+KDC_CONF = """[kdcdefaults]
     kdc_listen = ""
     kdc_tcp_listen = 127.0.0.1:{port}
 [realms]
     {realm} = {{
-        database_name = {folder}/principal
-        key_stash_file = {folder}/stash
-        acl_file = {folder}/acl
+        database_name = {directory}/principal
+        key_stash_file = {directory}/stash
+        acl_file = {directory}/acl
     }}
 """
 
@@ -48,59 +48,59 @@ JAAS = """Server {{
 """
 
 
-def present() -> bool:
-    """Whether Kerberos' programs and its Python package are installed."""
-    found = os.environ["PATH"] + ":/usr/sbin"
+def is_kerberos_installed() -> bool:
+    """Return whether the Kerberos programs and the gssapi package are installed."""
+    search_path = os.environ["PATH"] + ":/usr/sbin"
     try:
         import gssapi  # noqa: F401
     except (ImportError, OSError):
         return False
-    return all(shutil.which(program, path=found) for program in ("krb5kdc", "kdb5_util", "kadmin.local", "kinit"))
+    return all(shutil.which(program, path=search_path) for program in ("krb5kdc", "kdb5_util", "kadmin.local", "kinit"))
 
 
 class Realm:
     """``environment`` lets a process authenticate as the bridge. ``jaas`` does the same for a server."""
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
         (self.port,) = free_ports(1)
-        self.tickets = folder / "tickets"
-        self.configuration = folder / "krb5.conf"
+        self.tickets = directory / "tickets"
+        self.configuration = directory / "krb5.conf"
         self.environment = {
             "KRB5_CONFIG": str(self.configuration),
-            "KRB5_KDC_PROFILE": str(folder / "kdc.conf"),
+            "KRB5_KDC_PROFILE": str(directory / "kdc.conf"),
             "KRB5CCNAME": f"FILE:{self.tickets}",
         }
 
     @property
     def jaas(self) -> str:
-        return JAAS.format(keytab=self.folder / "service.keytab", principal=SERVICE)
+        return JAAS.format(keytab=self.directory / "service.keytab", principal=SERVICE)
 
     def prepare(self) -> None:
-        words = {"realm": REALM, "port": self.port, "folder": self.folder}
-        self.configuration.write_text(CONFIGURATION.format(**words))
-        (self.folder / "kdc.conf").write_text(KDC.format(**words))
+        values = {"realm": REALM, "port": self.port, "directory": self.directory}
+        self.configuration.write_text(KRB5_CONF.format(**values))
+        (self.directory / "kdc.conf").write_text(KDC_CONF.format(**values))
         self._run("kdb5_util", "create", "-s", "-r", REALM, "-P", "the tests' own")
         for principal, keytab in ((SERVICE, "service.keytab"), (CLIENT, "client.keytab")):
             self._run("kadmin.local", "-r", REALM, "-q", f"addprinc -randkey {principal}")
-            self._run("kadmin.local", "-r", REALM, "-q", f"ktadd -k {self.folder / keytab} {principal}")
+            self._run("kadmin.local", "-r", REALM, "-q", f"ktadd -k {self.directory / keytab} {principal}")
 
-    def ticket(self, life: str = "10m") -> None:
-        """Get a ticket. People do this before they start a bridge, or a daemon does it with a keytab."""
-        self._run("kinit", "-l", life, "-k", "-t", str(self.folder / "client.keytab"), CLIENT)
+    def obtain_ticket(self, lifetime: str = "10m") -> None:
+        """Obtain a ticket, as an operator or a daemon with a keytab would before starting the bridge."""
+        self._run("kinit", "-l", lifetime, "-k", "-t", str(self.directory / "client.keytab"), CLIENT)
 
-    def no_ticket(self) -> None:
+    def discard_ticket(self) -> None:
         self.tickets.unlink(missing_ok=True)
 
-    def answers(self) -> bool:
+    def is_kdc_listening(self) -> bool:
         with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.port), 1):
             return True
         return False
 
-    def kdc(self) -> subprocess.Popen[bytes]:
-        with (self.folder / "kdc.log").open("ab") as log:
+    def start_kdc(self) -> subprocess.Popen[bytes]:
+        with (self.directory / "kdc.log").open("ab") as log:
             return subprocess.Popen(
-                [_program("krb5kdc"), "-n", "-r", REALM],
+                [_find_program("krb5kdc"), "-n", "-r", REALM],
                 env=os.environ | self.environment,
                 stdin=subprocess.DEVNULL,
                 stdout=log,
@@ -108,31 +108,31 @@ class Realm:
             )
 
     def _run(self, program: str, *arguments: str) -> None:
-        done = subprocess.run(
-            [_program(program), *arguments],
+        result = subprocess.run(
+            [_find_program(program), *arguments],
             env=os.environ | self.environment,
             capture_output=True,
             text=True,
             timeout=30 * TIMEOUT_SCALE,
         )
-        assert done.returncode == 0, f"{program}: {done.stderr}"
+        assert result.returncode == 0, f"{program}: {result.stderr}"
 
 
-def _program(name: str) -> str:
-    found = shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin")
-    assert found is not None
-    return found
+def _find_program(name: str) -> str:
+    path = shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin")
+    assert path is not None
+    return path
 
 
 @contextlib.contextmanager
-def realm(folder: Path) -> Iterator[Realm]:
-    """Start the KDC, and kill it at the end."""
-    made = Realm(folder)
-    made.prepare()
-    process = made.kdc()
+def running_realm(directory: Path) -> Iterator[Realm]:
+    """Run a KDC, and kill it afterward."""
+    realm = Realm(directory)
+    realm.prepare()
+    process = realm.start_kdc()
     try:
-        wait_for("the KDC answers", made.answers)
-        yield made
+        wait_for("the KDC answers", realm.is_kdc_listening)
+        yield realm
     finally:
         process.kill()
         process.wait()

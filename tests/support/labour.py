@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.support.ensemble import RunningEnsemble
-from tests.support.mirroring import Mirroring, clock, mirroring
+from tests.support.mirroring import MirrorHarness, clock, running_mirror
 from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import format_plain
 from zkbridge.lab.client import LabClient
@@ -57,7 +57,7 @@ asyncio.run(main(*sys.argv[1:]))
 class Labour:
     """``program``: the program of each node."""
 
-    def __init__(self, made: Mirroring, ensemble: RunningEnsemble, home: Path, *program: str) -> None:
+    def __init__(self, made: MirrorHarness, ensemble: RunningEnsemble, home: Path, *program: str) -> None:
         self.made, self.ensemble = made, ensemble
         self.process = subprocess.Popen(
             [sys.executable, "-c", SCRIPT, str(home), ensemble.hosts, *(program or ("-m", "zkbridge.lab.node"))],
@@ -125,7 +125,9 @@ class Labour:
         """Add nodes, and wait until all living nodes are in line."""
         for _ in range(count):
             await self.lab.add_nodes()
-        await self.made.until(f"{count} more nodes stand", lambda: self.stage.leader and len(self.alive()) >= count)
+        await self.made.wait_until(
+            f"{count} more nodes stand", lambda: self.stage.leader and len(self.alive()) >= count
+        )
 
     def freeze(self, node: str) -> int:
         """Pause the process without the supervisor, which would resume it after some time. Returns its pid."""
@@ -145,11 +147,11 @@ class Labour:
 @contextlib.asynccontextmanager
 async def labour(ensemble: RunningEnsemble, home: Path, nodes: int, *program: str) -> AsyncIterator[Labour]:
     """Start nodes, and wait until they are in line and the cluster state is live."""
-    async with mirroring(ensemble.hosts) as made:
+    async with running_mirror(ensemble.hosts) as made:
         working = Labour(made, ensemble, home, *program)
         running = [asyncio.create_task(working.run()), asyncio.create_task(working.ordering.run())]
         try:
-            await made.live()
+            await made.wait_until_live()
             await working.add(nodes)
             yield working
         finally:

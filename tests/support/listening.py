@@ -1,4 +1,4 @@
-"""A learner of an ensemble, as the bridge has one, and what it heard."""
+"""Run a learner against a real ensemble, and record its stream."""
 
 from __future__ import annotations
 
@@ -14,37 +14,42 @@ from zkbridge.zookeeper.learner import LeaderAddress, Learner, LearnerError
 from zkbridge.zookeeper.tls import TlsContext
 
 
-class Listening:
-    """A learner of an ensemble, and what it heard. ``tell`` gets it too."""
+class LearnerHarness:
+    """A learner that records its items and problems. Items are also passed to ``on_items``."""
 
     def __init__(
         self,
         ensemble: RunningEnsemble,
         *,
-        replays: float = float("inf"),
+        max_replay_seconds: float = float("inf"),
         tls: TlsContext | None = None,
-        tell: Callable[[Sequence[Transaction | TransactionGap]], None] = lambda heard: None,
+        on_items: Callable[[Sequence[Transaction | TransactionGap]], None] = lambda items: None,
     ) -> None:
-        self.heard: list[Transaction | TransactionGap] = []
+        self.items: list[Transaction | TransactionGap] = []
         self.problems: list[Problem | None] = []
         self._ensemble = ensemble
         self._leader = ""
-        self.tell = tell
+        self.on_items = on_items
         self.learner = Learner(
-            self._where, self._hear, self.may_read, on_problem=self.problems.append, tls=tls, max_replay_seconds=replays
+            self._get_leader,
+            self._on_items,
+            self.may_read,
+            on_problem=self.problems.append,
+            tls=tls,
+            max_replay_seconds=max_replay_seconds,
         )
 
     @property
     def transactions(self) -> list[Transaction]:
-        return [one for one in self.heard if isinstance(one, Transaction)]
+        return [item for item in self.items if isinstance(item, Transaction)]
 
     @property
-    def missed(self) -> list[TransactionGap]:
-        return [one for one in self.heard if isinstance(one, TransactionGap)]
+    def gaps(self) -> list[TransactionGap]:
+        return [item for item in self.items if isinstance(item, TransactionGap)]
 
     @contextlib.asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
-        tasks = [asyncio.create_task(self.learner.run()), asyncio.create_task(self._look())]
+        tasks = [asyncio.create_task(self.learner.run()), asyncio.create_task(self._poll_leader())]
         try:
             yield
         finally:
@@ -52,28 +57,31 @@ class Listening:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
 
-    async def hears(self, path: str) -> None:
-        """Wait until it has heard that this znode was created."""
-        await until(f"{path} is heard", lambda: any(w.path == path for t in self.transactions[-50:] for w in t.writes))
+    async def wait_for_write(self, path: str) -> None:
+        """Wait until a write to ``path`` has been received."""
+        await wait_until(
+            f"a write to {path} is received",
+            lambda: any(write.path == path for transaction in self.transactions[-50:] for write in transaction.writes),
+        )
 
-    def _hear(self, heard: Sequence[Transaction | TransactionGap]) -> None:
-        self.heard.extend(heard)
-        self.tell(heard)
+    def _on_items(self, items: Sequence[Transaction | TransactionGap]) -> None:
+        self.items.extend(items)
+        self.on_items(items)
 
-    def _where(self) -> LeaderAddress:
+    def _get_leader(self) -> LeaderAddress:
         if not self._leader:
-            raise LearnerError("no-leader", "Nobody leads.")
+            raise LearnerError("no-leader", "There is no leader.")
         return LeaderAddress(HOST, self._ensemble.plan.ports[int(self._leader) - 1].quorum)
 
-    async def _look(self) -> None:
+    async def _poll_leader(self) -> None:
         while True:
             self._leader = await asyncio.to_thread(self._ensemble.leader)
             await asyncio.sleep(0.1)
 
     @staticmethod
     def may_read(acl: Sequence[object]) -> bool:
-        return any(getattr(ace, "scheme", "") == "world" for ace in acl)
+        return any(getattr(entry, "scheme", "") == "world" for entry in acl)
 
 
-async def until(what: str, question: Callable[[], object]) -> None:
-    await asyncio.to_thread(wait_for, what, question, 40.0)
+async def wait_until(description: str, condition: Callable[[], object]) -> None:
+    await asyncio.to_thread(wait_for, description, condition, 40.0)

@@ -1,4 +1,4 @@
-"""Tests the mirror on a real ensemble. Its tree is compared with one that was read by kazoo."""
+"""Run the mirror against a real ensemble, and compare its tree with one read through kazoo."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.listening import Listening
+from tests.support.listening import LearnerHarness
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
@@ -30,107 +30,111 @@ def clock() -> float:
     return time.time() * 1000
 
 
-class Mirroring:
-    """All parts together, and their reports. With ``listening``, the mirror hears the leader."""
+class MirrorHarness:
+    """A session, a mirror and everything that they report. With ``learner_harness``, it uses the transaction stream."""
 
     def __init__(
         self,
         hosts: str,
-        session: float,
-        preview: int,
+        session_timeout_seconds: float,
+        preview_bytes: int,
         clock: Callable[[], float],
-        listening: Listening | None = None,
-        **coming: Any,
+        learner_harness: LearnerHarness | None = None,
+        **session_options: Any,
     ) -> None:
-        self.tree, self.log = Tree(), ChangeLog()
-        self.session = Session(parse_connect_string(hosts), clock, timeout_seconds=session, **coming)
+        self.tree = Tree()
+        self.log = ChangeLog()
+        self.session = Session(
+            parse_connect_string(hosts), clock, timeout_seconds=session_timeout_seconds, **session_options
+        )
         self.changes: list[Change] = []
-        self.facts: list[SessionStatus] = []
+        self.statuses: list[SessionStatus] = []
         self.mirror = Mirror(
             self.session,
             self.tree,
             self.log,
             clock,
-            preview_bytes=preview,
-            hidden_parents=coming.get("hidden", NO_FILTER).parents,
-            is_stream_available=lambda: listening is not None and listening.learner.is_streaming,
-            may_read=Listening.may_read,
+            preview_bytes=preview_bytes,
+            hidden_parents=session_options.get("hidden", NO_FILTER).parents,
+            is_stream_available=lambda: learner_harness is not None and learner_harness.learner.is_streaming,
+            may_read=LearnerHarness.may_read,
             on_changes=self.changes.extend,
-            on_session=self.facts.append,
+            on_session=self.statuses.append,
         )
-        if listening is not None:
-            learner = listening.learner
-            listening.tell = lambda heard: self.mirror.on_transactions(heard, learner.complete_zxid)
+        if learner_harness is not None:
+            learner_harness.on_items = lambda items: self.mirror.on_transactions(
+                items, learner_harness.learner.complete_zxid
+            )
 
-    async def until(self, what: str, question: Callable[[], object], within: float = 20.0) -> None:
-        deadline = time.monotonic() + within * TIMEOUT_SCALE
-        while not question():
+    async def wait_until(
+        self, description: str, condition: Callable[[], object], timeout_seconds: float = 20.0
+    ) -> None:
+        deadline = time.monotonic() + timeout_seconds * TIMEOUT_SCALE
+        while not condition():
             assert time.monotonic() < deadline, (
-                f"{what}: not so within {within * TIMEOUT_SCALE:g} s; {self.mirror.status}"
+                f"Timed out after {timeout_seconds * TIMEOUT_SCALE:g} s: {description}; {self.mirror.status}"
             )
             await asyncio.sleep(0.005)
 
-    async def live(self, epoch: int = 1) -> None:
-        await self.until("live", lambda: self.mirror.is_live and self.tree.epoch >= epoch)
+    async def wait_until_live(self, epoch: int = 1) -> None:
+        await self.wait_until("live", lambda: self.mirror.is_live and self.tree.epoch >= epoch)
 
-    async def equal(self, client: KazooClient, within: float = 10.0) -> None:
-        """Wait until the tree equals a new read in every field. If it never does, fail and name the differences."""
-        deadline = time.monotonic() + within * TIMEOUT_SCALE
+    async def wait_until_equal(self, client: KazooClient, timeout_seconds: float = 10.0) -> None:
+        """Wait until the tree equals a fresh read in every field, or fail with the first difference."""
+        deadline = time.monotonic() + timeout_seconds * TIMEOUT_SCALE
         while True:
             try:
-                truth = await asyncio.to_thread(fresh, client)
-            except NoNodeError:  # a session has just ended
-                assert time.monotonic() < deadline, "the tree changes all the time"
+                expected = await asyncio.to_thread(read_all_znodes, client)
+            except NoNodeError:  # An ephemeral znode was deleted during the read.
+                assert time.monotonic() < deadline, "the tree never stopped changing"
                 continue
-            mine = dict(self.tree.walk())
-            for states in (truth, mine):
-                _forget_what_servers_differ_in(states)
-            for path in truth.keys() & mine.keys():
-                truth[path] = _as_shown(truth[path], mine[path])
-            if self.mirror.is_settled and truth == mine:
+            actual = dict(self.tree.walk())
+            for states in (expected, actual):
+                _normalize_server_specific_fields(states)
+            for path in expected.keys() & actual.keys():
+                expected[path] = _as_mirrored(expected[path], actual[path])
+            if self.mirror.is_settled and expected == actual:
                 return
             if time.monotonic() > deadline:
-                wrong = [p for p in truth.keys() | mine.keys() if truth.get(p) != mine.get(p)]
-                first = sorted(wrong)[0] if wrong else ""
+                differing = [p for p in expected.keys() | actual.keys() if expected.get(p) != actual.get(p)]
+                first = sorted(differing)[0] if differing else ""
                 raise AssertionError(
-                    f"{len(wrong)} znodes differ, {first!r}: {truth.get(first)} is shown as {mine.get(first)}; "
+                    f"{len(differing)} znodes differ, {first!r}: {expected.get(first)} is shown as {actual.get(first)}; "
                     f"{self.mirror.status}"
                 )
             await asyncio.sleep(0.1)
 
 
 @contextlib.asynccontextmanager
-async def mirroring(
+async def running_mirror(
     hosts: str,
-    session: float = 6.0,
-    preview: int = DEFAULT_PREVIEW_BYTES,
+    session_timeout_seconds: float = 6.0,
+    preview_bytes: int = DEFAULT_PREVIEW_BYTES,
     clock: Callable[[], float] = clock,
-    **coming: Any,
-) -> AsyncIterator[Mirroring]:
-    """A running mirror, whose session is closed at the end. ``coming``: how the session connects and authenticates
-    itself."""
-    made = Mirroring(hosts, session, preview, clock, **coming)
-    running = [asyncio.create_task(made.session.run()), asyncio.create_task(made.mirror.run())]
+    **session_options: Any,
+) -> AsyncIterator[MirrorHarness]:
+    """Run a mirror, and close its session afterward. ``session_options`` are passed to `Session`."""
+    harness = MirrorHarness(hosts, session_timeout_seconds, preview_bytes, clock, **session_options)
+    tasks = [asyncio.create_task(harness.session.run()), asyncio.create_task(harness.mirror.run())]
     try:
-        yield made
+        yield harness
     finally:
-        await made.session.close()
-        for task in running:
+        await harness.session.close()
+        for task in tasks:
             task.cancel()
-        outcomes = await asyncio.gather(*running, return_exceptions=True)
+        outcomes = await asyncio.gather(*tasks, return_exceptions=True)
         assert not [error for error in outcomes if isinstance(error, Exception)], outcomes
 
 
-def _forget_what_servers_differ_in(states: dict[str, Znode]) -> None:
-    """Each server writes /zookeeper/config by itself some time after its start."""
+def _normalize_server_specific_fields(states: dict[str, Znode]) -> None:
+    """Clear the mtime of /zookeeper/config, which each server writes on its own after it starts."""
     config = states.get("/zookeeper/config")
     if config is not None:
         states["/zookeeper/config"] = msgspec.structs.replace(config, mtime=0)
 
 
-def _as_shown(real: Znode, znode: Znode) -> Znode:
-    """A znode as the mirror knows it: without data that Zooscope may not read, and with the kind that only the leader
-    tells."""
+def _as_mirrored(real: Znode, znode: Znode) -> Znode:
+    """Adjust a znode to what the mirror knows: no data if it is unreadable, and the kind from the stream."""
     if znode.is_unreadable:
         real = msgspec.structs.replace(real, data=b"", is_unreadable=True)
     if znode.owner and not znode.session:
@@ -138,16 +142,16 @@ def _as_shown(real: Znode, znode: Znode) -> Znode:
     return real
 
 
-def fresh(client: KazooClient, top: str = "/") -> dict[str, Znode]:
-    """All znodes, read by kazoo after a sync. The tree is read level by level, so nothing may change meanwhile."""
-    client.sync(top)
-    found: dict[str, Znode] = {}
-    level = [top]
+def read_all_znodes(client: KazooClient, root: str = "/") -> dict[str, Znode]:
+    """Sync and read all znodes through kazoo. The read is not atomic, so the tree must not change meanwhile."""
+    client.sync(root)
+    znodes: dict[str, Znode] = {}
+    level = [root]
     while level:
-        answers = [client.get_async(path) for path in level]
-        for path, answer in zip(level, answers, strict=True):
-            data, stat = answer.get()
-            found[path] = Znode(
+        results = [client.get_async(path) for path in level]
+        for path, result in zip(level, results, strict=True):
+            data, stat = result.get()
+            znodes[path] = Znode(
                 stat.czxid,
                 stat.mzxid,
                 stat.pzxid,
@@ -161,6 +165,6 @@ def fresh(client: KazooClient, top: str = "/") -> dict[str, Znode]:
                 stat.numChildren,
                 data[:DEFAULT_PREVIEW_BYTES],
             )
-        lists = [(path, client.get_children_async(path)) for path in level if found[path].num_children]
-        level = [join(path, name) for path, names in lists for name in names.get()]
-    return found
+        listings = [(path, client.get_children_async(path)) for path in level if znodes[path].num_children]
+        level = [join(path, name) for path, names in listings for name in names.get()]
+    return znodes

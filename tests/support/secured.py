@@ -9,15 +9,15 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from tests.support.ensemble import wait_for
-from tests.zookeeper.certificates import Authority
+from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.lab import java
 from zkbridge.lab.servers import HOST, JVM_FLAGS, MAIN_CLASS
 from zkbridge.launcher.readiness import free_ports
 
-NETTY = tuple(
+# The parts of Netty that Debian's zookeeper.jar does not reference. A ZooKeeper release includes them all.
+NETTY_JARS = tuple(
     java.DEBIAN_JAR_DIR / f"netty-{part}.jar" for part in ("codec", "resolver", "transport-native-unix-common")
 )
-"""The parts of netty that Debian's zookeeper.jar does not name. A release of ZooKeeper contains all of them."""
 
 JAAS = """Server {
     org.apache.zookeeper.server.auth.DigestLoginModule required user_zooscope="%s";
@@ -26,55 +26,59 @@ JAAS = """Server {
 
 
 class SecuredServer:
-    """One server with two ports: ``plain``, and with an ``authority`` also ``secure``, which requires certificates.
-
-    ``jaas``: its SASL configuration. ``demands``: whether clients without SASL are refused. ``options``: options of
-    Java.
-    """
+    """A server with a plaintext port and, given an ``authority``, a TLS port that requires client certificates."""
 
     def __init__(
-        self, folder: Path, authority: Authority | None, jaas: str, demands: bool, options: Sequence[str] = ()
+        self,
+        directory: Path,
+        authority: CertificateAuthority | None,
+        jaas: str,
+        requires_sasl: bool,
+        jvm_options: Sequence[str] = (),
     ) -> None:
-        self.folder, self.authority, self.jaas, self.demands = folder, authority, jaas, demands
-        self.options = options
-        self.plain, self.secure = free_ports(2)
+        self.directory = directory
+        self.authority = authority
+        self.jaas = jaas
+        self.requires_sasl = requires_sasl
+        self.jvm_options = jvm_options
+        self.plain_port, self.secure_port = free_ports(2)
         self.process: subprocess.Popen[bytes] | None = None
 
     @property
     def log(self) -> str:
-        return (self.folder / "log").read_text(errors="replace")
+        return (self.directory / "log").read_text(errors="replace")
 
     def start(self) -> None:
-        (self.folder / "data").mkdir()
-        (self.folder / "zoo.cfg").write_text("".join(f"{key}={value}\n" for key, value in self._settings().items()))
-        (self.folder / "jaas.conf").write_text(self.jaas)
+        (self.directory / "data").mkdir()
+        (self.directory / "zoo.cfg").write_text("".join(f"{key}={value}\n" for key, value in self._settings().items()))
+        (self.directory / "jaas.conf").write_text(self.jaas)
         self.launch()
 
     def launch(self) -> None:
-        found = java.find()
+        installation = java.find()
         command = [
-            found.java,
+            installation.java,
             *JVM_FLAGS,
             "-Xmx128m",
-            f"-Djava.security.auth.login.config={self.folder}/jaas.conf",
-            *self.options,
+            f"-Djava.security.auth.login.config={self.directory}/jaas.conf",
+            *self.jvm_options,
             "-cp",
-            ":".join((found.classpath, *map(str, NETTY))),
+            ":".join((installation.classpath, *map(str, NETTY_JARS))),
             MAIN_CLASS,
-            str(self.folder / "zoo.cfg"),
+            str(self.directory / "zoo.cfg"),
         ]
-        with (self.folder / "log").open("ab") as log:
+        with (self.directory / "log").open("ab") as log:
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
             )
 
-    def serves(self) -> bool:
-        """Whether it serves on both ports."""
-        with contextlib.suppress(OSError), socket.create_connection((HOST, self.plain), 1) as connection:
+    def is_serving(self) -> bool:
+        """Return whether the server serves on all its ports."""
+        with contextlib.suppress(OSError), socket.create_connection((HOST, self.plain_port), 1) as connection:
             connection.sendall(b"srvr")
             if b"Mode: " in b"".join(iter(lambda: connection.recv(4_096), b"")):
                 if self.authority is not None:
-                    socket.create_connection((HOST, self.secure), 1).close()
+                    socket.create_connection((HOST, self.secure_port), 1).close()
                 return True
         return False
 
@@ -86,24 +90,24 @@ class SecuredServer:
     def _settings(self) -> dict[str, object]:
         settings: dict[str, object] = {
             "tickTime": 1_000,
-            "dataDir": self.folder / "data",
+            "dataDir": self.directory / "data",
             "forceSync": "no",
             "admin.enableServer": "false",
-            "clientPort": self.plain,
+            "clientPort": self.plain_port,
             "clientPortAddress": HOST,
             "authProvider.sasl": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
         }
-        if self.demands:
+        if self.requires_sasl:
             settings |= {"enforce.auth.enabled": "true", "enforce.auth.schemes": "sasl"}
         if self.authority is not None:
             certificate, key = self.authority.issue("zookeeper", HOST)
-            both = self.folder / "keystore.pem"
-            both.write_text(certificate.read_text() + key.read_text())
+            keystore = self.directory / "keystore.pem"
+            keystore.write_text(certificate.read_text() + key.read_text())
             settings |= {
                 "serverCnxnFactory": "org.apache.zookeeper.server.NettyServerCnxnFactory",
-                "secureClientPort": self.secure,
+                "secureClientPort": self.secure_port,
                 "secureClientPortAddress": HOST,
-                "ssl.keyStore.location": both,
+                "ssl.keyStore.location": keystore,
                 "ssl.keyStore.type": "PEM",
                 "ssl.trustStore.location": self.authority.ca,
                 "ssl.trustStore.type": "PEM",
@@ -113,22 +117,21 @@ class SecuredServer:
 
 
 @contextlib.contextmanager
-def secured(
-    folder: Path,
-    authority: Authority | None = None,
+def secured_server(
+    directory: Path,
+    authority: CertificateAuthority | None = None,
     *,
     password: str = "",
-    demands: bool = False,
+    requires_sasl: bool = False,
     jaas: str = "",
-    options: Sequence[str] = (),
+    jvm_options: Sequence[str] = (),
 ) -> Iterator[SecuredServer]:
-    """A running server, which is killed at the end. ``password``: of the SASL user 'zooscope' if there is no
-    ``jaas``."""
+    """Run a server, and kill it afterward. Without ``jaas``, it has the SASL user 'zooscope' with ``password``."""
     escaped = password.replace("\\", "\\\\").replace('"', '\\"')
-    server = SecuredServer(folder, authority, jaas or JAAS % escaped, demands, options)
+    server = SecuredServer(directory, authority, jaas or JAAS % escaped, requires_sasl, jvm_options)
     try:
         server.start()
-        wait_for("the secured server serves", server.serves)
+        wait_for("the secured server serves", server.is_serving)
         yield server
     finally:
         server.kill()

@@ -1,4 +1,4 @@
-"""Requests that begin and never end, from people who are not signed in."""
+"""Unauthenticated HTTP requests that are started but never finished."""
 
 from __future__ import annotations
 
@@ -8,23 +8,23 @@ import resource
 from collections.abc import AsyncIterator
 from urllib.parse import urlsplit
 
-BEGUN = b"GET / HTTP/1.1\r\nHost: 127"
+PARTIAL_REQUEST = b"GET / HTTP/1.1\r\nHost: 127"
 
 
 @contextlib.asynccontextmanager
-async def unfinished(origin: str, count: int, begun: bytes = BEGUN) -> AsyncIterator[None]:
-    """Open ``count`` connections. Each sends this text and then nothing."""
-    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    where = urlsplit(origin)
+async def unfinished_requests(origin: str, count: int, partial_request: bytes = PARTIAL_REQUEST) -> AsyncIterator[None]:
+    """Open ``count`` connections that each send ``partial_request`` and then stall."""
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
+    url = urlsplit(origin)
     writers: list[asyncio.StreamWriter] = []
     try:
         for _ in range(count):
-            _, writer = await asyncio.open_connection(where.hostname, where.port)
+            _, writer = await asyncio.open_connection(url.hostname, url.port)
             writers.append(writer)
-            writer.write(begun)
+            writer.write(partial_request)
         for writer in writers:
-            with contextlib.suppress(ConnectionError):  # the connection was refused
+            with contextlib.suppress(ConnectionError):  # The server may have rejected the connection.
                 await writer.drain()
         yield
     finally:
@@ -32,9 +32,9 @@ async def unfinished(origin: str, count: int, begun: bytes = BEGUN) -> AsyncIter
             writer.transport.abort()
 
 
-def sending(origin: str, length: int, more: str = "") -> bytes:
-    """The head of a request with a file of this length."""
+def upload_request_head(origin: str, length: int, extra_headers: str = "") -> bytes:
+    """Return the headers of a request that uploads ``length`` bytes."""
     return (
-        f"POST /api/jobs/diff-file?path=/a HTTP/1.1\r\nHost: {urlsplit(origin).netloc}\r\n{more}"
+        f"POST /api/jobs/diff-file?path=/a HTTP/1.1\r\nHost: {urlsplit(origin).netloc}\r\n{extra_headers}"
         f"Content-Type: application/x-ndjson\r\nContent-Length: {length}\r\n\r\n"
     ).encode()

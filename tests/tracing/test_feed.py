@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.listening import until
+from tests.support.listening import wait_until
 from zkbridge.tracing.feed import ClientFeed, ProxyCommand, send_command
 
 
@@ -18,7 +18,7 @@ async def test_command_is_delivered_during_a_large_snapshot(tmp_path: Path, monk
     for number in range(1, 900):
         feed.get_or_create(number, "127.0.0.1:1").state.data_watches = {f"/{number}/{'a' * 900}"}
     server_task = asyncio.create_task(feed.serve(Path("socket")))
-    await until("the feed listens", Path("socket").exists)
+    await wait_until("the feed listens", Path("socket").exists)
     await send_command(Path("socket"), ProxyCommand(disconnect_session=7))
     assert commands == [ProxyCommand(disconnect_session=7)]
     server_task.cancel()

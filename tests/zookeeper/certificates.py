@@ -1,4 +1,4 @@
-"""An authority for tests, and what it signs, in files."""
+"""A certificate authority for tests."""
 
 from __future__ import annotations
 
@@ -19,67 +19,73 @@ from cryptography.hazmat.primitives.serialization import (
 from cryptography.x509.oid import NameOID
 
 
-class Authority:
-    """``ca`` is the file of its own certificate; `issue` makes ``NAME.pem`` and ``NAME.key``."""
+class CertificateAuthority:
+    """Issue certificates as files in ``directory``. ``ca`` is the path of the CA's own certificate."""
 
-    def __init__(self, folder: Path, name: str = "tests") -> None:
-        self.folder, self._name = folder, _name(name)
-        folder.mkdir(exist_ok=True)
+    def __init__(self, directory: Path, name: str = "tests") -> None:
+        self.directory = directory
+        self._name = _distinguished_name(name)
+        directory.mkdir(exist_ok=True)
         self._key = ec.generate_private_key(ec.SECP256R1())
-        own = self._certificate(self._name, self._key, timedelta(days=1)).add_extension(
+        ca_builder = self._certificate(self._name, self._key, timedelta(days=1)).add_extension(
             x509.BasicConstraints(ca=True, path_length=None), critical=True
         )
-        self.ca = self.folder / f"{name}-ca.pem"
-        self.ca.write_bytes(own.sign(self._key, hashes.SHA256()).public_bytes(Encoding.PEM))
+        self.ca = self.directory / f"{name}-ca.pem"
+        self.ca.write_bytes(ca_builder.sign(self._key, hashes.SHA256()).public_bytes(Encoding.PEM))
 
     def issue(
-        self, name: str, *hosts: str, lasting: timedelta = timedelta(days=1), password: str = ""
+        self, name: str, *hosts: str, lifetime: timedelta = timedelta(days=1), password: str = ""
     ) -> tuple[Path, Path]:
-        """A certificate for ``hosts`` and its key; one that lasts a negative time has expired."""
+        """Write NAME.pem and NAME.key, and return their paths. A negative ``lifetime`` gives an expired certificate."""
         key = ec.generate_private_key(ec.SECP256R1())
-        builder = self._certificate(_name(name), key, lasting)
+        builder = self._certificate(_distinguished_name(name), key, lifetime)
         if hosts:
-            named = x509.SubjectAlternativeName([_host(host) for host in hosts])
-            builder = builder.add_extension(named, critical=False)
-        certificate, secret = self.folder / f"{name}.pem", self.folder / f"{name}.key"
+            alternative_names = x509.SubjectAlternativeName([_general_name(host) for host in hosts])
+            builder = builder.add_extension(alternative_names, critical=False)
+        certificate = self.directory / f"{name}.pem"
+        key_file = self.directory / f"{name}.key"
         certificate.write_bytes(builder.sign(self._key, hashes.SHA256()).public_bytes(Encoding.PEM))
-        lock = BestAvailableEncryption(password.encode()) if password else NoEncryption()
-        secret.write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, lock))
-        return certificate, secret
+        encryption = BestAvailableEncryption(password.encode()) if password else NoEncryption()
+        key_file.write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, encryption))
+        return certificate, key_file
 
-    def server(
-        self, *hosts: str, lasting: timedelta = timedelta(days=1), demands: bool = False, newest: bool = True
+    def server_context(
+        self,
+        *hosts: str,
+        lifetime: timedelta = timedelta(days=1),
+        requires_client_certificate: bool = False,
+        allows_tls13: bool = True,
     ) -> ssl.SSLContext:
-        """What a server needs; ``demands``: a certificate of its clients. Not ``newest``: TLS 1.2 at the most."""
+        """Return an SSL context for a server with a certificate for ``hosts``."""
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(*self.issue("server", *hosts, lasting=lasting))
-        if not newest:
+        context.load_cert_chain(*self.issue("server", *hosts, lifetime=lifetime))
+        if not allows_tls13:
             context.maximum_version = ssl.TLSVersion.TLSv1_2
-        if demands:
+        if requires_client_certificate:
             context.verify_mode = ssl.CERT_REQUIRED
             context.load_verify_locations(self.ca)
         return context
 
     def _certificate(
-        self, subject: x509.Name, key: ec.EllipticCurvePrivateKey, lasting: timedelta
+        self, subject: x509.Name, key: ec.EllipticCurvePrivateKey, lifetime: timedelta
     ) -> x509.CertificateBuilder:
-        until = datetime.now(UTC) + lasting
+        expires_at = datetime.now(UTC) + lifetime
         return (
             x509.CertificateBuilder()
             .subject_name(subject)
             .issuer_name(self._name)
             .public_key(key.public_key())
             .serial_number(x509.random_serial_number())
-            .not_valid_before(until - timedelta(days=3))
-            .not_valid_after(until)
+            .not_valid_before(expires_at - timedelta(days=3))
+            .not_valid_after(expires_at)
         )
 
 
-def _name(text: str) -> x509.Name:
+def _distinguished_name(text: str) -> x509.Name:
     return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, text)])
 
 
-def _host(text: str) -> x509.GeneralName:
+def _general_name(text: str) -> x509.GeneralName:
     try:
         return x509.IPAddress(ip_address(text))
     except ValueError:

@@ -1,4 +1,4 @@
-"""Servers that are not what they should be."""
+"""Fake servers that misbehave on the client port."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ Handler = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]
 
 
 @contextlib.asynccontextmanager
-async def serving(handler: Handler, *, tls: ssl.SSLContext | None = None, port: int = 0) -> AsyncIterator[int]:
-    """A TCP server on a port of 127.0.0.1, a free one by itself; gives its port."""
+async def fake_server(handler: Handler, *, tls: ssl.SSLContext | None = None, port: int = 0) -> AsyncIterator[int]:
+    """Run a TCP server on 127.0.0.1, and yield its port."""
     tasks: set[asyncio.Task[None]] = set()
 
-    async def take(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def handle_connection(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         task = asyncio.current_task()
         assert task is not None
         tasks.add(task)
@@ -25,7 +25,7 @@ async def serving(handler: Handler, *, tls: ssl.SSLContext | None = None, port: 
         with contextlib.suppress(OSError):
             writer.close()
 
-    server = await asyncio.start_server(take, "127.0.0.1", port, ssl=tls)
+    server = await asyncio.start_server(handle_connection, "127.0.0.1", port, ssl=tls)
     try:
         yield server.sockets[0].getsockname()[1]
     finally:
@@ -34,20 +34,20 @@ async def serving(handler: Handler, *, tls: ssl.SSLContext | None = None, port: 
             task.cancel()
 
 
-def saying(answer: bytes) -> Handler:
+def respond_with(response: bytes) -> Handler:
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await reader.read(4_096)
-        writer.write(answer)
+        writer.write(response)
         await writer.drain()
 
     return handler
 
 
-async def silent(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def never_respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     await asyncio.sleep(60)
 
 
-async def endless(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def stream_forever(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     await reader.read(4_096)
     while True:
         writer.write(b"x" * 65_536)
@@ -60,13 +60,13 @@ SRVR = (
 )
 
 
-_GRANT = struct.pack("!iiqi", 0, 6_000, 77, 16) + bytes(16) + b"\0"
-GREETING = struct.pack("!i", len(_GRANT)) + _GRANT
-"""Grants session 77 for 6 s."""
+# Grants session 77 with a timeout of 6 s.
+_CONNECT_RESPONSE_BODY = struct.pack("!iiqi", 0, 6_000, 77, 16) + bytes(16) + b"\0"
+CONNECT_RESPONSE = struct.pack("!i", len(_CONNECT_RESPONSE_BODY)) + _CONNECT_RESPONSE_BODY
 
 
-async def refusing(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, error: int = -101) -> None:
-    """Answers every request with an error, until the client leaves."""
+async def reject_requests(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, error: int = -101) -> None:
+    """Answer every request with an error until the client disconnects."""
     while True:
         (length,) = struct.unpack("!i", await reader.readexactly(4))
         (xid,) = struct.unpack_from("!i", await reader.readexactly(length))
@@ -74,57 +74,56 @@ async def refusing(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, e
 
 
 def old_server(version: bytes = b"3.5.9") -> Handler:
-    """Grants sessions, answers srvr, and knows neither addWatch nor MultiRead."""
+    """Return a server that grants sessions and answers srvr, but supports neither addWatch nor MultiRead."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        first = await reader.readexactly(4)
-        if first == b"srvr":
+        prefix = await reader.readexactly(4)
+        if prefix == b"srvr":
             writer.write(SRVR % (version, b"standalone"))
             return
-        await reader.readexactly(struct.unpack("!i", first)[0])
-        writer.write(GREETING)
-        await refusing(reader, writer, -6)
+        await reader.readexactly(struct.unpack("!i", prefix)[0])
+        writer.write(CONNECT_RESPONSE)
+        await reject_requests(reader, writer, -6)
 
     return handler
 
 
-class Expiring:
-    """Says of every session that it has expired, of a new one too."""
+class ExpiringServer:
+    """Report every session as expired, even a new one."""
 
     def __init__(self) -> None:
-        self.asked = 0
+        self.connect_count = 0
 
     async def __call__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        first = await reader.readexactly(4)
-        if first == b"srvr":
+        prefix = await reader.readexactly(4)
+        if prefix == b"srvr":
             writer.write(SRVR % (b"3.8.0", b"follower"))
             return
-        await reader.readexactly(struct.unpack("!i", first)[0])
-        self.asked += 1
-        gone = struct.pack("!iiqi", 0, 0, 0, 16) + bytes(16) + b"\0"
-        writer.write(struct.pack("!i", len(gone)) + gone)
+        await reader.readexactly(struct.unpack("!i", prefix)[0])
+        self.connect_count += 1
+        expired = struct.pack("!iiqi", 0, 0, 0, 16) + bytes(16) + b"\0"
+        writer.write(struct.pack("!i", len(expired)) + expired)
         await writer.drain()
         await reader.read(1)
 
 
-class Dropping:
-    """Grants sessions, answers one request, and drops each connection ``after`` seconds, as a proxy does whose server
-    is gone."""
+class DroppingServer:
+    """Grant a session, answer one request, and then drop the connection, like a proxy whose backend is down."""
 
-    def __init__(self, after: float = 0.0) -> None:
+    def __init__(self, after_seconds: float = 0.0) -> None:
         self.sessions = 0
-        self._after = after
+        self._after_seconds = after_seconds
 
     async def __call__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        first = await reader.readexactly(4)
-        if first == b"srvr":
+        prefix = await reader.readexactly(4)
+        if prefix == b"srvr":
             writer.write(SRVR % (b"3.8.0", b"follower"))
             return
-        await reader.readexactly(struct.unpack("!i", first)[0])
+        await reader.readexactly(struct.unpack("!i", prefix)[0])
         self.sessions += 1
-        writer.write(GREETING)
+        writer.write(CONNECT_RESPONSE)
         (length,) = struct.unpack("!i", await reader.readexactly(4))
         (xid,) = struct.unpack_from("!i", await reader.readexactly(length))
         writer.write(struct.pack("!iiqi", 16, xid, 7, -101))
         await writer.drain()
-        await asyncio.sleep(self._after)
+        await asyncio.sleep(self._after_seconds)

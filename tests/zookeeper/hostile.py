@@ -1,4 +1,4 @@
-"""Servers that answer as no server should: to four-letter words, and over HTTP."""
+"""Fake servers that send hostile responses to four-letter words and HTTP requests."""
 
 from __future__ import annotations
 
@@ -9,27 +9,27 @@ import re
 import threading
 from collections.abc import Iterator
 
-from tests.zookeeper.fakes import Handler, saying, serving
+from tests.zookeeper.fakes import Handler, fake_server, respond_with
 
 
 @contextlib.contextmanager
-def instead(*places: tuple[int, Handler]) -> Iterator[None]:
-    """Stand in at ports of 127.0.0.1, in a thread, until left."""
+def impersonate_servers(*servers: tuple[int, Handler]) -> Iterator[None]:
+    """Run fake servers on the given ports of 127.0.0.1, in a thread."""
     loop = asyncio.new_event_loop()
     stop = asyncio.Event()
     ready = threading.Event()
 
-    async def stand() -> None:
+    async def serve() -> None:
         async with contextlib.AsyncExitStack() as stack:
-            for port, handler in places:
-                await stack.enter_async_context(serving(handler, port=port))
+            for port, handler in servers:
+                await stack.enter_async_context(fake_server(handler, port=port))
             ready.set()
             await stop.wait()
 
-    thread = threading.Thread(target=loop.run_until_complete, args=(stand(),))
+    thread = threading.Thread(target=loop.run_until_complete, args=(serve(),))
     thread.start()
     try:
-        assert ready.wait(10), "the ports could not be had"
+        assert ready.wait(10), "cannot bind the ports"
         yield
     finally:
         loop.call_soon_threadsafe(stop.set)
@@ -45,42 +45,42 @@ MNTR = (
     b"zk_sum_leader_unavailable_time\t553\nzk_cnt_readlatency\t602\nzk_sum_readlatency\t73\n"
     b"zk_cnt_updatelatency\t222\nzk_sum_updatelatency\t10413\n"
 )
-REFUSED = b"mntr is not executed because it is not in the whitelist.\n"
+NOT_WHITELISTED = b"mntr is not executed because it is not in the whitelist.\n"
 NOT_SERVING = b"This ZooKeeper instance is not currently serving requests\n"
-PAGE = b"<!doctype html><title>Welcome</title><h1>It works!</h1>"
+WEB_PAGE = b"<!doctype html><title>Welcome</title><h1>It works!</h1>"
 
 
-def words(**answers: bytes | Handler) -> Handler:
-    """A server that answers each four-letter word in its own way; bytes are said."""
+def four_letter_word_server(**responses: bytes | Handler) -> Handler:
+    """Return a server with a response or a handler for each four-letter word."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         word = (await reader.readexactly(4)).decode()
-        answer = answers[word]
-        if isinstance(answer, bytes):
-            writer.write(answer)
+        response = responses[word]
+        if isinstance(response, bytes):
+            writer.write(response)
             await writer.drain()
         else:
-            await answer(reader, writer)
+            await response(reader, writer)
 
     return handler
 
 
-def http(body: bytes, status: str = "200 OK", more: str = "") -> Handler:
-    return saying(f"HTTP/1.1 {status}\r\nContent-Length: {len(body)}\r\n{more}\r\n".encode() + body)
+def http_response(body: bytes, status: str = "200 OK", extra_headers: str = "") -> Handler:
+    return respond_with(f"HTTP/1.1 {status}\r\nContent-Length: {len(body)}\r\n{extra_headers}\r\n".encode() + body)
 
 
-def commands(**answers: Handler) -> Handler:
-    """An AdminServer that answers each command in its own way, each on a connection of its own; 404 to all others."""
+def admin_server(**responses: Handler) -> Handler:
+    """Return an AdminServer with a handler for each command, and 404 for the rest. It does not use keep-alive."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         head = await reader.readuntil(b"\r\n\r\n")
-        found = re.match(rb"GET /commands/(\w+) ", head)
-        answer = answers.get(found[1].decode() if found else "", http(b"", "404 Not Found"))
-        # What it answers reads a request first: this one.
-        again = asyncio.StreamReader()
-        again.feed_data(head)
-        again.feed_eof()
-        await answer(again, writer)
+        match = re.match(rb"GET /commands/(\w+) ", head)
+        response = responses.get(match[1].decode() if match else "", http_response(b"", "404 Not Found"))
+        # The handler expects to read the request, so replay it.
+        replayed = asyncio.StreamReader()
+        replayed.feed_data(head)
+        replayed.feed_eof()
+        await response(replayed, writer)
 
     return handler
 
@@ -90,20 +90,20 @@ async def hang(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> No
 
 
 async def drip(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """A byte at a time, for ever."""
+    """Send one byte at a time, forever."""
     while True:
         writer.write(b"z")
         await writer.drain()
         await asyncio.sleep(0.05)
 
 
-def flood(of: bytes, first: bytes = b"") -> Handler:
-    """The same for ever, as fast as it is taken."""
+def flood(pattern: bytes, preamble: bytes = b"") -> Handler:
+    """Return a handler that repeats ``pattern`` forever, as fast as the client reads."""
 
     async def handler(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        writer.write(first)
+        writer.write(preamble)
         while True:
-            writer.write(of * (65_536 // len(of)))
+            writer.write(pattern * (65_536 // len(pattern)))
             await writer.drain()
 
     return handler
@@ -118,7 +118,7 @@ ENDLESS_BODY = flood(b"x", b"HTTP/1.1 200 OK\r\n\r\n")
 ENDLESS_CHUNKS = flood(b"20\r\n" + b"x" * 32 + b"\r\n", b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
 ENDLESS_HEADERS = flood(b"X-More: of it\r\n", b"HTTP/1.1 200 OK\r\n")
 ENDLESS_HEADER = flood(b"x", b"HTTP/1.1 200 OK\r\nX-Long: ")
-ENDLESS_COOKIES = http(b"{}", more="".join(f"Set-Cookie: c{n}={'x' * 80}\r\n" for n in range(80)))
-BOMB = gzip.compress(b" " * 20_000_000)
-DEEP = b'{"a":' * 10_000
-HUGE = b'{"a": "' + b"x" * 10_000_000 + b'"}'
+ENDLESS_COOKIES = http_response(b"{}", extra_headers="".join(f"Set-Cookie: c{n}={'x' * 80}\r\n" for n in range(80)))
+GZIP_BOMB = gzip.compress(b" " * 20_000_000)
+DEEP_JSON = b'{"a":' * 10_000
+HUGE_JSON = b'{"a": "' + b"x" * 10_000_000 + b'"}'

@@ -1,4 +1,4 @@
-"""Records of changes and ACLs: as kazoo writes them where it knows them, round trips, and what is not the protocol."""
+"""Encoding write and ACL requests, compared with kazoo, and parsing their replies."""
 
 from __future__ import annotations
 
@@ -28,18 +28,20 @@ from zkbridge.zookeeper.requests import (
 )
 
 texts = st.text(st.characters(exclude_categories=["Cs"]), min_size=1, max_size=12)
-perms = st.sets(st.sampled_from("cdrwa")).map(lambda found: "".join(x for x in "cdrwa" if x in found))
+perms = st.sets(st.sampled_from("cdrwa")).map(
+    lambda letters: "".join(letter for letter in "cdrwa" if letter in letters)
+)
 acls = st.lists(st.builds(AclEntry, texts, texts, perms), max_size=5)
 versions = st.integers(-1, (1 << 31) - 1)
 STAT = bytes(range(68))
 
 
-def theirs(acl: list[AclEntry]) -> list[ACL]:
-    return [ACL(encode_permissions(ace.perms), Id(ace.scheme, ace.id)) for ace in acl]
+def to_kazoo_acl(acl: list[AclEntry]) -> list[ACL]:
+    return [ACL(encode_permissions(entry.perms), Id(entry.scheme, entry.id)) for entry in acl]
 
 
 @given(texts, st.binary(max_size=50), acls, versions)
-def test_they_are_written_as_kazoo_writes_them(path: str, data: bytes, acl: list[AclEntry], version: int) -> None:
+def test_requests_are_encoded_like_kazoo(path: str, data: bytes, acl: list[AclEntry], version: int) -> None:
     for (kind, sequential), flags in {
         ("persistent", False): 0,
         ("ephemeral", False): 1,
@@ -47,18 +49,18 @@ def test_they_are_written_as_kazoo_writes_them(path: str, data: bytes, acl: list
         ("ephemeral", True): 3,
     }.items():
         ours: Any = CreateRequest(path, data, acl, kind, sequential)  # type: ignore[arg-type]
-        both = (ours, kazoo.Create2(path, data, theirs(acl), flags))
-        assert (both[0].type, both[0].serialize()) == (both[1].type, bytes(both[1].serialize()))
+        theirs = kazoo.Create2(path, data, to_kazoo_acl(acl), flags)
+        assert (ours.type, ours.serialize()) == (theirs.type, bytes(theirs.serialize()))
     for ours, other in (
         (SetDataRequest(path, data, version), kazoo.SetData(path, data, version)),
         (DeleteRequest(path, version), kazoo.Delete(path, version)),
         (GetAclRequest(path), kazoo.GetACL(path)),
-        (SetAclRequest(path, acl, version), kazoo.SetACL(path, theirs(acl), version)),
+        (SetAclRequest(path, acl, version), kazoo.SetACL(path, to_kazoo_acl(acl), version)),
     ):
         assert (ours.type, ours.serialize()) == (other.type, bytes(other.serialize()))
 
 
-def test_kinds_that_kazoo_lacks() -> None:
+def test_container_and_ttl_creates_are_encoded() -> None:
     record = encode_string("/a") + struct.pack("!i", 1) + b"x" + encode_acl([])
     assert (CreateRequest("/a", b"x", [], "container").type, CreateRequest("/a", b"x", [], "ttl").type) == (19, 21)
     assert CreateRequest("/a", b"x", [], "container").serialize() == record + struct.pack("!i", 4)
@@ -67,14 +69,14 @@ def test_kinds_that_kazoo_lacks() -> None:
 
 
 @given(acls, texts)
-def test_replies_are_read_as_written(acl: list[AclEntry], path: str) -> None:
-    written = encode_acl(acl)
-    assert read_acl(b"skip" + written, 4) == (acl, 4 + len(written))
-    assert GetAclRequest("/a").deserialize(written + STAT, 0) == (acl, STAT)
+def test_acl_and_create_replies_round_trip(acl: list[AclEntry], path: str) -> None:
+    encoded = encode_acl(acl)
+    assert read_acl(b"skip" + encoded, 4) == (acl, 4 + len(encoded))
+    assert GetAclRequest("/a").deserialize(encoded + STAT, 0) == (acl, STAT)
     assert CreateRequest("/a", b"", []).deserialize(encode_string(path) + STAT, 0) == (path, STAT)
 
 
-def test_who_the_session_is() -> None:
+def test_who_am_i_reply_is_parsed() -> None:
     reply = (
         struct.pack("!i", 2)
         + encode_string("ip")
@@ -87,14 +89,14 @@ def test_who_the_session_is() -> None:
 
 
 @given(acls, st.data())
-def test_a_reply_that_breaks_off_is_malformed(acl: list[AclEntry], data: st.DataObject) -> None:
-    whole = encode_acl(acl) + STAT
+def test_truncated_acl_reply_is_rejected(acl: list[AclEntry], data: st.DataObject) -> None:
+    reply = encode_acl(acl) + STAT
     with pytest.raises((MalformedReplyError, struct.error)):
-        GetAclRequest("/a").deserialize(whole[: data.draw(st.integers(0, len(whole) - 1))], 0)
+        GetAclRequest("/a").deserialize(reply[: data.draw(st.integers(0, len(reply) - 1))], 0)
 
 
 @given(st.binary(max_size=120))
-def test_garbage_is_malformed_and_ends(garbage: bytes) -> None:
+def test_garbage_reply_raises_only_parse_errors(garbage: bytes) -> None:
     requests: tuple[Any, ...] = (
         GetAclRequest("/"),
         CreateRequest("/", b"", []),
@@ -110,5 +112,5 @@ def test_garbage_is_malformed_and_ends(garbage: bytes) -> None:
 
 
 @given(st.integers(0, 31))
-def test_permissions_are_letters(number: int) -> None:
+def test_permissions_round_trip(number: int) -> None:
     assert encode_permissions(decode_permissions(number)) == number

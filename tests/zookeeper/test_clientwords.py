@@ -1,4 +1,4 @@
-"""What long four-letter words say; and that nothing that answers in their place does harm."""
+"""Fetching and parsing the lists of connections and watches, including hostile responses."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.zookeeper.fakes import endless, saying, serving, silent
+from tests.zookeeper.fakes import fake_server, never_respond, respond_with, stream_forever
 from zkbridge.model.observations import Member
 from zkbridge.zookeeper import client_lists
 from zkbridge.zookeeper.admin_server import AdminServerClient
@@ -16,111 +16,114 @@ from zkbridge.zookeeper.client_lists import ListingError, fetch_listing, parse_c
 from zkbridge.zookeeper.cons import ConsCache
 from zkbridge.zookeeper.watches import WatchReader
 
+# Recorded from ZooKeeper 3.8.0.
 CONS = (
     " /127.0.0.1:60308[1](queued=0,recved=5,sent=5,sid=0x100001757c70000,lop=EXIS,est=1795715507720,to=6000,"
     "lcxid=0x4,lzxid=0x100000002,lresp=1529934,llat=1,minlat=0,avglat=5,maxlat=12)\n"
     " /[0:0:0:0:0:0:0:1]:60316[0](queued=0,recved=1,sent=0)\n\n"
 )
-"""As a server of ZooKeeper 3.8.0 says it."""
 
 WCHP = "/e\n\t0x100001757c70000\n\t0xff00000000000001\n/nope\n\t0x100001757c70000\n"
 
 
-def test_connections_with_a_session() -> None:
-    (one,) = parse_cons(CONS)
-    assert (one.session_id, one.remote_socket_address) == (0x100001757C70000, "127.0.0.1:60308")
-    assert (one.session_timeout, one.last_response_time) == (6_000, 1_529_934.0)
+def test_parse_cons_returns_connections_with_session() -> None:
+    (connection,) = parse_cons(CONS)
+    assert (connection.session_id, connection.remote_socket_address) == (0x100001757C70000, "127.0.0.1:60308")
+    assert (connection.session_timeout, connection.last_response_time) == (6_000, 1_529_934.0)
 
 
-def test_an_answer_without_any_connection_is_none() -> None:
+def test_parse_cons_rejects_response_without_connections() -> None:
     for text in ("", "Zookeeper version: 3.8.0\nMode: leader\n", "<html>"):
         with pytest.raises(ListingError):
             parse_cons(text)
 
 
-def test_watchers_by_path() -> None:
+def test_parse_wchp_returns_sessions_by_path() -> None:
     assert parse_wchp(WCHP) == {"/e": [0x100001757C70000, -0xFFFFFFFFFFFFFF], "/nope": [0x100001757C70000]}
 
 
 @given(st.text())
-def test_whatever_is_said_is_read(text: str) -> None:
+def test_parsers_tolerate_arbitrary_text(text: str) -> None:
     assert all(isinstance(sessions, list) for sessions in parse_wchp(text).values())
     try:
         parse_cons(text + CONS)
     except ListingError:
-        pytest.fail("there was a line")
+        pytest.fail("the valid line was not found")
 
 
-REFUSED = b"wchp is not executed because it is not in the whitelist."
+NOT_WHITELISTED = b"wchp is not executed because it is not in the whitelist."
 
 
-@pytest.mark.parametrize("handler", [silent, endless, saying(b""), saying(REFUSED)])
-async def test_what_does_not_answer_says_so(handler: object, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("handler", [never_respond, stream_forever, respond_with(b""), respond_with(NOT_WHITELISTED)])
+async def test_fetch_listing_reports_failure(handler: object, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(client_lists, "MAX_RESPONSE_BYTES", 200_000)
-    async with serving(handler) as port:  # type: ignore[arg-type]
+    async with fake_server(handler) as port:  # type: ignore[arg-type]
         with pytest.raises(ListingError, match="wchp"):
             await fetch_listing("127.0.0.1", port, "wchp", 0.5)
 
 
-async def test_a_word_that_is_not_allowed_is_not_asked_again_and_again() -> None:
-    asked = 0
+async def test_rejected_cons_is_retried_only_after_a_minute() -> None:
+    request_count = 0
 
-    async def refuses(reader: object, writer: object) -> None:
-        nonlocal asked
-        asked += 1
-        await saying(b"cons is not executed because it is not in the whitelist.")(reader, writer)  # type: ignore[arg-type]
+    async def reject(reader: object, writer: object) -> None:
+        nonlocal request_count
+        request_count += 1
+        await respond_with(b"cons is not executed because it is not in the whitelist.")(reader, writer)  # type: ignore[arg-type]
 
     now = 0.0
-    async with serving(refuses) as port:
+    async with fake_server(reject) as port:
         cons = ConsCache(0.5, monotonic=lambda: now)
         for now in (0.0, 1.0, 30.0, 61.0):  # noqa: B007 - the clock reads it
             assert await cons.get_connections(Member("1", "127.0.0.1", port)) is None
-    assert asked == 2
+    assert request_count == 2
 
 
-async def test_a_server_that_elects_is_soon_asked_again() -> None:
-    answers = [b"This ZooKeeper instance is not currently serving requests\n", CONS.encode()]
+async def test_cons_is_retried_soon_after_an_election() -> None:
+    responses = [b"This ZooKeeper instance is not currently serving requests\n", CONS.encode()]
 
-    async def elects(reader: object, writer: object) -> None:
-        await saying(answers.pop(0))(reader, writer)  # type: ignore[arg-type]
+    async def respond(reader: object, writer: object) -> None:
+        await respond_with(responses.pop(0))(reader, writer)  # type: ignore[arg-type]
 
     now = 0.0
-    async with serving(elects) as port:
+    async with fake_server(respond) as port:
         cons, member = ConsCache(0.5, monotonic=lambda: now), Member("1", "127.0.0.1", port)
         assert await cons.get_connections(member) is None
         now = 3.0
         assert await cons.get_connections(member)
 
 
-async def test_a_server_with_too_many_watches_is_not_asked_for_them() -> None:
-    words: list[bytes] = []
+async def test_watches_are_not_listed_above_limit() -> None:
+    received_words: list[bytes] = []
 
-    async def many(reader: object, writer: object) -> None:
-        words.append(await reader.read(4))  # type: ignore[attr-defined]
+    async def report_many_watches(reader: object, writer: object) -> None:
+        received_words.append(await reader.read(4))  # type: ignore[attr-defined]
         writer.write(b"9 connections watching 5 paths\nTotal watches:2000000\n")  # type: ignore[attr-defined]
 
-    async with serving(many) as port:
-        lists = WatchReader(lambda: (Member("1", "127.0.0.1", port),), lambda: 0.0)
-        (told,) = (await lists.get_listing()).servers
-    assert words == [b"wchs"] and told.watchers is None and "2,000,000 watches" in told.problem
+    async with fake_server(report_many_watches) as port:
+        watch_reader = WatchReader(lambda: (Member("1", "127.0.0.1", port),), lambda: 0.0)
+        (server_watches,) = (await watch_reader.get_listing()).servers
+    assert (
+        received_words == [b"wchs"]
+        and server_watches.watchers is None
+        and "2,000,000 watches" in server_watches.problem
+    )
 
 
-async def test_a_connection_that_is_just_being_closed_spoils_no_list() -> None:
-    """Its address is null then."""
+async def test_closing_connection_with_null_address_is_accepted() -> None:
     body = (
         b'{"connections": [{"session_id": 5, "remote_socket_address": null, "session_timeout": 4000},'
         b' {"remote_socket_address": "127.0.0.1:5"}], "secure_connections": []}'
     )
 
-    async def page(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await reader.readuntil(b"\r\n\r\n")
         writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
         await writer.drain()
 
-    async with serving(page) as port:
+    async with fake_server(respond) as port:
         admin = AdminServerClient()
         try:
-            (one,) = await admin.get_connections("127.0.0.1", port)
+            (connection,) = await admin.get_connections("127.0.0.1", port)
         finally:
             await admin.close()
-    assert one.session_id == 5 and not one.remote_socket_address
+    assert connection.session_id == 5 and not connection.remote_socket_address

@@ -1,4 +1,4 @@
-"""The end of a session: its password, and that nothing but what was asked for is ever closed."""
+"""Closing another client's session: its password, and that no other session is ever closed."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.zookeeper.fakes import Handler, saying, serving, silent
+from tests.zookeeper.fakes import Handler, fake_server, never_respond, respond_with
 from zkbridge.zookeeper import close_session
 from zkbridge.zookeeper.close_session import (
     CloseUnconfirmedError,
@@ -22,49 +22,54 @@ from zkbridge.zookeeper.close_session import (
 )
 from zkbridge.zookeeper.requests import encode_string
 
-VECTORS = {
+# The first was issued by ZooKeeper 3.8.0.
+KNOWN_PASSWORDS = {
     0x100001757C70000: "6b256e741c42bd9dc119cb14c5a52b05",
     0x100000000000001: "054cc74a37327db215e702e20c73f005",
 }
-"""The first was handed out by a server of ZooKeeper 3.8.0."""
 
 
-def java(session: int) -> bytes:
-    """java.util.Random as its documentation defines it, in signed 32-bit steps."""
+def reference_password(session: int) -> bytes:
+    """Implement java.util.Random.nextBytes as its documentation defines it, with signed 32-bit integers."""
     seed = ((session ^ 0xB3415C00) ^ 0x5DEECE66D) & ((1 << 48) - 1)
-    found: list[int] = []
-    while len(found) < 16:
+    password: list[int] = []
+    while len(password) < 16:
         seed = (seed * 0x5DEECE66D + 0xB) & ((1 << 48) - 1)
         number = seed >> 16
         number -= (1 << 32) if number >> 31 else 0
         for _ in range(4):
-            found.append(number & 0xFF)
+            password.append(number & 0xFF)
             number >>= 8
-    return bytes(found)
+    return bytes(password)
 
 
-@pytest.mark.parametrize("session", VECTORS)
-def test_a_password_is_that_of_a_real_server(session: int) -> None:
-    assert compute_session_password(session).hex() == VECTORS[session]
+@pytest.mark.parametrize("session", KNOWN_PASSWORDS)
+def test_password_matches_real_server(session: int) -> None:
+    assert compute_session_password(session).hex() == KNOWN_PASSWORDS[session]
 
 
 @given(st.integers(-(1 << 63), (1 << 63) - 1))
-def test_every_id_has_the_password_that_java_gives(session: int) -> None:
-    assert compute_session_password(session) == java(session) and len(compute_session_password(session)) == 16
+def test_password_matches_java_random(session: int) -> None:
+    assert (
+        compute_session_password(session) == reference_password(session)
+        and len(compute_session_password(session)) == 16
+    )
 
 
-class Server:
-    """Answers a connect with ``session`` and ``timeout``, then does as ``then`` says; counts what was closed."""
+class FakeServer:
+    """Grant ``session`` with ``timeout``, and handle closeSession according to ``close_behavior``."""
 
-    def __init__(self, session: int, timeout: int, then: str = "acknowledge") -> None:
-        self.session, self.timeout, self.then = session, timeout, then
-        self.asked: list[tuple[int, bytes]] = []
-        self.closed = 0
+    def __init__(self, session: int, timeout: int, close_behavior: str = "acknowledge") -> None:
+        self.session = session
+        self.timeout = timeout
+        self.close_behavior = close_behavior
+        self.connect_requests: list[tuple[int, bytes]] = []
+        self.close_count = 0
 
     async def __call__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         connect = await reader.readexactly(struct.unpack("!i", await reader.readexactly(4))[0])
         (session,) = struct.unpack_from("!q", connect, 16)
-        self.asked.append((session, connect[28:44]))
+        self.connect_requests.append((session, connect[28:44]))
         grant = struct.pack("!iiqi", 0, self.timeout, self.session, 16) + bytes(16) + b"\0"
         writer.write(struct.pack("!i", len(grant)) + grant)
         await writer.drain()
@@ -74,14 +79,14 @@ class Server:
         frame = await reader.readexactly(struct.unpack("!i", await reader.readexactly(4))[0])
         xid, kind = struct.unpack_from("!ii", frame)
         assert kind == -11
-        self.closed += 1
-        if self.then == "acknowledge":
+        self.close_count += 1
+        if self.close_behavior == "acknowledge":
             writer.write(struct.pack("!iiqi", 16, xid, 9, 0))
             await writer.drain()
-        elif self.then == "refuse":
+        elif self.close_behavior == "refuse":
             writer.write(struct.pack("!iiqi", 16, xid, 9, -102))
             await writer.drain()
-        elif self.then == "hang":
+        elif self.close_behavior == "hang":
             await asyncio.sleep(60)
 
 
@@ -89,65 +94,72 @@ async def allow(paths: list[str]) -> None:
     pass
 
 
-async def ended(handler: Handler, before: Callable[[list[str]], Awaitable[None]] = allow) -> close_session.CloseResult:
-    async with serving(handler) as port:
-        return await close_other_session(77, "127.0.0.1", port, 6_000, lambda: 0.0, before)
+async def close_through(
+    handler: Handler, before_close: Callable[[list[str]], Awaitable[None]] = allow
+) -> close_session.CloseResult:
+    async with fake_server(handler) as port:
+        return await close_other_session(77, "127.0.0.1", port, 6_000, lambda: 0.0, before_close)
 
 
-async def test_a_session_is_closed_once_it_is_granted() -> None:
-    server = Server(77, 6_000)
-    closed = await ended(server)
-    assert server.asked == [(77, compute_session_password(77))] and server.closed == 1 and closed.duration_ms > 0
+async def test_granted_session_is_closed() -> None:
+    server = FakeServer(77, 6_000)
+    result = await close_through(server)
+    assert (
+        server.connect_requests == [(77, compute_session_password(77))]
+        and server.close_count == 1
+        and result.duration_ms > 0
+    )
 
 
 @pytest.mark.parametrize(
-    ("session", "lasts", "why"), [(77, 0, "already ended"), (0, 0, "already ended"), (78, 6_000, "a different session")]
+    ("session", "timeout_ms", "message"),
+    [(77, 0, "already ended"), (0, 0, "already ended"), (78, 6_000, "a different session")],
 )
-async def test_what_was_not_asked_for_is_left_alone(session: int, lasts: int, why: str) -> None:
-    server = Server(session, lasts)
-    before = AsyncMock()
-    with pytest.raises(SessionNotClosedError, match=why):
-        await ended(server, before)
-    assert server.closed == 0 and not before.called
+async def test_expired_or_different_session_is_not_closed(session: int, timeout_ms: int, message: str) -> None:
+    server = FakeServer(session, timeout_ms)
+    before_close = AsyncMock()
+    with pytest.raises(SessionNotClosedError, match=message):
+        await close_through(server, before_close)
+    assert server.close_count == 0 and not before_close.called
 
 
-async def test_without_a_note_nothing_is_closed() -> None:
-    server = Server(77, 6_000)
+async def test_failing_before_close_callback_cancels_close() -> None:
+    server = FakeServer(77, 6_000)
 
     async def refuse(paths: list[str]) -> None:
         assert paths == ["/lock"]
         raise OSError("the disk is full")
 
     with pytest.raises(OSError, match="disk"):
-        await ended(server, refuse)
-    assert server.closed == 0
+        await close_through(server, refuse)
+    assert server.close_count == 0
 
 
-async def test_an_end_that_is_not_acknowledged_is_unsure(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_unacknowledged_close_is_unconfirmed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(close_session, "CLOSE_TIMEOUT_SECONDS", 0.2)
     with pytest.raises(CloseUnconfirmedError, match="did not acknowledge"):
-        await ended(Server(77, 6_000, "hang"))
+        await close_through(FakeServer(77, 6_000, "hang"))
     with pytest.raises(CloseUnconfirmedError, match="lost before"):
-        await ended(Server(77, 6_000, "drop"))
+        await close_through(FakeServer(77, 6_000, "drop"))
 
 
-async def test_an_end_that_is_refused_is_none() -> None:
+async def test_rejected_close_is_reported() -> None:
     with pytest.raises(SessionNotClosedError, match="rejected closeSession"):
-        await ended(Server(77, 6_000, "refuse"))
+        await close_through(FakeServer(77, 6_000, "refuse"))
 
 
-async def test_a_server_that_hangs_or_lies_is_no_server(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_hostile_or_unreachable_server_closes_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(close_session, "STEP_TIMEOUT_SECONDS", 0.2)
-    for handler in (silent, saying(b"<html>no</html>"), saying(b"")):
+    for handler in (never_respond, respond_with(b"<html>no</html>"), respond_with(b"")):
         with pytest.raises(SessionNotClosedError):
-            await ended(handler)
+            await close_through(handler)
     with pytest.raises(SessionNotClosedError, match="unreachable"):
         await close_other_session(77, "127.0.0.1", 1, 6_000, lambda: 0.0, allow)
 
 
-async def test_nobody_opens_a_session_by_ending_none() -> None:
-    server = Server(5, 6_000)
+async def test_session_zero_is_rejected_without_connecting() -> None:
+    server = FakeServer(5, 6_000)
     with pytest.raises(NoSuchSessionError):
-        async with serving(server) as port:
+        async with fake_server(server) as port:
             await close_other_session(0, "127.0.0.1", port, 6_000, lambda: 0.0, allow)
-    assert server.asked == []
+    assert server.connect_requests == []

@@ -1,4 +1,4 @@
-"""What may be asked of the ensemble now, and what is said where nothing may."""
+"""Which connection states allow reads and writes."""
 
 from __future__ import annotations
 
@@ -11,30 +11,32 @@ from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.session import Session
 
 
-class Connected(Session):
+class ConnectedSession(Session):
     connected = True  # type: ignore[assignment]
 
 
-def refusal(state: MirrorStatus, *, reading: bool) -> str:
-    """The words of it, '' for none."""
-    session = Connected(parse_connect_string("host"), lambda: 1_000.0)
-    asker = CommandClient(session, lambda: Status(state, 0, "tested", 1, server="host:2181"), lambda: 1_000.0)
+def connection_error(state: MirrorStatus, *, reading: bool) -> str:
+    """Return the code and message of the error, or '' if there is none."""
+    session = ConnectedSession(parse_connect_string("host"), lambda: 1_000.0)
+    client = CommandClient(session, lambda: Status(state, 0, "tested", 1, server="host:2181"), lambda: 1_000.0)
     try:
-        asker.require_connection(reading=reading)
-    except CommandError as refused:
-        return f"{refused.problem.code}: {refused.problem.message}"
+        client.require_connection(reading=reading)
+    except CommandError as error:
+        return f"{error.problem.code}: {error.problem.message}"
     return ""
 
 
 @pytest.mark.parametrize(
     ("state", "code"), [("no-quorum", "no-quorum"), ("stale", "not-live"), ("connecting", "not-live")]
 )
-def test_who_only_reads_is_not_told_of_changes(state: MirrorStatus, code: str) -> None:
-    words = refusal(state, reading=True)
-    assert words.startswith(f"{code}: ") and "nothing could be read" in words
-    assert "change" not in words and "done" not in words
-    assert "nothing was done" in refusal(state, reading=False)
+def test_read_error_does_not_mention_writes(state: MirrorStatus, code: str) -> None:
+    message = connection_error(state, reading=True)
+    assert message.startswith(f"{code}: ") and "nothing could be read" in message
+    assert "change" not in message and "done" not in message
+    assert "nothing was done" in connection_error(state, reading=False)
 
 
-def test_a_server_without_quorum_can_be_read() -> None:
-    assert refusal("read-only", reading=True) == "" and refusal("read-only", reading=False).startswith("read-only: ")
+def test_read_only_server_allows_only_reads() -> None:
+    assert connection_error("read-only", reading=True) == "" and connection_error(
+        "read-only", reading=False
+    ).startswith("read-only: ")

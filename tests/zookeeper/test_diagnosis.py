@@ -8,9 +8,9 @@ from collections.abc import Iterable
 
 import pytest
 
-from tests.support.mirroring import clock, mirroring
-from tests.zookeeper.fakes import GREETING, SRVR, Handler, refusing, saying, serving
-from tests.zookeeper.test_identity import MD5, asking
+from tests.support.mirroring import clock, running_mirror
+from tests.zookeeper.fakes import CONNECT_RESPONSE, SRVR, Handler, fake_server, reject_requests, respond_with
+from tests.zookeeper.test_identity import MD5, auth_server
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
@@ -37,9 +37,9 @@ def reply_with_zxids(zxids: Iterable[int], outstanding: int) -> Handler:
     return handler
 
 
-async def connect_once(handler: Handler, identity: ClusterCredentials | None = None) -> Problem:
-    async with serving(handler) as port:
-        session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock, credentials=identity)
+async def connect_once(handler: Handler, credentials: ClusterCredentials | None = None) -> Problem:
+    async with fake_server(handler) as port:
+        session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock, credentials=credentials)
         await session.connect_once()
     assert session.problem is not None
     return session.problem
@@ -49,8 +49,8 @@ async def connect_once(handler: Handler, identity: ClusterCredentials | None = N
     ("handler", "code"),
     [
         (close_immediately, "connection-closed"),
-        (saying(b"Zookeeper version: 3.8.0\nLatency"), "no-answer"),
-        (saying(SRVR % (b"3.8.0", b"standalone")), "session-refused"),
+        (respond_with(b"Zookeeper version: 3.8.0\nLatency"), "no-answer"),
+        (respond_with(SRVR % (b"3.8.0", b"standalone")), "session-refused"),
     ],
 )
 async def test_ambiguous_failure_is_not_attributed_to_a_cause(handler: Handler, code: str) -> None:
@@ -67,7 +67,7 @@ async def test_stall_requires_queued_requests_and_a_constant_zxid(
     zxids: Iterable[int], outstanding: int, code: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(diagnosis, "STALL_SAMPLE_INTERVAL_SECONDS", 0)
-    async with serving(reply_with_zxids(zxids, outstanding)) as port:
+    async with fake_server(reply_with_zxids(zxids, outstanding)) as port:
         attempt = await diagnosis.diagnose_no_session(
             NoSessionGranted("localhost", "127.0.0.1", port, timed_out=True), min_zxid=0
         )
@@ -82,28 +82,28 @@ async def test_clickhouse_keeper_is_identified(failure: str) -> None:
             writer.write(KEEPER_SRVR)
         elif failure != "refuses sessions":
             await reader.readexactly(int.from_bytes(prefix))
-            writer.write(GREETING)
+            writer.write(CONNECT_RESPONSE)
             if failure == "returns UNIMPLEMENTED":
-                await refusing(reader, writer, -6)
+                await reject_requests(reader, writer, -6)
             request = await reader.readexactly(int.from_bytes(await reader.readexactly(4)))
             writer.write((16).to_bytes(4) + request[:4] + bytes(8) + (-101).to_bytes(4, signed=True))
             await reader.read(1)
 
-    async with serving(keeper) as port, mirroring(f"127.0.0.1:{port}") as mirror:
-        await mirror.until("Keeper is identified", lambda: "ClickHouse Keeper" in str(mirror.session.problem))
+    async with fake_server(keeper) as port, running_mirror(f"127.0.0.1:{port}") as mirror:
+        await mirror.wait_until("Keeper is identified", lambda: "ClickHouse Keeper" in str(mirror.session.problem))
 
 
 async def test_digest_md5_refusal_mentions_fips_mode() -> None:
     # In FIPS mode, ZooKeeperServer.processSasl replies with OK and a null token.
-    identity = ClusterCredentials(Cluster("test", sasl=MD5), {"PASSWORD": "s3cret"})
-    problem = await connect_once(asking(lambda number, token: (0, None), []), identity)
+    credentials = ClusterCredentials(Cluster("test", sasl=MD5), {"PASSWORD": "s3cret"})
+    problem = await connect_once(auth_server(lambda number, token: (0, None), []), credentials)
     assert problem.code == "auth-refused"
     assert "zookeeper.fips-mode=false" in problem.hint
 
 
 async def test_precise_diagnosis_survives_generic_errors() -> None:
-    handler = asking(lambda number, token: (-124, b""), [])
-    async with serving(lambda reader, writer: handler(reader, writer)) as port:
+    handler = auth_server(lambda number, token: (-124, b""), [])
+    async with fake_server(lambda reader, writer: handler(reader, writer)) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         await session.connect_once()
         handler = close_immediately

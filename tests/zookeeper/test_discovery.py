@@ -11,7 +11,7 @@ from itertools import cycle
 import pytest
 
 from tests.support.mirroring import clock
-from tests.zookeeper.fakes import Handler, saying, serving, silent
+from tests.zookeeper.fakes import Handler, fake_server, never_respond, respond_with
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.observations import Member
@@ -44,7 +44,7 @@ class Installation:
                 xid, opcode = struct.unpack_from("!ii", await read_frame(reader))
                 self.zxid += opcode == CLOSE_SESSION
                 writer.write(struct.pack("!iiqi", 16, xid, self.zxid, NO_NODE if opcode in READS else 0))
-            await silent(reader, writer)
+            await never_respond(reader, writer)
 
         return handler
 
@@ -55,11 +55,11 @@ async def read_frame(reader: asyncio.StreamReader) -> bytes:
 
 
 def round_robin(*handlers: Handler) -> Handler:
-    turns = cycle(handlers)
-    return lambda reader, writer: next(turns)(reader, writer)
+    backends = cycle(handlers)
+    return lambda reader, writer: next(backends)(reader, writer)
 
 
-class Rig:
+class Harness:
     """A `Discovery` whose session uses the first address."""
 
     def __init__(self, config: str, ports: list[int]) -> None:
@@ -83,15 +83,15 @@ class Rig:
 
 
 @contextlib.asynccontextmanager
-async def connected(config: str, *handlers: Handler) -> AsyncIterator[Rig]:
+async def connected(config: str, *handlers: Handler) -> AsyncIterator[Harness]:
     async with contextlib.AsyncExitStack() as stack:
-        rig = Rig(config, [await stack.enter_async_context(serving(handler)) for handler in handlers])
-        stack.callback(asyncio.create_task(rig.session.run()).cancel)
-        await until_connected(rig.session)
-        yield rig
+        harness = Harness(config, [await stack.enter_async_context(fake_server(handler)) for handler in handlers])
+        stack.callback(asyncio.create_task(harness.session.run()).cancel)
+        await wait_until_connected(harness.session)
+        yield harness
 
 
-async def until_connected(session: Session) -> None:
+async def wait_until_connected(session: Session) -> None:
     async with asyncio.timeout(10):
         while not session.connected:  # noqa: ASYNC110
             await asyncio.sleep(0.005)
@@ -99,79 +99,81 @@ async def until_connected(session: Session) -> None:
 
 @pytest.mark.parametrize("server_id", [3, 200])
 async def test_session_id_identifies_the_server(server_id: int) -> None:
-    async with serving(Installation().server(server_id)) as port, connect(HOST, port, 5.0) as wire:
-        assert (await sample_session(wire, HOST, 5.0)).server_byte == server_id
+    async with fake_server(Installation().server(server_id)) as port, connect(HOST, port, 5.0) as connection:
+        assert (await sample_session(connection, HOST, 5.0)).server_byte == server_id
 
 
-@pytest.mark.parametrize("handler", [saying(b""), saying(b"<html>"), saying(struct.pack("!i", 4) + bytes(4))])
+@pytest.mark.parametrize(
+    "handler", [respond_with(b""), respond_with(b"<html>"), respond_with(struct.pack("!i", 4) + bytes(4))]
+)
 async def test_refused_session_is_not_a_timeout(handler: Handler) -> None:
-    async with serving(handler) as port:
+    async with fake_server(handler) as port:
         with pytest.raises(ProbeSessionError) as error:
-            async with connect(HOST, port, 5.0) as wire:
-                await sample_session(wire, HOST, 5.0)
+            async with connect(HOST, port, 5.0) as connection:
+                await sample_session(connection, HOST, 5.0)
     assert not isinstance(error.value, ProbeSessionTimeoutError)
 
 
 async def test_servers_on_one_host_are_identified_once() -> None:
-    async with connected(STATIC, *map(Installation().server, (2, 3, 1))) as rig:
-        await rig.step()
-        assert rig.known_ports == dict(zip("231", rig.ports, strict=True))
-        assert rig.discovery.foreign_addresses == ()
-        assert await rig.step() == 0
+    async with connected(STATIC, *map(Installation().server, (2, 3, 1))) as harness:
+        await harness.step()
+        assert harness.known_ports == dict(zip("231", harness.ports, strict=True))
+        assert harness.discovery.foreign_addresses == ()
+        assert await harness.step() == 0
 
 
 async def test_no_session_is_opened_if_the_connect_string_matches_the_configuration() -> None:
-    async with connected("", *map(Installation().server, (1, 2))) as rig:
-        rig.config = "\n".join(f"server.{number}={HOST}:1:2;{port}" for number, port in enumerate(rig.ports, 1))
-        assert await rig.step() == 0
+    async with connected("", *map(Installation().server, (1, 2))) as harness:
+        harness.config = "\n".join(f"server.{number}={HOST}:1:2;{port}" for number, port in enumerate(harness.ports, 1))
+        assert await harness.step() == 0
 
 
 async def test_load_balancer_is_attributed_to_no_server() -> None:
-    async with connected(STATIC, round_robin(*map(Installation().server, (1, 2, 3)))) as rig:
-        await rig.step()
-        assert (rig.known_ports, rig.discovery.foreign_addresses) == ({}, ())
+    async with connected(STATIC, round_robin(*map(Installation().server, (1, 2, 3)))) as harness:
+        await harness.step()
+        assert (harness.known_ports, harness.discovery.foreign_addresses) == ({}, ())
 
 
 @pytest.mark.parametrize("trigger", ["counters", "interval"])
 async def test_switch_of_the_server_behind_an_address_is_noticed(trigger: str) -> None:
     installation = Installation()
     backend_id = 1
-    async with connected(STATIC, lambda reader, writer: installation.server(backend_id)(reader, writer)) as rig:
-        await rig.step()
-        first = rig.discovery.members[0]
-        assert await rig.discovery.confirm(first, SrvrReply("follower", received=50)) == first
+    async with connected(STATIC, lambda reader, writer: installation.server(backend_id)(reader, writer)) as harness:
+        await harness.step()
+        first = harness.discovery.members[0]
+        assert await harness.discovery.confirm(first, SrvrReply("follower", received=50)) == first
         backend_id = 3
         if trigger == "counters":
-            assert await rig.discovery.confirm(first, SrvrReply("follower", received=7)) is None
+            assert await harness.discovery.confirm(first, SrvrReply("follower", received=7)) is None
         else:
-            rig.now += REIDENTIFY_INTERVAL_SECONDS
-            await rig.step()
-        assert rig.known_ports == {"3": rig.ports[0]}
+            harness.now += REIDENTIFY_INTERVAL_SECONDS
+            await harness.step()
+        assert harness.known_ports == {"3": harness.ports[0]}
 
 
 async def test_advertised_address_of_a_foreign_server_is_not_used() -> None:
-    async with serving(Installation(500).server(2)) as port, connected("", Installation().server(1)) as rig:
-        rig.config = f"server.1=zoo1.invalid:1:2;2181\nserver.2={HOST}:3:4;{port}"
-        assert await rig.discovery.confirm(rig.discovery.members[1], SrvrReply("leader")) is None
-        assert rig.discovery.foreign_addresses == ()
+    async with fake_server(Installation(500).server(2)) as port, connected("", Installation().server(1)) as harness:
+        harness.config = f"server.1=zoo1.invalid:1:2;2181\nserver.2={HOST}:3:4;{port}"
+        assert await harness.discovery.confirm(harness.discovery.members[1], SrvrReply("leader")) is None
+        assert harness.discovery.foreign_addresses == ()
 
 
 @pytest.mark.parametrize("other_zxid", [0, 1, 500])
 async def test_other_standalone_server_is_foreign_but_an_alias_is_not(other_zxid: int) -> None:
     own = Installation().server(1)
-    async with connected("", own, Installation(other_zxid).server(1), own) as rig:
-        await rig.step()
-        assert rig.discovery.foreign_addresses == ((HOST, rig.ports[1]),)
-        assert [port for _, port in rig.discovery.usable_addresses] == [rig.ports[0], rig.ports[2]]
-        assert list(rig.known_ports.values()) == rig.ports[:1]
+    async with connected("", own, Installation(other_zxid).server(1), own) as harness:
+        await harness.step()
+        assert harness.discovery.foreign_addresses == ((HOST, harness.ports[1]),)
+        assert [port for _, port in harness.discovery.usable_addresses] == [harness.ports[0], harness.ports[2]]
+        assert list(harness.known_ports.values()) == harness.ports[:1]
 
 
 async def test_session_does_not_move_to_an_unverified_server_with_other_znodes() -> None:
-    async with connected("", Installation().server(1), Installation(500).server(1)) as rig:
-        rig.tree.apply({"/": Znode(), "/app": Znode(czxid=1, ctime=1_000)})
-        session = Session(ConnectString(((HOST, rig.ports[1]),)), clock)
-        session.admission_check = rig.discovery.check_admission
-        rig.session.min_zxid = 1
+    async with connected("", Installation().server(1), Installation(500).server(1)) as harness:
+        harness.tree.apply({"/": Znode(), "/app": Znode(czxid=1, ctime=1_000)})
+        session = Session(ConnectString(((HOST, harness.ports[1]),)), clock)
+        session.admission_check = harness.discovery.check_admission
+        harness.session.min_zxid = 1
         assert not await session.connect_once()
         assert session.problem is not None
         assert (session.problem.code, session.id) == ("separate-installations", 0)
@@ -179,28 +181,31 @@ async def test_session_does_not_move_to_an_unverified_server_with_other_znodes()
 
 async def test_every_start_selects_the_first_installation_of_the_connect_string() -> None:
     async with contextlib.AsyncExitStack() as stack:
-        ports = [await stack.enter_async_context(serving(Installation().server(1))) for _ in range(5)]
+        ports = [await stack.enter_async_context(fake_server(Installation().server(1))) for _ in range(5)]
         for _ in range(5):
-            rig = Rig("", ports)
-            rig.session.hosts = ConnectString(tuple((HOST, port) for port in ports))
-            stack.callback(asyncio.create_task(rig.session.run()).cancel)
-            await until_connected(rig.session)
-            assert rig.session.server == f"{HOST}:{ports[0]}"
+            harness = Harness("", ports)
+            harness.session.hosts = ConnectString(tuple((HOST, port) for port in ports))
+            stack.callback(asyncio.create_task(harness.session.run()).cancel)
+            await wait_until_connected(harness.session)
+            assert harness.session.server == f"{HOST}:{ports[0]}"
 
 
 async def test_failed_identification_is_retried_with_backoff() -> None:
-    async with connected(STATIC, Installation().server(1), saying(b"")) as rig:
-        await rig.step()
+    async with connected(STATIC, Installation().server(1), respond_with(b"")) as harness:
+        await harness.step()
         attempts = []
-        for rig.now in (1.0, 2.0, 5.0, 6.0):
-            attempts.append(await rig.step())
+        for harness.now in (1.0, 2.0, 5.0, 6.0):
+            attempts.append(await harness.step())
         assert attempts == [0, 1, 0, 1]
 
 
 async def test_leader_check_ignores_followers_that_refuse() -> None:
     installation = Installation()
-    async with serving(installation.server(1)) as serves, serving(installation.server(1, answers=False)) as hangs:
-        healthy, stuck, refusing = (Member("1", HOST, port) for port in (serves, hangs, 1))
+    async with (
+        fake_server(installation.server(1)) as healthy_port,
+        fake_server(installation.server(1, answers=False)) as stuck_port,
+    ):
+        healthy, stuck, refusing = (Member("1", HOST, port) for port in (healthy_port, stuck_port, 1))
         leader_check = LeaderCheck(list, lambda has_leader: None)
         cases = ([refusing, stuck, healthy], [refusing, stuck], [refusing])
         assert await asyncio.gather(*map(leader_check.step, cases)) == [True, False, None]

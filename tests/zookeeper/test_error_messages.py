@@ -1,4 +1,4 @@
-"""What ZooKeeper refuses, in words: each error has a code that people are answered with, and leaves nothing open."""
+"""Every ZooKeeper error is translated into a problem with a code, a message and a hint."""
 
 from __future__ import annotations
 
@@ -19,59 +19,55 @@ CHANGES: list[Change] = [
     DeleteZnode("/a/b", 3),
     SetAcl("/a/b", [AclEntry("digest", "bob:secret", "r")], 3),
 ]
-KNOWN = StateAfterError(Znode(version=5, aversion=6, num_children=1), Znode(owner=0xAB), [("digest", "bob:secret")])
+KNOWN_STATE = StateAfterError(
+    Znode(version=5, aversion=6, num_children=1), Znode(owner=0xAB), [("digest", "bob:secret")]
+)
 
 
 @pytest.mark.parametrize("error", [*(code for code in ERROR_NAMES if code not in UNKNOWN_OUTCOME_ERRORS), -999])
 @pytest.mark.parametrize("change", CHANGES)
-@pytest.mark.parametrize("now", [StateAfterError(), KNOWN], ids=["unknown", "known"])
-def test_every_error_is_a_problem_in_words(error: int, change: Change, now: StateAfterError) -> None:
-    problem = explain_error(error, change, change.path, now).problem
+@pytest.mark.parametrize("state", [StateAfterError(), KNOWN_STATE], ids=["unknown", "known"])
+def test_every_error_has_code_message_and_hint(error: int, change: Change, state: StateAfterError) -> None:
+    problem = explain_error(error, change, change.path, state).problem
     assert problem.code in PROBLEM_STATUS and problem.code != "unknown"
     assert problem.message.endswith(".") and problem.hint.endswith(".")
     assert "secret" not in problem.message + problem.hint
 
 
 @pytest.mark.parametrize(
-    ("count", "words"), [(0, "has children,"), (1, "has 1 child,"), (2_000, "has 2,000 children,")]
+    ("count", "expected"), [(0, "has children,"), (1, "has 1 child,"), (2_000, "has 2,000 children,")]
 )
-def test_children_are_counted(count: int, words: str) -> None:
-    assert (
-        words
-        in explain_error(
-            NOT_EMPTY, DeleteZnode("/a", 0), "/a", StateAfterError(Znode(num_children=count))
-        ).problem.message
-    )
+def test_not_empty_message_counts_children(count: int, expected: str) -> None:
+    state = StateAfterError(Znode(num_children=count))
+    assert expected in explain_error(NOT_EMPTY, DeleteZnode("/a", 0), "/a", state).problem.message
 
 
 @pytest.mark.parametrize(
-    ("asked", "now", "words"),
+    ("version", "current", "expected"),
     [
         (5, 1, "/a is not at version 5: it is at version 1."),
         (1, 5, "/a is no longer at version 1: it is at version 5."),
         (5, None, "/a is not at version 5."),
     ],
 )
-def test_a_version_that_never_was_is_not_said_to_be_past(asked: int, now: int | None, words: str) -> None:
-    found = StateAfterError(None if now is None else Znode(version=now, aversion=now))
-    assert (
-        explain_error(BAD_VERSION, SetData("/a", b"", asked), "/a", found).problem.message
-        == f"{words} Nothing was changed."
-    )
-    acl = explain_error(BAD_VERSION, SetAcl("/a", [], asked), "/a", found).problem.message
-    assert acl == f"The ACL of {words} Nothing was changed."
+def test_bad_version_message_distinguishes_past_versions(version: int, current: int | None, expected: str) -> None:
+    state = StateAfterError(None if current is None else Znode(version=current, aversion=current))
+    data_message = explain_error(BAD_VERSION, SetData("/a", b"", version), "/a", state).problem.message
+    assert data_message == f"{expected} Nothing was changed."
+    acl_message = explain_error(BAD_VERSION, SetAcl("/a", [], version), "/a", state).problem.message
+    assert acl_message == f"The ACL of {expected} Nothing was changed."
 
 
-def test_who_the_bridge_is() -> None:
+def test_denied_message_lists_identities() -> None:
     assert "ip:10.0.0.1 and digest:bob." in describe_identities([("ip", "10.0.0.1"), ("digest", "bob:x")])
     assert "anonymous" in describe_identities([]) and "3.7" in describe_identities(None)
-    denied = explain_error(
+    message = explain_error(
         NO_AUTH, DeleteZnode("/a/b", 0), "/a/b", StateAfterError(identities=[("ip", "10.0.0.1")])
     ).problem.message
-    assert "The ACL of /a does not grant Zooscope the 'delete' permission" in denied and "ip:10.0.0.1" in denied
+    assert "The ACL of /a does not grant Zooscope the 'delete' permission" in message and "ip:10.0.0.1" in message
 
 
-def test_the_setting_that_ttl_znodes_need_is_named() -> None:
+def test_unsupported_ttl_message_names_setting() -> None:
     problem = explain_error(UNIMPLEMENTED, CreateZnode("/a", kind="ttl", ttl=1), "/a", StateAfterError()).problem
     assert problem.code == "unsupported" and "extendedTypesEnabled" in problem.message + problem.hint
 

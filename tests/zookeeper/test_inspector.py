@@ -1,4 +1,4 @@
-"""What servers tell beyond srvr; and that nothing they may answer does harm, each named."""
+"""Polling server metrics, including from hostile servers."""
 
 from __future__ import annotations
 
@@ -15,18 +15,23 @@ from hypothesis import strategies as st
 
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.zookeeper import hostile
-from tests.zookeeper.fakes import Handler, saying, serving
-from tests.zookeeper.hostile import MNTR, NOT_SERVING, PAGE, REFUSED, commands, http, words
+from tests.zookeeper.fakes import Handler, fake_server, respond_with
+from tests.zookeeper.hostile import (
+    MNTR,
+    NOT_SERVING,
+    NOT_WHITELISTED,
+    WEB_PAGE,
+    admin_server,
+    four_letter_word_server,
+    http_response,
+)
 from zkbridge.model.observations import Member, MetricSummary, ServerMetricsReport
 from zkbridge.zookeeper import mntr
 from zkbridge.zookeeper.server_metrics import QUERY_TIMEOUT_SECONDS, REJECTED_RETRY_SECONDS, MetricsReader
 
 NOW = 1_800_000_000_000.0
-SHORT = 0.5 * TIMEOUT_SCALE
-"""Seconds of a deadline for those that let it pass."""
-
-MOST = 12 * 1024 * 1024
-"""Bytes that may be held at a time while one server is asked, whatever it sends."""
+SHORT_TIMEOUT_SECONDS = 0.5 * TIMEOUT_SCALE  # For servers that are expected to time out.
+MAX_PEAK_MEMORY_BYTES = 12 * 1024 * 1024  # While one server is queried, whatever it sends.
 
 MONITOR = msgspec.json.encode(
     {
@@ -53,8 +58,8 @@ MONITOR = msgspec.json.encode(
         "error": None,
     }
 )
-SNAPSHOT = http(b'{"zxid": "100000007", "timestamp": 1795715054, "command": "last_snapshot", "error": null}')
-TOLD = ServerMetricsReport(
+SNAPSHOT = http_response(b'{"zxid": "100000007", "timestamp": 1795715054, "command": "last_snapshot", "error": null}')
+EXPECTED_REPORT = ServerMetricsReport(
     "1",
     NOW,
     "mntr",
@@ -74,148 +79,172 @@ TOLD = ServerMetricsReport(
 
 
 @contextlib.asynccontextmanager
-async def inspecting(
-    answers: Handler, admin: Handler | None = None, deadline: float = QUERY_TIMEOUT_SECONDS
+async def running_reader(
+    handler: Handler, admin: Handler | None = None, timeout_seconds: float = QUERY_TIMEOUT_SECONDS
 ) -> AsyncIterator[tuple[MetricsReader, Member]]:
-    async with serving(answers) as port, serving(admin or hostile.hang) as admin_port:
+    async with fake_server(handler) as port, fake_server(admin or hostile.hang) as admin_port:
         member = Member("1", "127.0.0.1", port, admin_port=admin_port if admin else None)
-        metrics_reader = MetricsReader(lambda: {member: "leader"}, lambda: NOW, timeout_seconds=deadline)
+        metrics_reader = MetricsReader(lambda: {member: "leader"}, lambda: NOW, timeout_seconds=timeout_seconds)
         try:
             yield metrics_reader, member
         finally:
             await metrics_reader.close()
 
 
-async def inspect(
-    answers: Handler, admin: Handler | None = None, deadline: float = QUERY_TIMEOUT_SECONDS
+async def fetch_report(
+    handler: Handler, admin: Handler | None = None, timeout_seconds: float = QUERY_TIMEOUT_SECONDS
 ) -> ServerMetricsReport:
-    """What is found, within the deadlines and within bounds of memory."""
-    async with inspecting(answers, admin, deadline) as (metrics_reader, member):
+    """Fetch a report, and check that time and memory stay bounded."""
+    async with running_reader(handler, admin, timeout_seconds) as (metrics_reader, member):
         tracemalloc.start()
-        begun = time.monotonic()
+        started_at = time.monotonic()
         try:
-            found = await metrics_reader.fetch_report(member)
-            took, (_, peak) = time.monotonic() - begun, tracemalloc.get_traced_memory()
+            report = await metrics_reader.fetch_report(member)
+            elapsed_seconds = time.monotonic() - started_at
+            _, peak = tracemalloc.get_traced_memory()
         finally:
             tracemalloc.stop()
-        assert found is not None
-        assert took < 6 * TIMEOUT_SCALE, f"it took {took:.1f} s"
-        assert peak < MOST, f"{peak / 1024 / 1024:.0f} MB were held"
-        return found
+        assert report is not None
+        assert elapsed_seconds < 6 * TIMEOUT_SCALE, f"it took {elapsed_seconds:.1f} s"
+        assert peak < MAX_PEAK_MEMORY_BYTES, f"peak memory was {peak / 1024 / 1024:.0f} MB"
+        return report
 
 
-async def test_mntr_and_the_last_snapshot() -> None:
-    found = await inspect(words(mntr=MNTR), commands(last_snapshot=SNAPSHOT))
-    assert found == msgspec.structs.replace(TOLD, snapshot_zxid=0x100000007, snapshot_at=1_795_715_054_000.0)
+async def test_report_combines_mntr_and_last_snapshot() -> None:
+    report = await fetch_report(four_letter_word_server(mntr=MNTR), admin_server(last_snapshot=SNAPSHOT))
+    assert report == msgspec.structs.replace(
+        EXPECTED_REPORT, snapshot_zxid=0x100000007, snapshot_at=1_795_715_054_000.0
+    )
 
 
-async def test_monitor_tells_the_same_where_mntr_is_not_allowed() -> None:
-    found = await inspect(words(mntr=REFUSED), commands(monitor=http(MONITOR), last_snapshot=SNAPSHOT))
-    assert (found.source, found.missing_metrics) == ("AdminServer", ())
-    assert msgspec.structs.replace(found, source="mntr", snapshot_zxid=None, snapshot_at=None) == TOLD
+async def test_admin_server_is_used_if_mntr_is_not_whitelisted() -> None:
+    report = await fetch_report(
+        four_letter_word_server(mntr=NOT_WHITELISTED),
+        admin_server(monitor=http_response(MONITOR), last_snapshot=SNAPSHOT),
+    )
+    assert (report.source, report.missing_metrics) == ("AdminServer", ())
+    assert msgspec.structs.replace(report, source="mntr", snapshot_zxid=None, snapshot_at=None) == EXPECTED_REPORT
 
 
-async def test_where_only_srvr_is_allowed_it_is_said_what_would_allow_more() -> None:
-    found = await inspect(words(mntr=REFUSED))
-    assert (found.source, found.watches, found.snapshot_at) == ("", None, None)
-    assert [lack.source for lack in found.missing_metrics] == ["mntr", "AdminServer"]
-    assert found.missing_metrics[0].reason == "mntr is not in 4lw.commands.whitelist"
-    assert "mntr in 4lw.commands.whitelist" in found.missing_metrics[0].setting
-    assert "admin_port" in found.missing_metrics[1].setting
+async def test_missing_metrics_name_the_required_settings() -> None:
+    report = await fetch_report(four_letter_word_server(mntr=NOT_WHITELISTED))
+    assert (report.source, report.watches, report.snapshot_at) == ("", None, None)
+    assert [missing.source for missing in report.missing_metrics] == ["mntr", "AdminServer"]
+    assert report.missing_metrics[0].reason == "mntr is not in 4lw.commands.whitelist"
+    assert "mntr in 4lw.commands.whitelist" in report.missing_metrics[0].setting
+    assert "admin_port" in report.missing_metrics[1].setting
 
 
 @pytest.mark.parametrize(("zxid", "timestamp"), [("-1", -1), ("100000000", 0)])
-async def test_no_snapshot_yet(zxid: str, timestamp: int) -> None:
-    """The second is what a follower says that has taken over its first state from the leader."""
-    none = http(msgspec.json.encode({"zxid": zxid, "timestamp": timestamp, "command": "last_snapshot", "error": None}))
-    found = await inspect(words(mntr=MNTR), commands(last_snapshot=none))
-    assert (found.snapshot_zxid, found.snapshot_at, found.missing_metrics) == (None, None, ())
+async def test_server_without_snapshot_is_not_an_error(zxid: str, timestamp: int) -> None:
+    """The second case is a follower that received its initial state from the leader."""
+    no_snapshot = http_response(
+        msgspec.json.encode({"zxid": zxid, "timestamp": timestamp, "command": "last_snapshot", "error": None})
+    )
+    report = await fetch_report(four_letter_word_server(mntr=MNTR), admin_server(last_snapshot=no_snapshot))
+    assert (report.snapshot_zxid, report.snapshot_at, report.missing_metrics) == (None, None, ())
 
 
-async def test_a_server_that_lost_its_leader_meanwhile_tells_nothing() -> None:
-    async with inspecting(words(mntr=NOT_SERVING)) as (metrics_reader, member):
+async def test_server_that_stopped_serving_has_no_report() -> None:
+    async with running_reader(four_letter_word_server(mntr=NOT_SERVING)) as (metrics_reader, member):
         assert await metrics_reader.fetch_report(member) is None
 
 
-WORDS: dict[str, tuple[Handler | bytes, str]] = {
-    "hangs": (hostile.hang, f"no response within {SHORT:g} s"),
-    "drips": (hostile.drip, f"no response within {SHORT:g} s"),
-    "says nothing": (b"", "connection closed without a response"),
+HOSTILE_MNTR: dict[str, tuple[Handler | bytes, str]] = {
+    "hangs": (hostile.hang, f"no response within {SHORT_TIMEOUT_SECONDS:g} s"),
+    "drips": (hostile.drip, f"no response within {SHORT_TIMEOUT_SECONDS:g} s"),
+    "sends nothing": (b"", "connection closed without a response"),
     "sends garbage": (bytes(range(256)) * 20, "invalid response"),
-    "sends HTML": (PAGE, "the response is a web page"),
-    "sends HTTP": (b"HTTP/1.1 400 Bad Request\r\n\r\n" + PAGE, "invalid response"),
+    "sends HTML": (WEB_PAGE, "the response is a web page"),
+    "sends HTTP": (b"HTTP/1.1 400 Bad Request\r\n\r\n" + WEB_PAGE, "invalid response"),
     "sends 10 MB": (b"x" * 10_000_000, "an unrecognized response larger than 512 KiB"),
-    "sends HTML for ever": (hostile.flood(PAGE), "a web page larger than 512 KiB"),
-    "sends lines for ever": (hostile.flood(b"zk_watch_count\t1\n"), "larger than 512 KiB"),
+    "sends HTML forever": (hostile.flood(WEB_PAGE), "a web page larger than 512 KiB"),
+    "sends lines forever": (hostile.flood(b"zk_watch_count\t1\n"), "larger than 512 KiB"),
 }
 
 
-@pytest.mark.parametrize("kind", WORDS)
-async def test_a_mntr_that(kind: str) -> None:
-    handler, reason = WORDS[kind]
-    deadline = SHORT if "within" in reason else QUERY_TIMEOUT_SECONDS
-    found = await inspect(words(mntr=handler), commands(last_snapshot=SNAPSHOT), deadline)
-    assert found.source == "" and found.watches is None
-    assert found.snapshot_zxid == 0x100000007, "AdminServer is asked all the same"
-    (lack,) = found.missing_metrics
-    assert lack.source == "mntr" and reason in lack.reason and "whitelist" not in lack.setting
+@pytest.mark.parametrize("kind", HOSTILE_MNTR)
+async def test_hostile_mntr_response_is_reported(kind: str) -> None:
+    handler, reason = HOSTILE_MNTR[kind]
+    timeout_seconds = SHORT_TIMEOUT_SECONDS if "within" in reason else QUERY_TIMEOUT_SECONDS
+    report = await fetch_report(
+        four_letter_word_server(mntr=handler), admin_server(last_snapshot=SNAPSHOT), timeout_seconds
+    )
+    assert report.source == "" and report.watches is None
+    assert report.snapshot_zxid == 0x100000007, "AdminServer is still queried"
+    (missing,) = report.missing_metrics
+    assert missing.source == "mntr" and reason in missing.reason and "whitelist" not in missing.setting
 
 
-MONITORS: dict[str, tuple[Handler, str]] = {
+HOSTILE_ADMIN_SERVERS: dict[str, tuple[Handler, str]] = {
     "hangs": (hostile.hang, "timed out"),
     "drips": (hostile.drip_body, "timed out"),
-    "closes": (saying(b""), "connection closed without a response"),
-    "is not HTTP": (saying(b"garbage\r\n\r\n"), "the response is not HTTP"),
-    "is a web page": (http(PAGE), "not AdminServer: it returned a web page"),
-    "says 404": (http(PAGE, "404 Not Found"), "HTTP 404"),
-    "says 500": (http(PAGE, "500 Server Error"), "HTTP 500"),
-    "redirects": (http(b"", "302 Found", "Location: http://127.0.0.1:1/elsewhere\r\n"), "HTTP 302"),
-    "sends a body for ever": (hostile.ENDLESS_BODY, "exceeds"),
-    "sends chunks for ever": (hostile.ENDLESS_CHUNKS, "exceeds"),
-    "sends headers for ever": (hostile.ENDLESS_HEADERS, "AdminServer on port"),
-    "sends one header for ever": (hostile.ENDLESS_HEADER, "not HTTP"),
-    "sends huge JSON": (http(hostile.HUGE), "exceeds"),
-    "nests deeply": (http(hostile.DEEP), "not AdminServer"),
-    "is a packed bomb": (http(hostile.BOMB, more="Content-Encoding: gzip\r\n"), "it returned compressed data"),
-    "is a bomb that does not say so": (http(hostile.BOMB), "not AdminServer"),
-    "is a list": (http(b"[1, 2]"), "not AdminServer"),
-    "breaks off": (saying(b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{"), "truncated response"),
+    "closes": (respond_with(b""), "connection closed without a response"),
+    "is not HTTP": (respond_with(b"garbage\r\n\r\n"), "the response is not HTTP"),
+    "is a web page": (http_response(WEB_PAGE), "not AdminServer: it returned a web page"),
+    "returns 404": (http_response(WEB_PAGE, "404 Not Found"), "HTTP 404"),
+    "returns 500": (http_response(WEB_PAGE, "500 Server Error"), "HTTP 500"),
+    "redirects": (http_response(b"", "302 Found", "Location: http://127.0.0.1:1/elsewhere\r\n"), "HTTP 302"),
+    "sends a body forever": (hostile.ENDLESS_BODY, "exceeds"),
+    "sends chunks forever": (hostile.ENDLESS_CHUNKS, "exceeds"),
+    "sends headers forever": (hostile.ENDLESS_HEADERS, "AdminServer on port"),
+    "sends one header forever": (hostile.ENDLESS_HEADER, "not HTTP"),
+    "sends huge JSON": (http_response(hostile.HUGE_JSON), "exceeds"),
+    "nests deeply": (http_response(hostile.DEEP_JSON), "not AdminServer"),
+    "is a packed bomb": (
+        http_response(hostile.GZIP_BOMB, extra_headers="Content-Encoding: gzip\r\n"),
+        "it returned compressed data",
+    ),
+    "is a bomb that does not say so": (http_response(hostile.GZIP_BOMB), "not AdminServer"),
+    "is a list": (http_response(b"[1, 2]"), "not AdminServer"),
+    "breaks off": (respond_with(b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{"), "truncated response"),
     "sets cookies": (hostile.ENDLESS_COOKIES, ""),
 }
 
 
-@pytest.mark.parametrize("kind", MONITORS)
-async def test_an_adminserver_that(kind: str) -> None:
-    """The same for monitor and for last_snapshot; what it says of the second one is what people read."""
-    handler, reason = MONITORS[kind]
-    deadline = SHORT if "in time" in reason else QUERY_TIMEOUT_SECONDS
-    found = await inspect(words(mntr=REFUSED), commands(monitor=handler, last_snapshot=handler), deadline)
-    assert (found.source, found.watches, found.snapshot_zxid) == ("", None, None)
+@pytest.mark.parametrize("kind", HOSTILE_ADMIN_SERVERS)
+async def test_hostile_admin_server_response_is_reported(kind: str) -> None:
+    """Both commands get the same response. The reason shown to users comes from last_snapshot."""
+    handler, reason = HOSTILE_ADMIN_SERVERS[kind]
+    timeout_seconds = SHORT_TIMEOUT_SECONDS if reason == "timed out" else QUERY_TIMEOUT_SECONDS
+    report = await fetch_report(
+        four_letter_word_server(mntr=NOT_WHITELISTED),
+        admin_server(monitor=handler, last_snapshot=handler),
+        timeout_seconds,
+    )
+    assert (report.source, report.watches, report.snapshot_zxid) == ("", None, None)
     if reason:
-        assert [lack.source for lack in found.missing_metrics] == ["mntr", "AdminServer"]
-        assert reason in found.missing_metrics[1].reason and "admin.enableServer" in found.missing_metrics[1].setting
+        assert [missing.source for missing in report.missing_metrics] == ["mntr", "AdminServer"]
+        assert reason in report.missing_metrics[1].reason and "admin.enableServer" in report.missing_metrics[1].setting
 
 
-async def test_nobody_is_followed_elsewhere() -> None:
-    asked: list[bytes] = []
+async def test_redirects_are_not_followed() -> None:
+    requests: list[bytes] = []
 
-    async def elsewhere(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        asked.append(await reader.read(4_096))
+    async def redirect_target(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        requests.append(await reader.read(4_096))
 
-    async with serving(elsewhere) as port:
-        away = http(b"", "307 Temporary Redirect", f"Location: http://127.0.0.1:{port}/commands/monitor\r\n")
-        await inspect(words(mntr=REFUSED), commands(monitor=away, last_snapshot=away))
-    assert asked == []
+    async with fake_server(redirect_target) as port:
+        redirect = http_response(
+            b"", "307 Temporary Redirect", f"Location: http://127.0.0.1:{port}/commands/monitor\r\n"
+        )
+        await fetch_report(
+            four_letter_word_server(mntr=NOT_WHITELISTED), admin_server(monitor=redirect, last_snapshot=redirect)
+        )
+    assert requests == []
 
 
 @pytest.mark.parametrize(
-    "odd",
+    "field",
     ['"watch_count": []', '"watch_count": {"a": 1}', '"uptime": [[]]', '"server_state": 7', '"server_state": null'],
 )
-async def test_values_of_a_wrong_kind_are_no_answer(odd: str) -> None:
-    answer = b'{"server_state": "leader", "watch_count": 1, ' + odd.encode() + b"}"
-    found = await inspect(words(mntr=REFUSED), commands(monitor=http(answer), last_snapshot=SNAPSHOT))
-    assert (found.source, found.watches) == ("", None)
+async def test_metric_of_wrong_type_invalidates_response(field: str) -> None:
+    answer = b'{"server_state": "leader", "watch_count": 1, ' + field.encode() + b"}"
+    report = await fetch_report(
+        four_letter_word_server(mntr=NOT_WHITELISTED),
+        admin_server(monitor=http_response(answer), last_snapshot=SNAPSHOT),
+    )
+    assert (report.source, report.watches) == ("", None)
 
 
 @pytest.mark.parametrize(
@@ -229,10 +258,10 @@ async def test_values_of_a_wrong_kind_are_no_answer(odd: str) -> None:
         b'{"error": "no such command"}',
     ],
 )
-async def test_a_snapshot_that_cannot_be(answer: bytes) -> None:
-    found = await inspect(words(mntr=MNTR), commands(last_snapshot=http(answer)))
-    assert found.source == "mntr" and found.snapshot_zxid is None
-    assert [lack.source for lack in found.missing_metrics] == ["AdminServer"]
+async def test_invalid_snapshot_information_is_rejected(answer: bytes) -> None:
+    report = await fetch_report(four_letter_word_server(mntr=MNTR), admin_server(last_snapshot=http_response(answer)))
+    assert report.source == "mntr" and report.snapshot_zxid is None
+    assert [missing.source for missing in report.missing_metrics] == ["AdminServer"]
 
 
 @given(
@@ -253,80 +282,83 @@ async def test_a_snapshot_that_cannot_be(answer: bytes) -> None:
         st.integers() | st.floats() | st.text(max_size=20) | st.none(),
     )
 )
-def test_numbers_that_cannot_be_are_left_out(told: dict[str, object]) -> None:
-    found = mntr.build_report("1", NOW, "mntr", {"server_state": "leader", **told})
-    assert found.watches is None or 0 <= found.watches < 2**63
-    for moment in (found.serving_since, found.leading_since):
-        assert moment is None or 0 <= moment <= NOW
-    msgspec.json.decode(msgspec.json.encode(found))
+def test_impossible_values_are_omitted(metrics: dict[str, object]) -> None:
+    report = mntr.build_report("1", NOW, "mntr", {"server_state": "leader", **metrics})
+    assert report.watches is None or 0 <= report.watches < 2**63
+    for timestamp in (report.serving_since, report.leading_since):
+        assert timestamp is None or 0 <= timestamp <= NOW
+    msgspec.json.decode(msgspec.json.encode(report))
 
 
-async def test_one_that_hangs_costs_the_others_no_time() -> None:
-    told: dict[str, float] = {}
-    async with serving(words(mntr=MNTR)) as good, serving(hostile.hang) as bad:
+async def test_hanging_server_does_not_delay_others() -> None:
+    durations: dict[str, float] = {}
+    async with fake_server(four_letter_word_server(mntr=MNTR)) as good, fake_server(hostile.hang) as bad:
         members = {Member(str(n), "127.0.0.1", bad if n == 2 else good): "follower" for n in range(1, 6)}
-        metrics_reader = MetricsReader(lambda: members, lambda: NOW, timeout_seconds=2 * SHORT)
-        begun = time.monotonic()
-        await metrics_reader.poll(lambda details: told.update({details.server: time.monotonic() - begun}))
+        metrics_reader = MetricsReader(lambda: members, lambda: NOW, timeout_seconds=2 * SHORT_TIMEOUT_SECONDS)
+        started_at = time.monotonic()
+        await metrics_reader.poll(lambda details: durations.update({details.server: time.monotonic() - started_at}))
         await metrics_reader.close()
-    assert told.keys() == {"1", "2", "3", "4", "5"}
-    assert max(took for server, took in told.items() if server != "2") < 1.5 * SHORT
-    assert told["2"] > 1.9 * SHORT
+    assert durations.keys() == {"1", "2", "3", "4", "5"}
+    assert (
+        max(elapsed_seconds for server, elapsed_seconds in durations.items() if server != "2")
+        < 1.5 * SHORT_TIMEOUT_SECONDS
+    )
+    assert durations["2"] > 1.9 * SHORT_TIMEOUT_SECONDS
 
 
-async def test_what_is_refused_is_not_asked_again_for_a_while() -> None:
-    asked, now = 0, 100.0
+async def test_rejected_mntr_is_retried_only_after_delay_or_restart() -> None:
+    request_count, now = 0, 100.0
 
     async def refuse(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        nonlocal asked
-        asked += 1
-        writer.write(REFUSED)
+        nonlocal request_count
+        request_count += 1
+        writer.write(NOT_WHITELISTED)
 
-    async with serving(words(mntr=refuse)) as port:
-        member, there = Member("1", "127.0.0.1", port), True
-        metrics_reader = MetricsReader(lambda: {member: "leader"} if there else {}, lambda: NOW, monotonic=lambda: now)
-        found: list[ServerMetricsReport] = []
+    async with fake_server(four_letter_word_server(mntr=refuse)) as port:
+        member, is_up = Member("1", "127.0.0.1", port), True
+        metrics_reader = MetricsReader(lambda: {member: "leader"} if is_up else {}, lambda: NOW, monotonic=lambda: now)
+        reports: list[ServerMetricsReport] = []
         for _ in range(3):
-            await metrics_reader.poll(found.append)
+            await metrics_reader.poll(reports.append)
         assert (
-            asked == 1
-            and len({details.missing_metrics for details in found}) == 1
-            and found[2].missing_metrics[0].setting
+            request_count == 1
+            and len({details.missing_metrics for details in reports}) == 1
+            and reports[2].missing_metrics[0].setting
         )
         now += REJECTED_RETRY_SECONDS + 1
-        await metrics_reader.poll(found.append)
-        assert asked == 2
-        there = False
-        await metrics_reader.poll(found.append)
-        there = True
-        await metrics_reader.poll(found.append)
-        assert asked == 3, "it may have been started with another configuration"
+        await metrics_reader.poll(reports.append)
+        assert request_count == 2
+        is_up = False
+        await metrics_reader.poll(reports.append)
+        is_up = True
+        await metrics_reader.poll(reports.append)
+        assert request_count == 3, "the server may have restarted with a different whitelist"
         await metrics_reader.close()
 
 
-async def test_moments_are_reckoned_from_when_the_answer_came_not_from_when_it_was_asked_for() -> None:
+async def test_timestamps_are_relative_to_midpoint_of_query() -> None:
     now = NOW
 
-    async def late(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def respond_slowly(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         nonlocal now
         now += 1_000
         writer.write(MNTR)
 
-    async with serving(words(mntr=late)) as port:
+    async with fake_server(four_letter_word_server(mntr=respond_slowly)) as port:
         member = Member("1", "127.0.0.1", port)
         metrics_reader = MetricsReader(lambda: {member: "leader"}, lambda: now)
-        found = await metrics_reader.fetch_report(member)
+        report = await metrics_reader.fetch_report(member)
         await metrics_reader.close()
-    assert found is not None and found.leading_since == NOW + 500 - 59_000, "halfway, for it lies in between"
+    assert report is not None and report.leading_since == NOW + 500 - 59_000
 
 
-async def test_those_that_do_not_serve_are_not_asked() -> None:
-    async def never(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def test_servers_that_are_not_serving_are_skipped() -> None:
+    async def fail_if_queried(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         raise AssertionError
 
-    async with serving(never) as port:
+    async with fake_server(fail_if_queried) as port:
         metrics_reader = MetricsReader(lambda: {Member("1", "127.0.0.1", port): "looking"}, lambda: NOW)
-        found: list[ServerMetricsReport] = []
-        await metrics_reader.poll(found.append)
-        assert found == []
+        reports: list[ServerMetricsReport] = []
+        await metrics_reader.poll(reports.append)
+        assert reports == []
         await metrics_reader.close()

@@ -1,4 +1,4 @@
-"""Transactions: what is sent, and which operation a refusal is for."""
+"""Encoding multi requests, and finding the operation that failed."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ REPLIES = {
 }
 
 
-def refused(code: int) -> bytes:
+def error_result(code: int) -> bytes:
     return struct.pack("!iBii", -1, 0, code, code)
 
 
@@ -39,7 +39,7 @@ def multi(size: int) -> Multi:
     return Multi([DeleteRequest("/a", 0)] * size)
 
 
-def test_each_operation_is_sent_as_it_is_alone() -> None:
+def test_operations_are_encoded_like_single_requests() -> None:
     ops = [
         CreateRequest("/a", b"x", OPEN_ACL),
         CreateRequest("/b", b"", OPEN_ACL, "ttl", False, 7),
@@ -47,24 +47,24 @@ def test_each_operation_is_sent_as_it_is_alone() -> None:
         DeleteRequest("/b", -1),
         CheckVersion("/c", 5),
     ]
-    sent = Multi(ops).serialize()
-    at = 0
+    encoded = Multi(ops).serialize()
+    offset = 0
     for op, kind in zip(ops, (15, 21, 5, 2, 13), strict=True):
-        assert sent[at : at + 9] == struct.pack("!iBi", kind, False, -1)
-        at += 9 + len(op.serialize())
-        assert sent[at - len(op.serialize()) : at] == op.serialize()
-    assert sent[at:] == END
+        assert encoded[offset : offset + 9] == struct.pack("!iBi", kind, False, -1)
+        offset += 9 + len(op.serialize())
+        assert encoded[offset - len(op.serialize()) : offset] == op.serialize()
+    assert encoded[offset:] == END
 
 
 @given(st.lists(st.sampled_from(sorted(REPLIES)), max_size=8))
-def test_what_took_effect_has_no_error(kinds: list[int]) -> None:
+def test_successful_multi_has_no_failed_operation(kinds: list[int]) -> None:
     codes = multi(len(kinds)).deserialize(b"skip" + b"".join(REPLIES[kind] for kind in kinds) + END, 4)
     assert codes == [0] * len(kinds) and find_failed_operation(codes) is None
 
 
 @given(st.integers(0, 3), st.integers(0, 3))
-def test_a_refusal_names_the_operation(before: int, after: int) -> None:
-    reply = refused(0) * before + refused(-101) + refused(-2) * after + END
+def test_failed_operation_is_identified(before: int, after: int) -> None:
+    reply = error_result(0) * before + error_result(-101) + error_result(-2) * after + END
     codes = multi(before + 1 + after).deserialize(reply, 0)
     assert find_failed_operation(codes) == before and codes[before] == -101
 
@@ -72,6 +72,6 @@ def test_a_refusal_names_the_operation(before: int, after: int) -> None:
 @pytest.mark.parametrize(
     "reply", [END, REPLIES[2] * 3 + END, struct.pack("!iBi", 9, 0, 0) + END, REPLIES[15][:30], REPLIES[2], b"", END[:5]]
 )
-def test_what_is_no_reply_is_refused(reply: bytes) -> None:
+def test_malformed_reply_is_rejected(reply: bytes) -> None:
     with pytest.raises((MalformedReplyError, struct.error)):
         multi(2).deserialize(reply, 0)

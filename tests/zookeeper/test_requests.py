@@ -1,4 +1,4 @@
-"""Records of the protocol: round trips, and what is not the protocol."""
+"""Encoding read requests, and parsing valid and malformed replies."""
 
 from __future__ import annotations
 
@@ -34,8 +34,8 @@ names = st.lists(st.text(st.characters(exclude_categories=["Cs"]), min_size=1, m
 results = st.lists(znodes() | names | st.sampled_from([-101, -102]), max_size=8)
 
 
-def reply(results: list[object]) -> bytes:
-    """As ZooKeeper writes it: a header for each, data + Stat, children, or an error."""
+def encode_reply(results: list[object]) -> bytes:
+    """Encode a MultiRead reply as ZooKeeper does."""
     parts = []
     for result in results:
         if isinstance(result, Znode):
@@ -48,58 +48,58 @@ def reply(results: list[object]) -> bytes:
     return b"".join(parts) + struct.pack("!iBi", -1, 1, -1)
 
 
-def asking(results: list[object], preview: int = 1_024) -> MultiRead:
+def request_for(results: list[object], preview: int = 1_024) -> MultiRead:
     return MultiRead(["/x"] * len(results), preview=preview)
 
 
 @given(results)
-def test_a_multiread_reply_is_read_as_written(results: list[object]) -> None:
-    read = asking(results).deserialize(b"skip" + reply(results), 4)
-    assert [unpack(r) if isinstance(r, bytes) else r for r in read] == results
+def test_multi_read_reply_round_trips(results: list[object]) -> None:
+    parsed = request_for(results).deserialize(b"skip" + encode_reply(results), 4)
+    assert [unpack(result) if isinstance(result, bytes) else result for result in parsed] == results
 
 
 @given(st.lists(znodes(), min_size=1, max_size=4))
-def test_previews_are_cut_and_the_stat_stays(znodes: list[Znode]) -> None:
-    for znode, packed in zip(znodes, asking(znodes, 3).deserialize(reply(znodes), 0), strict=True):
-        read = unpack(packed)
-        assert read.data == znode.data[:3]
-        assert (read.pzxid, read.data_length, read.czxid) == (znode.pzxid, znode.data_length, znode.czxid)
+def test_data_is_truncated_to_preview(znodes: list[Znode]) -> None:
+    for znode, packed in zip(znodes, request_for(znodes, 3).deserialize(encode_reply(znodes), 0), strict=True):
+        parsed = unpack(packed)
+        assert parsed.data == znode.data[:3]
+        assert (parsed.pzxid, parsed.data_length, parsed.czxid) == (znode.pzxid, znode.data_length, znode.czxid)
 
 
 @given(results, st.data())
-def test_a_reply_that_breaks_off_is_malformed(results: list[object], data: st.DataObject) -> None:
-    whole = reply(results)
-    cut = data.draw(st.integers(0, len(whole) - 1))
+def test_truncated_reply_is_rejected(results: list[object], data: st.DataObject) -> None:
+    encoded = encode_reply(results)
+    length = data.draw(st.integers(0, len(encoded) - 1))
     with pytest.raises((MalformedReplyError, struct.error)):
-        asking(results).deserialize(whole[:cut], 0)
+        request_for(results).deserialize(encoded[:length], 0)
 
 
 @given(st.binary(max_size=200))
-def test_garbage_is_malformed_and_ends(garbage: bytes) -> None:
+def test_garbage_reply_raises_only_parse_errors(garbage: bytes) -> None:
     try:
-        asking([0]).deserialize(garbage, 0)
+        request_for([0]).deserialize(garbage, 0)
     except (MalformedReplyError, struct.error):
         return
 
 
-def test_another_number_of_results_is_malformed() -> None:
+def test_wrong_number_of_results_is_rejected() -> None:
     with pytest.raises(MalformedReplyError):
-        asking([0, 0]).deserialize(reply([["a"]]), 0)
+        request_for([0, 0]).deserialize(encode_reply([["a"]]), 0)
 
 
 @given(st.text(st.characters(exclude_categories=["Cs"])))
-def test_texts(value: str) -> None:
+def test_string_round_trips(value: str) -> None:
     assert read_string(encode_string(value), 0) == (value, len(encode_string(value)))
 
 
-def test_texts_that_are_no_utf8_are_replaced() -> None:
+def test_invalid_utf8_is_replaced() -> None:
     assert read_string(b"\0\0\0\2\xff/", 0)[0] == "�/"
 
 
-def test_requests_are_written_as_zookeeper_reads_them() -> None:
+def test_requests_match_wire_format() -> None:
     assert AddWatch("/a").serialize() == b"\0\0\0\2/a\0\0\0\1"
     assert AddWatch("/a", recursive=False).serialize() == b"\0\0\0\2/a\0\0\0\0"
     assert GetDataRequest("/a").serialize() == ExistsRequest("/a").serialize() == b"\0\0\0\2/a\0"
-    header = struct.pack("!iBi", 4, 0, -1), struct.pack("!iBi", 8, 0, -1), struct.pack("!iBi", -1, 1, -1)
-    asked = MultiRead(["/a"], ["/b"]).serialize()
-    assert asked == header[0] + b"\0\0\0\2/a\0" + header[1] + b"\0\0\0\2/b\0" + header[2]
+    headers = struct.pack("!iBi", 4, 0, -1), struct.pack("!iBi", 8, 0, -1), struct.pack("!iBi", -1, 1, -1)
+    encoded = MultiRead(["/a"], ["/b"]).serialize()
+    assert encoded == headers[0] + b"\0\0\0\2/a\0" + headers[1] + b"\0\0\0\2/b\0" + headers[2]

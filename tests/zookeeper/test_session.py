@@ -1,4 +1,4 @@
-"""The session where there is no ensemble, or something else in its place: what is wrong is said, in words."""
+"""The session and its connection, against missing and misbehaving servers."""
 
 from __future__ import annotations
 
@@ -12,8 +12,18 @@ from pathlib import Path
 import pytest
 
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.mirroring import clock, mirroring
-from tests.zookeeper.fakes import SRVR, Dropping, Expiring, Handler, endless, old_server, saying, serving, silent
+from tests.support.mirroring import clock, running_mirror
+from tests.zookeeper.fakes import (
+    SRVR,
+    DroppingServer,
+    ExpiringServer,
+    Handler,
+    fake_server,
+    never_respond,
+    old_server,
+    respond_with,
+    stream_forever,
+)
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.protocol.base import Problem
@@ -23,47 +33,47 @@ from zkbridge.zookeeper.requests import Sync
 from zkbridge.zookeeper.session import MIN_BACKOFF_SECONDS, NEXT_SERVER_DELAY_SECONDS, Session
 
 
-async def problem_of(hosts: str) -> Problem:
-    """The first problem that the session reports."""
-    async with mirroring(hosts) as m:
-        await m.until("a problem", lambda: m.mirror.status.problem)
-        problem = m.mirror.status.problem
-        assert problem is not None and m.mirror.status.state == "connecting"
+async def first_problem(hosts: str) -> Problem:
+    """Return the first problem that the session reports."""
+    async with running_mirror(hosts) as harness:
+        await harness.wait_until("a problem", lambda: harness.mirror.status.problem)
+        problem = harness.mirror.status.problem
+        assert problem is not None and harness.mirror.status.state == "connecting"
         return problem
 
 
-async def test_nothing_listening() -> None:
-    problem = await problem_of("127.0.0.1:1")
+async def test_closed_port_is_reported() -> None:
+    problem = await first_problem("127.0.0.1:1")
     assert problem.code == "nothing-listening" and "127.0.0.1:1" in problem.message
 
 
-async def test_a_host_that_does_not_resolve() -> None:
-    problem = await problem_of("no-such-host.invalid:2181")
+async def test_unresolvable_host_is_reported() -> None:
+    problem = await first_problem("no-such-host.invalid:2181")
     assert problem.code == "does-not-resolve" and "no-such-host.invalid" in problem.message
 
 
 @pytest.mark.parametrize(
     ("handler", "code"),
     [
-        (saying(b"HTTP/1.1 400 Bad Request\r\n\r\n<html>"), "not-zookeeper"),
-        (saying(b"SSH-2.0-OpenSSH_9.2\r\n"), "not-zookeeper"),
-        (saying(b"\0\0\0\4abcd"), "not-zookeeper"),
-        (endless, "not-zookeeper"),
-        (silent, "no-answer"),
-        (saying(b"This ZooKeeper instance is not currently serving requests\n"), "no-quorum"),
-        (saying(SRVR % (b"3.4.14", b"follower")), "too-old"),
-        (saying(SRVR % (b"3.8.0", b"follower")), "session-refused"),
+        (respond_with(b"HTTP/1.1 400 Bad Request\r\n\r\n<html>"), "not-zookeeper"),
+        (respond_with(b"SSH-2.0-OpenSSH_9.2\r\n"), "not-zookeeper"),
+        (respond_with(b"\0\0\0\4abcd"), "not-zookeeper"),
+        (stream_forever, "not-zookeeper"),
+        (never_respond, "no-answer"),
+        (respond_with(b"This ZooKeeper instance is not currently serving requests\n"), "no-quorum"),
+        (respond_with(SRVR % (b"3.4.14", b"follower")), "too-old"),
+        (respond_with(SRVR % (b"3.8.0", b"follower")), "session-refused"),
         (old_server(), "too-old"),
     ],
 )
-async def test_something_else_answers(handler: Handler, code: str) -> None:
-    async with serving(handler) as port:
-        problem = await problem_of(f"127.0.0.1:{port}")
+async def test_unexpected_peer_is_diagnosed(handler: Handler, code: str) -> None:
+    async with fake_server(handler) as port:
+        problem = await first_problem(f"127.0.0.1:{port}")
         assert problem.code == code, problem
         assert problem.hint or code == "moved-backwards"
 
 
-async def test_a_port_that_speaks_tls(tmp_path: Path) -> None:
+async def test_tls_port_is_detected(tmp_path: Path) -> None:
     openssl = shutil.which("openssl")
     if openssl is None:
         pytest.skip("openssl, which makes the certificate, is not installed")
@@ -73,101 +83,101 @@ async def test_a_port_that_speaks_tls(tmp_path: Path) -> None:
     await asyncio.to_thread(subprocess.run, command, check=True, capture_output=True)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(certificate, key)
-    async with serving(saying(b"x"), tls=tls) as port:
-        assert (await problem_of(f"127.0.0.1:{port}")).code == "tls-port"
+    async with fake_server(respond_with(b"x"), tls=tls) as port:
+        assert (await first_problem(f"127.0.0.1:{port}")).code == "tls-port"
 
 
-async def test_the_most_telling_problem_wins_and_all_are_said() -> None:
-    async with serving(saying(b"This ZooKeeper instance is not currently serving requests\n")) as port:
-        problem = await problem_of(f"127.0.0.1:{port},127.0.0.1:1")
+async def test_problem_has_highest_priority_code_and_lists_all_servers() -> None:
+    async with fake_server(respond_with(b"This ZooKeeper instance is not currently serving requests\n")) as port:
+        problem = await first_problem(f"127.0.0.1:{port},127.0.0.1:1")
         assert problem.code == "no-quorum"
         assert f"127.0.0.1:{port}" in problem.message and "127.0.0.1:1" in problem.message
 
 
-async def test_requests_without_a_connection_end_as_lost() -> None:
+async def test_request_without_connection_fails_as_lost() -> None:
     session = Session(parse_connect_string("127.0.0.1:1"), clock)
-    ended: list[int] = []
-    session.send(Sync("/"), lambda value, error: ended.append(error))
-    assert ended == [CONNECTION_LOST]
+    errors: list[int] = []
+    session.send(Sync("/"), lambda value, error: errors.append(error))
+    assert errors == [CONNECTION_LOST]
 
 
-async def test_a_peer_that_owes_an_answer_is_given_up_after_a_third_of_the_timeout() -> None:
-    async with serving(silent) as port:
-        wire = await connected(port)
-        ended: list[int] = []
-        wire.send(Sync("/"), lambda value, error: ended.append(error))
+async def test_silent_server_is_dropped_after_third_of_timeout() -> None:
+    async with fake_server(never_respond) as port:
+        connection = await open_connection(port)
+        errors: list[int] = []
+        connection.send(Sync("/"), lambda value, error: errors.append(error))
         for _ in range(7):
-            wire.check_liveness(0.25, 6.0)
-        assert not wire.close_reason.done()
-        wire.check_liveness(0.25, 6.0)
-        assert wire.close_reason.done() and ended == [CONNECTION_LOST]
+            connection.check_liveness(0.25, 6.0)
+        assert not connection.close_reason.done()
+        connection.check_liveness(0.25, 6.0)
+        assert connection.close_reason.done() and errors == [CONNECTION_LOST]
 
 
-async def test_a_peer_that_owes_nothing_may_be_silent_until_it_owes_a_pong() -> None:
-    async with serving(silent) as port:
-        wire = await connected(port)
+async def test_idle_connection_is_dropped_only_after_unanswered_ping() -> None:
+    async with fake_server(never_respond) as port:
+        connection = await open_connection(port)
         ticks = 0
-        while not wire.close_reason.done():
-            wire.check_liveness(0.25, 6.0)
+        while not connection.close_reason.done():
+            connection.check_liveness(0.25, 6.0)
             ticks += 1
         assert 0.25 * ticks == 6.0 / 6 + 6.0 / 3
 
 
-async def test_a_request_is_overdue_only_from_when_its_turn_has_come() -> None:
-    wire = WireConnection(clock, lambda event: None)
-    wire.connection_made(Transport())
-    wire.data_received(GREETING)
+async def test_request_timeout_starts_at_previous_reply() -> None:
+    connection = WireConnection(clock, lambda event: None)
+    connection.connection_made(FakeTransport())
+    connection.data_received(CONNECT_RESPONSE)
     for _ in range(3):
-        wire.send(Sync("/"), lambda value, error: None)
+        connection.send(Sync("/"), lambda value, error: None)
     for xid in (1, 2, 3):
-        wire.check_liveness(1.9, 6.0)
-        wire.data_received(reply(xid))
-        assert not wire.close_reason.done(), "a slow link, or a busy server, answers one after the other"
+        connection.check_liveness(1.9, 6.0)
+        connection.data_received(reply(xid))
+        assert not connection.close_reason.done(), "a slow link or a busy server answers one request at a time"
 
 
-async def test_a_peer_that_sends_events_and_no_answer_is_given_up_well_within_the_timeout() -> None:
-    """The battery found it: where only what is sent to a server is lost, that was noticed when the session was over."""
-    wire = WireConnection(clock, lambda event: None)
-    wire.connection_made(Transport())
-    wire.data_received(GREETING)
-    wire.check_liveness(1.9, 6.0)
-    wire.send(Sync("/"), lambda value, error: None)
+async def test_server_that_sends_only_events_is_dropped_before_session_expires() -> None:
+    """Found by the soak test: with loss only toward the server, the session expired before the loss was noticed."""
+    connection = WireConnection(clock, lambda event: None)
+    connection.connection_made(FakeTransport())
+    connection.data_received(CONNECT_RESPONSE)
+    connection.check_liveness(1.9, 6.0)
+    connection.send(Sync("/"), lambda value, error: None)
     for _ in range(15):
-        wire.data_received(fired("/a", 3))
-        wire.check_liveness(0.25, 6.0)
-    assert not wire.close_reason.done()
-    wire.data_received(fired("/a", 3))
-    wire.check_liveness(0.25, 6.0)
-    assert wire.close_reason.done() and "a request timed out after 4.0 s" in wire.close_reason.result()
+        connection.data_received(watch_event("/a", 3))
+        connection.check_liveness(0.25, 6.0)
+    assert not connection.close_reason.done()
+    connection.data_received(watch_event("/a", 3))
+    connection.check_liveness(0.25, 6.0)
+    assert connection.close_reason.done() and "a request timed out after 4.0 s" in connection.close_reason.result()
 
 
-async def test_the_delay_is_that_of_the_last_answer_or_of_the_one_that_is_owed(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_latency_is_that_of_last_reply_or_oldest_pending_request(monkeypatch: pytest.MonkeyPatch) -> None:
     now = 10.0
-    wire = WireConnection(clock, lambda event: None)
-    wire.connection_made(Transport())
-    wire.data_received(GREETING)
+    connection = WireConnection(clock, lambda event: None)
+    connection.connection_made(FakeTransport())
+    connection.data_received(CONNECT_RESPONSE)
     with monkeypatch.context() as patched:
         patched.setattr(asyncio.get_running_loop(), "time", lambda: now)
-        assert wire.latency_seconds == 0
-        wire.send(Sync("/"), lambda value, error: None)
+        assert connection.latency_seconds == 0
+        connection.send(Sync("/"), lambda value, error: None)
         now += 2
-        assert wire.latency_seconds == 2
-        wire.data_received(reply(1))
+        assert connection.latency_seconds == 2
+        connection.data_received(reply(1))
         now += 5
-        assert wire.latency_seconds == 2
-        wire.send(Sync("/"), lambda value, error: None)
-        wire.data_received(reply(2))
-        assert wire.latency_seconds == 0
+        assert connection.latency_seconds == 2
+        connection.send(Sync("/"), lambda value, error: None)
+        connection.data_received(reply(2))
+        assert connection.latency_seconds == 0
 
 
-async def connected(port: int) -> WireConnection:
+async def open_connection(port: int) -> WireConnection:
     loop = asyncio.get_running_loop()
-    _, wire = await loop.create_connection(lambda: WireConnection(clock, lambda event: None), "127.0.0.1", port)
-    return wire
+    _, connection = await loop.create_connection(lambda: WireConnection(clock, lambda event: None), "127.0.0.1", port)
+    return connection
 
 
-class Transport(asyncio.Transport):
-    """Takes what is written, and can be aborted."""
+class FakeTransport(asyncio.Transport):
+    """Discard writes, and record whether the transport was aborted."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -184,7 +194,7 @@ def frame(body: bytes) -> bytes:
     return len(body).to_bytes(4, "big") + body
 
 
-GREETING = frame(
+CONNECT_RESPONSE = frame(
     (0).to_bytes(4, "big")
     + (6_000).to_bytes(4, "big")
     + (9).to_bytes(8, "big")
@@ -202,103 +212,113 @@ def reply(xid: int, error: int = 0, zxid: int = 5) -> bytes:
     )
 
 
-def fired(path: str, kind: int) -> bytes:
+def watch_event(path: str, kind: int) -> bytes:
     name = path.encode()
     body = kind.to_bytes(4, "big") + (3).to_bytes(4, "big") + len(name).to_bytes(4, "big") + name
     return frame((-1).to_bytes(4, "big", signed=True) + (-1).to_bytes(8, "big", signed=True) + bytes(4) + body)
 
 
 @pytest.mark.parametrize("size", [1, 3, 7, 1_000])
-async def test_order_is_kept_however_the_bytes_arrive(size: int) -> None:
-    heard: list[str] = []
-    wire = WireConnection(clock, lambda event: heard.append(f"{event.kind} {event.path}"))
-    wire.connection_made(Transport())
+async def test_order_is_preserved_for_any_chunk_size(size: int) -> None:
+    received: list[str] = []
+    connection = WireConnection(clock, lambda event: received.append(f"{event.kind} {event.path}"))
+    connection.connection_made(FakeTransport())
     for name in "abc":
-        wire.send(Sync("/"), lambda value, error, name=name: heard.append(f"{name} {error}"))
-    stream = GREETING + fired("/x", 1) + reply(1) + fired("/x", 3) + reply(2, -101) + reply(3) + fired("/x", 2)
+        connection.send(Sync("/"), lambda value, error, name=name: received.append(f"{name} {error}"))
+    stream = (
+        CONNECT_RESPONSE
+        + watch_event("/x", 1)
+        + reply(1)
+        + watch_event("/x", 3)
+        + reply(2, -101)
+        + reply(3)
+        + watch_event("/x", 2)
+    )
     for start in range(0, len(stream), size):
-        wire.data_received(stream[start : start + size])
-    assert heard == ["created /x", "a 0", "data /x", "b -101", "c 0", "deleted /x"]
+        connection.data_received(stream[start : start + size])
+    assert received == ["created /x", "a 0", "data /x", "b -101", "c 0", "deleted /x"]
 
 
-@pytest.mark.parametrize("garbage", [b"\xff\xff\xff\xff", b"\x7f\xff\xff\xff", reply(7), frame(b"abc"), fired("/x", 9)])
-async def test_garbage_ends_the_connection_and_its_requests(garbage: bytes) -> None:
+@pytest.mark.parametrize(
+    "garbage", [b"\xff\xff\xff\xff", b"\x7f\xff\xff\xff", reply(7), frame(b"abc"), watch_event("/x", 9)]
+)
+async def test_garbage_aborts_connection_and_fails_requests(garbage: bytes) -> None:
     events: list[WatchEvent] = []
-    wire, transport, ended = WireConnection(clock, events.append), Transport(), list[int]()
-    wire.connection_made(transport)
-    wire.data_received(GREETING)
-    wire.send(Sync("/"), lambda value, error: ended.append(error))
-    wire.data_received(garbage)
-    wire.data_received(reply(1) + fired("/x", 1))
-    assert transport.aborted and ended == [CONNECTION_LOST] and events == []
+    connection, transport, errors = WireConnection(clock, events.append), FakeTransport(), list[int]()
+    connection.connection_made(transport)
+    connection.data_received(CONNECT_RESPONSE)
+    connection.send(Sync("/"), lambda value, error: errors.append(error))
+    connection.data_received(garbage)
+    connection.data_received(reply(1) + watch_event("/x", 1))
+    assert transport.aborted and errors == [CONNECTION_LOST] and events == []
 
 
-async def test_a_stall_of_our_own_is_not_held_against_the_server() -> None:
-    async with serving(old_server()) as port:
+async def test_stalled_event_loop_does_not_count_against_server() -> None:
+    async with fake_server(old_server()) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
-        running = asyncio.create_task(session.run())
+        task = asyncio.create_task(session.run())
         while not session.connected:  # noqa: ASYNC110
             await asyncio.sleep(0.01)
         time.sleep(3.0)  # noqa: ASYNC251
         await asyncio.sleep(0.6)
         assert session.connected and session.epoch == 1
         await session.close()
-        running.cancel()
+        task.cancel()
 
 
-async def test_a_peer_that_grants_sessions_and_drops_them_is_not_asked_again_and_again() -> None:
-    peer = Dropping()
-    async with serving(peer) as port:
+async def test_dropped_sessions_cause_backoff() -> None:
+    peer = DroppingServer()
+    async with fake_server(peer) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
-        running = asyncio.create_task(session.run())
+        task = asyncio.create_task(session.run())
         await asyncio.sleep(3.0)
-        assert not running.done()
-        running.cancel()
-    # Pauses of 0.1, 0.2, 0.4, 0.8, 1.0 s, of which up to a half is taken off.
+        assert not task.done()
+        task.cancel()
+    # The delays are 0.1, 0.2, 0.4, 0.8 and 1.0 s, reduced by up to half by jitter.
     assert 3 <= peer.sessions <= 8
     assert session.problem is not None and session.problem.code == "connection-lost"
 
 
 @pytest.mark.parametrize("session", [0, 9])
-async def test_a_peer_that_calls_every_session_expired_is_asked_once_a_round(session: int) -> None:
-    """It was asked again at once, hundreds of times, until Python's stack was full; and nobody was told why."""
-    peer = Expiring()
-    async with serving(peer) as port:
-        coming = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
-        coming.id = session
-        assert not await coming.connect_once()
-    assert peer.asked == 1 + (session != 0)
-    assert coming.id == 0 and coming.problem is not None and coming.problem.code == "session-refused"
+async def test_server_that_expires_every_session_is_tried_once_per_round(session: int) -> None:
+    """Retrying immediately would recurse until the stack overflows, without reporting a problem."""
+    peer = ExpiringServer()
+    async with fake_server(peer) as port:
+        client = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
+        client.id = session
+        assert not await client.connect_once()
+    assert peer.connect_count == 1 + (session != 0)
+    assert client.id == 0 and client.problem is not None and client.problem.code == "session-refused"
 
 
-async def test_a_connection_that_lasted_is_followed_by_another_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    peer, rests, rest = Dropping(after=0.4), list[float](), session_module._sleep_with_jitter
+async def test_stable_connection_resets_backoff(monkeypatch: pytest.MonkeyPatch) -> None:
+    peer, delays, original_sleep = DroppingServer(after_seconds=0.4), list[float](), session_module._sleep_with_jitter
 
-    async def resting(longest: float) -> None:
-        rests.append(longest)
-        await rest(longest)
+    async def record_sleep(max_seconds: float) -> None:
+        delays.append(max_seconds)
+        await original_sleep(max_seconds)
 
     monkeypatch.setattr(session_module, "STABLE_CONNECTION_SECONDS", 0.3)
-    monkeypatch.setattr(session_module, "_sleep_with_jitter", resting)
-    async with serving(peer) as port:
+    monkeypatch.setattr(session_module, "_sleep_with_jitter", record_sleep)
+    async with fake_server(peer) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
-        running = asyncio.create_task(session.run())
+        task = asyncio.create_task(session.run())
         async with asyncio.timeout(10 * TIMEOUT_SCALE):
             while peer.sessions < 4:  # noqa: ASYNC110
                 await asyncio.sleep(0.01)
-        running.cancel()
-    assert len(rests) >= 3 and set(rests) == {MIN_BACKOFF_SECONDS}, "no pause has grown"
+        task.cancel()
+    assert len(delays) >= 3 and set(delays) == {MIN_BACKOFF_SECONDS}
 
 
-async def test_pauses_between_servers_differ(monkeypatch: pytest.MonkeyPatch) -> None:
-    slept: list[float] = []
+async def test_delays_between_servers_are_jittered(monkeypatch: pytest.MonkeyPatch) -> None:
+    delays: list[float] = []
 
     async def sleep(seconds: float) -> None:
-        slept.append(seconds)
+        delays.append(seconds)
 
     session = Session(parse_connect_string("127.0.0.1:1,127.0.0.2:1,127.0.0.3:1"), clock)
     monkeypatch.setattr(asyncio, "sleep", sleep)
     for _ in range(5):
         assert not await session.connect_once()
-    assert len(slept) >= 10 and len(set(slept)) == len(slept)
-    assert all(0 < seconds <= NEXT_SERVER_DELAY_SECONDS for seconds in slept)
+    assert len(delays) >= 10 and len(set(delays)) == len(delays)
+    assert all(0 < seconds <= NEXT_SERVER_DELAY_SECONDS for seconds in delays)

@@ -22,7 +22,7 @@ from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import RunningEnsemble
 from tests.support.exactly_once import find_violations
 from tests.support.labour import Labour, labour
-from tests.support.mirroring import mirroring
+from tests.support.mirroring import running_mirror
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.lab.workload.worker import LeadershipLostError, Master, NodeTasks, Worker, commit
 from zkbridge.model.workload import (
@@ -116,7 +116,7 @@ async def test_a_thousand_tasks_are_done_once_each_while_nodes_die(ensemble: Run
         wanted = range(started.first, started.first + 1_000)
         breaking = asyncio.create_task(break_things(working))
         try:
-            await working.made.until("all is done", lambda: working.workload.state == "done", 50)
+            await working.made.wait_until("all is done", lambda: working.workload.state == "done", 50)
         finally:
             breaking.cancel()
             with contextlib.suppress(asyncio.CancelledError):
@@ -139,9 +139,9 @@ async def test_careless_workers_are_found_out(ensemble: RunningEnsemble, tmp_pat
         def hasty() -> list[str]:
             return [line["node"] for line in working.journal if line["what"] == "done"]
 
-        await working.made.until("something is done", hasty)
+        await working.made.wait_until("something is done", hasty)
         await working.lab.signal(hasty()[0], "KILL")
-        await working.made.until("it is done", lambda: working.workload.state == "done", 40)
+        await working.made.wait_until("it is done", lambda: working.workload.state == "done", 40)
         found = await reckoned(working, zxid, range(started.first, started.first + 60))
         assert any(word.startswith("tree:") and "written 2 times" in word for word in found), found
         assert any(word.startswith("log:") and "done 2 times" in word for word in found), found
@@ -158,32 +158,32 @@ async def test_a_workload_is_stopped_and_cleared_away(ensemble: RunningEnsemble,
         with pytest.raises(CommandError, match="no workload"):
             await ordering.stop(StopWorkload())
         await ordering.start(StartWorkload(rate=50, seconds=600, work=10))
-        await working.made.until("tasks are done", lambda: working.workload.done >= 50)
+        await working.made.wait_until("tasks are done", lambda: working.workload.done >= 50)
         with pytest.raises(CommandError, match="already running"):
             await ordering.start(StartWorkload(tasks=5))
         stopped = await ordering.stop(StopWorkload())
-        await working.made.until("the rest is done", lambda: working.workload.state == "done")
+        await working.made.wait_until("the rest is done", lambda: working.workload.state == "done")
         assert working.workload.stopped and working.workload.done == working.workload.created == stopped.tasks
         again = await ordering.start(StartWorkload(tasks=20_000, work=50))
         assert again.first == stopped.tasks, "numbers go on"
-        await working.made.until("workers are busy", lambda: working.workload.assigned > 20)
+        await working.made.wait_until("workers are busy", lambda: working.workload.assigned > 20)
         await ordering.clear(StopWorkload())
-        await working.made.until("nothing is shown", lambda: working.workload.state == "")
+        await working.made.wait_until("nothing is shown", lambda: working.workload.state == "")
         with ensemble.client() as client:
             assert [client.get_children(root) for root in (TASKS_PATH, ASSIGN_PATH, STATUS_PATH)] == [[], [], []]
         with pytest.raises(CommandError, match="no workload"):
             await ordering.clear(StopWorkload())
         third = await ordering.start(StartWorkload(tasks=200, work=0))
         assert third.first > again.first
-        await working.made.until("all is done", lambda: working.workload.done == 200)
+        await working.made.wait_until("all is done", lambda: working.workload.done == 200)
         assert working.workload.violation_count == 0
 
 
 @pytest.mark.thorough
 async def test_two_that_order_at_once_do_not_clear_each_others_tasks_away(ensemble: RunningEnsemble) -> None:
     """Both clear what an old workload left; the second must not take the tasks of the first for that."""
-    async with mirroring(ensemble.hosts) as made:
-        await made.live()
+    async with running_mirror(ensemble.hosts) as made:
+        await made.wait_until_live()
         asker = CommandClient(made.session, lambda: Status("live", 0, "tested", 1), lambda: 0.0)
         ordering = WorkloadCommands(asker)
         await ordering.start(StartWorkload(tasks=1))
@@ -198,7 +198,7 @@ async def test_two_that_order_at_once_do_not_clear_each_others_tasks_away(ensemb
             )
             refused = [one for one in ends if isinstance(one, CommandError)]
             assert len(refused) == 1 and refused[0].problem.code == "invalid-state", ends
-            await made.until("all tasks are there", lambda: len(made.tree.names(TASKS_PATH)) == 300)
+            await made.wait_until("all tasks are there", lambda: len(made.tree.names(TASKS_PATH)) == 300)
         finally:
             making.cancel()
 

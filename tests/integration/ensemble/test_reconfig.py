@@ -24,7 +24,7 @@ from tests.integration.conftest import Factory
 from tests.support import latency_targets
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
-from tests.support.mirroring import Mirroring, clock, mirroring
+from tests.support.mirroring import MirrorHarness, clock, running_mirror
 from zkbridge.ensemble.reconfig import MAX_SEND_DELAY_MS, ReconfigCommands
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.credentials import set_acl
@@ -44,7 +44,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 class Bridge:
     """Sends reconfiguration commands through the dispatcher, while polling the servers in the background."""
 
-    def __init__(self, mirroring: Mirroring) -> None:
+    def __init__(self, mirroring: MirrorHarness) -> None:
         self.mirroring = mirroring
         self.ensemble_state = EnsembleState(0)
         self.clock_offset_ms = 0.0
@@ -72,7 +72,7 @@ class Bridge:
             servers = self.ensemble_state.value(clock()).servers
             return set(servers) == set(ids) and all(serves(*item) for item in servers.items())
 
-        await self.mirroring.until(f"{ids} serve", lambda: self.mirroring.mirror.is_live and all_serve())
+        await self.mirroring.wait_until(f"{ids} serve", lambda: self.mirroring.mirror.is_live and all_serve())
 
     async def version(self) -> str:
         return (await self._commands.read_configuration()).version_hex
@@ -127,11 +127,11 @@ async def bridge(ensemble_of_three: RunningEnsemble) -> AsyncIterator[Bridge]:
 
 @contextlib.asynccontextmanager
 async def run_bridge(ensemble: RunningEnsemble, hosts: str = "", **options: Any) -> AsyncIterator[Bridge]:
-    async with mirroring(hosts or ensemble.hosts, **options) as mirrored:
+    async with running_mirror(hosts or ensemble.hosts, **options) as mirrored:
         bridge = Bridge(mirrored)
         probing = asyncio.create_task(bridge.run())
-        await mirrored.live()
-        await mirrored.until("there is a leader", lambda: bridge.ensemble_state.leader)
+        await mirrored.wait_until_live()
+        await mirrored.wait_until("there is a leader", lambda: bridge.ensemble_state.leader)
         try:
             yield bridge
         finally:
@@ -307,7 +307,7 @@ async def test_change_that_would_lose_the_quorum_is_rejected(
     version = await bridge.version()
     first, second = (i for i, s in bridge.ensemble_state.value(clock()).servers.items() if s.role == "following")
     ensemble_of_three.kill(first)
-    await bridge.mirroring.until("it is down", lambda: bridge.ensemble_state.role(first) == "down")
+    await bridge.mirroring.wait_until("it is down", lambda: bridge.ensemble_state.role(first) == "down")
     preview = await bridge.preview(remove=[second])
     assert preview.refused is not None and preview.refused.code == "would-lose-quorum"
     assert f"server {first} is down" in preview.refused.message
@@ -366,7 +366,7 @@ async def test_restarted_server_learns_the_current_members(bridge: Bridge, ensem
     follower = next(i for i, s in bridge.ensemble_state.value(clock()).servers.items() if s.role == "following")
     spec = await start_joining_server(ensemble_of_three)
     ensemble_of_three.kill(follower)
-    await bridge.mirroring.until("it is down", lambda: bridge.ensemble_state.role(follower) == "down")
+    await bridge.mirroring.wait_until("it is down", lambda: bridge.ensemble_state.role(follower) == "down")
     await bridge.reconfig_when_live(add=[spec])
     ensemble_of_three.launch(follower)
     await bridge.ready("1", "2", "3", spec.id)

@@ -11,8 +11,8 @@ from tests.integration.conftest import Factory
 from tests.integration.znodes.test_write_safety import commands_on, session_id
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
-from tests.support.listening import Listening
-from tests.support.mirroring import mirroring
+from tests.support.listening import LearnerHarness
+from tests.support.mirroring import running_mirror
 from tests.support.stack import LiveClient, Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
@@ -32,12 +32,14 @@ async def test_edit_is_available_only_if_acls_are_skipped(
 
 
 async def test_learner_logs_no_acl_change_when_a_znode_turns_out_readable(ensemble: RunningEnsemble) -> None:
-    listening = Listening(ensemble)
-    async with mirroring(ensemble.hosts, listening=listening) as mirrored, listening.running():
-        await mirrored.until("the mirror follows the leader", lambda: mirrored.mirror.status.uses_transaction_stream)
+    listening = LearnerHarness(ensemble)
+    async with running_mirror(ensemble.hosts, learner_harness=listening) as mirrored, listening.running():
+        await mirrored.wait_until(
+            "the mirror follows the leader", lambda: mirrored.mirror.status.uses_transaction_stream
+        )
         with ensemble.client() as client:
             client.create("/a", b"1", acl=[make_acl("ip", "127.0.0.1", all=True)])
-        await mirrored.until("the data is read", lambda: (znode := mirrored.tree.get("/a")) and znode.data == b"1")
+        await mirrored.wait_until("the data is read", lambda: (znode := mirrored.tree.get("/a")) and znode.data == b"1")
         assert [change.kind for change in mirrored.log.latest(under="/a")] == ["created"]
 
 

@@ -11,7 +11,7 @@ from kazoo.client import KazooClient
 
 from tests.benchmarks.forest import forest, plant
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
-from tests.support.mirroring import Mirroring, mirroring
+from tests.support.mirroring import MirrorHarness, running_mirror
 from zkbridge.mirror.mirror import MIN_BATCH_INTERVAL_SECONDS
 
 pytestmark = pytest.mark.ensemble
@@ -25,7 +25,7 @@ def watches(ensemble: RunningEnsemble) -> int:
     return sum(int(count) for count in re.findall(r"zk_watch_count\s+(\d+)", ensemble.four_letter_word("mntr"))) // 2
 
 
-def received(ensemble: RunningEnsemble, m: Mirroring) -> int:
+def received(ensemble: RunningEnsemble, m: MirrorHarness) -> int:
     """Packets that its server has had from the mirror's connection."""
     found = re.search(rf"recved=(\d+),[^)]*sid={m.session.id & (1 << 64) - 1:#x}\b", ensemble.four_letter_word("cons"))
     assert found is not None
@@ -51,12 +51,12 @@ async def test_one_watch_and_few_requests_at_a_thousand_changes_a_second(ensembl
         plant(client, forest(2_000))
         paths = [f"/forest/d{n % 2:04}/n{n:05}" for n in range(500)]
         assert watches(ensemble) == 0
-        async with mirroring(ensemble.hosts) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_live()
             assert await asyncio.to_thread(watches, ensemble) == m.mirror.overhead.watches == 1
             first, own, began = received(ensemble, m), m.mirror.overhead.requests, time.monotonic()
             changes = await asyncio.to_thread(write, client, paths)
-            await m.until("all are told", lambda: sum(change.writes for change in m.changes) == changes)
+            await m.wait_until("all are told", lambda: sum(change.writes for change in m.changes) == changes)
             took = time.monotonic() - began
             asked, counted = received(ensemble, m) - first, m.mirror.overhead.requests - own
             assert changes >= RATE * SECONDS * 0.9 / TIMEOUT_SCALE
@@ -64,14 +64,14 @@ async def test_one_watch_and_few_requests_at_a_thousand_changes_a_second(ensembl
             assert asked <= took * (1 / MIN_BATCH_INTERVAL_SECONDS + 2) + 3
             assert abs(counted - asked) <= 3
             assert await asyncio.to_thread(watches, ensemble) == 1
-            await m.equal(client)
+            await m.wait_until_equal(client)
 
 
 async def test_an_idle_ensemble_is_asked_hardly_anything(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         plant(client, forest(2_000))
-        async with mirroring(ensemble.hosts) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_live()
             before, began = received(ensemble, m), time.monotonic()
             await asyncio.sleep(3)
             asked = received(ensemble, m) - before

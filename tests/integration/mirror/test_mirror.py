@@ -14,7 +14,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from tests.support import latency_targets
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
-from tests.support.mirroring import mirroring
+from tests.support.mirroring import running_mirror
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode
 from zkbridge.zookeeper.requests import MultiRead
@@ -71,11 +71,11 @@ class Writer:
 
 async def test_a_mirror_equals_a_fresh_read_and_its_log_the_record(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as first, ensemble.client() as second:
-        async with mirroring(ensemble.hosts) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_live()
             writer = Writer(first, seed=1)
             await asyncio.to_thread(writer.run, 800)
-            await m.equal(second)
+            await m.wait_until_equal(second)
             assert m.mirror.self_check.mismatches == 0
             told: list[tuple[str, str]] = []
             for change in m.changes:
@@ -98,12 +98,12 @@ async def test_the_first_read_is_whole(ensemble: RunningEnsemble) -> None:
         await asyncio.to_thread(Writer(client, seed=2).run, 300)
         for index in range(40):
             client.create(f"/wide/{index:03}", b"x" * (index * 500), makepath=True)
-        async with mirroring(ensemble.hosts) as m:
-            await m.equal(client)
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_equal(client)
             assert m.changes == []
             assert m.mirror.status.state == "live"
             assert m.mirror.status.problem is None
-            assert [f.state for f in m.facts][0] == "connecting"
+            assert [f.state for f in m.statuses][0] == "connecting"
 
 
 @pytest.mark.thorough
@@ -133,32 +133,32 @@ async def test_large_znodes_and_long_names_are_read_in_pieces(
             client.create(path)
             for made in [client.create_async(f"{path}/{n:04}{name}", b"x" * size) for n in range(count)]:
                 made.get()
-        async with mirroring(ensemble.hosts) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_live()
             assert len(m.tree.names("/heavy")) == 100 and len(m.tree.names("/long")) == 1_000
             # The names of /long are one reply, as ZooKeeper gives a list whole.
             assert sorted(replies)[-2] <= 1.1e6 and max(requests) < 1_048_575
             assert len(replies) < 100
             for n in range(10):
                 client.set(f"/heaviest/{n:04}", b"y" * 1_000_000)
-            await m.until(
+            await m.wait_until(
                 "all are read anew",
                 lambda: all((m.tree.get(f"/heaviest/{n:04}") or Znode()).version == 1 for n in range(10)),
             )
             assert sorted(replies)[-2] <= 1.1e6
-            await m.equal(client)
+            await m.wait_until_equal(client)
 
 
 async def test_ephemerals_vanish_with_their_session(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as watcher:
-        async with mirroring(ensemble.hosts) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_live()
             with ensemble.client() as owner:
                 for name in "abc":
                     owner.create(f"/{name}", ephemeral=True)
                 session = owner.client_id[0]
-                await m.until("three owned", lambda: len(m.tree.owners.get(session, ())) == 3)
-            await m.equal(watcher)
+                await m.wait_until("three owned", lambda: len(m.tree.owners.get(session, ())) == 3)
+            await m.wait_until_equal(watcher)
             deleted = [c for c in m.changes if c.kind == "deleted"]
             assert [c.owner for c in deleted] == [f"0x{session:x}"] * 3
             assert session not in m.tree.owners
@@ -167,14 +167,14 @@ async def test_ephemerals_vanish_with_their_session(ensemble: RunningEnsemble) -
 async def test_what_is_created_deleted_and_created_again_is_seen(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/again", b"one")
-        async with mirroring(ensemble.hosts) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_live()
             for _ in range(20):
                 multi = client.transaction()
                 multi.delete("/again")
                 multi.create("/again", b"one")
                 multi.commit()
-            await m.equal(client)
+            await m.wait_until_equal(client)
             kinds = [c.kind for c in m.changes if c.path == "/again"]
             assert kinds == ["deleted", "created"] * 20
 
@@ -185,30 +185,30 @@ async def test_locked_znodes_are_shown_as_locked_and_their_end_is_noticed(ensemb
         client.add_auth("digest", "me:secret")
         client.create("/closed", b"x", acl=secret)
         client.create("/open", b"x")
-        async with mirroring(ensemble.hosts) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_live()
             closed = m.tree.get("/closed")
             assert closed is not None and closed.is_unreadable and closed.data == b"" and closed.data_length == 1
             client.set_acls("/open", secret)
-            await m.until("the change of ACL is noticed", lambda: (m.tree.get("/open") or Znode()).is_unreadable)
+            await m.wait_until("the change of ACL is noticed", lambda: (m.tree.get("/open") or Znode()).is_unreadable)
             assert [c.kind for c in m.changes] == ["acl"]
             client.delete("/open")
             client.delete("/closed")
-            await m.until("both are gone", lambda: not {"open", "closed"} & set(m.tree.names("/")))
-            await m.equal(client)
+            await m.wait_until("both are gone", lambda: not {"open", "closed"} & set(m.tree.names("/")))
+            await m.wait_until_equal(client)
 
 
 async def test_a_chroot_is_the_root_and_may_come_later(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
-        async with mirroring(ensemble.hosts + "/app/one") as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts + "/app/one") as m:
+            await m.wait_until_live()
             problem = m.mirror.status.problem
             assert problem is not None and problem.code == "no-chroot"
             assert len(m.tree) == 0
             client.create("/app/one/x", b"1", makepath=True)
             client.create("/app/two", b"2")
-            await m.until("it shows", lambda: m.tree.get("/x") is not None)
-            await m.until("no problem", lambda: m.mirror.status.problem is None)
+            await m.wait_until("it shows", lambda: m.tree.get("/x") is not None)
+            await m.wait_until("no problem", lambda: m.mirror.status.problem is None)
             assert sorted(path for path, _ in m.tree.walk()) == ["/", "/x"]
             assert len(m.mirror.members) == 3, "the configuration is read outside the chroot"
             found = await m.mirror.read("/x")
@@ -218,26 +218,26 @@ async def test_a_chroot_is_the_root_and_may_come_later(ensemble: RunningEnsemble
 async def test_so_much_of_data_is_kept_as_was_said_and_all_of_it_read_on_demand(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/big", b"y" * 500_000)
-        async with mirroring(ensemble.hosts) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_live()
             found = await m.mirror.read("/big")
             assert found is not None and found[1] == b"y" * 500_000
             kept = m.tree.get("/big")
             assert kept is not None and kept.data == b"y" * 1024 and kept.data_length == 500_000
             assert await m.mirror.read("/nope") is None
             client.set("/big", b"z" * 500_000)
-        async with mirroring(ensemble.hosts, preview=100) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts, preview_bytes=100) as m:
+            await m.wait_until_live()
             assert (m.tree.get("/big") or Znode()).data == b"z" * 100
             client.set("/big", b"a" * 99 + b"b" * 9)
-            await m.until("it is read anew", lambda: (m.tree.get("/big") or Znode()).data == b"a" * 99 + b"b")
+            await m.wait_until("it is read anew", lambda: (m.tree.get("/big") or Znode()).data == b"a" * 99 + b"b")
             found = await m.mirror.read("/big")
             assert found is not None and found[1] == b"a" * 99 + b"b" * 9
 
 
 async def test_the_members_come_from_the_configuration(ensemble: RunningEnsemble) -> None:
-    async with mirroring(ensemble.hosts.split(",")[0]) as m:
-        await m.live()
+    async with running_mirror(ensemble.hosts.split(",")[0]) as m:
+        await m.wait_until_live()
         assert [(x.id, x.port, x.voter) for x in m.mirror.members] == [
             (x.id, x.port, True) for x in ensemble.plan.members
         ]
@@ -246,15 +246,15 @@ async def test_the_members_come_from_the_configuration(ensemble: RunningEnsemble
 async def test_a_change_is_in_the_tree_at_once(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/t")
-        async with mirroring(ensemble.hosts) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_live()
             took = []
             for index in range(30):
                 await asyncio.sleep(0.03)
                 data = b"%d" % index
                 await asyncio.to_thread(client.set, "/t", data)
                 begun = time.perf_counter()
-                await m.until("it is there", lambda data=data: (m.tree.get("/t") or Znode()).data == data)
+                await m.wait_until("it is there", lambda data=data: (m.tree.get("/t") or Znode()).data == data)
                 took.append(time.perf_counter() - begun)
             latency_targets.assert_within("commit, until the tree has it, median", sorted(took)[len(took) // 2], 0.05)
 
@@ -267,16 +267,16 @@ async def test_what_may_not_be_listed_is_found_by_who_knows_its_path(ensemble: R
         client.create("/mid/open/deep", b"for all")
         client.create("/mid/hers", b"x", acl=BOB_ONLY_ACL)
         client.set_acls("/mid", BOB_ONLY_ACL)
-        async with mirroring(ensemble.hosts) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_live()
             mid = m.tree.get("/mid")
             assert mid is not None and mid.is_unreadable and mid.num_children == 2 and not m.tree.names("/mid")
             await m.mirror.catch_up("/mid/open/deep")
             assert set(m.tree.names("/mid")) == {"open"} and m.tree.get("/mid/open/deep").data == b"for all"
             client.set("/mid/open", b"changed")
-            await m.until("its events come", lambda: (m.tree.get("/mid/open") or Znode()).data == b"changed")
+            await m.wait_until("its events come", lambda: (m.tree.get("/mid/open") or Znode()).data == b"changed")
             m.session.drop_connection("a test says so")
-            await m.live(2)
+            await m.wait_until_live(2)
             assert "/mid/open/deep" in m.tree, "what is known of it is kept over a lost connection"
             client.set_acls("/mid", OPEN_ACL_UNSAFE)
             await m.mirror.catch_up("/mid")
@@ -288,8 +288,8 @@ async def test_a_znode_that_was_made_unreadable_is_there_for_who_looks(ensemble:
     """The server sends no event for it (CVE-2024-23944)."""
     with ensemble.client() as client:
         client.create("/app")
-        async with mirroring(ensemble.hosts) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts) as m:
+            await m.wait_until_live()
             client.create("/app/hers", b"x", acl=BOB_ONLY_ACL)
             await m.mirror.catch_up("/app")
             hers = m.tree.get("/app/hers")
@@ -304,8 +304,8 @@ async def test_what_is_hidden_is_neither_in_the_tree_nor_in_the_log(ensemble: Ru
     with ensemble.client() as client:
         client.create("/app/hush/a", b"hush", makepath=True)
         client.create("/keys/one", b"secret", makepath=True)
-        async with mirroring(ensemble.hosts, hidden=PathFilter(["/app/hush", "/gone"], ["/keys"])) as m:
-            await m.live()
+        async with running_mirror(ensemble.hosts, hidden=PathFilter(["/app/hush", "/gone"], ["/keys"])) as m:
+            await m.wait_until_live()
 
             def change() -> None:
                 client.set("/app/hush", b"again")
@@ -328,7 +328,7 @@ async def test_what_is_hidden_is_neither_in_the_tree_nor_in_the_log(ensemble: Ru
             assert m.changes == []
             m.session.drop_connection("a gap")
             await asyncio.to_thread(change_again, client)
-            await m.live(2)
+            await m.wait_until_live(2)
             await settled()
             assert [change.kind for change in m.changes] == ["gap"]
 

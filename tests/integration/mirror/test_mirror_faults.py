@@ -15,13 +15,13 @@ from kazoo.exceptions import ConnectionLoss
 from tests.integration.conftest import Factory
 from tests.support import latency_targets
 from tests.support.ensemble import RunningEnsemble, wait_for
-from tests.support.mirroring import Mirroring, clock, mirroring
+from tests.support.mirroring import MirrorHarness, clock, running_mirror
 from tests.support.proxy import proxied
 
 pytestmark = pytest.mark.ensemble
 
 
-def server_of(m: Mirroring, ensemble: RunningEnsemble) -> str:
+def server_of(m: MirrorHarness, ensemble: RunningEnsemble) -> str:
     """Id of the server that the session is on."""
     port = int(m.session.server.rpartition(":")[2])
     return next(member.id for member in ensemble.plan.members if member.port == port)
@@ -30,16 +30,16 @@ def server_of(m: Mirroring, ensemble: RunningEnsemble) -> str:
 @pytest.mark.thorough
 async def test_a_stopped_server_is_noticed_within_the_session_timeout(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
-    async with mirroring(ensemble.hosts) as m:
-        await m.live()
+    async with running_mirror(ensemble.hosts) as m:
+        await m.wait_until_live()
         on = server_of(m, ensemble)
         load = asyncio.create_task(keep_reading(m))
         ensemble.signal(on, signal.SIGSTOP)
         begun = time.monotonic()
         try:
-            await m.until("stale", lambda: m.mirror.status.state == "stale")
+            await m.wait_until("stale", lambda: m.mirror.status.state == "stale")
             noticed = time.monotonic() - begun
-            await m.until("live elsewhere", lambda: m.mirror.status.state == "live")
+            await m.wait_until("live elsewhere", lambda: m.mirror.status.state == "live")
             latency_targets.assert_within("SIGSTOP of the server, until STALE", noticed, m.session.timeout_ms / 1000)
             assert server_of(m, ensemble) != on
         finally:
@@ -47,7 +47,7 @@ async def test_a_stopped_server_is_noticed_within_the_session_timeout(make_ensem
             ensemble.signal(on, signal.SIGCONT)
 
 
-async def keep_reading(m: Mirroring) -> None:
+async def keep_reading(m: MirrorHarness) -> None:
     """Steady load of our own on the session: it must not hide that nothing comes back."""
     while True:
         with contextlib.suppress(Exception):
@@ -58,27 +58,29 @@ async def keep_reading(m: Mirroring) -> None:
 
 async def test_killing_servers_up_to_losing_the_quorum(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
-    async with mirroring(ensemble.hosts) as m:
-        await m.live()
+    async with running_mirror(ensemble.hosts) as m:
+        await m.wait_until_live()
         on = server_of(m, ensemble)
         ensemble.kill(on)
-        await m.until("live elsewhere", lambda: m.mirror.status.state == "live" and server_of(m, ensemble) != on)
+        await m.wait_until("live elsewhere", lambda: m.mirror.status.state == "live" and server_of(m, ensemble) != on)
         second = server_of(m, ensemble)
         ensemble.kill(second)
-        await m.until("no quorum is said", lambda: (p := m.mirror.status.problem) is not None and p.code == "no-quorum")
+        await m.wait_until(
+            "no quorum is said", lambda: (p := m.mirror.status.problem) is not None and p.code == "no-quorum"
+        )
         assert m.mirror.status.state == "stale"
         ensemble.launch(on)
         ensemble.launch(second)
-        await m.until("live again", lambda: m.mirror.status.state == "live", 60)
+        await m.wait_until("live again", lambda: m.mirror.status.state == "live", 60)
         assert m.mirror.status.problem is None
         with ensemble.client() as client:
             client.create("/after")
-            await m.equal(client)
+            await m.wait_until_equal(client)
 
 
 async def test_the_end_of_the_session_is_survived(ensemble: RunningEnsemble) -> None:
-    async with mirroring(ensemble.hosts) as m:
-        await m.live()
+    async with running_mirror(ensemble.hosts) as m:
+        await m.wait_until_live()
         before = m.session.id
         with ensemble.client() as killer:
             stolen = KazooClient(ensemble.hosts, client_id=(m.session.id, m.session._password))
@@ -86,8 +88,8 @@ async def test_the_end_of_the_session_is_survived(ensemble: RunningEnsemble) -> 
             await asyncio.to_thread(stolen.stop)
             stolen.close()
             killer.create("/after-the-end")
-            await m.until("a new session", lambda: m.mirror.is_live and m.session.id != before)
-            await m.equal(killer)
+            await m.wait_until("a new session", lambda: m.mirror.is_live and m.session.id != before)
+            await m.wait_until_equal(killer)
 
 
 @pytest.mark.thorough
@@ -101,34 +103,36 @@ async def test_an_ensemble_restored_to_an_old_snapshot_is_announced_and_followed
     shutil.copytree(data, data.with_name("backup"))
     await serve_again(ensemble, "1")
     fill(ensemble)
-    async with proxied(ensemble.plan.ports[0].client) as proxy, mirroring(f"127.0.0.1:{proxy.port}") as m:
-        await m.live()
+    async with proxied(ensemble.plan.ports[0].client) as proxy, running_mirror(f"127.0.0.1:{proxy.port}") as m:
+        await m.wait_until_live()
         size = len(m.tree)
         ensemble.kill("1")
         shutil.rmtree(data)
         data.with_name("backup").rename(data)
         await serve_again(ensemble, "1")
-        await m.until("it is said", lambda: (p := m.mirror.status.problem) is not None and p.code == "moved-backwards")
-        said, taken, begun = len(m.facts), proxy.connection_count, time.monotonic()
-        await m.until("it is tried again", lambda: proxy.connection_count >= taken + 2)
+        await m.wait_until(
+            "it is said", lambda: (p := m.mirror.status.problem) is not None and p.code == "moved-backwards"
+        )
+        said, taken, begun = len(m.statuses), proxy.connection_count, time.monotonic()
+        await m.wait_until("it is tried again", lambda: proxy.connection_count >= taken + 2)
         await asyncio.sleep(max(0.0, begun + 3 - time.monotonic()))
         # A round comes each half a second at the most: one connection for a session, one to ask what is wrong.
         assert proxy.connection_count - taken <= 2 * (1 + (time.monotonic() - begun) / 0.5)
-        assert {facts.problem.code for facts in m.facts[said - 1 :] if facts.problem} == {"moved-backwards"}
+        assert {facts.problem.code for facts in m.statuses[said - 1 :] if facts.problem} == {"moved-backwards"}
         problem = m.mirror.status.problem
         assert problem is not None and "accept the current state" in problem.hint
         assert m.mirror.status.state == "stale" and len(m.tree) == size and m.session.epoch == 1
         assert m.mirror.accept_data_loss()
-        await m.live(2)
+        await m.wait_until_live(2)
         assert len(m.tree) == size - FILL and m.mirror.status.problem is None
         ensemble.kill("1")
         shutil.rmtree(data)
         await serve_again(ensemble, "1")
-        await m.until("it is said anew", lambda: (p := m.mirror.status.problem) and p.code == "moved-backwards")
+        await m.wait_until("it is said anew", lambda: (p := m.mirror.status.problem) and p.code == "moved-backwards")
         assert m.mirror.accept_data_loss()
-        await m.live(3)
+        await m.wait_until_live(3)
         with ensemble.client() as client:
-            await m.equal(client)
+            await m.wait_until_equal(client)
 
 
 async def test_a_restored_ensemble_that_counts_on_is_followed_and_never_silently(make_ensemble: Factory) -> None:
@@ -140,19 +144,19 @@ async def test_a_restored_ensemble_that_counts_on_is_followed_and_never_silently
     shutil.copytree(data, data.with_name("backup"))
     await serve_again(ensemble, "1")
     fill(ensemble)
-    async with mirroring(ensemble.hosts) as m:
-        await m.live()
+    async with running_mirror(ensemble.hosts) as m:
+        await m.wait_until_live()
         ensemble.kill("1")
         shutil.rmtree(data)
         data.with_name("backup").rename(data)
         await serve_again(ensemble, "1")
         fill(ensemble, FILL + 5)  # the same names at the same zxids, and some more
-        await m.live(2)
+        await m.wait_until_live(2)
         problem = m.mirror.status.problem
         assert problem is not None and problem.code == "restored" and "/n" in problem.message, problem
         with ensemble.client() as client:
             client.create("/after")
-            await m.equal(client)
+            await m.wait_until_equal(client)
         assert m.mirror.status.problem == problem, "it is said for as long as the bridge runs"
 
 
@@ -160,8 +164,8 @@ async def test_a_restored_ensemble_that_counts_on_is_followed_and_never_silently
 async def test_members_come_and_go_by_reconfiguration(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.skipACL=yes")  # else only a superuser may
     ensemble = make_ensemble(3, reconfigEnabled="true")
-    async with mirroring(ensemble.hosts) as m:
-        await m.live()
+    async with running_mirror(ensemble.hosts) as m:
+        await m.wait_until_live()
         one, other = (server for server in ensemble.processes if server != (leader := ensemble.leader()))
         back = next(line for line in m.mirror.config.splitlines() if line.startswith(f"server.{one}="))
         for joining, leaving, left in (
@@ -171,14 +175,14 @@ async def test_members_come_and_go_by_reconfiguration(make_ensemble: Factory, mo
         ):
             await asyncio.to_thread(reconfigure, ensemble, other, joining, leaving, left)
             begun = time.monotonic()
-            await m.until("the members are known", lambda left=left: {x.id for x in m.mirror.members} == left)
+            await m.wait_until("the members are known", lambda left=left: {x.id for x in m.mirror.members} == left)
             latency_targets.assert_within(
                 "a reconfiguration, until its members are known", time.monotonic() - begun, 2.0
             )
-        await m.until("live", lambda: m.mirror.status.state == "live")
+        await m.wait_until("live", lambda: m.mirror.status.state == "live")
         with ensemble.client() as client:
             client.create("/after")
-            await m.equal(client)
+            await m.wait_until_equal(client)
 
 
 def reconfigure(
@@ -207,21 +211,21 @@ async def test_a_clock_that_is_set_while_nothing_is_seen(ensemble: RunningEnsemb
     with ensemble.client() as client:
         async with (
             proxied(ensemble.plan.ports[0].client) as proxy,
-            mirroring(f"127.0.0.1:{proxy.port}", clock=lambda: clock() + offset) as m,
+            running_mirror(f"127.0.0.1:{proxy.port}", clock=lambda: clock() + offset) as m,
         ):
             for setting in (3_600_000.0, -3_600_000.0, 0.0):
-                await m.live()
+                await m.wait_until_live()
                 epoch = m.session.epoch
                 client.create("/seen-", sequence=True)
-                await m.equal(client)
+                await m.wait_until_equal(client)
                 proxy.replies.clear()
                 proxy.reset()
-                await m.until("stale", lambda: m.mirror.status.state == "stale")
+                await m.wait_until("stale", lambda: m.mirror.status.state == "stale")
                 offset = setting
                 client.create("/unseen-", sequence=True)
                 proxy.replies.set()
-                await m.live(epoch + 1)
-                await m.equal(client)
+                await m.wait_until_live(epoch + 1)
+                await m.wait_until_equal(client)
                 assert m.mirror.status.state == "live" and m.mirror.self_check.mismatches == 0
             assert [c.id for c in m.log.latest()] == list(range(1, 10)), "nothing is purged"
             assert [c.kind for c in m.changes] == ["created", "gap", "created"] * 3
@@ -232,15 +236,15 @@ async def test_a_clock_that_is_set_while_nothing_is_seen(ensemble: RunningEnsemb
 async def test_a_read_only_server_is_said_to_be_one(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dreadonlymode.enabled=true")
     ensemble = make_ensemble(3, localSessionsEnabled="true", localSessionsUpgradingEnabled="true")
-    async with mirroring(ensemble.hosts) as m:
-        await m.live()
+    async with running_mirror(ensemble.hosts) as m:
+        await m.wait_until_live()
         ensemble.kill("2")
         ensemble.kill("3")
-        await m.until("read-only", lambda: m.mirror.status.state == "read-only", 60)
+        await m.wait_until("read-only", lambda: m.mirror.status.state == "read-only", 60)
         assert m.tree.get("/zookeeper") is not None
         ensemble.launch("2")
         ensemble.launch("3")
-        await m.until("live again", lambda: m.mirror.status.state == "live", 60)
+        await m.wait_until("live again", lambda: m.mirror.status.state == "live", 60)
 
 
 FILL = 50

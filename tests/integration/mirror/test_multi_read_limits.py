@@ -8,8 +8,8 @@ import struct
 import pytest
 
 from tests.support.ensemble import RunningEnsemble
-from tests.support.mirroring import clock, mirroring
-from tests.zookeeper.fakes import serving
+from tests.support.mirroring import clock, running_mirror
+from tests.zookeeper.fakes import fake_server
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import unpack
 from zkbridge.protocol.status import Status
@@ -89,18 +89,18 @@ async def test_mirror_retries_rejected_reads_on_the_same_connection(
     proxy = LimitingProxy(ensemble, **limits)
     with ensemble.client() as client:
         create_children("/before")
-        async with serving(proxy) as port, mirroring(f"127.0.0.1:{port}") as mirror:
-            await mirror.live()
+        async with fake_server(proxy) as port, running_mirror(f"127.0.0.1:{port}") as mirror:
+            await mirror.wait_until_live()
             await asyncio.to_thread(create_children, "/after")
-            await mirror.equal(client)
+            await mirror.wait_until_equal(client)
             assert proxy.rejections > 0
             assert mirror.session.epoch == 1
 
 
 async def test_multi_read_is_sent_in_parts_of_1000_operations(ensemble: RunningEnsemble) -> None:
     proxy = LimitingProxy(ensemble)
-    async with serving(proxy) as port, mirroring(f"127.0.0.1:{port}") as mirror:
-        await mirror.live()
+    async with fake_server(proxy) as port, running_mirror(f"127.0.0.1:{port}") as mirror:
+        await mirror.wait_until_live()
         results = await mirror.session.request(MultiRead(["/missing"] * 2_500, ["/"]))
     assert results == [*[NO_NODE] * 2_500, ["zookeeper"]]
     assert proxy.rejections == 0
@@ -111,8 +111,11 @@ async def test_retried_read_keeps_its_position_and_omits_hidden_znodes(ensemble:
         client.create("/app/secret", b"password", makepath=True)
         client.create("/app/public", b"0123456789")
     proxy = LimitingProxy(ensemble, max_reply_bytes=0)
-    async with serving(proxy) as port, mirroring(f"127.0.0.1:{port}", hidden=PathFilter(("/app/secret",))) as mirror:
-        await mirror.live()
+    async with (
+        fake_server(proxy) as port,
+        running_mirror(f"127.0.0.1:{port}", hidden=PathFilter(("/app/secret",))) as mirror,
+    ):
+        await mirror.wait_until_live()
         commands = CommandClient(mirror.session, lambda: Status("live", 0, "test", 1), clock)
         read, stat = await commands.read(MultiRead(["/app/public", "/app/secret"], ["/app"], 4), ExistsRequest("/app"))
     assert isinstance(read, Reply) and isinstance(stat, Reply)

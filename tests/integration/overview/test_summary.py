@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.ensemble import RunningEnsemble
-from tests.support.mirroring import Mirroring, clock, mirroring
+from tests.support.mirroring import MirrorHarness, clock, running_mirror
 from tests.support.nodes import Nodes
 from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import format_plain
@@ -31,7 +31,7 @@ pytestmark = pytest.mark.ensemble
 class ObservedCluster:
     """A `ClusterState` that receives the same inputs as in the bridge."""
 
-    def __init__(self, harness: Mirroring, ensemble: RunningEnsemble, nodes: Nodes) -> None:
+    def __init__(self, harness: MirrorHarness, ensemble: RunningEnsemble, nodes: Nodes) -> None:
         self.harness = harness
         self.nodes = nodes
         self.cluster_state = ClusterState(harness.tree, harness.log, "demo", LabInfo(TICK_TIME_MS), clock())
@@ -84,7 +84,7 @@ class ObservedCluster:
 
     async def wait_for_headline(self, pattern: str) -> None:
         try:
-            await self.harness.until(
+            await self.harness.wait_until(
                 f"the headline matches {pattern!r}", lambda: re.fullmatch(pattern, self.summary[-1]), 15
             )
         except AssertionError as error:
@@ -102,7 +102,7 @@ async def observed(ensemble: RunningEnsemble, nodes: Nodes) -> AsyncIterator[Obs
 
 @contextlib.asynccontextmanager
 async def observe(ensemble: RunningEnsemble, nodes: Nodes) -> AsyncIterator[ObservedCluster]:
-    async with mirroring(ensemble.hosts) as harness:
+    async with running_mirror(ensemble.hosts) as harness:
         observed = ObservedCluster(harness, ensemble, nodes)
         tasks = [
             asyncio.create_task(observed.run()),
@@ -110,7 +110,7 @@ async def observe(ensemble: RunningEnsemble, nodes: Nodes) -> AsyncIterator[Obse
                 observed.server_probes.run(lambda probes: observed.cluster_state.on_probes(probes, clock()))
             ),
         ]
-        await harness.live()
+        await harness.wait_until_live()
         try:
             yield observed
         finally:
@@ -177,7 +177,7 @@ async def test_leader_and_successor_killed_together_are_never_named_as_leader(ob
     # The order in which the sessions expire depends on each node's last heartbeat.
     observed.send_signal("node-1", "kill", signal.SIGKILL)
     observed.send_signal("node-2", "kill", signal.SIGKILL)
-    await observed.harness.until(
+    await observed.harness.wait_until(
         "both entries name the leader",
         lambda: len(observed.summary) == 3 and all("node-3" in entry for entry in observed.summary[1:]),
         20,

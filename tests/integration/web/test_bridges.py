@@ -15,7 +15,7 @@ from tests.live.redis_server import RedisServer
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import MANAGE, LiveClient, Stack
-from tests.zookeeper.certificates import Authority
+from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.launcher.readiness import free_ports, is_free
 from zkbridge.protocol.frames import USER_QUOTA
 
@@ -51,7 +51,7 @@ class TwoBridges(Stack):
     def __init__(self, hosts: str, folder: Path, more: str = "", settings: str = "") -> None:
         super().__init__(hosts)
         del self.environment["ZOOSCOPE_ALLOW_CHANGES"]
-        authority = Authority(folder / "certificates")
+        authority = CertificateAuthority(folder / "certificates")
         certificate, key = authority.issue("host", "127.0.0.1")
         addresses = [f"127.0.0.1:{port}" for port in free_ports(2)]
         for name, listen in zip(("first", "second"), addresses, strict=True):

@@ -16,7 +16,7 @@ from kazoo.security import ACL, Id, Permissions, make_digest_acl
 
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import RunningEnsemble
-from tests.support.mirroring import Mirroring, clock, mirroring
+from tests.support.mirroring import MirrorHarness, clock, running_mirror
 from tests.support.proxy import Proxy, proxied
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.editing import AclEntry, WriteBaseline, WriteOutcome, WriteResult, ZnodeContents
@@ -36,7 +36,7 @@ READ_ONLY_ACL = [AclEntry("world", "anyone", "r")]
 class Bridge:
     """Sends znode commands through the dispatcher, as the web process does."""
 
-    def __init__(self, mirroring: Mirroring) -> None:
+    def __init__(self, mirroring: MirrorHarness) -> None:
         self.mirroring = mirroring
         self.session = mirroring.session
         self.clock_offset_ms = 0.0
@@ -75,8 +75,8 @@ class Bridge:
 
 @pytest_asyncio.fixture
 async def bridge(ensemble: RunningEnsemble) -> AsyncIterator[Bridge]:
-    async with mirroring(ensemble.hosts) as mirrored:
-        await mirrored.live()
+    async with running_mirror(ensemble.hosts) as mirrored:
+        await mirrored.wait_until_live()
         yield Bridge(mirrored)
 
 
@@ -160,8 +160,8 @@ async def test_set_data_set_acl_and_delete(bridge: Bridge, client: SyncingClient
 
 async def test_commands_respect_the_chroot(ensemble: RunningEnsemble, client: SyncingClient) -> None:
     client.create("/app")
-    async with mirroring(f"{ensemble.hosts}/app") as mirrored:
-        await mirrored.live()
+    async with running_mirror(f"{ensemble.hosts}/app") as mirrored:
+        await mirrored.wait_until_live()
         bridge = Bridge(mirrored)
         assert (await bridge.create("/a/b-", sequential=True, parents=True)).path == "/a/b-0000000000"
         assert client.exists("/app/a/b-0000000000")
@@ -287,8 +287,8 @@ async def test_ttl_error_names_the_required_server_setting(tmp_path: Path) -> No
         file.write_text(file.read_text().replace("extendedTypesEnabled=true\n", ""))
         running.launch("1")
         await asyncio.to_thread(running.wait_until_serving)
-        async with mirroring(running.hosts) as mirrored:
-            await mirrored.live()
+        async with running_mirror(running.hosts) as mirrored:
+            await mirrored.wait_until_live()
             problem = await Bridge(mirrored).expect_error("znode.create", "/t", kind="ttl", ttl=1_000)
             assert problem.code == "unsupported" and "zookeeper.extendedTypesEnabled" in problem.message
             assert (await Bridge(mirrored).create("/c", kind="container")).path == "/c"
@@ -335,8 +335,8 @@ async def proxied_bridge(ensemble: RunningEnsemble, client: SyncingClient) -> As
     """A bridge that reaches its server through a proxy."""
     client.create("/a", b"1")
     client.create("/p")
-    async with proxied(ensemble.plan.ports[0].client) as proxy, mirroring(f"127.0.0.1:{proxy.port}") as mirrored:
-        await mirrored.live()
+    async with proxied(ensemble.plan.ports[0].client) as proxy, running_mirror(f"127.0.0.1:{proxy.port}") as mirrored:
+        await mirrored.wait_until_live()
         yield Bridge(mirrored), proxy
 
 
@@ -377,12 +377,12 @@ async def test_write_with_a_lost_reply_is_resolved_as_applied(
 
     monkeypatch.setattr(bridge.session, "send", hold_reply)
     pending_write = asyncio.create_task(bridge.expect_error(method, path, **params))
-    await bridge.mirroring.until("the write is applied", lambda: write_counter(client)() != before)
+    await bridge.mirroring.wait_until("the write is applied", lambda: write_counter(client)() != before)
     proxy.reset()
     problem = await pending_write
     assert problem.code == "unknown" and "may or may not have happened" in problem.message
     proxy.replies.set()
-    await bridge.mirroring.live(2)
+    await bridge.mirroring.wait_until_live(2)
     verdict = await bridge.verdict(mark, method, path, **params)
     assert verdict.verdict == "applied", verdict
 
@@ -416,7 +416,7 @@ async def test_write_that_never_arrived_is_resolved_as_not_applied(
     assert (await pending_write).code == "unknown"
     assert (await bridge.expect_error("znode.set", "/a", data=b"", version=-1)).code == "not-live"
     proxy.requests.set()
-    await bridge.mirroring.live(2)
+    await bridge.mirroring.wait_until_live(2)
     verdict = await bridge.verdict(mark, method, path, **params)
     assert verdict.verdict == "not-applied" and write_counter(client)() == before, verdict
 

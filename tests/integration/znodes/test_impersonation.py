@@ -11,7 +11,7 @@ from kazoo.client import KazooClient
 from kazoo.security import ACL, make_acl, make_digest_acl
 
 from tests.support.ensemble import BOB_CREDENTIALS, RunningEnsemble
-from tests.support.mirroring import clock, mirroring
+from tests.support.mirroring import clock, running_mirror
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.editing import AclEntry, IdentityChild, IdentityReadResult, UseIdentity, make_digest_id
 from zkbridge.protocol.status import Status
@@ -26,8 +26,8 @@ ReadAs = Callable[..., Awaitable[IdentityReadResult]]
 
 @pytest_asyncio.fixture
 async def read_as(ensemble: RunningEnsemble) -> AsyncIterator[ReadAs]:
-    async with mirroring(ensemble.hosts) as mirrored:
-        await mirrored.live()
+    async with running_mirror(ensemble.hosts) as mirrored:
+        await mirrored.wait_until_live()
 
         def status() -> Status:
             facts = mirrored.mirror.status

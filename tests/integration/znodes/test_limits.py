@@ -9,7 +9,7 @@ import pytest
 from tests.integration.conftest import Factory
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
-from tests.support.mirroring import clock, mirroring
+from tests.support.mirroring import clock, running_mirror
 from tests.support.stack import Stack
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import OPEN_ACL
@@ -35,8 +35,8 @@ async def test_write_is_rejected_if_any_server_has_a_lower_limit(
 ) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Djute.maxbuffer=4194304")
     default_limit_servers = [("127.0.0.1", ensemble.plan.ports[0].client)]
-    async with mirroring(make_ensemble(1).hosts) as mirrored:
-        await mirrored.live()
+    async with running_mirror(make_ensemble(1).hosts) as mirrored:
+        await mirrored.wait_until_live()
         create = CreateRequest("/large", LARGE_DATA, OPEN_ACL)
         for servers in ([], default_limit_servers):
             command_client = CommandClient(

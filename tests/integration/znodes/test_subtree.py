@@ -13,7 +13,7 @@ from kazoo.security import ACL, OPEN_ACL_UNSAFE, Id, Permissions, make_digest_ac
 
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
-from tests.support.mirroring import Mirroring, clock, mirroring
+from tests.support.mirroring import MirrorHarness, clock, running_mirror
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import AclEntry, BatchResult, Operation, SubtreeCount, SubtreeEntry, SubtreePage
 from zkbridge.protocol.status import Status
@@ -31,7 +31,7 @@ READ_ONLY = [ACL(Permissions.READ, Id("world", "anyone")), make_digest_acl("bob"
 class SubtreeClient:
     """Sends subtree commands through the dispatcher, as the web process does."""
 
-    def __init__(self, mirroring: Mirroring) -> None:
+    def __init__(self, mirroring: MirrorHarness) -> None:
         self.state = "live"
         client = CommandClient(mirroring.session, lambda: Status(self.state, 0, "tested", 1), clock)  # type: ignore[arg-type]
         self._dispatcher = make_dispatcher(
@@ -65,8 +65,8 @@ def entries(pages: list[SubtreePage]) -> list[SubtreeEntry]:
     return [entry for page in pages for entry in page.entries]
 
 
-async def wait_for_path(mirrored: Mirroring, path: str) -> None:
-    await mirrored.until(f"{path} is in the tree", lambda: path in mirrored.tree and mirrored.mirror.is_settled)
+async def wait_for_path(mirrored: MirrorHarness, path: str) -> None:
+    await mirrored.wait_until(f"{path} is in the tree", lambda: path in mirrored.tree and mirrored.mirror.is_settled)
 
 
 async def test_count_includes_sizes_and_ephemeral_owners(ensemble: RunningEnsemble) -> None:
@@ -76,8 +76,8 @@ async def test_count_includes_sizes_and_ephemeral_owners(ensemble: RunningEnsemb
         client.create("/app/a/b/c", b"x" * 5_000, makepath=True)
         client.create("/app/e1", b"", ephemeral=True)
         client.create("/app/a/e2", b"", ephemeral=True)
-        async with mirroring(ensemble.hosts) as mirrored:
-            await mirrored.live()
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await mirrored.wait_until_live()
             subtrees = SubtreeClient(mirrored)
             count = await subtrees.count("/app")
             session = f"0x{client.client_id[0]:x}"
@@ -89,8 +89,8 @@ async def test_count_includes_sizes_and_ephemeral_owners(ensemble: RunningEnsemb
 
 async def test_pages_contain_every_znode_once_and_in_order(ensemble: RunningEnsemble) -> None:
     with sample_tree(ensemble) as client:
-        async with mirroring(ensemble.hosts) as mirrored:
-            await mirrored.live()
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await mirrored.wait_until_live()
             subtrees = SubtreeClient(mirrored)
             all_entries = entries(await subtrees.pages("/app"))
             small = await subtrees.pages("/app", bytes=1_000)
@@ -114,8 +114,8 @@ async def test_pages_contain_every_znode_once_and_in_order(ensemble: RunningEnse
 
 async def test_child_names_are_paged(ensemble: RunningEnsemble) -> None:
     with sample_tree(ensemble):
-        async with mirroring(ensemble.hosts) as mirrored:
-            await mirrored.live()
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await mirrored.wait_until_live()
             await wait_for_path(mirrored, "/app/many/19/x")
             subtrees = SubtreeClient(mirrored)
             first = await subtrees.call("subtree.names", path="/app/many", limit=15)
@@ -132,8 +132,8 @@ async def test_child_names_are_paged(ensemble: RunningEnsemble) -> None:
 
 async def test_container_and_ttl_znodes_are_reported_as_persistent(ensemble: RunningEnsemble) -> None:
     """ZooKeeper hides their kind from clients (DataNode.getClientEphemeralOwner), so it cannot be exported."""
-    async with mirroring(ensemble.hosts) as mirrored:
-        await mirrored.live()
+    async with running_mirror(ensemble.hosts) as mirrored:
+        await mirrored.wait_until_live()
         subtrees = SubtreeClient(mirrored)
         ops = [Operation("create", "/app", kind="container"), Operation("create", "/app/ttl", kind="ttl", ttl=1)]
         assert (await subtrees.apply(*ops)).done == 2
@@ -159,8 +159,8 @@ def sample_tree(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
 async def test_page_has_current_data_even_if_the_mirror_is_behind(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app", b"old")
-        async with mirroring(ensemble.hosts) as mirrored:
-            await mirrored.live()
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await mirrored.wait_until_live()
             subtrees = SubtreeClient(mirrored)
             mirrored.mirror.event = lambda event: None  # type: ignore[method-assign]
             client.set("/app", b"new")
@@ -175,8 +175,8 @@ async def test_page_has_current_data_even_if_the_mirror_is_behind(ensemble: Runn
 async def test_atomic_batch_is_all_or_nothing(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app", b"")
-        async with mirroring(ensemble.hosts) as mirrored:
-            await mirrored.live()
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await mirrored.wait_until_live()
             subtrees = SubtreeClient(mirrored)
             ops = [
                 Operation("create", "/app/a", b"1"),
@@ -202,8 +202,8 @@ async def test_non_atomic_batch_reports_each_failure(ensemble: RunningEnsemble) 
         client.create("/app/full/x", b"", makepath=True)
         client.create("/app/locked", b"", acl=READ_ONLY)
         client.create("/app/e", b"", ephemeral=True)
-        async with mirroring(ensemble.hosts) as mirrored:
-            await mirrored.live()
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await mirrored.wait_until_live()
             result = await SubtreeClient(mirrored).apply(
                 Operation("create", "/app/new", b"n", acl=[AclEntry("world", "anyone", "cdra")]),
                 Operation("create", "/app/new"),
@@ -234,8 +234,8 @@ async def test_non_atomic_batch_reports_each_failure(ensemble: RunningEnsemble) 
 async def test_invalid_requests_are_rejected(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app")
-        async with mirroring(ensemble.hosts) as mirrored:
-            await mirrored.live()
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await mirrored.wait_until_live()
             subtrees = SubtreeClient(mirrored)
 
             async def error_code(*ops: Operation, atomic: bool = True) -> str:
@@ -270,8 +270,8 @@ async def test_invalid_requests_are_rejected(ensemble: RunningEnsemble) -> None:
 async def test_batch_is_reported_as_lost_if_the_connection_drops(ensemble: RunningEnsemble, atomic: bool) -> None:
     with ensemble.client() as client:
         client.create("/app")
-        async with mirroring(ensemble.hosts) as mirrored:
-            await mirrored.live()
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await mirrored.wait_until_live()
             send = mirrored.session.send
             sent = []
 
@@ -293,8 +293,8 @@ async def test_page_omits_data_that_just_became_unreadable(ensemble: RunningEnse
         client.add_auth("digest", BOB_CREDENTIALS)
         for name in ("pw", "long", "admin"):
             client.create(f"/app/{name}", b"s3cret" * (1 if name == "pw" else 1_000), makepath=True)
-        async with mirroring(ensemble.hosts) as mirrored:
-            await mirrored.live()
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await mirrored.wait_until_live()
             subtrees = SubtreeClient(mirrored)
             for name in ("pw", "long"):
                 client.set_acls(f"/app/{name}", BOB_ONLY_ACL)
@@ -316,8 +316,8 @@ async def test_unlistable_children_are_counted(ensemble: RunningEnsemble) -> Non
         client.create("/app/mid/open/below", b"for all", makepath=True)
         client.create("/app/mid/other")
         client.set_acls("/app/mid", BOB_ONLY_ACL)
-        async with mirroring(ensemble.hosts) as mirrored:
-            await mirrored.live()
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await mirrored.wait_until_live()
             subtrees = SubtreeClient(mirrored)
             count = await subtrees.count("/app")
             assert (count.znodes, count.locked, count.unlisted) == (2, 1, 2)

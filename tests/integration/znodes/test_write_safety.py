@@ -14,7 +14,7 @@ from kazoo.client import KazooClient
 from tests.integration.conftest import Factory
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
-from tests.support.mirroring import clock, mirroring
+from tests.support.mirroring import clock, running_mirror
 from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.model.observations import format_hex
@@ -67,8 +67,8 @@ class Commands:
 
 @asynccontextmanager
 async def commands_on(ensemble: RunningEnsemble, chroot: str = "") -> AsyncIterator[Commands]:
-    async with mirroring(ensemble.hosts + chroot, session=20.0) as mirrored:
-        await mirrored.live()
+    async with running_mirror(ensemble.hosts + chroot, session_timeout_seconds=20.0) as mirrored:
+        await mirrored.wait_until_live()
         yield Commands(mirrored, ensemble)
 
 

@@ -6,21 +6,23 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.support.kerberos import Realm, present, realm
-from tests.support.mirroring import mirroring
-from tests.support.secured import SecuredServer, secured
+from tests.support.kerberos import Realm, is_kerberos_installed, running_realm
+from tests.support.mirroring import running_mirror
+from tests.support.secured import SecuredServer, secured_server
 from zkbridge.protocol.clusters import Cluster, Sasl
 from zkbridge.zookeeper.auth import ClusterCredentials
 
 pytestmark = [
     pytest.mark.ensemble,
-    pytest.mark.skipif(not present(), reason="krb5-kdc, krb5-user or the package gssapi is not installed"),
+    pytest.mark.skipif(
+        not is_kerberos_installed(), reason="krb5-kdc, krb5-user or the package gssapi is not installed"
+    ),
 ]
 
 
 @pytest.fixture(scope="module")
 def kerberos(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Realm]:
-    with realm(tmp_path_factory.mktemp("kerberos")) as made, pytest.MonkeyPatch.context() as patch:
+    with running_realm(tmp_path_factory.mktemp("kerberos")) as made, pytest.MonkeyPatch.context() as patch:
         for name, value in made.environment.items():
             patch.setenv(name, value)
         yield made
@@ -31,42 +33,42 @@ def server(kerberos: Realm, tmp_path_factory: pytest.TempPathFactory) -> Iterato
     """Lets nobody in but who comes by SASL."""
     options = (f"-Djava.security.krb5.conf={kerberos.configuration}",)
     folder = tmp_path_factory.mktemp("server")
-    with secured(folder, demands=True, jaas=kerberos.jaas, options=options) as running:
+    with secured_server(folder, requires_sasl=True, jaas=kerberos.jaas, jvm_options=options) as running:
         yield running
 
 
 @pytest.fixture
 def cluster(server: SecuredServer) -> Cluster:
-    return Cluster("kerberos", f"localhost:{server.plain}", sasl=Sasl("GSSAPI"))
+    return Cluster("kerberos", f"localhost:{server.plain_port}", sasl=Sasl("GSSAPI"))
 
 
 async def test_the_mirror_lives_by_a_ticket(kerberos: Realm, cluster: Cluster) -> None:
-    kerberos.ticket()
-    async with mirroring(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as m:
-        await m.live()
+    kerberos.obtain_ticket()
+    async with running_mirror(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as m:
+        await m.wait_until_live()
         assert "/zookeeper" in m.tree
         session = m.session.id
         m.session.drop_connection("the test wants another connection")
-        await m.live(epoch=2)
+        await m.wait_until_live(epoch=2)
         assert m.session.id == session
 
 
 async def test_no_ticket_is_told_and_one_that_comes_is_enough(kerberos: Realm, cluster: Cluster) -> None:
-    kerberos.no_ticket()
-    async with mirroring(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as m:
-        await m.until("a problem", lambda: m.mirror.status.problem)
+    kerberos.discard_ticket()
+    async with running_mirror(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as m:
+        await m.wait_until("a problem", lambda: m.mirror.status.problem)
         problem = m.mirror.status.problem
         assert problem is not None and problem.code == "auth-refused" and "Kerberos error: " in problem.message
         assert not m.mirror.is_live
-        kerberos.ticket()
-        await m.live()
+        kerberos.obtain_ticket()
+        await m.wait_until_live()
 
 
 async def test_a_service_that_the_realm_does_not_know_is_told(kerberos: Realm, cluster: Cluster) -> None:
-    kerberos.ticket()
+    kerberos.obtain_ticket()
     other = Cluster("kerberos", cluster.zookeeper, sasl=Sasl("GSSAPI", service="elsewhere"))
-    async with mirroring(other.zookeeper, credentials=ClusterCredentials(other)) as m:
-        await m.until("a problem", lambda: m.mirror.status.problem)
+    async with running_mirror(other.zookeeper, credentials=ClusterCredentials(other)) as m:
+        await m.wait_until("a problem", lambda: m.mirror.status.problem)
         problem = m.mirror.status.problem
         assert problem is not None and problem.code == "auth-refused" and "elsewhere" in problem.message, problem
 
@@ -74,7 +76,7 @@ async def test_a_service_that_the_realm_does_not_know_is_told(kerberos: Realm, c
 async def test_with_a_client_keytab_nobody_has_to_get_a_ticket(
     kerberos: Realm, cluster: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    kerberos.no_ticket()
-    monkeypatch.setenv("KRB5_CLIENT_KTNAME", str(kerberos.folder / "client.keytab"))
-    async with mirroring(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as m:
-        await m.live()
+    kerberos.discard_ticket()
+    monkeypatch.setenv("KRB5_CLIENT_KTNAME", str(kerberos.directory / "client.keytab"))
+    async with running_mirror(cluster.zookeeper, credentials=ClusterCredentials(cluster)) as m:
+        await m.wait_until_live()

@@ -17,11 +17,11 @@ from tests.integration.conftest import Factory
 from tests.soak.record import Op
 from tests.soak.transactions import HEADER, committed, read, records
 from tests.support.ensemble import BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.listening import Listening, until
-from tests.support.secured import NETTY
+from tests.support.listening import LearnerHarness, wait_until
+from tests.support.secured import NETTY_JARS
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
-from tests.zookeeper.certificates import Authority
+from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.lab import java
 from zkbridge.lab.links import HOST
 from zkbridge.model.observations import format_hex
@@ -108,22 +108,22 @@ def test_every_transaction_is_heard_once_whoever_leads(make_ensemble: Factory) -
     """The leader is killed under load, then all servers are."""
     ensemble = make_ensemble(3)
 
-    async def main() -> Listening:
-        listening = Listening(ensemble)
+    async def main() -> LearnerHarness:
+        listening = LearnerHarness(ensemble)
         async with listening.running():
-            await until("it has joined", lambda: listening.heard)
+            await wait_until("it has joined", lambda: listening.items)
             with load(ensemble):
-                await until("there is load", lambda: len(listening.heard) > 300)
+                await wait_until("there is load", lambda: len(listening.items) > 300)
                 await asyncio.to_thread(disturb, ensemble)
-                count = len(listening.heard)
-                await until("it goes on", lambda: len(listening.heard) > count + 300)
+                count = len(listening.items)
+                await wait_until("it goes on", lambda: len(listening.items) > count + 300)
             await asyncio.to_thread(end, ensemble, "/end")
-            await listening.hears("/end")
+            await listening.wait_for_write("/end")
         return listening
 
     listening = asyncio.run(main())
-    first, *rest = listening.heard
-    assert isinstance(first, TransactionGap) and listening.missed == [first], listening.missed
+    first, *rest = listening.items
+    assert isinstance(first, TransactionGap) and listening.gaps == [first], listening.gaps
     logs = logged(ensemble)
     expected = {zxid: logs[zxid] for zxid in sorted(logs) if first.until_zxid < zxid <= listening.learner.last_zxid}
     heard = [(one.zxid, told(one)) for one in listening.transactions]
@@ -136,8 +136,8 @@ def test_every_transaction_is_heard_once_whoever_leads(make_ensemble: Factory) -
 async def test_servers_that_use_tls_with_each_other(
     make_ensemble: Factory, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(java, "DEBIAN_JARS", (*java.DEBIAN_JARS, *(path.stem for path in NETTY)))
-    authority = Authority(tmp_path)
+    monkeypatch.setattr(java, "DEBIAN_JARS", (*java.DEBIAN_JARS, *(path.stem for path in NETTY_JARS)))
+    authority = CertificateAuthority(tmp_path)
     certificate, key = authority.issue("zookeeper", HOST)
     both = tmp_path / "both.pem"
     both.write_text(certificate.read_text() + key.read_text())
@@ -146,15 +146,18 @@ async def test_servers_that_use_tls_with_each_other(
     settings |= {f"ssl.quorum.{name}.type": "PEM" for name in stores}
     ensemble = make_ensemble(1, sslQuorum="true", **settings)
     tls = TlsContext(Tls(str(authority.ca), str(certificate), str(key)))
-    for listening, expected in (Listening(ensemble, tls=tls), "heard"), (Listening(ensemble), "learner-refused"):
+    for listening, expected in (
+        (LearnerHarness(ensemble, tls=tls), "heard"),
+        (LearnerHarness(ensemble), "learner-refused"),
+    ):
         async with listening.running():
-            await until(f"it is {expected}", lambda one=listening, code=expected: said(one) == code)  # type: ignore[misc]
+            await wait_until(f"it is {expected}", lambda one=listening, code=expected: said(one) == code)  # type: ignore[misc]
 
 
-def said(listening: Listening) -> str:
+def said(listening: LearnerHarness) -> str:
     """'heard', or why it is refused. At first, nobody leads."""
     codes = [problem.code for problem in listening.problems if problem is not None and problem.code != "no-leader"]
-    return "heard" if listening.heard else codes[-1] if codes else ""
+    return "heard" if listening.items else codes[-1] if codes else ""
 
 
 async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: RunningEnsemble) -> None:
@@ -176,7 +179,7 @@ async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: R
                     return [(one["kind"], one.get("session", "")) for one in changes.values() if one["path"] == "/a"]
 
                 operator = SignedInUser(stack.links["operator"])
-                await until(
+                await wait_until(
                     "the history has the tree", lambda: operator.send("GET", "/api/history?path=/&recursive=true")[1]
                 )
                 await asyncio.to_thread(change)
@@ -189,7 +192,7 @@ async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: R
                     answer: Any = operator.get("/api/history?path=/a")
                     return [(one["kind"], one["session"]) for one in answer if one["kind"] != "gap"]
 
-                await until("it is recorded", lambda: ("deleted", session) in recorded())
+                await wait_until("it is recorded", lambda: ("deleted", session) in recorded())
                 assert {author for _, author in recorded()} == {session}
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.mirroring import clock, mirroring
+from tests.support.mirroring import clock, running_mirror
 from tests.support.stack import LiveClient, Stack
 from zkbridge.model.observations import Probe, ServerMetricsReport
 from zkbridge.zookeeper import mntr
@@ -117,10 +117,10 @@ async def test_a_server_that_takes_no_more_connections_is_up(make_ensemble: Fact
     (member,) = ensemble.plan.members
     alone = msgspec.structs.replace(member, admin_port=None)
     asked = alone
-    async with mirroring(ensemble.hosts) as own:
+    async with running_mirror(ensemble.hosts) as own:
         server_probes = ServerProbes(lambda: (asked,), clock, session=own.session)
         try:
-            await own.live()
+            await own.wait_until_live()
             (probe,) = await server_probes.probe_all()
             assert probe.mode == "mute" and probe.zxid == own.session.zxid
             assert "has reached its connection limit" in probe.reason

@@ -12,9 +12,9 @@ import pytest
 from kazoo.security import make_digest_acl
 
 from tests.support.ensemble import RunningEnsemble
-from tests.support.mirroring import clock, mirroring
-from tests.support.secured import NETTY, SecuredServer, secured
-from tests.zookeeper.certificates import Authority
+from tests.support.mirroring import clock, running_mirror
+from tests.support.secured import NETTY_JARS, SecuredServer, secured_server
+from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.lab.servers import HOST
 from zkbridge.protocol.clusters import Cluster, Sasl, Tls
 from zkbridge.zookeeper.auth import ClusterCredentials
@@ -24,7 +24,7 @@ from zkbridge.zookeeper.tls import TlsContext
 
 pytestmark = [
     pytest.mark.ensemble,
-    pytest.mark.skipif(not all(jar.exists() for jar in NETTY), reason="libnetty-java, for TLS, is not installed"),
+    pytest.mark.skipif(not all(jar.exists() for jar in NETTY_JARS), reason="libnetty-java, for TLS, is not installed"),
 ]
 
 PASSWORD = 'a "quoted\\ pass=word, of ours'  # noqa: S105
@@ -35,7 +35,7 @@ PASSWORD = 'a "quoted\\ pass=word, of ours'  # noqa: S105
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecuredServer]:
     """Demands SASL, and on its secure port a certificate."""
     folder = tmp_path_factory.mktemp("secured")
-    with secured(folder, Authority(folder / "ca"), password=PASSWORD, demands=True) as running:
+    with secured_server(folder, CertificateAuthority(folder / "ca"), password=PASSWORD, requires_sasl=True) as running:
         yield running
 
 
@@ -48,7 +48,7 @@ def cluster(server: SecuredServer, tmp_path: Path) -> Cluster:
     (tmp_path / "digest").write_text("ann:hers\n")
     return Cluster(
         "secured",
-        f"{HOST}:{server.secure}",
+        f"{HOST}:{server.secure_port}",
         tls=Tls(str(server.authority.ca), *own),
         sasl=Sasl("DIGEST-MD5", "zooscope", str(tmp_path / "password")),
         digest_file=str(tmp_path / "digest"),
@@ -65,31 +65,31 @@ def coming(cluster: Cluster) -> dict[str, Any]:
 @pytest.mark.parametrize("port", ["secure", "plain"])
 async def test_the_mirror_lives_with_all_that_is_demanded(server: SecuredServer, cluster: Cluster, port: str) -> None:
     if port == "plain":
-        cluster = Cluster("plain", f"{HOST}:{server.plain}", sasl=cluster.sasl)
-    async with mirroring(cluster.zookeeper, **coming(cluster)) as m:
-        await m.live()
+        cluster = Cluster("plain", f"{HOST}:{server.plain_port}", sasl=cluster.sasl)
+    async with running_mirror(cluster.zookeeper, **coming(cluster)) as m:
+        await m.wait_until_live()
         assert "/zookeeper" in m.tree
         # A connection that is lost is made anew, with all of it, in the same session.
         session = m.session.id
         m.session.drop_connection("the test wants another one")
-        await m.live(epoch=2)
+        await m.wait_until_live(epoch=2)
         assert m.session.id == session
 
 
 async def test_probes_ask_the_secure_port(server: SecuredServer, cluster: Cluster) -> None:
-    async with mirroring(cluster.zookeeper, **coming(cluster)) as m:
-        await m.live()
+    async with running_mirror(cluster.zookeeper, **coming(cluster)) as m:
+        await m.wait_until_live()
         server_probes = ServerProbes(lambda: m.mirror.members, clock, tls=TlsContext(cluster.tls or Tls()))
         try:
             (probe,) = await server_probes.probe_all()
         finally:
             await server_probes.close()
-        assert (probe.mode, probe.reason, probe.member.port) == ("standalone", "", server.secure)
+        assert (probe.mode, probe.reason, probe.member.port) == ("standalone", "", server.secure_port)
 
 
 async def refused(cluster: Cluster) -> str:
-    async with mirroring(cluster.zookeeper, **coming(cluster)) as m:
-        await m.until("a problem", lambda: m.mirror.status.problem)
+    async with running_mirror(cluster.zookeeper, **coming(cluster)) as m:
+        await m.wait_until("a problem", lambda: m.mirror.status.problem)
         problem = m.mirror.status.problem
         assert problem is not None and problem.hint and not m.mirror.is_live
         assert PASSWORD not in problem.message
@@ -97,29 +97,29 @@ async def refused(cluster: Cluster) -> str:
 
 
 async def test_who_does_not_authenticate_is_told(server: SecuredServer) -> None:
-    words = await refused(Cluster("nobody", f"{HOST}:{server.plain}"))
+    words = await refused(Cluster("nobody", f"{HOST}:{server.plain_port}"))
     reason = "the server requires authentication, but no credentials are configured."
-    assert words == f"auth-refused: {HOST}:{server.plain}: {reason}"
+    assert words == f"auth-refused: {HOST}:{server.plain_port}: {reason}"
 
 
 async def test_a_wrong_password_is_told(server: SecuredServer, tmp_path: Path) -> None:
     (tmp_path / "wrong").write_text("wrong")
     sasl = Sasl("DIGEST-MD5", "zooscope", str(tmp_path / "wrong"))
-    words = await refused(Cluster("wrong", f"{HOST}:{server.plain}", sasl=sasl))
+    words = await refused(Cluster("wrong", f"{HOST}:{server.plain_port}", sasl=sasl))
     assert words.startswith(
-        f"auth-refused: {HOST}:{server.plain}: the server rejected Zooscope's credentials (SASL DIGEST"
+        f"auth-refused: {HOST}:{server.plain_port}: the server rejected Zooscope's credentials (SASL DIGEST"
     )
 
 
 async def test_a_file_that_is_gone_is_told_and_its_return_is_enough(server: SecuredServer, tmp_path: Path) -> None:
     file = tmp_path / "password"
-    cluster = Cluster("late", f"{HOST}:{server.plain}", sasl=Sasl("DIGEST-MD5", "zooscope", str(file)))
-    async with mirroring(cluster.zookeeper, **coming(cluster)) as m:
-        await m.until("a problem", lambda: m.mirror.status.problem)
+    cluster = Cluster("late", f"{HOST}:{server.plain_port}", sasl=Sasl("DIGEST-MD5", "zooscope", str(file)))
+    async with running_mirror(cluster.zookeeper, **coming(cluster)) as m:
+        await m.wait_until("a problem", lambda: m.mirror.status.problem)
         problem = m.mirror.status.problem
         assert problem is not None and f"because of sasl.password_file: {file} cannot be read" in problem.message
         file.write_text(PASSWORD)
-        await m.live()
+        await m.wait_until_live()
 
 
 @pytest.mark.parametrize(("tls", "code"), [("none", "tls-port"), ("no certificate", "client-certificate")])
@@ -132,7 +132,7 @@ async def test_a_secure_port_without_tls_or_certificate(
 
 
 async def test_tls_to_a_plain_port(server: SecuredServer, cluster: Cluster) -> None:
-    words = await refused(Cluster("mixed up", f"{HOST}:{server.plain}", tls=cluster.tls, sasl=cluster.sasl))
+    words = await refused(Cluster("mixed up", f"{HOST}:{server.plain_port}", tls=cluster.tls, sasl=cluster.sasl))
     assert words.startswith("plain-port: ")
 
 
@@ -143,8 +143,8 @@ async def test_the_digest_opens_what_is_locked_to_others(ensemble: RunningEnsemb
         try:
             for digest in ("", str(tmp_path / "digest")):
                 cluster = Cluster("a", ensemble.hosts, digest_file=digest)
-                async with mirroring(ensemble.hosts, **coming(cluster)) as m:
-                    await m.live()
+                async with running_mirror(ensemble.hosts, **coming(cluster)) as m:
+                    await m.wait_until_live()
                     found = m.tree.get("/locked")
                     assert found is not None and found.is_unreadable == (not digest)
                     assert found.data == (b"hers" if digest else b"")
@@ -157,10 +157,10 @@ async def test_another_session_is_ended_with_all_that_is_demanded(
     server: SecuredServer, cluster: Cluster, port: str
 ) -> None:
     if port == "plain":
-        cluster = Cluster("plain", f"{HOST}:{server.plain}", sasl=cluster.sasl)
-    at = server.secure if port == "secure" else server.plain
-    async with mirroring(cluster.zookeeper, **coming(cluster)) as m:
-        await m.live()
+        cluster = Cluster("plain", f"{HOST}:{server.plain_port}", sasl=cluster.sasl)
+    at = server.secure_port if port == "secure" else server.plain_port
+    async with running_mirror(cluster.zookeeper, **coming(cluster)) as m:
+        await m.wait_until_live()
         before = m.session.id
         with pytest.raises(SessionNotClosedError):
             # Nobody in particular: the server closes nothing for them.
@@ -176,4 +176,4 @@ async def test_another_session_is_ended_with_all_that_is_demanded(
                 )
                 assert closed.server == f"{HOST}:{at}"
                 break
-        await m.until("another session", lambda: m.mirror.is_live and m.session.id != before)
+        await m.wait_until("another session", lambda: m.mirror.is_live and m.session.id != before)

@@ -14,7 +14,7 @@ import pytest
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import Stack
-from tests.support.strangers import sending, unfinished
+from tests.support.strangers import unfinished_requests, upload_request_head
 
 pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 
@@ -57,7 +57,7 @@ async def answered(stack: Stack, path: str) -> tuple[int, float]:
 @pytest.mark.thorough
 async def test_unfinished_requests_shut_nobody_out(stack: Stack) -> None:
     link = urlsplit(stack.links["viewer"]).path
-    async with unfinished(stack.origin, MANY):
+    async with unfinished_requests(stack.origin, MANY):
         found = await asyncio.gather(*(answered(stack, link) for _ in range(STUDENTS)))
     refused = sum(status != 200 for status, _ in found)
     assert not refused, f"{refused} of {STUDENTS} did not get in; the last after {max(late for _, late in found):.1f} s"
@@ -69,8 +69,8 @@ async def test_files_that_never_end_keep_nobody_from_sending_one(stack: Stack, t
     file = tmp_path / "export"
     file.write_bytes(b"x" * LARGEST)
     greedy, other = [await asyncio.to_thread(ApiClient, stack, "viewer") for _ in range(2)]
-    begun = sending(stack.origin, LARGEST, _known(stack, greedy) if joined else "") + b"x" * (LARGEST - 1)
-    async with unfinished(stack.origin, 3, begun):
+    begun = upload_request_head(stack.origin, LARGEST, _known(stack, greedy) if joined else "") + b"x" * (LARGEST - 1)
+    async with unfinished_requests(stack.origin, 3, begun):
         said = await asyncio.to_thread(other.upload, "/api/jobs/diff-file", file, path="/a")
     assert "job" in said, said
 
@@ -83,7 +83,7 @@ def _known(stack: Stack, caller: ApiClient) -> str:
 async def test_a_large_body_is_wanted_once_it_is_known_whose_it_is(stack: Stack, operator: ApiClient) -> None:
     for more, status in (("", b"401"), (_known(stack, operator), b"100")):
         reader, writer = await asyncio.open_connection("127.0.0.1", stack.port)
-        writer.write(sending(stack.origin, LARGEST, f"{more}Expect: 100-continue\r\n"))
+        writer.write(upload_request_head(stack.origin, LARGEST, f"{more}Expect: 100-continue\r\n"))
         async with asyncio.timeout(20 * TIMEOUT_SCALE):
             assert (await reader.readline()).split()[1] == status
         writer.close()
