@@ -12,7 +12,7 @@ from tests.benchmarks.figures import Figure
 from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.support.mirroring import MirrorHarness, running_mirror
+from tests.support.mirror_harness import MirrorHarness, running_mirror
 from zkbridge.mirror.mirror import MIN_BATCH_INTERVAL_SECONDS
 
 ZNODES = 10_000

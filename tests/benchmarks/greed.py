@@ -28,7 +28,7 @@ from tests.benchmarks.servers import servers
 from tests.support.api_client import ApiClient
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
-from tests.support.strangers import unfinished_requests, upload_request_head
+from tests.support.unfinished_requests import unfinished_requests, upload_request_head
 from zkbridge.protocol.topics import format_topic
 
 SECONDS = 8.0

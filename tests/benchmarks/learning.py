@@ -17,7 +17,7 @@ from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
 from tests.support.ensemble import RunningEnsemble
-from tests.support.listening import LearnerHarness, wait_until
+from tests.support.learner_harness import LearnerHarness, wait_until
 
 WRITERS = 2
 IN_FLIGHT = 500

@@ -12,7 +12,7 @@ import psutil
 from kazoo.client import KazooClient
 from kazoo.recipe.cache import TreeCache, TreeEvent
 
-from tests.support.mirroring import running_mirror
+from tests.support.mirror_harness import running_mirror
 from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent

@@ -20,7 +20,7 @@ from tests.soak.processes import WatchedStack, Writers, since, znodes
 from tests.soak.writers import DIRECTORIES, WRITERS
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.mirroring import read_all_znodes
+from tests.support.mirror_harness import read_all_znodes
 from tests.support.proxy import Proxy, proxied
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import format_topic

@@ -17,7 +17,7 @@ from tests.soak.history import judge
 from tests.soak.processes import WatchedStack, Writers, znodes
 from tests.soak.runner import servers
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.mirroring import read_all_znodes
+from tests.support.mirror_harness import read_all_znodes
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 

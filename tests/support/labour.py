@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.support.ensemble import RunningEnsemble
-from tests.support.mirroring import MirrorHarness, clock, running_mirror
+from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
 from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import format_plain
 from zkbridge.lab.client import LabClient

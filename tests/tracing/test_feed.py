@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.listening import wait_until
+from tests.support.learner_harness import wait_until
 from zkbridge.tracing.feed import ClientFeed, ProxyCommand, send_command
 
 

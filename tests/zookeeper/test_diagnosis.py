@@ -8,9 +8,9 @@ from collections.abc import Iterable
 
 import pytest
 
-from tests.support.mirroring import clock, running_mirror
+from tests.support.mirror_harness import clock, running_mirror
 from tests.zookeeper.fakes import CONNECT_RESPONSE, SRVR, Handler, fake_server, reject_requests, respond_with
-from tests.zookeeper.test_identity import MD5, auth_server
+from tests.zookeeper.test_auth import MD5, auth_server
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster

@@ -10,7 +10,7 @@ from itertools import cycle
 
 import pytest
 
-from tests.support.mirroring import clock
+from tests.support.mirror_harness import clock
 from tests.zookeeper.fakes import Handler, fake_server, never_respond, respond_with
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.connect_string import ConnectString

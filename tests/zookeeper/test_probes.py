@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.support.mirroring import clock
+from tests.support.mirror_harness import clock
 from tests.zookeeper import hostile
 from tests.zookeeper.fakes import SRVR, Handler, fake_server, never_respond, respond_with, stream_forever
 from zkbridge.model.observations import Member, Probe

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.mirroring import clock, running_mirror
+from tests.support.mirror_harness import clock, running_mirror
 from tests.zookeeper.fakes import (
     SRVR,
     DroppingServer,

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.mirroring import clock
+from tests.support.mirror_harness import clock
 from tests.zookeeper.certificates import CertificateAuthority
 from tests.zookeeper.fakes import (
     CONNECT_RESPONSE,

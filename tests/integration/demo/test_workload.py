@@ -22,7 +22,7 @@ from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import RunningEnsemble
 from tests.support.exactly_once import find_violations
 from tests.support.labour import Labour, labour
-from tests.support.mirroring import running_mirror
+from tests.support.mirror_harness import running_mirror
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.lab.workload.worker import LeadershipLostError, Master, NodeTasks, Worker, commit
 from zkbridge.model.workload import (

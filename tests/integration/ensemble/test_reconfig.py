@@ -24,7 +24,7 @@ from tests.integration.conftest import Factory
 from tests.support import latency_targets
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
-from tests.support.mirroring import MirrorHarness, clock, running_mirror
+from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
 from zkbridge.ensemble.reconfig import MAX_SEND_DELAY_MS, ReconfigCommands
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.lab.credentials import set_acl

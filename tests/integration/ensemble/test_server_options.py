@@ -11,8 +11,8 @@ from tests.integration.conftest import Factory
 from tests.integration.znodes.test_write_safety import commands_on, session_id
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, connected, wait_for
-from tests.support.listening import LearnerHarness
-from tests.support.mirroring import running_mirror
+from tests.support.learner_harness import LearnerHarness
+from tests.support.mirror_harness import running_mirror
 from tests.support.stack import LiveClient, Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]

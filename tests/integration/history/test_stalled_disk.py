@@ -7,7 +7,7 @@ import os
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.mirroring import clock
+from tests.support.mirror_harness import clock
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.zookeeper.session import Session
 

@@ -11,7 +11,7 @@ from kazoo.client import KazooClient
 
 from tests.benchmarks.forest import forest, plant
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
-from tests.support.mirroring import MirrorHarness, running_mirror
+from tests.support.mirror_harness import MirrorHarness, running_mirror
 from zkbridge.mirror.mirror import MIN_BATCH_INTERVAL_SECONDS
 
 pytestmark = pytest.mark.ensemble

@@ -11,8 +11,8 @@ import pytest
 from tests.integration.conftest import Factory
 from tests.integration.zookeeper.test_learner import disturb, end, load
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
-from tests.support.listening import LearnerHarness
-from tests.support.mirroring import MirrorHarness, running_mirror
+from tests.support.learner_harness import LearnerHarness
+from tests.support.mirror_harness import MirrorHarness, running_mirror
 from zkbridge.model.observations import format_hex
 from zkbridge.model.transactions import Transaction
 from zkbridge.model.znode import Znode, displayed_kind

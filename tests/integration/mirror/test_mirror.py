@@ -14,7 +14,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from tests.support import latency_targets
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
-from tests.support.mirroring import running_mirror
+from tests.support.mirror_harness import running_mirror
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode
 from zkbridge.zookeeper.requests import MultiRead

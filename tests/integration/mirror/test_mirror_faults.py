@@ -15,7 +15,7 @@ from kazoo.exceptions import ConnectionLoss
 from tests.integration.conftest import Factory
 from tests.support import latency_targets
 from tests.support.ensemble import RunningEnsemble, wait_for
-from tests.support.mirroring import MirrorHarness, clock, running_mirror
+from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
 from tests.support.proxy import proxied
 
 pytestmark = pytest.mark.ensemble

@@ -15,7 +15,7 @@ from kazoo.client import KazooClient
 from tests.integration.conftest import Factory
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
-from tests.support.mirroring import MirrorHarness, running_mirror
+from tests.support.mirror_harness import MirrorHarness, running_mirror
 from tests.support.proxy import Proxy, proxied
 from zkbridge.zookeeper import session as session_module
 

@@ -8,7 +8,7 @@ import struct
 import pytest
 
 from tests.support.ensemble import RunningEnsemble
-from tests.support.mirroring import clock, running_mirror
+from tests.support.mirror_harness import clock, running_mirror
 from tests.zookeeper.fakes import fake_server
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import unpack

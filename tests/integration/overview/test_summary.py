@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.ensemble import RunningEnsemble
-from tests.support.mirroring import MirrorHarness, clock, running_mirror
+from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
 from tests.support.nodes import Nodes
 from zkbridge.cluster_state import ClusterState
 from zkbridge.events.sentence import format_plain

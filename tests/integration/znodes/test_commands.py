@@ -16,7 +16,7 @@ from kazoo.security import ACL, Id, Permissions, make_digest_acl
 
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import RunningEnsemble
-from tests.support.mirroring import MirrorHarness, clock, running_mirror
+from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
 from tests.support.proxy import Proxy, proxied
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.editing import AclEntry, WriteBaseline, WriteOutcome, WriteResult, ZnodeContents

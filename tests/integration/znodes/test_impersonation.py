@@ -11,7 +11,7 @@ from kazoo.client import KazooClient
 from kazoo.security import ACL, make_acl, make_digest_acl
 
 from tests.support.ensemble import BOB_CREDENTIALS, RunningEnsemble
-from tests.support.mirroring import clock, running_mirror
+from tests.support.mirror_harness import clock, running_mirror
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.editing import AclEntry, IdentityChild, IdentityReadResult, UseIdentity, make_digest_id
 from zkbridge.protocol.status import Status

@@ -9,7 +9,7 @@ import pytest
 from tests.integration.conftest import Factory
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
-from tests.support.mirroring import clock, running_mirror
+from tests.support.mirror_harness import clock, running_mirror
 from tests.support.stack import Stack
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import OPEN_ACL

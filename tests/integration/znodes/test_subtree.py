@@ -13,7 +13,7 @@ from kazoo.security import ACL, OPEN_ACL_UNSAFE, Id, Permissions, make_digest_ac
 
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
-from tests.support.mirroring import MirrorHarness, clock, running_mirror
+from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import AclEntry, BatchResult, Operation, SubtreeCount, SubtreeEntry, SubtreePage
 from zkbridge.protocol.status import Status

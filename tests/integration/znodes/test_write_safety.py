@@ -14,7 +14,7 @@ from kazoo.client import KazooClient
 from tests.integration.conftest import Factory
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
-from tests.support.mirroring import clock, running_mirror
+from tests.support.mirror_harness import clock, running_mirror
 from zkbridge.cluster_state import ClusterState
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.model.observations import format_hex

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 import pytest
 
 from tests.support.kerberos import Realm, is_kerberos_installed, running_realm
-from tests.support.mirroring import running_mirror
-from tests.support.secured import SecuredServer, secured_server
+from tests.support.mirror_harness import running_mirror
+from tests.support.secured_server import SecuredServer, secured_server
 from zkbridge.protocol.clusters import Cluster, Sasl
 from zkbridge.zookeeper.auth import ClusterCredentials
 

@@ -17,8 +17,8 @@ from tests.integration.conftest import Factory
 from tests.soak.record import Op
 from tests.soak.transactions import HEADER, committed, read, records
 from tests.support.ensemble import BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.listening import LearnerHarness, wait_until
-from tests.support.secured import NETTY_JARS
+from tests.support.learner_harness import LearnerHarness, wait_until
+from tests.support.secured_server import NETTY_JARS
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
 from tests.zookeeper.certificates import CertificateAuthority

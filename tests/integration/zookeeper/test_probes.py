@@ -10,7 +10,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
-from tests.support.mirroring import clock, running_mirror
+from tests.support.mirror_harness import clock, running_mirror
 from tests.support.stack import LiveClient, Stack
 from zkbridge.model.observations import Probe, ServerMetricsReport
 from zkbridge.zookeeper import mntr

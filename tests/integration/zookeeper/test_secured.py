@@ -12,8 +12,8 @@ import pytest
 from kazoo.security import make_digest_acl
 
 from tests.support.ensemble import RunningEnsemble
-from tests.support.mirroring import clock, running_mirror
-from tests.support.secured import NETTY_JARS, SecuredServer, secured_server
+from tests.support.mirror_harness import clock, running_mirror
+from tests.support.secured_server import NETTY_JARS, SecuredServer, secured_server
 from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.lab.servers import HOST
 from zkbridge.protocol.clusters import Cluster, Sasl, Tls

@@ -14,7 +14,7 @@ import pytest
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import Stack
-from tests.support.strangers import unfinished_requests, upload_request_head
+from tests.support.unfinished_requests import unfinished_requests, upload_request_head
 
 pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 

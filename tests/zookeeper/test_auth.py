@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from kazoo.protocol.serialization import Connect
 
-from tests.support.mirroring import clock
+from tests.support.mirror_harness import clock
 from tests.zookeeper.fakes import CONNECT_RESPONSE, Handler, fake_server
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.clusters import Cluster, Sasl

@@ -13,7 +13,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 
 from tests.support.ensemble import TIMEOUT_SCALE
-from tests.support.listening import LearnerHarness
+from tests.support.learner_harness import LearnerHarness
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
