@@ -1,4 +1,4 @@
-"""The mirror that follows the leader, on a real ensemble: its tree equals a fresh read, and its log has each change."""
+"""The mirror in stream mode against a real ensemble: its tree equals a fresh read, and its log has every change."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.integration.zookeeper.test_learner import disturb, end, load
+from tests.integration.zookeeper.test_learner import background_load, kill_leader_then_all, write_marker
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
 from tests.support.learner_harness import LearnerHarness
 from tests.support.mirror_harness import MirrorHarness, running_mirror
@@ -23,92 +23,98 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 
 @contextlib.asynccontextmanager
-async def following(ensemble: RunningEnsemble) -> AsyncIterator[tuple[MirrorHarness, LearnerHarness]]:
-    listening = LearnerHarness(ensemble)
-    async with listening.running(), running_mirror(ensemble.hosts, learner_harness=listening) as made:
-        await made.wait_until_live()
-        await made.wait_until("it follows the leader", lambda: made.mirror.status.uses_transaction_stream)
-        yield made, listening
+async def streaming_mirror(ensemble: RunningEnsemble) -> AsyncIterator[tuple[MirrorHarness, LearnerHarness]]:
+    learner_harness = LearnerHarness(ensemble)
+    async with learner_harness.running(), running_mirror(ensemble.hosts, learner_harness=learner_harness) as harness:
+        await harness.wait_until_live()
+        await harness.wait_until("the stream is in use", lambda: harness.mirror.status.uses_transaction_stream)
+        yield harness, learner_harness
 
 
-def told(listening: LearnerHarness) -> list[tuple[str, str, str]]:
-    """What the leader told, as the change log has it."""
+def streamed_changes(learner_harness: LearnerHarness) -> list[tuple[str, str, str]]:
+    """Return the writes in the stream, in the format of `logged_changes`."""
     return [
-        (write.kind, write.path, format_hex(one.zxid))
-        for one in listening.items
-        if isinstance(one, Transaction)
-        for write in one.writes
+        (write.kind, write.path, format_hex(item.zxid))
+        for item in learner_harness.items
+        if isinstance(item, Transaction)
+        for write in item.writes
     ]
 
 
-def logged(made: MirrorHarness) -> list[tuple[str, str, str]]:
-    """Changes of ACLs from before the tree followed the leader are found later."""
-    return [(change.kind, change.path, change.zxid) for change in made.changes if change.certain]
+def logged_changes(harness: MirrorHarness) -> list[tuple[str, str, str]]:
+    """Return the logged changes, excluding ACL changes from watch mode, which are discovered late."""
+    return [(change.kind, change.path, change.zxid) for change in harness.changes if change.certain]
 
 
-async def test_each_change_is_in_the_tree_and_once_in_the_log(ensemble: RunningEnsemble) -> None:
-    """Changes come all the time, also while watches still drive the tree."""
-    async with contextlib.AsyncExitStack() as rest:
-        with load(ensemble):
-            made, listening = await rest.enter_async_context(following(ensemble))
-            count = len(logged(made))
-            await made.wait_until("there are more", lambda: len(logged(made)) > count + 500, 60)
-            await made.session.request(CreateRequest("/container", b"", OPEN_ACL, "container"))
-            await made.session.request(CreateRequest("/ttl", b"", OPEN_ACL, "ttl", ttl=600_000))
-            await asyncio.to_thread(end, ensemble, "/end")
-            await made.wait_until("the end", lambda: "/end" in made.tree)
-            changes, heard = logged(made), told(listening)
-            assert changes[count:] == heard[heard.index(changes[count]) : heard.index(changes[-1]) + 1]
+async def test_every_change_is_applied_and_logged_once(ensemble: RunningEnsemble) -> None:
+    """The load starts before the switch from watches to the stream."""
+    async with contextlib.AsyncExitStack() as stack:
+        with background_load(ensemble):
+            harness, learner_harness = await stack.enter_async_context(streaming_mirror(ensemble))
+            count = len(logged_changes(harness))
+            await harness.wait_until("more changes arrive", lambda: len(logged_changes(harness)) > count + 500, 60)
+            await harness.session.request(CreateRequest("/container", b"", OPEN_ACL, "container"))
+            await harness.session.request(CreateRequest("/ttl", b"", OPEN_ACL, "ttl", ttl=600_000))
+            await asyncio.to_thread(write_marker, ensemble, "/end")
+            await harness.wait_until("the marker arrives", lambda: "/end" in harness.tree)
+            changes, streamed = logged_changes(harness), streamed_changes(learner_harness)
+            assert changes[count:] == streamed[streamed.index(changes[count]) : streamed.index(changes[-1]) + 1]
             assert len(set(changes)) == len(changes)
-            assert [(made.tree.get(path) or Znode()).kind for path in ("/container", "/ttl")] == ["container", "ttl"]
-            async with following(ensemble) as (later, _):
+            assert [(harness.tree.get(path) or Znode()).kind for path in ("/container", "/ttl")] == ["container", "ttl"]
+            async with streaming_mirror(ensemble) as (later, _):
                 assert (later.tree.get("/ttl") or Znode()).owner & 0xFFFFFFFF == 600_000
         with ensemble.client() as client:
             client.add_auth("digest", BOB_CREDENTIALS)
-            await made.wait_until_equal(client)
-        assert made.mirror.self_check.mismatches == 0
+            await harness.wait_until_equal(client)
+        assert harness.mirror.self_check.mismatches == 0
 
 
 @pytest.mark.thorough
-async def test_nothing_is_missing_when_another_leads(make_ensemble: Factory) -> None:
-    """The leader is killed, and then all servers are. The tree is not read again."""
+async def test_no_change_is_lost_across_leader_changes(make_ensemble: Factory) -> None:
+    """The leader is killed, and then all servers. The mirror must not need another walk."""
     ensemble = make_ensemble(3)
-    async with following(ensemble) as (made, listening):
-        with load(ensemble):
-            await made.wait_until("there are changes", lambda: len(made.changes) > 300)
-            await asyncio.to_thread(disturb, ensemble)
-            count = len(made.changes)
-            await made.wait_until("there are more", lambda: len(made.changes) > count + 300)
-        await asyncio.to_thread(end, ensemble, "/end")
-        await made.wait_until("it follows to the end", lambda: "/end" in made.tree and made.mirror.is_live)
-        changes, heard = logged(made), told(listening)
-        assert changes == heard[heard.index(changes[0]) : heard.index(changes[-1]) + 1]
+    async with streaming_mirror(ensemble) as (harness, learner_harness):
+        with background_load(ensemble):
+            await harness.wait_until("there are changes", lambda: len(harness.changes) > 300)
+            await asyncio.to_thread(kill_leader_then_all, ensemble)
+            count = len(harness.changes)
+            await harness.wait_until("more changes arrive", lambda: len(harness.changes) > count + 300)
+        await asyncio.to_thread(write_marker, ensemble, "/end")
+        await harness.wait_until("the marker arrives", lambda: "/end" in harness.tree and harness.mirror.is_live)
+        changes, streamed = logged_changes(harness), streamed_changes(learner_harness)
+        assert changes == streamed[streamed.index(changes[0]) : streamed.index(changes[-1]) + 1]
         with ensemble.client() as client:
             client.add_auth("digest", BOB_CREDENTIALS)
-            await made.wait_until_equal(client)
-        assert made.mirror.self_check.mismatches == 0 and made.tree.generation == 1
+            await harness.wait_until_equal(client)
+        assert harness.mirror.self_check.mismatches == 0 and harness.tree.generation == 1
 
 
 @pytest.mark.thorough
-async def test_watches_drive_the_tree_while_the_leader_tells_nothing(ensemble: RunningEnsemble) -> None:
+async def test_mirror_falls_back_to_watches_without_stream(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
-        async with running_mirror(ensemble.hosts, learner_harness=(listening := LearnerHarness(ensemble))) as made:
+        async with running_mirror(
+            ensemble.hosts, learner_harness=(learner_harness := LearnerHarness(ensemble))
+        ) as harness:
             for turn in range(2):
-                async with listening.running():
-                    await made.wait_until("it follows the leader", lambda: made.mirror.status.uses_transaction_stream)
-                    await made.session.request(CreateRequest(f"/{turn}", b"", OPEN_ACL, "container"))
-                    await made.wait_until_equal(client)
+                async with learner_harness.running():
+                    await harness.wait_until(
+                        "the stream is in use", lambda: harness.mirror.status.uses_transaction_stream
+                    )
+                    await harness.session.request(CreateRequest(f"/{turn}", b"", OPEN_ACL, "container"))
+                    await harness.wait_until_equal(client)
                 await asyncio.to_thread(client.create, f"/{turn}/below")
-                await made.wait_until("watches tell", lambda: not made.mirror.status.uses_transaction_stream)
-                await made.wait_until_equal(client)
+                await harness.wait_until(
+                    "watches are in use", lambda: not harness.mirror.status.uses_transaction_stream
+                )
+                await harness.wait_until_equal(client)
                 kinds = [
-                    displayed_kind(made.tree.get(path) or Znode(), made.tree.kinds_known_zxid)
+                    displayed_kind(harness.tree.get(path) or Znode(), harness.tree.kinds_known_zxid)
                     for path in ("/0", f"/{turn}/below")
                 ]
                 assert kinds == ["container", "unknown"]
-            assert made.mirror.self_check.mismatches == 0
-            told = [(change.kind, change.path) for change in made.changes if change.kind != "children"]
-            assert told == [
+            assert harness.mirror.self_check.mismatches == 0
+            changes = [(change.kind, change.path) for change in harness.changes if change.kind != "children"]
+            assert changes == [
                 line
                 for turn in range(2)
                 for line in [("created", f"/{turn}"), ("gap", "/"), ("created", f"/{turn}/below")]
@@ -119,14 +125,14 @@ async def test_learner_reveals_no_unlistable_names(ensemble: RunningEnsemble) ->
     with ensemble.client() as client:
         client.add_auth("digest", BOB_CREDENTIALS)
         client.create("/later/secret-old", makepath=True)
-        async with following(ensemble) as (mirrored, _):
+        async with streaming_mirror(ensemble) as (harness, _):
             client.create("/vault", acl=BOB_ONLY_ACL)
             client.create("/vault/secret/below", makepath=True)
             client.set_acls("/later", BOB_ONLY_ACL)
             client.create("/later/secret-new")
             client.create("/done")
-            await mirrored.wait_until("the last change arrives", lambda: "/done" in mirrored.tree)
-            await mirrored.wait_until("the old child is removed", lambda: not mirrored.tree.names("/later"))
-            paths = [*dict(mirrored.tree.walk()), *(change.path for change in mirrored.changes)]
+            await harness.wait_until("the last change arrives", lambda: "/done" in harness.tree)
+            await harness.wait_until("the old child is removed", lambda: not harness.tree.names("/later"))
+            paths = [*dict(harness.tree.walk()), *(change.path for change in harness.changes)]
             assert "/vault" in paths
             assert not [path for path in paths if "secret" in path]

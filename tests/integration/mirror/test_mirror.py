@@ -1,4 +1,4 @@
-"""The mirror on a real ensemble: it equals a fresh read, and its log tells what was done."""
+"""The mirror in watch mode against a real ensemble: its tree equals a fresh read, and its log has every change."""
 
 from __future__ import annotations
 
@@ -22,44 +22,45 @@ from zkbridge.zookeeper.requests import MultiRead
 pytestmark = pytest.mark.ensemble
 
 
-class Writer:
-    """Random creates, writes, deletes and multis, with its own record of what was committed."""
+class RandomWriter:
+    """Perform random creates, writes, deletes and multis, and record those that were committed."""
 
     def __init__(self, client: KazooClient, seed: int) -> None:
-        self.client, self.random = client, random.Random(seed)
+        self.client = client
+        self.random = random.Random(seed)
         self.paths = ["/w"]
-        self.done: list[tuple[str, str]] = []
+        self.committed: list[tuple[str, str]] = []
         client.create("/w")
-        self.done.append(("created", "/w"))
+        self.committed.append(("created", "/w"))
 
     def act(self) -> None:
         kind = self.random.choice(["create", "create", "ephemeral", "sequence", "set", "set", "set", "delete", "multi"])
         path = self.random.choice(self.paths)
         if kind in ("create", "ephemeral", "sequence"):
             name = f"{path}/{self.random.choice('abcdefgh')}"
-            made = self.client.create(
+            created = self.client.create(
                 name,
                 self.random.randbytes(self.random.choice([0, 5, 3000])),
                 ephemeral=kind == "ephemeral",
                 sequence=kind == "sequence",
             )
-            self.done.append(("created", made))
-            if kind != "ephemeral" and made.count("/") < 5:
-                self.paths.append(made)
+            self.committed.append(("created", created))
+            if kind != "ephemeral" and created.count("/") < 5:
+                self.paths.append(created)
         elif kind == "set":
             self.client.set(path, self.random.randbytes(9))
-            self.done.append(("data", path))
+            self.committed.append(("data", path))
         elif kind == "delete" and path != "/w":
             self.client.delete(path)
             self.paths.remove(path)
-            self.done.append(("deleted", path))
+            self.committed.append(("deleted", path))
         else:
             multi = self.client.transaction()
             multi.create(f"{path}/m")
             multi.set_data(path, b"multi")
             multi.delete(f"{path}/m")
             if not any(isinstance(result, Exception) for result in multi.commit()):
-                self.done += [("created", f"{path}/m"), ("data", path), ("deleted", f"{path}/m")]
+                self.committed += [("created", f"{path}/m"), ("data", path), ("deleted", f"{path}/m")]
 
     def run(self, count: int) -> None:
         for _ in range(count):
@@ -69,57 +70,57 @@ class Writer:
                 continue
 
 
-async def test_a_mirror_equals_a_fresh_read_and_its_log_the_record(ensemble: RunningEnsemble) -> None:
+async def test_tree_and_log_match_random_writes(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as first, ensemble.client() as second:
-        async with running_mirror(ensemble.hosts) as m:
-            await m.wait_until_live()
-            writer = Writer(first, seed=1)
+        async with running_mirror(ensemble.hosts) as harness:
+            await harness.wait_until_live()
+            writer = RandomWriter(first, seed=1)
             await asyncio.to_thread(writer.run, 800)
-            await m.wait_until_equal(second)
-            assert m.mirror.self_check.mismatches == 0
-            told: list[tuple[str, str]] = []
-            for change in m.changes:
+            await harness.wait_until_equal(second)
+            assert harness.mirror.self_check.mismatches == 0
+            logged: list[tuple[str, str]] = []
+            for change in harness.changes:
                 assert change.kind in ("created", "data", "deleted")
-                told += [(change.kind, change.path)] * change.writes
+                logged += [(change.kind, change.path)] * change.writes
             by_path: dict[str, list[str]] = {}
-            truth: dict[str, list[str]] = {}
-            for into, record in ((by_path, told), (truth, writer.done)):
+            expected: dict[str, list[str]] = {}
+            for target, record in ((by_path, logged), (expected, writer.committed)):
                 for kind, path in record:
-                    into.setdefault(path, []).append(kind)
-            assert by_path == truth
-            assert [c.id for c in m.changes] == list(range(1, len(m.changes) + 1))
-            sure = [int(c.zxid, 16) for c in m.changes if c.certain]
-            assert sure == sorted(sure)
-            assert len(sure) > len(m.changes) / 2
+                    target.setdefault(path, []).append(kind)
+            assert by_path == expected
+            assert [change.id for change in harness.changes] == list(range(1, len(harness.changes) + 1))
+            certain_zxids = [int(change.zxid, 16) for change in harness.changes if change.certain]
+            assert certain_zxids == sorted(certain_zxids)
+            assert len(certain_zxids) > len(harness.changes) / 2
 
 
-async def test_the_first_read_is_whole(ensemble: RunningEnsemble) -> None:
+async def test_first_walk_reads_whole_tree(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
-        await asyncio.to_thread(Writer(client, seed=2).run, 300)
+        await asyncio.to_thread(RandomWriter(client, seed=2).run, 300)
         for index in range(40):
             client.create(f"/wide/{index:03}", b"x" * (index * 500), makepath=True)
-        async with running_mirror(ensemble.hosts) as m:
-            await m.wait_until_equal(client)
-            assert m.changes == []
-            assert m.mirror.status.state == "live"
-            assert m.mirror.status.problem is None
-            assert [f.state for f in m.statuses][0] == "connecting"
+        async with running_mirror(ensemble.hosts) as harness:
+            await harness.wait_until_equal(client)
+            assert harness.changes == []
+            assert harness.mirror.status.state == "live"
+            assert harness.mirror.status.problem is None
+            assert [status.state for status in harness.statuses][0] == "connecting"
 
 
 @pytest.mark.thorough
-async def test_large_znodes_and_long_names_are_read_in_pieces(
+async def test_large_znodes_and_long_names_are_read_in_parts(
     ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Replies of about a megabyte, whatever the znodes weigh; requests that ZooKeeper takes, whatever their names."""
+    """Replies stay near one megabyte, and requests stay below jute.maxbuffer."""
     replies, requests = list[int](), list[int]()
-    read, written = MultiRead.deserialize, MultiRead.serialize
+    original_deserialize, original_serialize = MultiRead.deserialize, MultiRead.serialize
 
     def deserialize(self: MultiRead, body: bytes, offset: int) -> Any:
         replies.append(len(body))
-        return read(self, body, offset)
+        return original_deserialize(self, body, offset)
 
     def serialize(self: MultiRead) -> bytes:
-        requests.append(len(body := written(self)))
+        requests.append(len(body := original_serialize(self)))
         return body
 
     monkeypatch.setattr(MultiRead, "deserialize", deserialize)
@@ -131,135 +132,148 @@ async def test_large_znodes_and_long_names_are_read_in_pieces(
             ("/long", 1_000, "\u6a39" * 500, 0),
         ):
             client.create(path)
-            for made in [client.create_async(f"{path}/{n:04}{name}", b"x" * size) for n in range(count)]:
-                made.get()
-        async with running_mirror(ensemble.hosts) as m:
-            await m.wait_until_live()
-            assert len(m.tree.names("/heavy")) == 100 and len(m.tree.names("/long")) == 1_000
-            # The names of /long are one reply, as ZooKeeper gives a list whole.
+            for result in [client.create_async(f"{path}/{n:04}{name}", b"x" * size) for n in range(count)]:
+                result.get()
+        async with running_mirror(ensemble.hosts) as harness:
+            await harness.wait_until_live()
+            assert len(harness.tree.names("/heavy")) == 100 and len(harness.tree.names("/long")) == 1_000
+            # The largest reply is the listing of /long, which ZooKeeper cannot split.
             assert sorted(replies)[-2] <= 1.1e6 and max(requests) < 1_048_575
             assert len(replies) < 100
             for n in range(10):
                 client.set(f"/heaviest/{n:04}", b"y" * 1_000_000)
-            await m.wait_until(
-                "all are read anew",
-                lambda: all((m.tree.get(f"/heaviest/{n:04}") or Znode()).version == 1 for n in range(10)),
+            await harness.wait_until(
+                "all are reread",
+                lambda: all((harness.tree.get(f"/heaviest/{n:04}") or Znode()).version == 1 for n in range(10)),
             )
             assert sorted(replies)[-2] <= 1.1e6
-            await m.wait_until_equal(client)
+            await harness.wait_until_equal(client)
 
 
-async def test_ephemerals_vanish_with_their_session(ensemble: RunningEnsemble) -> None:
+async def test_ephemerals_are_deleted_with_their_session(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as watcher:
-        async with running_mirror(ensemble.hosts) as m:
-            await m.wait_until_live()
+        async with running_mirror(ensemble.hosts) as harness:
+            await harness.wait_until_live()
             with ensemble.client() as owner:
                 for name in "abc":
                     owner.create(f"/{name}", ephemeral=True)
                 session = owner.client_id[0]
-                await m.wait_until("three owned", lambda: len(m.tree.owners.get(session, ())) == 3)
-            await m.wait_until_equal(watcher)
-            deleted = [c for c in m.changes if c.kind == "deleted"]
-            assert [c.owner for c in deleted] == [f"0x{session:x}"] * 3
-            assert session not in m.tree.owners
+                await harness.wait_until("three owned", lambda: len(harness.tree.owners.get(session, ())) == 3)
+            await harness.wait_until_equal(watcher)
+            deleted = [change for change in harness.changes if change.kind == "deleted"]
+            assert [change.owner for change in deleted] == [f"0x{session:x}"] * 3
+            assert session not in harness.tree.owners
 
 
-async def test_what_is_created_deleted_and_created_again_is_seen(ensemble: RunningEnsemble) -> None:
+async def test_repeated_delete_and_create_is_logged(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/again", b"one")
-        async with running_mirror(ensemble.hosts) as m:
-            await m.wait_until_live()
+        async with running_mirror(ensemble.hosts) as harness:
+            await harness.wait_until_live()
             for _ in range(20):
                 multi = client.transaction()
                 multi.delete("/again")
                 multi.create("/again", b"one")
                 multi.commit()
-            await m.wait_until_equal(client)
-            kinds = [c.kind for c in m.changes if c.path == "/again"]
+            await harness.wait_until_equal(client)
+            kinds = [change.kind for change in harness.changes if change.path == "/again"]
             assert kinds == ["deleted", "created"] * 20
 
 
-async def test_locked_znodes_are_shown_as_locked_and_their_end_is_noticed(ensemble: RunningEnsemble) -> None:
+async def test_unreadable_znodes_and_their_deletion_are_detected(ensemble: RunningEnsemble) -> None:
     secret = [make_digest_acl("me", "secret", all=True)]
     with ensemble.client() as client:
         client.add_auth("digest", "me:secret")
         client.create("/closed", b"x", acl=secret)
         client.create("/open", b"x")
-        async with running_mirror(ensemble.hosts) as m:
-            await m.wait_until_live()
-            closed = m.tree.get("/closed")
-            assert closed is not None and closed.is_unreadable and closed.data == b"" and closed.data_length == 1
+        async with running_mirror(ensemble.hosts) as harness:
+            await harness.wait_until_live()
+            unreadable = harness.tree.get("/closed")
+            assert (
+                unreadable is not None
+                and unreadable.is_unreadable
+                and unreadable.data == b""
+                and unreadable.data_length == 1
+            )
             client.set_acls("/open", secret)
-            await m.wait_until("the change of ACL is noticed", lambda: (m.tree.get("/open") or Znode()).is_unreadable)
-            assert [c.kind for c in m.changes] == ["acl"]
+            await harness.wait_until(
+                "the change of ACL is noticed", lambda: (harness.tree.get("/open") or Znode()).is_unreadable
+            )
+            assert [change.kind for change in harness.changes] == ["acl"]
             client.delete("/open")
             client.delete("/closed")
-            await m.wait_until("both are gone", lambda: not {"open", "closed"} & set(m.tree.names("/")))
-            await m.wait_until_equal(client)
+            await harness.wait_until("both are gone", lambda: not {"open", "closed"} & set(harness.tree.names("/")))
+            await harness.wait_until_equal(client)
 
 
-async def test_a_chroot_is_the_root_and_may_come_later(ensemble: RunningEnsemble) -> None:
+async def test_chroot_can_be_created_later(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
-        async with running_mirror(ensemble.hosts + "/app/one") as m:
-            await m.wait_until_live()
-            problem = m.mirror.status.problem
+        async with running_mirror(ensemble.hosts + "/app/one") as harness:
+            await harness.wait_until_live()
+            problem = harness.mirror.status.problem
             assert problem is not None and problem.code == "no-chroot"
-            assert len(m.tree) == 0
+            assert len(harness.tree) == 0
             client.create("/app/one/x", b"1", makepath=True)
             client.create("/app/two", b"2")
-            await m.wait_until("it shows", lambda: m.tree.get("/x") is not None)
-            await m.wait_until("no problem", lambda: m.mirror.status.problem is None)
-            assert sorted(path for path, _ in m.tree.walk()) == ["/", "/x"]
-            assert len(m.mirror.members) == 3, "the configuration is read outside the chroot"
-            found = await m.mirror.read("/x")
-            assert found is not None and found[1] == b"1"
+            await harness.wait_until("the child appears", lambda: harness.tree.get("/x") is not None)
+            await harness.wait_until("no problem", lambda: harness.mirror.status.problem is None)
+            assert sorted(path for path, _ in harness.tree.walk()) == ["/", "/x"]
+            assert len(harness.mirror.members) == 3, "the configuration is read outside the chroot"
+            result = await harness.mirror.read("/x")
+            assert result is not None and result[1] == b"1"
 
 
-async def test_so_much_of_data_is_kept_as_was_said_and_all_of_it_read_on_demand(ensemble: RunningEnsemble) -> None:
+async def test_tree_keeps_preview_and_reads_full_data_on_demand(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/big", b"y" * 500_000)
-        async with running_mirror(ensemble.hosts) as m:
-            await m.wait_until_live()
-            found = await m.mirror.read("/big")
-            assert found is not None and found[1] == b"y" * 500_000
-            kept = m.tree.get("/big")
-            assert kept is not None and kept.data == b"y" * 1024 and kept.data_length == 500_000
-            assert await m.mirror.read("/nope") is None
+        async with running_mirror(ensemble.hosts) as harness:
+            await harness.wait_until_live()
+            result = await harness.mirror.read("/big")
+            assert result is not None and result[1] == b"y" * 500_000
+            znode = harness.tree.get("/big")
+            assert znode is not None and znode.data == b"y" * 1024 and znode.data_length == 500_000
+            assert await harness.mirror.read("/nope") is None
             client.set("/big", b"z" * 500_000)
-        async with running_mirror(ensemble.hosts, preview_bytes=100) as m:
-            await m.wait_until_live()
-            assert (m.tree.get("/big") or Znode()).data == b"z" * 100
+        async with running_mirror(ensemble.hosts, preview_bytes=100) as harness:
+            await harness.wait_until_live()
+            assert (harness.tree.get("/big") or Znode()).data == b"z" * 100
             client.set("/big", b"a" * 99 + b"b" * 9)
-            await m.wait_until("it is read anew", lambda: (m.tree.get("/big") or Znode()).data == b"a" * 99 + b"b")
-            found = await m.mirror.read("/big")
-            assert found is not None and found[1] == b"a" * 99 + b"b" * 9
+            await harness.wait_until(
+                "the znode is reread", lambda: (harness.tree.get("/big") or Znode()).data == b"a" * 99 + b"b"
+            )
+            result = await harness.mirror.read("/big")
+            assert result is not None and result[1] == b"a" * 99 + b"b" * 9
 
 
-async def test_the_members_come_from_the_configuration(ensemble: RunningEnsemble) -> None:
-    async with running_mirror(ensemble.hosts.split(",")[0]) as m:
-        await m.wait_until_live()
-        assert [(x.id, x.port, x.voter) for x in m.mirror.members] == [
-            (x.id, x.port, True) for x in ensemble.plan.members
+async def test_members_come_from_configuration(ensemble: RunningEnsemble) -> None:
+    async with running_mirror(ensemble.hosts.split(",")[0]) as harness:
+        await harness.wait_until_live()
+        assert [(member.id, member.port, member.voter) for member in harness.mirror.members] == [
+            (member.id, member.port, True) for member in ensemble.plan.members
         ]
 
 
-async def test_a_change_is_in_the_tree_at_once(ensemble: RunningEnsemble) -> None:
+async def test_write_reaches_tree_quickly(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/t")
-        async with running_mirror(ensemble.hosts) as m:
-            await m.wait_until_live()
-            took = []
+        async with running_mirror(ensemble.hosts) as harness:
+            await harness.wait_until_live()
+            latencies = []
             for index in range(30):
                 await asyncio.sleep(0.03)
                 data = b"%d" % index
                 await asyncio.to_thread(client.set, "/t", data)
-                begun = time.perf_counter()
-                await m.wait_until("it is there", lambda data=data: (m.tree.get("/t") or Znode()).data == data)
-                took.append(time.perf_counter() - begun)
-            latency_targets.assert_within("commit, until the tree has it, median", sorted(took)[len(took) // 2], 0.05)
+                started_at = time.perf_counter()
+                await harness.wait_until(
+                    "the write arrives", lambda data=data: (harness.tree.get("/t") or Znode()).data == data
+                )
+                latencies.append(time.perf_counter() - started_at)
+            latency_targets.assert_within(
+                "commit, until the tree has it, median", sorted(latencies)[len(latencies) // 2], 0.05
+            )
 
 
-async def test_what_may_not_be_listed_is_found_by_who_knows_its_path(ensemble: RunningEnsemble) -> None:
+async def test_unlistable_znode_can_be_opened_by_path(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.add_auth("digest", BOB_CREDENTIALS)
         client.create("/mid")
@@ -267,47 +281,49 @@ async def test_what_may_not_be_listed_is_found_by_who_knows_its_path(ensemble: R
         client.create("/mid/open/deep", b"for all")
         client.create("/mid/hers", b"x", acl=BOB_ONLY_ACL)
         client.set_acls("/mid", BOB_ONLY_ACL)
-        async with running_mirror(ensemble.hosts) as m:
-            await m.wait_until_live()
-            mid = m.tree.get("/mid")
-            assert mid is not None and mid.is_unreadable and mid.num_children == 2 and not m.tree.names("/mid")
-            await m.mirror.catch_up("/mid/open/deep")
-            assert set(m.tree.names("/mid")) == {"open"} and m.tree.get("/mid/open/deep").data == b"for all"
+        async with running_mirror(ensemble.hosts) as harness:
+            await harness.wait_until_live()
+            mid = harness.tree.get("/mid")
+            assert mid is not None and mid.is_unreadable and mid.num_children == 2 and not harness.tree.names("/mid")
+            await harness.mirror.catch_up("/mid/open/deep")
+            assert set(harness.tree.names("/mid")) == {"open"} and harness.tree.get("/mid/open/deep").data == b"for all"
             client.set("/mid/open", b"changed")
-            await m.wait_until("its events come", lambda: (m.tree.get("/mid/open") or Znode()).data == b"changed")
-            m.session.drop_connection("a test says so")
-            await m.wait_until_live(2)
-            assert "/mid/open/deep" in m.tree, "what is known of it is kept over a lost connection"
+            await harness.wait_until(
+                "its events come", lambda: (harness.tree.get("/mid/open") or Znode()).data == b"changed"
+            )
+            harness.session.drop_connection("forced by the test")
+            await harness.wait_until_live(2)
+            assert "/mid/open/deep" in harness.tree, "opened znodes survive a reconnect"
             client.set_acls("/mid", OPEN_ACL_UNSAFE)
-            await m.mirror.catch_up("/mid")
-            assert set(m.tree.names("/mid")) == {"open", "hers"} and set(m.tree.unreadable) == {"/mid/hers"}
-            assert m.mirror.self_check.mismatches == 0
+            await harness.mirror.catch_up("/mid")
+            assert set(harness.tree.names("/mid")) == {"open", "hers"} and set(harness.tree.unreadable) == {"/mid/hers"}
+            assert harness.mirror.self_check.mismatches == 0
 
 
-async def test_a_znode_that_was_made_unreadable_is_there_for_who_looks(ensemble: RunningEnsemble) -> None:
+async def test_catch_up_finds_znode_created_unreadable(ensemble: RunningEnsemble) -> None:
     """The server sends no event for it (CVE-2024-23944)."""
     with ensemble.client() as client:
         client.create("/app")
-        async with running_mirror(ensemble.hosts) as m:
-            await m.wait_until_live()
+        async with running_mirror(ensemble.hosts) as harness:
+            await harness.wait_until_live()
             client.create("/app/hers", b"x", acl=BOB_ONLY_ACL)
-            await m.mirror.catch_up("/app")
-            hers = m.tree.get("/app/hers")
-            assert hers is not None and hers.is_unreadable
+            await harness.mirror.catch_up("/app")
+            private = harness.tree.get("/app/hers")
+            assert private is not None and private.is_unreadable
             client.delete("/app/hers")
-            await m.mirror.catch_up("/app")
-            assert "/app/hers" not in m.tree and m.mirror.self_check.mismatches == 0
+            await harness.mirror.catch_up("/app")
+            assert "/app/hers" not in harness.tree and harness.mirror.self_check.mismatches == 0
 
 
-async def test_what_is_hidden_is_neither_in_the_tree_nor_in_the_log(ensemble: RunningEnsemble) -> None:
-    """While it changes, after a gap, and to the self-check, which reads parents again."""
+async def test_hidden_znodes_reach_neither_tree_nor_log(ensemble: RunningEnsemble) -> None:
+    """This covers live changes, changes during a gap, and the self-check's rereads of parents."""
     with ensemble.client() as client:
         client.create("/app/hush/a", b"hush", makepath=True)
         client.create("/keys/one", b"secret", makepath=True)
-        async with running_mirror(ensemble.hosts, hidden=PathFilter(["/app/hush", "/gone"], ["/keys"])) as m:
-            await m.wait_until_live()
+        async with running_mirror(ensemble.hosts, hidden=PathFilter(["/app/hush", "/gone"], ["/keys"])) as harness:
+            await harness.wait_until_live()
 
-            def change() -> None:
+            def change_hidden_znodes() -> None:
                 client.set("/app/hush", b"again")
                 client.create("/app/hush/b", ephemeral=True)
                 client.delete("/app/hush/b")
@@ -315,22 +331,28 @@ async def test_what_is_hidden_is_neither_in_the_tree_nor_in_the_log(ensemble: Ru
                 client.delete("/gone")
                 client.create("/gone")
 
-            async def settled() -> None:
-                await m.mirror.catch_up("/", "/app", "/app/hush", "/keys/one")
-                seen = {path: znode.num_children for path, znode in m.tree.walk() if not path.startswith("/zoo")}
-                assert seen == {"/": 3, "/app": 0, "/keys": 1, "/keys/one": 0}
-                one = m.tree.get("/keys/one")
-                assert one is not None and (one.data, one.data_length, one.is_unreadable) == (b"", 6, False)
-                assert m.mirror.self_check.mismatches == 0 and not m.tree.owners
+            async def assert_filtered() -> None:
+                await harness.mirror.catch_up("/", "/app", "/app/hush", "/keys/one")
+                child_counts = {
+                    path: znode.num_children for path, znode in harness.tree.walk() if not path.startswith("/zoo")
+                }
+                assert child_counts == {"/": 3, "/app": 0, "/keys": 1, "/keys/one": 0}
+                redacted = harness.tree.get("/keys/one")
+                assert redacted is not None and (redacted.data, redacted.data_length, redacted.is_unreadable) == (
+                    b"",
+                    6,
+                    False,
+                )
+                assert harness.mirror.self_check.mismatches == 0 and not harness.tree.owners
 
-            await asyncio.to_thread(change)
-            await settled()
-            assert m.changes == []
-            m.session.drop_connection("a gap")
+            await asyncio.to_thread(change_hidden_znodes)
+            await assert_filtered()
+            assert harness.changes == []
+            harness.session.drop_connection("a gap")
             await asyncio.to_thread(change_again, client)
-            await m.wait_until_live(2)
-            await settled()
-            assert [change.kind for change in m.changes] == ["gap"]
+            await harness.wait_until_live(2)
+            await assert_filtered()
+            assert [change.kind for change in harness.changes] == ["gap"]
 
 
 def change_again(client: KazooClient) -> None:

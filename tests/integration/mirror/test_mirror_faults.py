@@ -1,4 +1,4 @@
-"""The mirror under faults: what breaks is said, becomes a gap, and heals by itself."""
+"""The mirror under server faults: it reports the problem, logs a gap, and recovers automatically."""
 
 from __future__ import annotations
 
@@ -21,79 +21,84 @@ from tests.support.proxy import proxied
 pytestmark = pytest.mark.ensemble
 
 
-def server_of(m: MirrorHarness, ensemble: RunningEnsemble) -> str:
-    """Id of the server that the session is on."""
-    port = int(m.session.server.rpartition(":")[2])
+def server_of(harness: MirrorHarness, ensemble: RunningEnsemble) -> str:
+    """Return the id of the server that the session is connected to."""
+    port = int(harness.session.server.rpartition(":")[2])
     return next(member.id for member in ensemble.plan.members if member.port == port)
 
 
 @pytest.mark.thorough
-async def test_a_stopped_server_is_noticed_within_the_session_timeout(make_ensemble: Factory) -> None:
+async def test_paused_server_is_detected_within_session_timeout(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
-    async with running_mirror(ensemble.hosts) as m:
-        await m.wait_until_live()
-        on = server_of(m, ensemble)
-        load = asyncio.create_task(keep_reading(m))
-        ensemble.signal(on, signal.SIGSTOP)
-        begun = time.monotonic()
+    async with running_mirror(ensemble.hosts) as harness:
+        await harness.wait_until_live()
+        server = server_of(harness, ensemble)
+        load = asyncio.create_task(keep_reading(harness))
+        ensemble.signal(server, signal.SIGSTOP)
+        started_at = time.monotonic()
         try:
-            await m.wait_until("stale", lambda: m.mirror.status.state == "stale")
-            noticed = time.monotonic() - begun
-            await m.wait_until("live elsewhere", lambda: m.mirror.status.state == "live")
-            latency_targets.assert_within("SIGSTOP of the server, until STALE", noticed, m.session.timeout_ms / 1000)
-            assert server_of(m, ensemble) != on
+            await harness.wait_until("stale", lambda: harness.mirror.status.state == "stale")
+            detection_seconds = time.monotonic() - started_at
+            await harness.wait_until("live elsewhere", lambda: harness.mirror.status.state == "live")
+            latency_targets.assert_within(
+                "SIGSTOP of the server, until STALE", detection_seconds, harness.session.timeout_ms / 1000
+            )
+            assert server_of(harness, ensemble) != server
         finally:
             load.cancel()
-            ensemble.signal(on, signal.SIGCONT)
+            ensemble.signal(server, signal.SIGCONT)
 
 
-async def keep_reading(m: MirrorHarness) -> None:
-    """Steady load of our own on the session: it must not hide that nothing comes back."""
+async def keep_reading(harness: MirrorHarness) -> None:
+    """Keep sending requests, which must not mask the missing replies."""
     while True:
         with contextlib.suppress(Exception):
             async with asyncio.timeout(0.05):
-                await m.mirror.read("/")
+                await harness.mirror.read("/")
         await asyncio.sleep(0.05)
 
 
-async def test_killing_servers_up_to_losing_the_quorum(make_ensemble: Factory) -> None:
+async def test_mirror_recovers_from_failover_and_quorum_loss(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
-    async with running_mirror(ensemble.hosts) as m:
-        await m.wait_until_live()
-        on = server_of(m, ensemble)
-        ensemble.kill(on)
-        await m.wait_until("live elsewhere", lambda: m.mirror.status.state == "live" and server_of(m, ensemble) != on)
-        second = server_of(m, ensemble)
-        ensemble.kill(second)
-        await m.wait_until(
-            "no quorum is said", lambda: (p := m.mirror.status.problem) is not None and p.code == "no-quorum"
+    async with running_mirror(ensemble.hosts) as harness:
+        await harness.wait_until_live()
+        server = server_of(harness, ensemble)
+        ensemble.kill(server)
+        await harness.wait_until(
+            "live elsewhere", lambda: harness.mirror.status.state == "live" and server_of(harness, ensemble) != server
         )
-        assert m.mirror.status.state == "stale"
-        ensemble.launch(on)
+        second = server_of(harness, ensemble)
+        ensemble.kill(second)
+        await harness.wait_until(
+            "quorum loss is reported",
+            lambda: (current := harness.mirror.status.problem) is not None and current.code == "no-quorum",
+        )
+        assert harness.mirror.status.state == "stale"
+        ensemble.launch(server)
         ensemble.launch(second)
-        await m.wait_until("live again", lambda: m.mirror.status.state == "live", 60)
-        assert m.mirror.status.problem is None
+        await harness.wait_until("live again", lambda: harness.mirror.status.state == "live", 60)
+        assert harness.mirror.status.problem is None
         with ensemble.client() as client:
             client.create("/after")
-            await m.wait_until_equal(client)
+            await harness.wait_until_equal(client)
 
 
-async def test_the_end_of_the_session_is_survived(ensemble: RunningEnsemble) -> None:
-    async with running_mirror(ensemble.hosts) as m:
-        await m.wait_until_live()
-        before = m.session.id
+async def test_mirror_recovers_from_session_expiry(ensemble: RunningEnsemble) -> None:
+    async with running_mirror(ensemble.hosts) as harness:
+        await harness.wait_until_live()
+        before = harness.session.id
         with ensemble.client() as killer:
-            stolen = KazooClient(ensemble.hosts, client_id=(m.session.id, m.session._password))
+            stolen = KazooClient(ensemble.hosts, client_id=(harness.session.id, harness.session._password))
             await asyncio.to_thread(stolen.start)
             await asyncio.to_thread(stolen.stop)
             stolen.close()
             killer.create("/after-the-end")
-            await m.wait_until("a new session", lambda: m.mirror.is_live and m.session.id != before)
-            await m.wait_until_equal(killer)
+            await harness.wait_until("a new session", lambda: harness.mirror.is_live and harness.session.id != before)
+            await harness.wait_until_equal(killer)
 
 
 @pytest.mark.thorough
-async def test_an_ensemble_restored_to_an_old_snapshot_is_announced_and_followed_once_accepted(
+async def test_restored_ensemble_is_reported_and_shown_once_accepted(
     make_ensemble: Factory,
 ) -> None:
     ensemble = make_ensemble(1)
@@ -101,161 +106,172 @@ async def test_an_ensemble_restored_to_an_old_snapshot_is_announced_and_followed
     fill(ensemble)
     ensemble.kill("1")
     shutil.copytree(data, data.with_name("backup"))
-    await serve_again(ensemble, "1")
+    await restart_server(ensemble, "1")
     fill(ensemble)
-    async with proxied(ensemble.plan.ports[0].client) as proxy, running_mirror(f"127.0.0.1:{proxy.port}") as m:
-        await m.wait_until_live()
-        size = len(m.tree)
+    async with proxied(ensemble.plan.ports[0].client) as proxy, running_mirror(f"127.0.0.1:{proxy.port}") as harness:
+        await harness.wait_until_live()
+        size = len(harness.tree)
         ensemble.kill("1")
         shutil.rmtree(data)
         data.with_name("backup").rename(data)
-        await serve_again(ensemble, "1")
-        await m.wait_until(
-            "it is said", lambda: (p := m.mirror.status.problem) is not None and p.code == "moved-backwards"
+        await restart_server(ensemble, "1")
+        await harness.wait_until(
+            "the restore is reported",
+            lambda: (current := harness.mirror.status.problem) is not None and current.code == "moved-backwards",
         )
-        said, taken, begun = len(m.statuses), proxy.connection_count, time.monotonic()
-        await m.wait_until("it is tried again", lambda: proxy.connection_count >= taken + 2)
-        await asyncio.sleep(max(0.0, begun + 3 - time.monotonic()))
-        # A round comes each half a second at the most: one connection for a session, one to ask what is wrong.
-        assert proxy.connection_count - taken <= 2 * (1 + (time.monotonic() - begun) / 0.5)
-        assert {facts.problem.code for facts in m.statuses[said - 1 :] if facts.problem} == {"moved-backwards"}
-        problem = m.mirror.status.problem
+        status_count, connection_count, started_at = len(harness.statuses), proxy.connection_count, time.monotonic()
+        await harness.wait_until("it is tried again", lambda: proxy.connection_count >= connection_count + 2)
+        await asyncio.sleep(max(0.0, started_at + 3 - time.monotonic()))
+        # There is at most one round per half second, with one connection for the session and one for the diagnosis.
+        assert proxy.connection_count - connection_count <= 2 * (1 + (time.monotonic() - started_at) / 0.5)
+        assert {status.problem.code for status in harness.statuses[status_count - 1 :] if status.problem} == {
+            "moved-backwards"
+        }
+        problem = harness.mirror.status.problem
         assert problem is not None and "accept the current state" in problem.hint
-        assert m.mirror.status.state == "stale" and len(m.tree) == size and m.session.epoch == 1
-        assert m.mirror.accept_data_loss()
-        await m.wait_until_live(2)
-        assert len(m.tree) == size - FILL and m.mirror.status.problem is None
+        assert harness.mirror.status.state == "stale" and len(harness.tree) == size and harness.session.epoch == 1
+        assert harness.mirror.accept_data_loss()
+        await harness.wait_until_live(2)
+        assert len(harness.tree) == size - FILL_COUNT and harness.mirror.status.problem is None
         ensemble.kill("1")
         shutil.rmtree(data)
-        await serve_again(ensemble, "1")
-        await m.wait_until("it is said anew", lambda: (p := m.mirror.status.problem) and p.code == "moved-backwards")
-        assert m.mirror.accept_data_loss()
-        await m.wait_until_live(3)
+        await restart_server(ensemble, "1")
+        await harness.wait_until(
+            "the restore is reported",
+            lambda: (current := harness.mirror.status.problem) and current.code == "moved-backwards",
+        )
+        assert harness.mirror.accept_data_loss()
+        await harness.wait_until_live(3)
         with ensemble.client() as client:
-            await m.wait_until_equal(client)
+            await harness.wait_until_equal(client)
 
 
-async def test_a_restored_ensemble_that_counts_on_is_followed_and_never_silently(make_ensemble: Factory) -> None:
-    """It reaches the zxid that was shown with another history, or by its next election; then it was plainly LIVE."""
+async def test_restored_ensemble_that_passes_old_zxid_is_reported(make_ensemble: Factory) -> None:
+    """A restored ensemble can pass the last shown zxid with different transactions, or through an election."""
     ensemble = make_ensemble(1)
     data = ensemble.home("1") / "data/version-2"
     fill(ensemble)
     ensemble.kill("1")
     shutil.copytree(data, data.with_name("backup"))
-    await serve_again(ensemble, "1")
+    await restart_server(ensemble, "1")
     fill(ensemble)
-    async with running_mirror(ensemble.hosts) as m:
-        await m.wait_until_live()
+    async with running_mirror(ensemble.hosts) as harness:
+        await harness.wait_until_live()
         ensemble.kill("1")
         shutil.rmtree(data)
         data.with_name("backup").rename(data)
-        await serve_again(ensemble, "1")
-        fill(ensemble, FILL + 5)  # the same names at the same zxids, and some more
-        await m.wait_until_live(2)
-        problem = m.mirror.status.problem
+        await restart_server(ensemble, "1")
+        fill(ensemble, FILL_COUNT + 5)  # The same names at the same zxids, and a few more.
+        await harness.wait_until_live(2)
+        problem = harness.mirror.status.problem
         assert problem is not None and problem.code == "restored" and "/n" in problem.message, problem
         with ensemble.client() as client:
             client.create("/after")
-            await m.wait_until_equal(client)
-        assert m.mirror.status.problem == problem, "it is said for as long as the bridge runs"
+            await harness.wait_until_equal(client)
+        assert harness.mirror.status.problem == problem, "the problem stays until it is accepted"
 
 
 @pytest.mark.thorough
-async def test_members_come_and_go_by_reconfiguration(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.skipACL=yes")  # else only a superuser may
+async def test_members_follow_reconfiguration(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.skipACL=yes")  # Otherwise reconfig needs a superuser.
     ensemble = make_ensemble(3, reconfigEnabled="true")
-    async with running_mirror(ensemble.hosts) as m:
-        await m.wait_until_live()
-        one, other = (server for server in ensemble.processes if server != (leader := ensemble.leader()))
-        back = next(line for line in m.mirror.config.splitlines() if line.startswith(f"server.{one}="))
-        for joining, leaving, left in (
-            (None, one, {leader, other}),
-            (back, None, {one, leader, other}),
-            (None, leader, {one, other}),
+    async with running_mirror(ensemble.hosts) as harness:
+        await harness.wait_until_live()
+        first, other = (server for server in ensemble.processes if server != (leader := ensemble.leader()))
+        config_line = next(line for line in harness.mirror.config.splitlines() if line.startswith(f"server.{first}="))
+        for joining, leaving, expected_ids in (
+            (None, first, {leader, other}),
+            (config_line, None, {first, leader, other}),
+            (None, leader, {first, other}),
         ):
-            await asyncio.to_thread(reconfigure, ensemble, other, joining, leaving, left)
-            begun = time.monotonic()
-            await m.wait_until("the members are known", lambda left=left: {x.id for x in m.mirror.members} == left)
-            latency_targets.assert_within(
-                "a reconfiguration, until its members are known", time.monotonic() - begun, 2.0
+            await asyncio.to_thread(reconfigure, ensemble, other, joining, leaving, expected_ids)
+            started_at = time.monotonic()
+            await harness.wait_until(
+                "the members are known",
+                lambda expected_ids=expected_ids: {member.id for member in harness.mirror.members} == expected_ids,
             )
-        await m.wait_until("live", lambda: m.mirror.status.state == "live")
+            latency_targets.assert_within(
+                "a reconfiguration, until its members are known", time.monotonic() - started_at, 2.0
+            )
+        await harness.wait_until("live", lambda: harness.mirror.status.state == "live")
         with ensemble.client() as client:
             client.create("/after")
-            await m.wait_until_equal(client)
+            await harness.wait_until_equal(client)
 
 
 def reconfigure(
-    ensemble: RunningEnsemble, through: str, joining: str | None, leaving: str | None, left: set[str]
+    ensemble: RunningEnsemble, via_server: str, joining: str | None, leaving: str | None, expected_ids: set[str]
 ) -> None:
-    """Reconfigure, and wait until the server that it goes ``through`` says that these are ``left``."""
-    client = KazooClient(ensemble.hosts.split(",")[int(through) - 1])
+    """Reconfigure through ``via_server``, and wait until its configuration has ``expected_ids``."""
+    client = KazooClient(ensemble.hosts.split(",")[int(via_server) - 1])
     client.start()
-    with contextlib.suppress(ConnectionLoss):  # when the leader goes
+    with contextlib.suppress(ConnectionLoss):  # Removing the leader drops all connections.
         client.reconfig(joining, leaving, None)
 
-    def told() -> bool:
+    def is_applied() -> bool:
         with contextlib.suppress(ConnectionLoss):
             lines = client.get("/zookeeper/config")[0].decode().splitlines()
-            return {line[7:8] for line in lines if line.startswith("server.")} == left
+            return {line[7:8] for line in lines if line.startswith("server.")} == expected_ids
         return False
 
-    wait_for("it is so", told)
+    wait_for("the configuration is applied", is_applied)
     client.stop()
     client.close()
 
 
-async def test_a_clock_that_is_set_while_nothing_is_seen(ensemble: RunningEnsemble) -> None:
-    """By an hour forwards, by two back, and by one forwards again."""
+async def test_clock_jump_during_gap_is_harmless(ensemble: RunningEnsemble) -> None:
+    """The clock jumps one hour ahead, two hours back, and one hour ahead again."""
     offset = 0.0
     with ensemble.client() as client:
         async with (
             proxied(ensemble.plan.ports[0].client) as proxy,
-            running_mirror(f"127.0.0.1:{proxy.port}", clock=lambda: clock() + offset) as m,
+            running_mirror(f"127.0.0.1:{proxy.port}", clock=lambda: clock() + offset) as harness,
         ):
-            for setting in (3_600_000.0, -3_600_000.0, 0.0):
-                await m.wait_until_live()
-                epoch = m.session.epoch
+            for new_offset in (3_600_000.0, -3_600_000.0, 0.0):
+                await harness.wait_until_live()
+                epoch = harness.session.epoch
                 client.create("/seen-", sequence=True)
-                await m.wait_until_equal(client)
+                await harness.wait_until_equal(client)
                 proxy.replies.clear()
                 proxy.reset()
-                await m.wait_until("stale", lambda: m.mirror.status.state == "stale")
-                offset = setting
+                await harness.wait_until("stale", lambda: harness.mirror.status.state == "stale")
+                offset = new_offset
                 client.create("/unseen-", sequence=True)
                 proxy.replies.set()
-                await m.wait_until_live(epoch + 1)
-                await m.wait_until_equal(client)
-                assert m.mirror.status.state == "live" and m.mirror.self_check.mismatches == 0
-            assert [c.id for c in m.log.latest()] == list(range(1, 10)), "nothing is purged"
-            assert [c.kind for c in m.changes] == ["created", "gap", "created"] * 3
-            assert all(c.gap_ms is not None and c.gap_ms >= 0 for c in m.changes if c.kind == "gap")
+                await harness.wait_until_live(epoch + 1)
+                await harness.wait_until_equal(client)
+                assert harness.mirror.status.state == "live" and harness.mirror.self_check.mismatches == 0
+            assert [change.id for change in harness.log.latest()] == list(range(1, 10)), "nothing is purged"
+            assert [change.kind for change in harness.changes] == ["created", "gap", "created"] * 3
+            assert all(
+                change.gap_ms is not None and change.gap_ms >= 0 for change in harness.changes if change.kind == "gap"
+            )
 
 
 @pytest.mark.thorough
-async def test_a_read_only_server_is_said_to_be_one(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_read_only_server_is_reported(make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dreadonlymode.enabled=true")
     ensemble = make_ensemble(3, localSessionsEnabled="true", localSessionsUpgradingEnabled="true")
-    async with running_mirror(ensemble.hosts) as m:
-        await m.wait_until_live()
+    async with running_mirror(ensemble.hosts) as harness:
+        await harness.wait_until_live()
         ensemble.kill("2")
         ensemble.kill("3")
-        await m.wait_until("read-only", lambda: m.mirror.status.state == "read-only", 60)
-        assert m.tree.get("/zookeeper") is not None
+        await harness.wait_until("read-only", lambda: harness.mirror.status.state == "read-only", 60)
+        assert harness.tree.get("/zookeeper") is not None
         ensemble.launch("2")
         ensemble.launch("3")
-        await m.wait_until("live again", lambda: m.mirror.status.state == "live", 60)
+        await harness.wait_until("live again", lambda: harness.mirror.status.state == "live", 60)
 
 
-FILL = 50
+FILL_COUNT = 50
 
 
-def fill(ensemble: RunningEnsemble, count: int = FILL) -> None:
+def fill(ensemble: RunningEnsemble, count: int = FILL_COUNT) -> None:
     with ensemble.client() as client:
         for _ in range(count):
             client.create("/n", sequence=True)
 
 
-async def serve_again(ensemble: RunningEnsemble, server: str) -> None:
+async def restart_server(ensemble: RunningEnsemble, server: str) -> None:
     ensemble.launch(server)
     await asyncio.to_thread(ensemble.wait_until_serving)

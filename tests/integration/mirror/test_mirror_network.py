@@ -1,4 +1,4 @@
-"""The mirror under faults of the network, between it and the servers, and among these."""
+"""The mirror under network faults, both between it and the servers and among the servers."""
 
 from __future__ import annotations
 
@@ -22,22 +22,21 @@ from zkbridge.zookeeper import session as session_module
 pytestmark = pytest.mark.ensemble
 
 RESETS = 100
-SLOW = 64_000
-"""Bytes a second."""
+SLOW_BYTES_PER_SECOND = 64_000
 
 
-async def write_on(client: KazooClient, stop: asyncio.Event) -> int:
-    """Create, write and delete at random until told to stop; returns how often."""
-    dice, count = random.Random(5), 0
+async def write_until_stopped(client: KazooClient, stop: asyncio.Event) -> int:
+    """Create, write and delete at random until stopped, and return the number of operations."""
+    rng, count = random.Random(5), 0
 
     def act() -> None:
-        path = f"/r/{dice.randrange(40)}"
+        path = f"/r/{rng.randrange(40)}"
         if client.exists(path) is None:
             client.create(path, b"new")
-        elif dice.random() < 0.3:
+        elif rng.random() < 0.3:
             client.delete(path)
         else:
-            client.set(path, dice.randbytes(6))
+            client.set(path, rng.randbytes(6))
 
     client.ensure_path("/r")
     while not stop.is_set():
@@ -47,62 +46,67 @@ async def write_on(client: KazooClient, stop: asyncio.Event) -> int:
 
 
 @contextlib.asynccontextmanager
-async def relays(ensemble: RunningEnsemble) -> AsyncIterator[dict[int, Proxy]]:
-    """A proxy before each server, by the proxy's own port."""
-    async with contextlib.AsyncExitStack() as rest:
-        made = [await rest.enter_async_context(proxied(ports.client)) for ports in ensemble.plan.ports]
-        yield {proxy.port: proxy for proxy in made}
+async def proxy_each_server(ensemble: RunningEnsemble) -> AsyncIterator[dict[int, Proxy]]:
+    """Run a proxy in front of each server, and yield the proxies by port."""
+    async with contextlib.AsyncExitStack() as stack:
+        proxies = [await stack.enter_async_context(proxied(ports.client)) for ports in ensemble.plan.ports]
+        yield {proxy.port: proxy for proxy in proxies}
 
 
-def gaps(m: MirrorHarness) -> list[tuple[int, int]]:
-    """From which zxid to which nothing was seen, for each gap of the log."""
-    return [(int(c.zxid, 16), int(c.until, 16)) for c in m.changes if c.kind == "gap"]
+def gaps(harness: MirrorHarness) -> list[tuple[int, int]]:
+    """Return the zxid range of each gap in the log."""
+    return [(int(change.zxid, 16), int(change.until, 16)) for change in harness.changes if change.kind == "gap"]
 
 
-def never_back(m: MirrorHarness) -> bool:
-    """Invariant F."""
-    zxids = [facts.zxid for facts in m.statuses]
+def zxid_never_decreased(harness: MirrorHarness) -> bool:
+    zxids = [status.zxid for status in harness.statuses]
     return zxids == sorted(zxids)
 
 
 @pytest.mark.thorough
-async def test_a_hundred_resets_under_load_are_as_many_gaps_and_nothing_is_wrong_after(
+async def test_each_connection_reset_is_one_gap_and_tree_recovers(
     ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(
-        session_module, "STABLE_CONNECTION_SECONDS", 0.0
-    )  # so that no pause between two connections grows
+    monkeypatch.setattr(session_module, "STABLE_CONNECTION_SECONDS", 0.0)  # Keep the backoff from growing.
     monkeypatch.setattr(session_module, "MIN_BACKOFF_SECONDS", 0.02)
     with ensemble.client() as first, ensemble.client() as second:
-        async with proxied(ensemble.plan.ports[0].client) as proxy, running_mirror(f"127.0.0.1:{proxy.port}") as m:
-            await m.wait_until_live()
+        async with (
+            proxied(ensemble.plan.ports[0].client) as proxy,
+            running_mirror(f"127.0.0.1:{proxy.port}") as harness,
+        ):
+            await harness.wait_until_live()
             stop = asyncio.Event()
-            writing = asyncio.create_task(write_on(first, stop))
+            writer_task = asyncio.create_task(write_until_stopped(first, stop))
             for _ in range(RESETS):
                 await asyncio.sleep(random.uniform(0.0, 0.05))  # noqa: S311
-                epoch = m.session.epoch
+                epoch = harness.session.epoch
                 proxy.reset()
-                await m.wait_until_live(epoch + 1)
+                await harness.wait_until_live(epoch + 1)
             stop.set()
-            assert await writing > 100
-            await m.wait_until_equal(second)
-            assert len(gaps(m)) == m.session.epoch - 1 >= RESETS
-            bounds = [zxid for gap in gaps(m) for zxid in gap]
+            assert await writer_task > 100
+            await harness.wait_until_equal(second)
+            assert len(gaps(harness)) == harness.session.epoch - 1 >= RESETS
+            bounds = [zxid for gap in gaps(harness) for zxid in gap]
             assert bounds == sorted(bounds)
             assert all(
-                c.gap_ms is not None and 0 <= c.gap_ms < 20_000 * TIMEOUT_SCALE for c in m.changes if c.kind == "gap"
+                change.gap_ms is not None and 0 <= change.gap_ms < 20_000 * TIMEOUT_SCALE
+                for change in harness.changes
+                if change.kind == "gap"
             )
-            assert never_back(m)
-            assert m.mirror.self_check.mismatches == 0
-            assert m.mirror.status.problem is None
+            assert zxid_never_decreased(harness)
+            assert harness.mirror.self_check.mismatches == 0
+            assert harness.mirror.status.problem is None
 
 
-async def test_what_happened_during_a_gap_is_found(ensemble: RunningEnsemble) -> None:
+async def test_changes_during_gap_are_inferred(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/stays", b"1")
         client.create("/goes", b"1")
-        async with proxied(ensemble.plan.ports[0].client) as proxy, running_mirror(f"127.0.0.1:{proxy.port}") as m:
-            await m.wait_until_live()
+        async with (
+            proxied(ensemble.plan.ports[0].client) as proxy,
+            running_mirror(f"127.0.0.1:{proxy.port}") as harness,
+        ):
+            await harness.wait_until_live()
             proxy.replies.clear()
             client.set("/stays", b"2")
             client.set("/stays", b"3")
@@ -110,125 +114,128 @@ async def test_what_happened_during_a_gap_is_found(ensemble: RunningEnsemble) ->
             client.create("/comes", ephemeral=True)
             proxy.reset()
             proxy.replies.set()
-            await m.wait_until_live(2)
-            kinds = [(c.kind, c.path, c.inferred, c.writes) for c in m.changes]
+            await harness.wait_until_live(2)
+            kinds = [(change.kind, change.path, change.inferred, change.writes) for change in harness.changes]
             assert kinds[0] == ("gap", "/", False, 1)
-            assert int(m.changes[0].zxid, 16) < int(m.changes[0].until, 16) <= m.session.zxid
+            assert int(harness.changes[0].zxid, 16) < int(harness.changes[0].until, 16) <= harness.session.zxid
             assert sorted(kinds[1:]) == [
                 ("created", "/comes", True, 1),
                 ("data", "/stays", True, 2),
                 ("deleted", "/goes", True, 1),
             ]
-            await m.wait_until_equal(client)
+            await harness.wait_until_equal(client)
 
 
-async def test_a_partition_from_one_server_is_left_behind_whichever_way_it_cuts(ensemble: RunningEnsemble) -> None:
-    async with relays(ensemble) as proxies:
+async def test_session_fails_over_after_partition_in_any_direction(ensemble: RunningEnsemble) -> None:
+    async with proxy_each_server(ensemble) as proxies:
         hosts = ",".join(f"127.0.0.1:{port}" for port in proxies)
-        async with running_mirror(hosts, session_timeout_seconds=4.0) as m:
-            for ways in (["requests"], ["replies"], ["requests", "replies"]):
-                await m.wait_until("live", lambda: m.mirror.status.state == "live")
-                cut, epoch = proxies[int(m.session.server.rpartition(":")[2])], m.session.epoch
-                for way in ways:
-                    getattr(cut, way).clear()
+        async with running_mirror(hosts, session_timeout_seconds=4.0) as harness:
+            for directions in (["requests"], ["replies"], ["requests", "replies"]):
+                await harness.wait_until("live", lambda: harness.mirror.status.state == "live")
+                partitioned, epoch = proxies[int(harness.session.server.rpartition(":")[2])], harness.session.epoch
+                for direction in directions:
+                    getattr(partitioned, direction).clear()
                 with ensemble.client() as client:
-                    made = client.create("/unseen-", sequence=True)
-                    begun = time.monotonic()
-                    await m.wait_until("stale", lambda: m.mirror.status.state == "stale")
+                    path = client.create("/unseen-", sequence=True)
+                    started_at = time.monotonic()
+                    await harness.wait_until("stale", lambda: harness.mirror.status.state == "stale")
                     latency_targets.assert_within(
-                        "a partition, until STALE", time.monotonic() - begun, m.session.timeout_ms / 1000
+                        "a partition, until STALE", time.monotonic() - started_at, harness.session.timeout_ms / 1000
                     )
-                    await m.wait_until_live(epoch + 1)
-                    assert made in m.tree and m.mirror.status.state == "live"
-                    await m.wait_until_equal(client)
-                cut.requests.set()
-                cut.replies.set()
-            assert len(gaps(m)) >= 3 and never_back(m)
+                    await harness.wait_until_live(epoch + 1)
+                    assert path in harness.tree and harness.mirror.status.state == "live"
+                    await harness.wait_until_equal(client)
+                partitioned.requests.set()
+                partitioned.replies.set()
+            assert len(gaps(harness)) >= 3 and zxid_never_decreased(harness)
 
 
 @pytest.mark.thorough
-async def test_a_black_hole_that_outlasts_the_session(ensemble: RunningEnsemble) -> None:
-    async with proxied(ensemble.plan.ports[0].client) as proxy, running_mirror(f"127.0.0.1:{proxy.port}", 2.0) as m:
+async def test_mirror_recovers_from_partition_longer_than_session_timeout(ensemble: RunningEnsemble) -> None:
+    async with (
+        proxied(ensemble.plan.ports[0].client) as proxy,
+        running_mirror(f"127.0.0.1:{proxy.port}", 2.0) as harness,
+    ):
         with ensemble.client() as client:
-            await m.wait_until_live()
-            before, epoch = m.session.id, m.session.epoch
+            await harness.wait_until_live()
+            before, epoch = harness.session.id, harness.session.epoch
             proxy.requests.clear()
             proxy.replies.clear()
-            begun = time.monotonic()
-            await m.wait_until("stale", lambda: m.mirror.status.state == "stale")
+            started_at = time.monotonic()
+            await harness.wait_until("stale", lambda: harness.mirror.status.state == "stale")
             client.create("/meanwhile")
-            await asyncio.sleep(begun + 2 * m.session.timeout_ms / 1000 - time.monotonic())
+            await asyncio.sleep(started_at + 2 * harness.session.timeout_ms / 1000 - time.monotonic())
             proxy.reset()
             proxy.requests.set()
             proxy.replies.set()
-            await m.wait_until_live(epoch + 1)
-            assert m.session.id != before
-            gap, made = m.changes
-            assert (gap.kind, made.kind, made.path) == ("gap", "created", "/meanwhile")
-            assert gap.gap_ms is not None and gap.gap_ms >= m.session.timeout_ms
-            await m.wait_until_equal(client)
-            assert never_back(m)
+            await harness.wait_until_live(epoch + 1)
+            assert harness.session.id != before
+            gap, created = harness.changes
+            assert (gap.kind, created.kind, created.path) == ("gap", "created", "/meanwhile")
+            assert gap.gap_ms is not None and gap.gap_ms >= harness.session.timeout_ms
+            await harness.wait_until_equal(client)
+            assert zxid_never_decreased(harness)
 
 
 @pytest.mark.thorough
-async def test_a_slow_link_with_many_children_is_no_endless_loop(ensemble: RunningEnsemble) -> None:
-    """Their names alone take longer than the session's timeout, and so do the requests that ask for them."""
+async def test_walk_finishes_over_slow_link(ensemble: RunningEnsemble) -> None:
+    """Transferring the names, and the requests for them, each takes longer than the session timeout."""
     with ensemble.client() as client:
-        wide(client, 1_000)
+        create_wide_directory(client, 1_000)
         async with proxied(ensemble.plan.ports[0].client) as proxy:
-            proxy.rate = 2 * SLOW
-            begun = time.monotonic()
-            async with running_mirror(f"127.0.0.1:{proxy.port}", session_timeout_seconds=2.0) as m:
-                await m.wait_until("live", lambda: m.mirror.is_live)
-                assert time.monotonic() - begun > 2 * m.session.timeout_ms / 1000
+            proxy.rate = 2 * SLOW_BYTES_PER_SECOND
+            started_at = time.monotonic()
+            async with running_mirror(f"127.0.0.1:{proxy.port}", session_timeout_seconds=2.0) as harness:
+                await harness.wait_until("live", lambda: harness.mirror.is_live)
+                assert time.monotonic() - started_at > 2 * harness.session.timeout_ms / 1000
                 client.create("/later")
-                await m.wait_until("changes come through", lambda: "/later" in m.tree)
-                assert m.session.epoch == 1 and m.mirror.status.problem is None
-                await m.wait_until_equal(client)
+                await harness.wait_until("changes come through", lambda: "/later" in harness.tree)
+                assert harness.session.epoch == 1 and harness.mirror.status.problem is None
+                await harness.wait_until_equal(client)
 
 
 @pytest.mark.thorough
-async def test_a_path_that_comes_and_goes_a_thousand_times_during_a_walk(ensemble: RunningEnsemble) -> None:
+async def test_znode_recreated_during_walk_is_logged_consistently(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
-        wide(client, 300)
+        create_wide_directory(client, 300)
         client.create("/again")
         async with proxied(ensemble.plan.ports[0].client) as proxy:
-            proxy.rate = SLOW
-            async with running_mirror(f"127.0.0.1:{proxy.port}") as m:
+            proxy.rate = SLOW_BYTES_PER_SECOND
+            async with running_mirror(f"127.0.0.1:{proxy.port}") as harness:
                 for epoch in (1, 2):
-                    await m.wait_until("a walk is under way", lambda: m.mirror.status.znodes_read > 1)
-                    assert not m.mirror.is_live
-                    await asyncio.to_thread(come_and_go, client, 1_000)
+                    await harness.wait_until("a walk is under way", lambda: harness.mirror.status.znodes_read > 1)
+                    assert not harness.mirror.is_live
+                    await asyncio.to_thread(recreate_repeatedly, client, 1_000)
                     proxy.rate = 0
-                    await m.wait_until_live(epoch)
-                    await m.wait_until_equal(client)
-                    proxy.rate = SLOW
+                    await harness.wait_until_live(epoch)
+                    await harness.wait_until_equal(client)
+                    proxy.rate = SLOW_BYTES_PER_SECOND
                     proxy.reset()
-            kinds = [change.kind for change in m.changes if change.path == "/again"]
-            assert len(gaps(m)) == 1 and kinds[-1] == "created"
-            assert all(kind != following for kind, following in pairwise(kinds)), "each is told once, in its turn"
+            kinds = [change.kind for change in harness.changes if change.path == "/again"]
+            assert len(gaps(harness)) == 1 and kinds[-1] == "created"
+            assert all(kind != next_kind for kind, next_kind in pairwise(kinds)), "creates and deletes must alternate"
 
 
-def wide(client: KazooClient, count: int) -> None:
-    """``count`` children with names of 300 characters."""
+def create_wide_directory(client: KazooClient, count: int) -> None:
+    """Create ``count`` children with 300-character names."""
     client.ensure_path("/wide")
-    for made in [client.create_async(f"/wide/{number:0300}") for number in range(count)]:
-        made.get()
+    for result in [client.create_async(f"/wide/{number:0300}") for number in range(count)]:
+        result.get()
 
 
-def come_and_go(client: KazooClient, times: int) -> None:
+def recreate_repeatedly(client: KazooClient, times: int) -> None:
     for _ in range(times // 50):
-        for done in [act("/again") for _ in range(50) for act in (client.delete_async, client.create_async)]:
-            done.get()
+        for result in [act("/again") for _ in range(50) for act in (client.delete_async, client.create_async)]:
+            result.get()
 
 
 @pytest.mark.thorough
-async def test_a_follower_that_lags_is_not_shown(make_ensemble: Factory) -> None:
-    """The follower is cut off from its leader only, and the bridge has nobody else to ask."""
-    # Where members may change, every server takes their addresses from the leader.
+async def test_lagging_follower_is_rejected(make_ensemble: Factory) -> None:
+    """The follower is partitioned only from its leader, and it is the only server that the bridge can reach."""
+    # With reconfig enabled, every server would take the quorum addresses from the leader and bypass the proxies.
     ensemble = make_ensemble(3, reconfigEnabled="false")
-    async with contextlib.AsyncExitStack() as rest:
-        links = [await rest.enter_async_context(proxied(ports.quorum)) for ports in ensemble.plan.ports]
+    async with contextlib.AsyncExitStack() as stack:
+        links = [await stack.enter_async_context(proxied(ports.quorum)) for ports in ensemble.plan.ports]
         lagging = next(server for server in ensemble.processes if server != ensemble.leader())
         ensemble.kill(lagging)
         config = ensemble.home(lagging) / "zoo.cfg"
@@ -240,23 +247,25 @@ async def test_a_follower_that_lags_is_not_shown(make_ensemble: Factory) -> None
         ensemble.launch(lagging)
         await asyncio.to_thread(ensemble.wait_until_serving)
         fast, slow = ensemble.plan.ports[int(ensemble.leader()) - 1], ensemble.plan.ports[int(lagging) - 1]
-        proxy = await rest.enter_async_context(proxied(fast.client))
-        m = await rest.enter_async_context(running_mirror(f"127.0.0.1:{proxy.port}"))
-        await m.wait_until_live()
+        proxy = await stack.enter_async_context(proxied(fast.client))
+        harness = await stack.enter_async_context(running_mirror(f"127.0.0.1:{proxy.port}"))
+        await harness.wait_until_live()
         writer = KazooClient(f"127.0.0.1:{fast.client}")
-        rest.callback(writer.stop)
+        stack.callback(writer.stop)
         await asyncio.to_thread(writer.start)
         for link in links:
             link.replies.clear()
-        made = await asyncio.to_thread(writer.create, "/unseen", b"")
-        await m.wait_until("it is shown", lambda: made in m.tree)
-        shown, proxy.targets[0] = m.mirror.status.zxid, slow.client
+        path = await asyncio.to_thread(writer.create, "/unseen", b"")
+        await harness.wait_until("it is shown", lambda: path in harness.tree)
+        shown_zxid, proxy.targets[0] = harness.mirror.status.zxid, slow.client
         proxy.reset()
-        await m.wait_until("stale", lambda: m.mirror.status.state == "stale")
-        tried = proxy.connection_count
-        await m.wait_until("the follower was asked again and again", lambda: proxy.connection_count >= tried + 3)
-        assert m.mirror.status.state == "stale" and made in m.tree and m.mirror.status.zxid == shown
+        await harness.wait_until("stale", lambda: harness.mirror.status.state == "stale")
+        connection_count = proxy.connection_count
+        await harness.wait_until("the follower is retried", lambda: proxy.connection_count >= connection_count + 3)
+        assert (
+            harness.mirror.status.state == "stale" and path in harness.tree and harness.mirror.status.zxid == shown_zxid
+        )
         for link in links:
             link.replies.set()
-        await m.wait_until("live again", lambda: m.mirror.status.state == "live", 40)
-        assert made in m.tree and never_back(m)
+        await harness.wait_until("live again", lambda: harness.mirror.status.state == "live", 40)
+        assert path in harness.tree and zxid_never_decreased(harness)

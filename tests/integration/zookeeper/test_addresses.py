@@ -1,4 +1,4 @@
-"""At which addresses the pages of `serve` can be opened: through a tunnel, behind a proxy, at a port that is mapped."""
+"""WebSocket origins that `serve` accepts: directly, through a tunnel, and behind a proxy."""
 
 from __future__ import annotations
 
@@ -16,33 +16,35 @@ from zkbridge.launcher.readiness import free_ports
 
 pytestmark = pytest.mark.timeout(90 * TIMEOUT_SCALE)
 
-NAMED = "http://zoo.example:9000"
+CONFIGURED_ORIGIN = "http://zoo.example:9000"
 
 
-async def first_frame(place: str, origin: str, cookie: str) -> str:
-    """What a page of ``origin`` gets first over its socket, which ends at ``place``."""
+async def first_frame_type(address: str, origin: str, cookie: str) -> str:
+    """Open a WebSocket to ``address`` from ``origin``, and return the type of the first frame."""
     headers = {"Cookie": cookie}
-    async with connect(f"ws://{place}/live", origin=origin, additional_headers=headers, max_size=None) as socket:  # type: ignore[arg-type]
+    async with connect(f"ws://{address}/live", origin=origin, additional_headers=headers, max_size=None) as socket:  # type: ignore[arg-type]
         return str(json.loads(await socket.recv())["type"])
 
 
 @pytest.mark.thorough
-async def test_pages_are_live_wherever_they_may_be_opened(tmp_path: Path) -> None:
+async def test_websocket_accepts_only_allowed_origins(tmp_path: Path) -> None:
     (port,) = free_ports(1)
-    command = Command(tmp_path, "serve", "--zookeeper", "127.0.0.1:1", ZOOSCOPE_PORT=str(port), ZOOSCOPE_ORIGINS=NAMED)
+    command = Command(
+        tmp_path, "serve", "--zookeeper", "127.0.0.1:1", ZOOSCOPE_PORT=str(port), ZOOSCOPE_ORIGINS=CONFIGURED_ORIGIN
+    )
     try:
         command.wait_until_ready()
-        link, own = command.link("Viewers"), f"127.0.0.1:{port}"
-        assert link.startswith(f"{NAMED}/invite/") and f"listening on http://{own}" in command.output
-        cookie = SignedInUser(link.replace(NAMED, f"http://{own}")).cookie
+        link, direct = command.link("Viewers"), f"127.0.0.1:{port}"
+        assert link.startswith(f"{CONFIGURED_ORIGIN}/invite/") and f"listening on http://{direct}" in command.output
+        cookie = SignedInUser(link.replace(CONFIGURED_ORIGIN, f"http://{direct}")).cookie
         async with proxied(port) as tunnel:
-            far = f"127.0.0.1:{tunnel.port}"
-            for place, origin, first in (
-                (own, f"http://{own}", "hello"),
-                (own, NAMED, "hello"),
-                (far, f"http://{far}", "hello"),
-                (own, f"http://{far}", "error"),
+            tunneled = f"127.0.0.1:{tunnel.port}"
+            for address, origin, expected in (
+                (direct, f"http://{direct}", "hello"),
+                (direct, CONFIGURED_ORIGIN, "hello"),
+                (tunneled, f"http://{tunneled}", "hello"),
+                (direct, f"http://{tunneled}", "error"),
             ):
-                assert await first_frame(place, origin, cookie) == first, (place, origin)
+                assert await first_frame_type(address, origin, cookie) == expected, (address, origin)
     finally:
         command.destroy()

@@ -1,4 +1,4 @@
-"""The learner on real servers: what it hears is compared with the servers' own transaction logs, one by one."""
+"""The learner against real servers. Its stream is compared with the servers' transaction logs."""
 
 from __future__ import annotations
 
@@ -32,15 +32,15 @@ from zkbridge.zookeeper.tls import TlsContext
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 
-def end(ensemble: RunningEnsemble, path: str) -> None:
-    """One more change, after all others."""
+def write_marker(ensemble: RunningEnsemble, path: str) -> None:
+    """Create a znode that marks the end of the load."""
     with ensemble.client() as client:
         client.retry(client.create, path)
 
 
 @contextlib.contextmanager
-def load(ensemble: RunningEnsemble) -> Iterator[None]:
-    """Writers that use multi, ephemerals and sessions that end, until left. Errors are part of it."""
+def background_load(ensemble: RunningEnsemble) -> Iterator[None]:
+    """Run writers that use multis, ephemeral znodes and short sessions. Their errors are expected."""
     stop = threading.Event()
 
     def write(number: int) -> None:
@@ -52,16 +52,19 @@ def load(ensemble: RunningEnsemble) -> Iterator[None]:
                 client.ensure_path(f"/load/{number}")
                 for _ in range(40):
                     turn += 1
-                    own = f"/load/{number}/{turn}"
-                    client.create(own, b"one")
-                    client.create(f"{own}e", ephemeral=True)
+                    path = f"/load/{number}/{turn}"
+                    client.create(path, b"one")
+                    client.create(f"{path}e", ephemeral=True)
                     multi = client.transaction()
-                    multi.set_data(own, b"two" * turn)
-                    multi.create(f"{own}m", ephemeral=True)
-                    multi.delete(f"{own}e") if turn % 2 else multi.check(own, 1)
+                    multi.set_data(path, b"two" * turn)
+                    multi.create(f"{path}m", ephemeral=True)
+                    if turn % 2:
+                        multi.delete(f"{path}e")
+                    else:
+                        multi.check(path, 1)
                     multi.commit()
-                    client.create_async(own)  # fails, and takes a zxid in some versions
-                    client.set_acls(own, BOB_ONLY_ACL if turn % 3 == 0 else client.get_acls(own)[0])
+                    client.create_async(path)  # This fails, which consumes a zxid in some versions.
+                    client.set_acls(path, BOB_ONLY_ACL if turn % 3 == 0 else client.get_acls(path)[0])
                     if stop.is_set():
                         break
             with contextlib.suppress(Exception):
@@ -79,22 +82,22 @@ def load(ensemble: RunningEnsemble) -> Iterator[None]:
             thread.join()
 
 
-def logged(ensemble: RunningEnsemble) -> dict[int, tuple[int, int, list[Op]]]:
-    """What the servers have committed, from their logs: session, time and changes, by zxid."""
+def read_transaction_logs(ensemble: RunningEnsemble) -> dict[int, tuple[int, int, list[Op]]]:
+    """Return the session, time and changes of every committed transaction, by zxid."""
     homes = [ensemble.home(server) for server in ensemble.processes]
     certain = {op.zxid: op.certain for op in committed(homes)}
-    found: dict[int, tuple[int, int, list[Op]]] = {}
+    transactions: dict[int, tuple[int, int, list[Op]]] = {}
     for home in homes:
         for path in (home / "data").glob("version-2*/log.*"):
             log = path.read_bytes()
             for record, (zxid, ops) in zip(records(log), read(log), strict=True):
-                session, _, _, at, _ = HEADER.unpack_from(record)
+                session, _, _, time_ms, _ = HEADER.unpack_from(record)
                 if certain.get(zxid, True):
-                    found[zxid] = (session, at, ops)
-    return found
+                    transactions[zxid] = (session, time_ms, ops)
+    return transactions
 
 
-def told(transaction: Transaction) -> tuple[int, int, list[Op]]:
+def to_log_format(transaction: Transaction) -> tuple[int, int, list[Op]]:
     zxid = transaction.zxid
     changes = [
         Op(write.kind, write.path, zxid, zxid, max(write.version, 0))
@@ -104,63 +107,63 @@ def told(transaction: Transaction) -> tuple[int, int, list[Op]]:
     return transaction.session, int(transaction.at), changes
 
 
-def test_every_transaction_is_heard_once_whoever_leads(make_ensemble: Factory) -> None:
+def test_every_transaction_is_streamed_once_across_leader_changes(make_ensemble: Factory) -> None:
     """The leader is killed under load, then all servers are."""
     ensemble = make_ensemble(3)
 
     async def main() -> LearnerHarness:
-        listening = LearnerHarness(ensemble)
-        async with listening.running():
-            await wait_until("it has joined", lambda: listening.items)
-            with load(ensemble):
-                await wait_until("there is load", lambda: len(listening.items) > 300)
-                await asyncio.to_thread(disturb, ensemble)
-                count = len(listening.items)
-                await wait_until("it goes on", lambda: len(listening.items) > count + 300)
-            await asyncio.to_thread(end, ensemble, "/end")
-            await listening.wait_for_write("/end")
-        return listening
+        harness = LearnerHarness(ensemble)
+        async with harness.running():
+            await wait_until("the learner is connected", lambda: harness.items)
+            with background_load(ensemble):
+                await wait_until("there is load", lambda: len(harness.items) > 300)
+                await asyncio.to_thread(kill_leader_then_all, ensemble)
+                count = len(harness.items)
+                await wait_until("the stream resumes", lambda: len(harness.items) > count + 300)
+            await asyncio.to_thread(write_marker, ensemble, "/end")
+            await harness.wait_for_write("/end")
+        return harness
 
-    listening = asyncio.run(main())
-    first, *rest = listening.items
-    assert isinstance(first, TransactionGap) and listening.gaps == [first], listening.gaps
-    logs = logged(ensemble)
-    expected = {zxid: logs[zxid] for zxid in sorted(logs) if first.until_zxid < zxid <= listening.learner.last_zxid}
-    heard = [(one.zxid, told(one)) for one in listening.transactions]
-    assert heard == list(expected.items())
+    harness = asyncio.run(main())
+    first, *rest = harness.items
+    assert isinstance(first, TransactionGap) and harness.gaps == [first], harness.gaps
+    logs = read_transaction_logs(ensemble)
+    expected = {zxid: logs[zxid] for zxid in sorted(logs) if first.until_zxid < zxid <= harness.learner.last_zxid}
+    streamed = [(item.zxid, to_log_format(item)) for item in harness.transactions]
+    assert streamed == list(expected.items())
     assert len({zxid >> 32 for zxid in expected}) >= 3
-    closed = [one for one in listening.transactions if one.closes_session]
-    assert any(len(one.writes) > 1 for one in closed) and any(one.opened_timeout_ms for one in listening.transactions)
+    closes = [item for item in harness.transactions if item.closes_session]
+    assert any(len(item.writes) > 1 for item in closes) and any(item.opened_timeout_ms for item in harness.transactions)
 
 
-async def test_servers_that_use_tls_with_each_other(
+async def test_learner_connects_to_tls_quorum_port(
     make_ensemble: Factory, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(java, "DEBIAN_JARS", (*java.DEBIAN_JARS, *(path.stem for path in NETTY_JARS)))
     authority = CertificateAuthority(tmp_path)
     certificate, key = authority.issue("zookeeper", HOST)
-    both = tmp_path / "both.pem"
-    both.write_text(certificate.read_text() + key.read_text())
-    stores = {"keyStore": both, "trustStore": authority.ca}
+    keystore = tmp_path / "both.pem"
+    keystore.write_text(certificate.read_text() + key.read_text())
+    stores = {"keyStore": keystore, "trustStore": authority.ca}
     settings = {f"ssl.quorum.{name}.location": str(path) for name, path in stores.items()}
     settings |= {f"ssl.quorum.{name}.type": "PEM" for name in stores}
     ensemble = make_ensemble(1, sslQuorum="true", **settings)
     tls = TlsContext(Tls(str(authority.ca), str(certificate), str(key)))
-    for listening, expected in (
-        (LearnerHarness(ensemble, tls=tls), "heard"),
+    for harness, expected in (
+        (LearnerHarness(ensemble, tls=tls), "streaming"),
         (LearnerHarness(ensemble), "learner-refused"),
     ):
-        async with listening.running():
-            await wait_until(f"it is {expected}", lambda one=listening, code=expected: said(one) == code)  # type: ignore[misc]
+        async with harness.running():
+            await wait_until(f"it is {expected}", lambda item=harness, code=expected: stream_state(item) == code)  # type: ignore[misc]
 
 
-def said(listening: LearnerHarness) -> str:
-    """'heard', or why it is refused. At first, nobody leads."""
-    codes = [problem.code for problem in listening.problems if problem is not None and problem.code != "no-leader"]
-    return "heard" if listening.items else codes[-1] if codes else ""
+def stream_state(harness: LearnerHarness) -> str:
+    """Return 'streaming', or the code of the latest problem other than the initial 'no-leader'."""
+    codes = [problem.code for problem in harness.problems if problem is not None and problem.code != "no-leader"]
+    return "streaming" if harness.items else codes[-1] if codes else ""
 
 
-async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: RunningEnsemble) -> None:
+async def test_changes_and_history_name_the_writing_session(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app")
         stack = Stack(f"{ensemble.hosts}/app")
@@ -174,9 +177,11 @@ async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: R
                     client.set("/app/a", b"2")
                     client.delete("/app/a")
 
-                def made() -> list[tuple[str, str]]:
+                def listed_changes() -> list[tuple[str, str]]:
                     changes = page.values["changes"]["changes"]
-                    return [(one["kind"], one.get("session", "")) for one in changes.values() if one["path"] == "/a"]
+                    return [
+                        (item["kind"], item.get("session", "")) for item in changes.values() if item["path"] == "/a"
+                    ]
 
                 operator = SignedInUser(stack.links["operator"])
                 await wait_until(
@@ -185,21 +190,21 @@ async def test_the_list_of_changes_and_the_history_say_who_made_them(ensemble: R
                 await asyncio.to_thread(change)
                 assert client.client_id is not None
                 session = format_hex(client.client_id[0])
-                await page.until("all have an author", lambda: made()[-1:] == [("deleted", session)])
-                assert {author for _, author in made()} == {session}
+                await page.until("all have an author", lambda: listed_changes()[-1:] == [("deleted", session)])
+                assert {author for _, author in listed_changes()} == {session}
 
                 def recorded() -> list[tuple[str, str]]:
-                    answer: Any = operator.get("/api/history?path=/a")
-                    return [(one["kind"], one["session"]) for one in answer if one["kind"] != "gap"]
+                    rows: Any = operator.get("/api/history?path=/a")
+                    return [(item["kind"], item["session"]) for item in rows if item["kind"] != "gap"]
 
                 await wait_until("it is recorded", lambda: ("deleted", session) in recorded())
                 assert {author for _, author in recorded()} == {session}
 
 
-def disturb(ensemble: RunningEnsemble) -> None:
+def kill_leader_then_all(ensemble: RunningEnsemble) -> None:
     leader = ensemble.leader()
     ensemble.kill(leader)
-    wait_for("another leads", ensemble.leader)
+    wait_for("a new leader is elected", ensemble.leader)
     ensemble.launch(leader)
     ensemble.wait_until_serving()
     for server in ensemble.processes:

@@ -1,4 +1,4 @@
-"""A real server that demands certificates and a SASL user, and the bridge's session with it."""
+"""The bridge's session against a real server that requires client certificates and SASL."""
 
 from __future__ import annotations
 
@@ -27,35 +27,37 @@ pytestmark = [
     pytest.mark.skipif(not all(jar.exists() for jar in NETTY_JARS), reason="libnetty-java, for TLS, is not installed"),
 ]
 
+# Contains the characters that are special in DIGEST-MD5 messages and JAAS files.
 PASSWORD = 'a "quoted\\ pass=word, of ours'  # noqa: S105
-"""Nothing that a digest, a list of values or a quotation would trip over may spoil it."""
 
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecuredServer]:
-    """Demands SASL, and on its secure port a certificate."""
-    folder = tmp_path_factory.mktemp("secured")
-    with secured_server(folder, CertificateAuthority(folder / "ca"), password=PASSWORD, requires_sasl=True) as running:
-        yield running
+    """A server that requires SASL, and a client certificate on its TLS port."""
+    directory = tmp_path_factory.mktemp("secured")
+    with secured_server(
+        directory, CertificateAuthority(directory / "ca"), password=PASSWORD, requires_sasl=True
+    ) as server:
+        yield server
 
 
 @pytest.fixture
 def cluster(server: SecuredServer, tmp_path: Path) -> Cluster:
-    """All that the server demands."""
+    """Settings with all credentials that the server requires."""
     assert server.authority is not None
-    own = map(str, server.authority.issue("bridge"))
+    client_files = map(str, server.authority.issue("bridge"))
     (tmp_path / "password").write_text(PASSWORD + "\n")
     (tmp_path / "digest").write_text("ann:hers\n")
     return Cluster(
         "secured",
         f"{HOST}:{server.secure_port}",
-        tls=Tls(str(server.authority.ca), *own),
+        tls=Tls(str(server.authority.ca), *client_files),
         sasl=Sasl("DIGEST-MD5", "zooscope", str(tmp_path / "password")),
         digest_file=str(tmp_path / "digest"),
     )
 
 
-def coming(cluster: Cluster) -> dict[str, Any]:
+def session_options(cluster: Cluster) -> dict[str, Any]:
     return {
         "tls": TlsContext(cluster.tls) if cluster.tls is not None else None,
         "credentials": ClusterCredentials(cluster),
@@ -63,23 +65,25 @@ def coming(cluster: Cluster) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("port", ["secure", "plain"])
-async def test_the_mirror_lives_with_all_that_is_demanded(server: SecuredServer, cluster: Cluster, port: str) -> None:
+async def test_mirror_connects_and_reconnects_with_credentials(
+    server: SecuredServer, cluster: Cluster, port: str
+) -> None:
     if port == "plain":
         cluster = Cluster("plain", f"{HOST}:{server.plain_port}", sasl=cluster.sasl)
-    async with running_mirror(cluster.zookeeper, **coming(cluster)) as m:
-        await m.wait_until_live()
-        assert "/zookeeper" in m.tree
-        # A connection that is lost is made anew, with all of it, in the same session.
-        session = m.session.id
-        m.session.drop_connection("the test wants another one")
-        await m.wait_until_live(epoch=2)
-        assert m.session.id == session
+    async with running_mirror(cluster.zookeeper, **session_options(cluster)) as harness:
+        await harness.wait_until_live()
+        assert "/zookeeper" in harness.tree
+        # After a lost connection, the same session is resumed and authenticated again.
+        session = harness.session.id
+        harness.session.drop_connection("forced by the test")
+        await harness.wait_until_live(epoch=2)
+        assert harness.session.id == session
 
 
-async def test_probes_ask_the_secure_port(server: SecuredServer, cluster: Cluster) -> None:
-    async with running_mirror(cluster.zookeeper, **coming(cluster)) as m:
-        await m.wait_until_live()
-        server_probes = ServerProbes(lambda: m.mirror.members, clock, tls=TlsContext(cluster.tls or Tls()))
+async def test_probes_use_tls_port(server: SecuredServer, cluster: Cluster) -> None:
+    async with running_mirror(cluster.zookeeper, **session_options(cluster)) as harness:
+        await harness.wait_until_live()
+        server_probes = ServerProbes(lambda: harness.mirror.members, clock, tls=TlsContext(cluster.tls or Tls()))
         try:
             (probe,) = await server_probes.probe_all()
         finally:
@@ -87,93 +91,93 @@ async def test_probes_ask_the_secure_port(server: SecuredServer, cluster: Cluste
         assert (probe.mode, probe.reason, probe.member.port) == ("standalone", "", server.secure_port)
 
 
-async def refused(cluster: Cluster) -> str:
-    async with running_mirror(cluster.zookeeper, **coming(cluster)) as m:
-        await m.wait_until("a problem", lambda: m.mirror.status.problem)
-        problem = m.mirror.status.problem
-        assert problem is not None and problem.hint and not m.mirror.is_live
+async def connection_problem(cluster: Cluster) -> str:
+    async with running_mirror(cluster.zookeeper, **session_options(cluster)) as harness:
+        await harness.wait_until("a problem", lambda: harness.mirror.status.problem)
+        problem = harness.mirror.status.problem
+        assert problem is not None and problem.hint and not harness.mirror.is_live
         assert PASSWORD not in problem.message
         return f"{problem.code}: {problem.message}"
 
 
-async def test_who_does_not_authenticate_is_told(server: SecuredServer) -> None:
-    words = await refused(Cluster("nobody", f"{HOST}:{server.plain_port}"))
+async def test_missing_credentials_are_reported(server: SecuredServer) -> None:
+    message = await connection_problem(Cluster("anonymous", f"{HOST}:{server.plain_port}"))
     reason = "the server requires authentication, but no credentials are configured."
-    assert words == f"auth-refused: {HOST}:{server.plain_port}: {reason}"
+    assert message == f"auth-refused: {HOST}:{server.plain_port}: {reason}"
 
 
-async def test_a_wrong_password_is_told(server: SecuredServer, tmp_path: Path) -> None:
+async def test_wrong_password_is_reported(server: SecuredServer, tmp_path: Path) -> None:
     (tmp_path / "wrong").write_text("wrong")
     sasl = Sasl("DIGEST-MD5", "zooscope", str(tmp_path / "wrong"))
-    words = await refused(Cluster("wrong", f"{HOST}:{server.plain_port}", sasl=sasl))
-    assert words.startswith(
+    message = await connection_problem(Cluster("wrong", f"{HOST}:{server.plain_port}", sasl=sasl))
+    assert message.startswith(
         f"auth-refused: {HOST}:{server.plain_port}: the server rejected Zooscope's credentials (SASL DIGEST"
     )
 
 
-async def test_a_file_that_is_gone_is_told_and_its_return_is_enough(server: SecuredServer, tmp_path: Path) -> None:
+async def test_missing_password_file_is_reported_until_it_exists(server: SecuredServer, tmp_path: Path) -> None:
     file = tmp_path / "password"
     cluster = Cluster("late", f"{HOST}:{server.plain_port}", sasl=Sasl("DIGEST-MD5", "zooscope", str(file)))
-    async with running_mirror(cluster.zookeeper, **coming(cluster)) as m:
-        await m.wait_until("a problem", lambda: m.mirror.status.problem)
-        problem = m.mirror.status.problem
+    async with running_mirror(cluster.zookeeper, **session_options(cluster)) as harness:
+        await harness.wait_until("a problem", lambda: harness.mirror.status.problem)
+        problem = harness.mirror.status.problem
         assert problem is not None and f"because of sasl.password_file: {file} cannot be read" in problem.message
         file.write_text(PASSWORD)
-        await m.wait_until_live()
+        await harness.wait_until_live()
 
 
 @pytest.mark.parametrize(("tls", "code"), [("none", "tls-port"), ("no certificate", "client-certificate")])
-async def test_a_secure_port_without_tls_or_certificate(
+async def test_missing_tls_or_certificate_is_reported(
     server: SecuredServer, cluster: Cluster, tls: str, code: str
 ) -> None:
     assert server.authority is not None
     files = None if tls == "none" else Tls(str(server.authority.ca))
-    assert (await refused(Cluster("bare", cluster.zookeeper, tls=files))).startswith(f"{code}: ")
+    assert (await connection_problem(Cluster("bare", cluster.zookeeper, tls=files))).startswith(f"{code}: ")
 
 
-async def test_tls_to_a_plain_port(server: SecuredServer, cluster: Cluster) -> None:
-    words = await refused(Cluster("mixed up", f"{HOST}:{server.plain_port}", tls=cluster.tls, sasl=cluster.sasl))
-    assert words.startswith("plain-port: ")
+async def test_tls_to_plaintext_port_is_reported(server: SecuredServer, cluster: Cluster) -> None:
+    message = await connection_problem(
+        Cluster("mixed up", f"{HOST}:{server.plain_port}", tls=cluster.tls, sasl=cluster.sasl)
+    )
+    assert message.startswith("plain-port: ")
 
 
-async def test_the_digest_opens_what_is_locked_to_others(ensemble: RunningEnsemble, tmp_path: Path) -> None:
+async def test_digest_grants_access_to_protected_znode(ensemble: RunningEnsemble, tmp_path: Path) -> None:
     (tmp_path / "digest").write_text("ann:hers")
     with ensemble.client() as client:
         client.create("/locked", b"hers", acl=[make_digest_acl("ann", "hers", all=True)])
         try:
             for digest in ("", str(tmp_path / "digest")):
                 cluster = Cluster("a", ensemble.hosts, digest_file=digest)
-                async with running_mirror(ensemble.hosts, **coming(cluster)) as m:
-                    await m.wait_until_live()
-                    found = m.tree.get("/locked")
-                    assert found is not None and found.is_unreadable == (not digest)
-                    assert found.data == (b"hers" if digest else b"")
+                async with running_mirror(ensemble.hosts, **session_options(cluster)) as harness:
+                    await harness.wait_until_live()
+                    znode = harness.tree.get("/locked")
+                    assert znode is not None and znode.is_unreadable == (not digest)
+                    assert znode.data == (b"hers" if digest else b"")
         finally:
             client.delete("/locked")
 
 
 @pytest.mark.parametrize("port", ["secure", "plain"])
-async def test_another_session_is_ended_with_all_that_is_demanded(
-    server: SecuredServer, cluster: Cluster, port: str
-) -> None:
+async def test_closing_other_session_requires_credentials(server: SecuredServer, cluster: Cluster, port: str) -> None:
     if port == "plain":
         cluster = Cluster("plain", f"{HOST}:{server.plain_port}", sasl=cluster.sasl)
-    at = server.secure_port if port == "secure" else server.plain_port
-    async with running_mirror(cluster.zookeeper, **coming(cluster)) as m:
-        await m.wait_until_live()
-        before = m.session.id
+    port_number = server.secure_port if port == "secure" else server.plain_port
+    async with running_mirror(cluster.zookeeper, **session_options(cluster)) as harness:
+        await harness.wait_until_live()
+        before = harness.session.id
         with pytest.raises(SessionNotClosedError):
-            # Nobody in particular: the server closes nothing for them.
+            # Without credentials, the server does not close the session.
             await close_other_session(
-                before, HOST, at, 6_000, clock, AsyncMock(), TlsContext(cluster.tls) if cluster.tls else None
+                before, HOST, port_number, 6_000, clock, AsyncMock(), TlsContext(cluster.tls) if cluster.tls else None
             )
         tls = TlsContext(cluster.tls) if cluster.tls else None
         for _ in range(5):
-            # Its client, which is on the only server there is, may be back at any moment, and takes the session along.
+            # The session's own client can reconnect to this server at any time and take the session back.
             with contextlib.suppress(CloseUnconfirmedError, SessionNotClosedError):
-                closed = await close_other_session(
-                    before, HOST, at, 6_000, clock, AsyncMock(), tls, ClusterCredentials(cluster)
+                result = await close_other_session(
+                    before, HOST, port_number, 6_000, clock, AsyncMock(), tls, ClusterCredentials(cluster)
                 )
-                assert closed.server == f"{HOST}:{at}"
+                assert result.server == f"{HOST}:{port_number}"
                 break
-        await m.wait_until("another session", lambda: m.mirror.is_live and m.session.id != before)
+        await harness.wait_until("another session", lambda: harness.mirror.is_live and harness.session.id != before)

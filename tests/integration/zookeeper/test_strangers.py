@@ -1,4 +1,4 @@
-"""What people can do to others who use the same web process: keep connections, and send what nobody asked for."""
+"""Stalled connections and unwanted uploads must not deny service to other users of a web process."""
 
 from __future__ import annotations
 
@@ -18,17 +18,16 @@ from tests.support.unfinished_requests import unfinished_requests, upload_reques
 
 pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 
-LARGEST = 2_000_000
-"""Bytes of the largest file that this web process takes."""
+MAX_UPLOAD_BYTES = 2_000_000
 
-MANY = 2_500
+STALLED_CONNECTIONS = 2_500
 STUDENTS = 100
 
 
 @pytest.fixture(scope="module")
 def stack() -> Iterator[Stack]:
     stack = Stack("")
-    stack.environment["ZOOSCOPE_MAX_UPLOAD_BYTES"] = str(LARGEST)
+    stack.environment["ZOOSCOPE_MAX_UPLOAD_BYTES"] = str(MAX_UPLOAD_BYTES)
     try:
         stack.start(bridge=False)
         yield stack
@@ -41,49 +40,52 @@ def operator(stack: Stack) -> ApiClient:
     return ApiClient(stack)
 
 
-async def answered(stack: Stack, path: str) -> tuple[int, float]:
-    """Status and seconds of a GET of somebody at the same address; 0 where no answer came."""
-    begun = time.monotonic()
+async def timed_get(stack: Stack, path: str) -> tuple[int, float]:
+    """Return the status (0 if there was no response) and duration of a GET from the same IP address."""
+    started_at = time.monotonic()
     with contextlib.suppress(OSError, TimeoutError):
         async with asyncio.timeout(15 * TIMEOUT_SCALE):
             reader, writer = await asyncio.open_connection("127.0.0.1", stack.port)
             writer.write(f"GET {path} HTTP/1.1\r\nHost: 127.0.0.1:{stack.port}\r\nConnection: close\r\n\r\n".encode())
-            head = await reader.readline()
+            status_line = await reader.readline()
             writer.close()
-            return int(head.split()[1]) if head else 0, time.monotonic() - begun
-    return 0, time.monotonic() - begun
+            return int(status_line.split()[1]) if status_line else 0, time.monotonic() - started_at
+    return 0, time.monotonic() - started_at
 
 
 @pytest.mark.thorough
-async def test_unfinished_requests_shut_nobody_out(stack: Stack) -> None:
+async def test_stalled_requests_do_not_block_other_users(stack: Stack) -> None:
     link = urlsplit(stack.links["viewer"]).path
-    async with unfinished_requests(stack.origin, MANY):
-        found = await asyncio.gather(*(answered(stack, link) for _ in range(STUDENTS)))
-    refused = sum(status != 200 for status, _ in found)
-    assert not refused, f"{refused} of {STUDENTS} did not get in; the last after {max(late for _, late in found):.1f} s"
+    async with unfinished_requests(stack.origin, STALLED_CONNECTIONS):
+        results = await asyncio.gather(*(timed_get(stack, link) for _ in range(STUDENTS)))
+    refused = sum(status != 200 for status, _ in results)
+    assert not refused, (
+        f"{refused} of {STUDENTS} failed; the slowest took {max(seconds for _, seconds in results):.1f} s"
+    )
 
 
-@pytest.mark.parametrize("joined", [False, True])
-async def test_files_that_never_end_keep_nobody_from_sending_one(stack: Stack, tmp_path: Path, joined: bool) -> None:
-    """Strangers' are not kept at all; one person has half of the room at the most."""
+@pytest.mark.parametrize("is_signed_in", [False, True])
+async def test_stalled_uploads_do_not_block_other_uploads(stack: Stack, tmp_path: Path, is_signed_in: bool) -> None:
+    """Anonymous uploads are not buffered at all, and one user gets at most half of the capacity."""
     file = tmp_path / "export"
-    file.write_bytes(b"x" * LARGEST)
+    file.write_bytes(b"x" * MAX_UPLOAD_BYTES)
     greedy, other = [await asyncio.to_thread(ApiClient, stack, "viewer") for _ in range(2)]
-    begun = upload_request_head(stack.origin, LARGEST, _known(stack, greedy) if joined else "") + b"x" * (LARGEST - 1)
-    async with unfinished_requests(stack.origin, 3, begun):
-        said = await asyncio.to_thread(other.upload, "/api/jobs/diff-file", file, path="/a")
-    assert "job" in said, said
+    partial_request = upload_request_head(
+        stack.origin, MAX_UPLOAD_BYTES, auth_headers(stack, greedy) if is_signed_in else ""
+    ) + b"x" * (MAX_UPLOAD_BYTES - 1)
+    async with unfinished_requests(stack.origin, 3, partial_request):
+        response = await asyncio.to_thread(other.upload, "/api/jobs/diff-file", file, path="/a")
+    assert "job" in response, response
 
 
-def _known(stack: Stack, caller: ApiClient) -> str:
-    """Headers that tell who it is."""
-    return f"Cookie: {caller.cookie}\r\nX-CSRFToken: {caller.csrf}\r\nOrigin: {stack.origin}\r\n"
+def auth_headers(stack: Stack, client: ApiClient) -> str:
+    return f"Cookie: {client.cookie}\r\nX-CSRFToken: {client.csrf}\r\nOrigin: {stack.origin}\r\n"
 
 
-async def test_a_large_body_is_wanted_once_it_is_known_whose_it_is(stack: Stack, operator: ApiClient) -> None:
-    for more, status in (("", b"401"), (_known(stack, operator), b"100")):
+async def test_large_body_is_accepted_only_after_authentication(stack: Stack, operator: ApiClient) -> None:
+    for headers, status in (("", b"401"), (auth_headers(stack, operator), b"100")):
         reader, writer = await asyncio.open_connection("127.0.0.1", stack.port)
-        writer.write(upload_request_head(stack.origin, LARGEST, f"{more}Expect: 100-continue\r\n"))
+        writer.write(upload_request_head(stack.origin, MAX_UPLOAD_BYTES, f"{headers}Expect: 100-continue\r\n"))
         async with asyncio.timeout(20 * TIMEOUT_SCALE):
             assert (await reader.readline()).split()[1] == status
         writer.close()

@@ -1,4 +1,4 @@
-"""Versions are signed 32-bit integers that run over."""
+"""Editing znodes whose 32-bit version has overflowed."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 
 @pytest.mark.thorough
-def test_znodes_are_saved_and_deleted_whatever_their_version(
+def test_znodes_can_be_saved_and_deleted_at_any_version(
     make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.digest.enabled=false")
@@ -23,7 +23,7 @@ def test_znodes_are_saved_and_deleted_whatever_their_version(
     with ensemble.client() as client:
         for path in versions:
             client.create(path, b"old")
-    for _ in range(2):  # it writes a snapshot when it starts
+    for _ in range(2):  # A server writes a snapshot when it starts.
         ensemble.kill("1")
         ensemble.launch("1")
         ensemble.wait_until_serving()
@@ -33,15 +33,15 @@ def test_znodes_are_saved_and_deleted_whatever_their_version(
     ensemble.launch("1")
     ensemble.wait_until_serving()
     with Stack(ensemble.hosts) as stack:
-        caller = ApiClient(stack)
+        api = ApiClient(stack)
         for path, version in versions.items():
-            address = f"/api/znodes?path={path}"
-            stat = caller.get(address)["stat"]
+            url = f"/api/znodes?path={path}"
+            stat = api.get(url)["stat"]
             assert stat["version"] == version
             new = {"data": {"encoding": "text", "value": "new"}, "version": version, "mzxid": stat["mzxid"]}
-            saved = caller.put(address, new)
+            saved = api.put(url, new)
             assert saved["stat"]["version"] == (-(1 << 31) if path == "/last" else version + 1)
-            assert caller.put(address, new)["problem"]["code"] == "wrong-version"
+            assert api.put(url, new)["problem"]["code"] == "wrong-version"
             stat = saved["stat"]
-            deletion = f"{address}&version={stat['version']}&mzxid={stat['mzxid']}"
-            assert (gone := caller.delete(deletion)).get("result") == "ok", (path, gone)
+            deletion = f"{url}&version={stat['version']}&mzxid={stat['mzxid']}"
+            assert (response := api.delete(deletion)).get("result") == "ok", (path, response)
