@@ -330,7 +330,7 @@ async def test_verdict_depends_on_how_completely_servers_list_sessions(
 
 def watch_commands(watchers: dict[str, list[int]], hosts: str = "a:1", hidden: PathFilter = NO_FILTER) -> WatchCommands:
     class FakeWatchReader:
-        async def ask(self) -> WatchListing:
+        async def get_listing(self) -> WatchListing:
             failed_server = ServerWatches(Member("2", "b", 2), problem="Not allowed.")
             return WatchListing(5.0, 1.0, (ServerWatches(Member("1", "a", 1), watchers, "AdminServer"), failed_server))
 

@@ -44,7 +44,6 @@ from zkbridge.zookeeper.requests import (
 from zkbridge.zookeeper.session import ZooKeeperError
 
 MAX_SEQUENTIAL_CANDIDATES = 200
-"""Sequential znodes created since the mark that are checked."""
 
 
 class CurrentState(msgspec.Struct, frozen=True):
