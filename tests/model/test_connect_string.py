@@ -33,7 +33,7 @@ def test_parse_accepts_valid_connect_string(text: str, hosts: ConnectString) -> 
 
 
 @pytest.mark.parametrize(
-    ("text", "words"),
+    ("text", "message"),
     [
         ("a/x,b/y", "'/x' and '/y'"),
         ("a/x,b", "'/x' and none"),

@@ -99,8 +99,8 @@ class MirrorHarness:
                 differing = [p for p in expected.keys() | actual.keys() if expected.get(p) != actual.get(p)]
                 first = sorted(differing)[0] if differing else ""
                 raise AssertionError(
-                    f"{len(differing)} znodes differ, {first!r}: {expected.get(first)} is shown as {actual.get(first)}; "
-                    f"{self.mirror.status}"
+                    f"{len(differing)} znodes differ, {first!r}: {expected.get(first)} is shown as "
+                    f"{actual.get(first)}; {self.mirror.status}"
                 )
             await asyncio.sleep(0.1)
 

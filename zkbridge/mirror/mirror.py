@@ -362,7 +362,7 @@ class Mirror:
             self._check_stream_lag()
 
     def _check_stream_lag(self) -> None:
-        """Check whether the stream has reached the server's zxid from the previous check, and switch modes if needed."""
+        """Switch modes depending on whether the stream has reached the server's zxid from the previous check."""
         if self._is_stream_available() and self._stream.complete_zxid >= self._server_zxid:
             self._server_zxid = self._session.zxid
             self._stream_caught_up_at = self._clock()

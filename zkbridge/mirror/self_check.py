@@ -150,7 +150,7 @@ class SelfCheck:
                 yield join(parent, name)
 
     def _is_mismatch(self, difference: Difference) -> bool:
-        """Return whether the tree was wrong. ACL changes and unreadable znodes trigger no events, so they do not count."""
+        """Return whether the tree was wrong. ACL changes and unreadable znodes trigger no events and do not count."""
         old, new = difference.old, difference.new
         if old is not None and new is not None:
             return (old.czxid, old.mzxid) != (new.czxid, new.mzxid) and not (old.is_unreadable or new.is_unreadable)

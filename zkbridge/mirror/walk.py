@@ -102,7 +102,7 @@ class _Directory:
         in_flight = self.next_index - self.read_count
         return min((GROWTH_FACTOR * self.read_count or 1) - in_flight, len(self.names) - self.next_index)
 
-    def take(self, max_count: int, characters_left: int, chroot_length: int) -> tuple[Sequence[str], int]:
+    def take_names(self, max_count: int, characters_left: int, chroot_length: int) -> tuple[Sequence[str], int]:
         """Take the next names that fit the limits. Return them and the total length of their absolute paths."""
         taken = self.names[self.next_index : self.next_index + max_count]
         prefix_length = chroot_length + len(self.path) + 1
@@ -162,11 +162,11 @@ class Walk:
             directory = self._ready_directories[0]
             znode_bytes = directory.expected_znode_bytes
             max_count = min(int(bytes_left / znode_bytes), MAX_PATHS_PER_REQUEST - count, directory.requestable_count)
-            taken, characters = directory.take(max_count, characters_left, chroot_length)
+            taken, characters = directory.take_names(max_count, characters_left, chroot_length)
             if not taken:
                 if count:
                     break
-                taken, characters = directory.take(1, UNLIMITED_CHARACTERS, chroot_length)
+                taken, characters = directory.take_names(1, UNLIMITED_CHARACTERS, chroot_length)
             plan.groups.append((directory.path, taken))
             count += len(taken)
             bytes_left -= znode_bytes * len(taken)
@@ -183,7 +183,7 @@ class Walk:
         return not self._has_started or bool(self._pending_listings or self._unfinished_directories)
 
     def add_reply(self, plan: ReadPlan, results: Sequence[object]) -> list[str]:
-        """Store the reply to a plan. Return the unreadable paths, whose Stat the caller must pass to `add_unreadable`."""
+        """Store the reply to a plan. Return the unreadable paths, whose Stat must be passed to `add_unreadable`."""
         denied: list[str] = []
         offset = 0
         for parent, names in plan.groups:

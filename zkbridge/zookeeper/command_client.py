@@ -167,7 +167,8 @@ class CommandClient:
         except TimeoutError:
             raise CommandError(
                 "unknown",
-                f"{server} did not respond within {WRITE_TIMEOUT_SECONDS:g} s: the change may or may not have happened.",
+                f"{server} did not respond within {WRITE_TIMEOUT_SECONDS:g} s: "
+                "the change may or may not have happened.",
                 "Check the current state before you try again.",
             ) from None
         except ZooKeeperError as error:

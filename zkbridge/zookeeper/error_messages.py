@@ -133,7 +133,10 @@ def _change_denied_error(change: Change, path: str, identities: Identities) -> C
 
 def acl_denied_error(permission: str, path: str, identities: Identities) -> CommandError:
     """Return the error for an ACL that does not grant the bridge ``permission``."""
-    text = f"The ACL of {shorten_path(path)} does not grant Zooscope the '{permission}' permission. {describe_identities(identities)}"
+    text = (
+        f"The ACL of {shorten_path(path)} does not grant Zooscope the '{permission}' permission. "
+        f"{describe_identities(identities)}"
+    )
     hint = (
         "Use a client that has this permission, or configure credentials for Zooscope (see "
         "docs/operations/clusters.md)."

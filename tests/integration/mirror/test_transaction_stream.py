@@ -95,29 +95,29 @@ async def test_mirror_falls_back_to_watches_without_stream(ensemble: RunningEnse
         async with running_mirror(
             ensemble.hosts, learner_harness=(learner_harness := LearnerHarness(ensemble))
         ) as harness:
-            for turn in range(2):
+            for iteration in range(2):
                 async with learner_harness.running():
                     await harness.wait_until(
                         "the stream is in use", lambda: harness.mirror.status.uses_transaction_stream
                     )
-                    await harness.session.request(CreateRequest(f"/{turn}", b"", OPEN_ACL, "container"))
+                    await harness.session.request(CreateRequest(f"/{iteration}", b"", OPEN_ACL, "container"))
                     await harness.wait_until_equal(client)
-                await asyncio.to_thread(client.create, f"/{turn}/below")
+                await asyncio.to_thread(client.create, f"/{iteration}/below")
                 await harness.wait_until(
                     "watches are in use", lambda: not harness.mirror.status.uses_transaction_stream
                 )
                 await harness.wait_until_equal(client)
                 kinds = [
                     displayed_kind(harness.tree.get(path) or Znode(), harness.tree.kinds_known_zxid)
-                    for path in ("/0", f"/{turn}/below")
+                    for path in ("/0", f"/{iteration}/below")
                 ]
                 assert kinds == ["container", "unknown"]
             assert harness.mirror.self_check.mismatches == 0
             changes = [(change.kind, change.path) for change in harness.changes if change.kind != "children"]
             assert changes == [
                 line
-                for turn in range(2)
-                for line in [("created", f"/{turn}"), ("gap", "/"), ("created", f"/{turn}/below")]
+                for iteration in range(2)
+                for line in [("created", f"/{iteration}"), ("gap", "/"), ("created", f"/{iteration}/below")]
             ]
 
 

@@ -44,27 +44,27 @@ def background_load(ensemble: RunningEnsemble) -> Iterator[None]:
     stop = threading.Event()
 
     def write(number: int) -> None:
-        turn = 0
+        iteration = 0
         while not stop.is_set():
             client = KazooClient(ensemble.hosts, timeout=4.0)
             with contextlib.suppress(KazooException, client.handler.timeout_exception):
                 client.start(20)
                 client.ensure_path(f"/load/{number}")
                 for _ in range(40):
-                    turn += 1
-                    path = f"/load/{number}/{turn}"
+                    iteration += 1
+                    path = f"/load/{number}/{iteration}"
                     client.create(path, b"one")
                     client.create(f"{path}e", ephemeral=True)
                     multi = client.transaction()
-                    multi.set_data(path, b"two" * turn)
+                    multi.set_data(path, b"two" * iteration)
                     multi.create(f"{path}m", ephemeral=True)
-                    if turn % 2:
+                    if iteration % 2:
                         multi.delete(f"{path}e")
                     else:
                         multi.check(path, 1)
                     multi.commit()
                     client.create_async(path)  # This fails, which consumes a zxid in some versions.
-                    client.set_acls(path, BOB_ONLY_ACL if turn % 3 == 0 else client.get_acls(path)[0])
+                    client.set_acls(path, BOB_ONLY_ACL if iteration % 3 == 0 else client.get_acls(path)[0])
                     if stop.is_set():
                         break
             with contextlib.suppress(Exception):
