@@ -11,8 +11,9 @@ from hypothesis import strategies as st
 
 from zkbridge.mirror.reader import MAX_WINDOW
 from zkbridge.mirror.tree import Tree
-from zkbridge.mirror.walk import MAX_PATH_CHARACTERS, MAX_PATHS_PER_REQUEST, NO_AUTH, TARGET_REPLY_BYTES, ReadPlan, Walk
+from zkbridge.mirror.walk import MAX_PATH_CHARACTERS, MAX_PATHS_PER_REQUEST, TARGET_REPLY_BYTES, ReadPlan, Walk
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
+from zkbridge.zookeeper.requests import NO_AUTH
 
 Model = dict[str, Znode]
 

@@ -8,12 +8,12 @@ from zkbridge.mirror.walk import (
     ASSUMED_NAME_BYTES,
     MAX_PATH_CHARACTERS,
     MAX_PATHS_PER_REQUEST,
-    NO_AUTH,
     TARGET_REPLY_BYTES,
     ZNODE_OVERHEAD_BYTES,
 )
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import STAT, PackedZnode, Znode, parent_of, unpack
+from zkbridge.zookeeper.requests import NO_AUTH
 
 ASSUMED_DATA_BYTES = 10_000  # For a znode that is not in the tree yet.
 
