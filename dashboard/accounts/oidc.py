@@ -120,7 +120,8 @@ def _render_failure(request: HttpRequest, error: Exception | None, *, is_unknown
     logger.warning("OIDC sign-in failed: %r, caused by %r", error, cause)
     hint = "Sign in again."
     if isinstance(error, RequestException):
-        message, hint = "The identity provider is unreachable.", "Try again later, or use an invite link."
+        message = "The identity provider is unreachable."
+        hint = "Try again later, or use an invite link."
     elif isinstance(cause, InvalidIssuerError):
         message = "The ID token has an unexpected issuer."
         hint = "Ask an administrator to check that ZOOSCOPE_OIDC_ISSUER matches the provider's issuer."

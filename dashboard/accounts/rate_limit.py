@@ -100,7 +100,8 @@ def count_attempt(buckets: Iterable[Bucket], now: datetime | None = None) -> flo
         if waits:
             return max(waits)
         for level, (row, _) in zip(levels, rows, strict=True):
-            row.level, row.at = level + 1, now
+            row.level = level + 1
+            row.at = now
             row.save(update_fields=["level", "at"])
     return 0.0
 

@@ -255,8 +255,8 @@ class AuthorizedHub:
         self._should_recheck = recheck
 
     async def call(self, method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
-        before = self._recheck if self._should_recheck else None
-        result: dict[str, Any] = await self._hub.call(method, params, username, before_send=before)
+        before_send = self._recheck if self._should_recheck else None
+        result: dict[str, Any] = await self._hub.call(method, params, username, before_send=before_send)
         return result
 
     async def get_snapshots(self, topics: Sequence[str], timeout_seconds: float) -> dict[str, Any]:

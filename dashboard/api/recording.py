@@ -208,7 +208,10 @@ async def export_file(request: HttpRequest, query: Query[RecordingFileQuery]) ->
             errors.make_problem("bad-request", "Nothing was recorded in this time range.", "Choose a later range.")
         )
     if (size := overview.size * BASE64_EXPANSION) > MAX_FILE_BYTES:
-        message = f"This time range needs {size / 1e6:,.0f} MB, but a recording file is limited to {MAX_FILE_BYTES / 1e6:.0f} MB."
+        message = (
+            f"This time range needs {size / 1e6:,.0f} MB, but a recording file is limited to "
+            f"{MAX_FILE_BYTES / 1e6:.0f} MB."
+        )
         max_duration = _format_duration((until - since) * MAX_FILE_BYTES / size)
         raise RequestError(
             errors.make_problem("too-large", message, f"About {max_duration} would fit. Choose a shorter time range.")

@@ -75,8 +75,8 @@ async def export(
         )
     if subtree_count.largest > MAX_DATA_BYTES:
         message = (
-            f"The subtree contains a znode of {subtree_count.largest:,} bytes. The export limit is {MAX_DATA_BYTES:,} bytes "
-            "per znode."
+            f"The subtree contains a znode of {subtree_count.largest:,} bytes. "
+            f"The export limit is {MAX_DATA_BYTES:,} bytes per znode."
         )
         raise RequestError(
             errors.make_problem(

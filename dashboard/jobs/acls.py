@@ -100,9 +100,11 @@ class AclChange:
             self._context.message = self.format_progress()
         report = self._report.serialize("changed", "same", "refused")
         if self._first_problem is not None:
-            message = f"{self.format_progress()}; {format_count(self._report.counts['refused'])} could not be changed.{self._format_warnings()}"
+            failed_count = format_count(self._report.counts["refused"])
+            message = f"{self.format_progress()}; {failed_count} could not be changed.{self._format_warnings()}"
             return Outcome("failed", message, self._first_problem, report)
-        message = f"{self.format_progress()}; {format_count(self._report.counts['same'])} already matched.{self._format_warnings()}"
+        unchanged_count = format_count(self._report.counts["same"])
+        message = f"{self.format_progress()}; {unchanged_count} already matched.{self._format_warnings()}"
         return Outcome("done", message, report=report)
 
     def format_progress(self) -> str:

@@ -73,7 +73,8 @@ class Deletion:
         )
 
     def format_progress(self) -> str:
-        return f"Deleted {format_count(self.deleted_count)} of {format_znodes(max(self._initial_count, self.deleted_count))}"
+        total = max(self._initial_count, self.deleted_count)
+        return f"Deleted {format_count(self.deleted_count)} of {format_znodes(total)}"
 
     async def describe_current_state(self) -> str:
         subtree_count = await self._context.client.count(self._root)

@@ -174,7 +174,8 @@ class ExportReader:
         if header.format not in SUPPORTED_VERSIONS:
             raise InvalidExportError(
                 1,
-                f"format {header.format} is not supported. Zooscope reads formats {' and '.join(map(str, SUPPORTED_VERSIONS))}.",
+                f"format {header.format} is not supported. "
+                f"Zooscope reads formats {' and '.join(map(str, SUPPORTED_VERSIONS))}.",
             )
         self._digest.update(text)
         return header

@@ -68,7 +68,11 @@ class ZnodeCollector(dict[str, ZnodeItem]):
 
 
 def parse(first_line: bytes, lines: Iterable[bytes]) -> ForeignExport | None:
-    """Parse a zkui or ZooNavigator file, or return None if it is neither. Raise `InvalidExportError` if it is invalid."""
+    """Parse a zkui or ZooNavigator file, or return None if it is neither.
+
+    Raises:
+        InvalidExportError: The file is invalid.
+    """
     start = first_line.lstrip()[:1]
     if start == b"[":
         return ForeignExport(_parse_zoonavigator(lines), True)

@@ -87,7 +87,8 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
     except (JobFailedError, CallFailed) as error:
         return Outcome("failed", f"{work.format_progress()}.", error.problem)
     except ResultLostError as error:
-        message = f"{work.format_progress()}. The outcome for {error.size:,} more is unknown. {await _describe_current_state(work)}"
+        progress = work.format_progress()
+        message = f"{progress}. The outcome for {error.size:,} more is unknown. {await _describe_current_state(work)}"
         hint = "Check the current state before you retry."
         return Outcome("unknown", message, Problem("unknown", "The response to a batch was lost.", hint))
     except Exception:

@@ -86,7 +86,7 @@ def is_below(path: str, root: str) -> bool:
 
 
 def has_parent(path: str, previous_path: str) -> bool:
-    """Return whether the parent of ``path`` has appeared in a sorted traversal whose last path was ``previous_path``."""
+    """Return whether the parent of ``path`` was visited by a sorted traversal that has reached ``previous_path``."""
     return previous_path == parent_of(path) or is_below(previous_path, parent_of(path))
 
 

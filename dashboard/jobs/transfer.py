@@ -81,7 +81,7 @@ class DeferredAcls:
 
 
 def split_create(op: Operation, has_children: bool) -> tuple[Operation, Operation | None]:
-    """Split a create into a create with a temporary ACL entry and a later ACL change, if the ACL would block children."""
+    """If a create's ACL would block its children, add a temporary ACL entry and return the change that removes it."""
     if op.do != "create" or not has_children or not op.acl or allows_anyone_to_create(op.acl):
         return op, None
     return msgspec.structs.replace(op, keep=True), Operation("acl", op.path, acl=op.acl, version=0)
@@ -136,8 +136,9 @@ class Plan(msgspec.Struct, frozen=True):
 
 
 class Planner:
-    """Plan znodes in traversal order. If a skipped znode is missing at the destination, its descendants are skipped
-    too.
+    """Plan znodes in traversal order.
+
+    If a skipped znode is missing at the destination, its descendants are skipped too.
 
     An ACL with withheld digests always counts as different, so that a plan reveals nothing about them.
     """
@@ -429,7 +430,8 @@ class Transfer:
     def format_progress(self) -> str:
         """Describe the progress, for example "Copied 412 of 500 znodes to /b"."""
         done = self._writer.done
-        return f"{self._verb} {format_count(done)} of {format_znodes(max(done, self._planned_count))} to {self._destination}{self._cluster_suffix}"
+        total = format_znodes(max(done, self._planned_count))
+        return f"{self._verb} {format_count(done)} of {total} to {self._destination}{self._cluster_suffix}"
 
     async def describe_current_state(self) -> str:
         current_count = format_znodes((await self._context.client.count(self._destination)).znodes)

@@ -81,7 +81,8 @@ async def _verify_current_password(request: HttpRequest, user: AbstractUser) -> 
     if retry_after_seconds:
         logger.warning("Rate limiting password attempts from %s", address)
         raise PasswordChangeError(
-            f"Too many failed attempts. Try again in {retry_after_seconds} second{'' if retry_after_seconds == 1 else 's'}.",
+            f"Too many failed attempts. "
+            f"Try again in {retry_after_seconds} second{'' if retry_after_seconds == 1 else 's'}.",
             429,
             "current",
             retry_after_seconds,

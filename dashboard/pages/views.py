@@ -55,7 +55,7 @@ async def phone_view(request: HttpRequest) -> HttpResponse:
 
 @require_safe
 async def phone_invite_view(request: HttpRequest, token: str) -> HttpResponse:
-    """Redeem an invite link on a phone. Respond with the page itself, not a redirect, since hundreds open it at once."""
+    """Redeem an invite link on a phone. Serve the page without a redirect, because hundreds open it at once."""
     return await access_links.handle_link(
         request,
         token,

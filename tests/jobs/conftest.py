@@ -1,4 +1,4 @@
-"""Makes jobs work in small steps and without pauses."""
+"""Make jobs use small batches and no delays."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from dashboard.jobs import context, delete, move
 
 
 @pytest.fixture(autouse=True)
-def _soon(monkeypatch: pytest.MonkeyPatch) -> None:
+def _use_small_batches(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(delete, "PASS_DELAY_SECONDS", 0.0)
     for module in (delete, move):
         monkeypatch.setattr(module, "BATCH_SIZE", 2)

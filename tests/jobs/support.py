@@ -1,4 +1,4 @@
-"""Starts jobs on a forest in memory."""
+"""Helpers that build jobs on a `FakeTree`."""
 
 from __future__ import annotations
 
@@ -11,47 +11,49 @@ from dashboard.jobs.context import BridgeClient, JobContext, JobFailedError
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
 from dashboard.jobs.sources import FileSource, LiveSource
 from dashboard.jobs.transfer import Transfer, TransferRules
-from tests.jobs.forest import Forest
+from tests.jobs.forest import FakeTree
 from zkbridge.protocol.editing import AclEntry
 
-SMALL = ("/a/b/c", "/a/b/d", "/a/e", "/a/f/g/h", "/other")
+SMALL_TREE = ("/a/b/c", "/a/b/d", "/a/e", "/a/f/g/h", "/other")
 SESSION = "0x100000f0a0001"
 READ_ONLY = [AclEntry("world", "anyone", "r")]
 
 
-def working(forest: Forest) -> JobContext:
-    return JobContext(BridgeClient(forest, "ann"))
+def make_context(tree: FakeTree) -> JobContext:
+    return JobContext(BridgeClient(tree, "ann"))
 
 
-def copying(
-    forest: Forest,
-    to: str = "/copy",
+def make_copy(
+    tree: FakeTree,
+    destination: str = "/copy",
     *,
     source: str = "/a",
-    dry: bool = False,
-    highest: str | None = None,
+    dry_run: bool = False,
+    topmost_parent: str | None = None,
     **rules: Any,
 ) -> Transfer:
-    context = working(forest)
-    kept = TransferRules(**rules)
-    origin = LiveSource(context.client, source, acl=kept.acl)
-    return Transfer(context, origin, to, kept, "Copied", dry_run=dry, topmost_parent=highest)
+    context = make_context(tree)
+    transfer_rules = TransferRules(**rules)
+    live_source = LiveSource(context.client, source, acl=transfer_rules.acl)
+    return Transfer(
+        context, live_source, destination, transfer_rules, "Copied", dry_run=dry_run, topmost_parent=topmost_parent
+    )
 
 
-async def stopped(run: Any) -> str:
-    with pytest.raises(JobFailedError) as stop:
-        await run
-    return stop.value.problem.code
+async def failure_code(job: Any) -> str:
+    with pytest.raises(JobFailedError) as error:
+        await job
+    return error.value.problem.code
 
 
-async def exported(forest: Forest, top: str) -> bytes:
+async def export_subtree(tree: FakeTree, root: str) -> bytes:
     writer = ExportWriter()
-    text = writer.encode_header(Header("export", FORMAT_VERSION, top))
-    async for items, _ in BridgeClient(forest, "ann").iterate_pages(top):
-        text += writer.encode_znodes(items)
-    return text + writer.encode_trailer()
+    content = writer.encode_header(Header("export", FORMAT_VERSION, root))
+    async for items, _ in BridgeClient(tree, "ann").iterate_pages(root):
+        content += writer.encode_znodes(items)
+    return content + writer.encode_trailer()
 
 
-def importing(forest: Forest, text: bytes, to: str, *, dry: bool = False, **rules: Any) -> Transfer:
-    source = FileSource(io.BytesIO(text), acl=True)
-    return Transfer(working(forest), source, to, TransferRules(**rules), "Imported", dry_run=dry)
+def make_import(tree: FakeTree, content: bytes, destination: str, *, dry_run: bool = False, **rules: Any) -> Transfer:
+    source = FileSource(io.BytesIO(content), acl=True)
+    return Transfer(make_context(tree), source, destination, TransferRules(**rules), "Imported", dry_run=dry_run)

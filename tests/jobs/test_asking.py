@@ -1,4 +1,4 @@
-"""How a job asks the bridge, while that is away now and then."""
+"""The bridge client of jobs."""
 
 from __future__ import annotations
 
@@ -9,23 +9,23 @@ import pytest
 
 from dashboard.jobs.delete import Deletion
 from dashboard.live.bridge_connection import CallFailed
-from tests.jobs.forest import Forest
-from tests.jobs.support import SMALL, working
+from tests.jobs.forest import FakeTree
+from tests.jobs.support import SMALL_TREE, make_context
 from zkbridge.protocol.base import Problem
 
 
-async def test_reading_waits_for_a_connection_and_changing_does_not(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_reads_are_retried_after_transient_errors(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("dashboard.jobs.context.READ_RETRY_DELAY_SECONDS", 0.0)
-    forest = Forest(*SMALL)
-    broken = iter(["not-live", "unknown", "bridge-unavailable"])
-    call: Callable[..., Any] = forest.call
+    tree = FakeTree(*SMALL_TREE)
+    error_codes = iter(["not-live", "unknown", "bridge-unavailable"])
+    call: Callable[..., Any] = tree.call
 
-    async def shaky(method: str, params: dict[str, Any], by: str) -> dict[str, Any]:
-        code = next(broken, "") if method != "subtree.apply" else ""
+    async def flaky_call(method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
+        code = next(error_codes, "") if method != "subtree.apply" else ""
         if code:
-            raise CallFailed(Problem(code, "It is away."))
-        found: dict[str, Any] = await call(method, params, by)
-        return found
+            raise CallFailed(Problem(code, "The bridge is unavailable."))
+        result: dict[str, Any] = await call(method, params, username)
+        return result
 
-    forest.call = shaky  # type: ignore[method-assign]
-    assert (await Deletion(working(forest), "/a", 8).run()).state == "done"
+    tree.call = flaky_call  # type: ignore[method-assign]
+    assert (await Deletion(make_context(tree), "/a", 8).run()).state == "done"

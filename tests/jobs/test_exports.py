@@ -1,4 +1,4 @@
-"""The format of exports: what is written is read the same, to the byte; what is not whole is told by its line."""
+"""The export format: round trips and validation errors."""
 
 from __future__ import annotations
 
@@ -42,18 +42,18 @@ def items(draw: st.DrawFn, path: str) -> ZnodeItem:
 
 @st.composite
 def subtrees(draw: st.DrawFn) -> list[ZnodeItem]:
-    whole = {""}
+    paths = {""}
     for path in draw(st.lists(st.lists(segments, min_size=1, max_size=3), max_size=8)):
-        whole.update("/".join(path[: depth + 1]) for depth in range(len(path)))
-    return [draw(items(path)) for path in sorted(whole, key=sort_key)]
+        paths.update("/".join(path[: depth + 1]) for depth in range(len(path)))
+    return [draw(items(path)) for path in sorted(paths, key=sort_key)]
 
 
-def written(items: Iterable[ZnodeItem], header: Header = HEADER) -> bytes:
+def encode(items: Iterable[ZnodeItem], header: Header = HEADER) -> bytes:
     writer = ExportWriter()
     return writer.encode_header(header) + writer.encode_znodes(list(items)) + writer.encode_trailer()
 
 
-def read(text: bytes) -> list[ZnodeItem]:
+def decode(text: bytes) -> list[ZnodeItem]:
     return list(ExportReader(text.splitlines(keepends=True) if b"\r" not in text else split(text)))
 
 
@@ -61,44 +61,44 @@ def split(text: bytes) -> list[bytes]:
     return [line + b"\n" for line in text.split(b"\n")[:-1]]
 
 
-def why(text: bytes) -> str:
-    with pytest.raises(InvalidExportError) as bad:
-        read(text)
-    return str(bad.value)
+def get_error(text: bytes) -> str:
+    with pytest.raises(InvalidExportError) as error:
+        decode(text)
+    return str(error.value)
 
 
 @given(subtrees())
-def test_what_is_written_is_read_the_same(subtree: list[ZnodeItem]) -> None:
-    text = written(subtree)
-    assert text.count(b"\n") == len(subtree) + 2, "a znode is a line"
+def test_export_round_trips(subtree: list[ZnodeItem]) -> None:
+    text = encode(subtree)
+    assert text.count(b"\n") == len(subtree) + 2, "one line per znode, plus the header and the trailer"
     reader = ExportReader(split(text))
     assert reader.header == HEADER
     assert list(reader) == subtree
 
 
 @given(subtrees(), st.data())
-def test_a_file_that_was_cut_or_changed_is_never_taken_for_whole(subtree: list[ZnodeItem], data: st.DataObject) -> None:
-    text = written(subtree)
+def test_truncated_or_modified_file_is_rejected(subtree: list[ZnodeItem], data: st.DataObject) -> None:
+    text = encode(subtree)
     cut = data.draw(st.integers(0, len(text) - 2))
     with pytest.raises(InvalidExportError):
-        read(text[:cut])
+        decode(text[:cut])
     lines = split(text)
     del lines[data.draw(st.integers(0, len(lines) - 1))]
     with pytest.raises(InvalidExportError):
-        read(b"".join(lines))
+        decode(b"".join(lines))
 
 
-def test_text_is_text_and_bytes_are_base64() -> None:
+def test_text_is_stored_as_text_and_binary_as_base64() -> None:
     data = {"": b'{"a": "\xc3\xa9"}\n', "b": b"\xff", "c": b"\x00", "d": b"", "e": None}
-    found = written(ZnodeItem(path, data=bytes_) for path, bytes_ in data.items())
-    lines = [json.loads(line) for line in found.splitlines()]
+    content = encode(ZnodeItem(path, data=value) for path, value in data.items())
+    lines = [json.loads(line) for line in content.splitlines()]
     assert lines[1] == {"path": "", "text": '{"a": "é"}\n'}
     assert [line.get("base64") for line in lines[2:4]] == ["/w==", "AA=="]
     assert lines[4:6] == [{"path": "d", "text": ""}, {"path": "e"}]
     assert lines[6]["end"] is True and lines[6]["znodes"] == 5 and len(lines[6]["sha256"]) == 64
 
 
-GOOD = [
+VALID_LINES = [
     b'{"zooscope":"export","format":1,"path":"/app"}\n',
     b'{"path":"","text":"top"}\n',
     b'{"path":"a"}\n',
@@ -107,12 +107,16 @@ GOOD = [
 ]
 
 
-def test_a_file_written_by_hand_is_taken() -> None:
-    assert [(item.path, item.data) for item in read(b"".join(GOOD))] == [("", b"top"), ("a", b""), ("a/b", b"\0\xff")]
+def test_handwritten_file_is_accepted() -> None:
+    assert [(item.path, item.data) for item in decode(b"".join(VALID_LINES))] == [
+        ("", b"top"),
+        ("a", b""),
+        ("a/b", b"\0\xff"),
+    ]
 
 
 @pytest.mark.parametrize(
-    ("number", "line", "words"),
+    ("number", "line", "message"),
     [
         (1, b"", "Line 1: "),
         (1, b"PK\x03\x04\n", "Line 1: invalid JSON."),
@@ -140,28 +144,28 @@ def test_a_file_written_by_hand_is_taken() -> None:
         (5, b"", "Line 5: the file is truncated"),
     ],
 )
-def test_what_is_wrong_is_told_by_its_line(number: int, line: bytes, words: str) -> None:
-    lines = [*GOOD]
+def test_errors_include_the_line_number(number: int, line: bytes, message: str) -> None:
+    lines = [*VALID_LINES]
     lines[number - 1] = line
-    assert words in why(b"".join(lines))
+    assert message in get_error(b"".join(lines))
 
 
-def test_a_line_without_end_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_overlong_line_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(export_format, "MAX_LINE_BYTES", 50)
-    lines = [*GOOD]
+    lines = [*VALID_LINES]
     lines[1] = b'{"path":"","text":"' + b"x" * 40 + b'"}\n'
-    assert why(b"".join(lines)) == "Line 2: the line exceeds 50 bytes."
+    assert get_error(b"".join(lines)) == "Line 2: the line exceeds 50 bytes."
 
 
-def test_the_largest_data_that_is_written_can_be_read_again() -> None:
+def test_largest_allowed_data_round_trips() -> None:
     for data in (b'"' * MAX_DATA_BYTES, b"\xff" * MAX_DATA_BYTES):
-        assert [item.data for item in read(written([ZnodeItem("", data=data)]))] == [data]
+        assert [item.data for item in decode(encode([ZnodeItem("", data=data)]))] == [data]
     too_long = b"x" * (MAX_DATA_BYTES + 1)
     with pytest.raises(InvalidExportError, match=f"{MAX_DATA_BYTES + 1:,} bytes"):
-        written([ZnodeItem("", data=too_long)])
-    assert f"{MAX_DATA_BYTES + 1:,} bytes" in why(GOOD[0] + b'{"path":"","text":"' + too_long + b'"}\n')
+        encode([ZnodeItem("", data=too_long)])
+    assert f"{MAX_DATA_BYTES + 1:,} bytes" in get_error(VALID_LINES[0] + b'{"path":"","text":"' + too_long + b'"}\n')
 
 
 @given(st.sampled_from(["/", "/a", "/a/b"]), st.sampled_from(["", "c", "c/d"]))
-def test_relative_paths(top: str, path: str) -> None:
-    assert relative_path(join_path(top, path), top) == path
+def test_relative_path_inverts_join_path(root: str, path: str) -> None:
+    assert relative_path(join_path(root, path), root) == path

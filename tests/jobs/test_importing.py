@@ -1,47 +1,47 @@
-"""What was exported, made again: as it was, dry, cut off."""
+"""Import jobs."""
 
 from __future__ import annotations
 
 from dashboard.jobs.delete import Deletion
-from tests.jobs.forest import Forest
-from tests.jobs.support import READ_ONLY, SMALL, exported, importing, stopped, working
+from tests.jobs.forest import FakeTree
+from tests.jobs.support import READ_ONLY, SMALL_TREE, export_subtree, failure_code, make_context, make_import
 
 
-async def test_an_export_makes_the_same_again() -> None:
-    forest = Forest(*SMALL)
-    forest.set("/a/b/c", b"\x00\xff\n")
-    forest.set("/a/b/d", None)
-    forest.nodes["/a/f"].acl = READ_ONLY
-    text, before = await exported(forest, "/a"), forest.contents("/a")
-    await Deletion(working(forest), "/a", 8).run()
-    outcome = await importing(forest, text, "/a").run()
-    assert outcome.message == "Imported 8 of 8 znodes to /a." and forest.contents("/a") == before
+async def test_import_restores_exported_subtree() -> None:
+    tree = FakeTree(*SMALL_TREE)
+    tree.set("/a/b/c", b"\x00\xff\n")
+    tree.set("/a/b/d", None)
+    tree.nodes["/a/f"].acl = READ_ONLY
+    text = await export_subtree(tree, "/a")
+    before = tree.contents("/a")
+    await Deletion(make_context(tree), "/a", 8).run()
+    outcome = await make_import(tree, text, "/a").run()
+    assert outcome.message == "Imported 8 of 8 znodes to /a." and tree.contents("/a") == before
 
 
-async def test_what_may_have_been_null_or_empty_is_the_same_as_both() -> None:
-    """Files of format 1 do not tell them apart."""
-    forest = Forest(*SMALL)
+async def test_format_1_data_matches_both_null_and_empty() -> None:
+    tree = FakeTree(*SMALL_TREE)
     text = b"""{"zooscope":"export","format":1,"path":"/a","acl":false}
 {"path":""}
 {"path":"e"}
 {"end":true,"znodes":2}
 """
-    for data, same in ((None, True), (b"", True), (b"x", False)):
-        forest.set("/a/e", data)
-        outcome = await importing(forest, text, "/a", dry=True).run()
-        assert (outcome.report["counts"]["same"] == 2) == same
-    await importing(forest, text, "/new").run()
-    assert forest.nodes["/new/e"].data == b""
+    for data, is_same in ((None, True), (b"", True), (b"x", False)):
+        tree.set("/a/e", data)
+        outcome = await make_import(tree, text, "/a", dry_run=True).run()
+        assert (outcome.report["counts"]["same"] == 2) == is_same
+    await make_import(tree, text, "/new").run()
+    assert tree.nodes["/new/e"].data == b""
 
 
-async def test_a_dry_run_changes_nothing_and_says_all() -> None:
-    forest = Forest(*SMALL)
-    text = await exported(forest, "/a")
-    forest.set("/a/e", b"mine")
-    forest.nodes.pop("/a/b/c")
-    forest.steps.clear()
-    outcome = await importing(forest, text, "/a", dry=True).run()
-    assert forest.steps == [] and outcome.state == "done"
+async def test_dry_run_reports_plan_without_writing() -> None:
+    tree = FakeTree(*SMALL_TREE)
+    text = await export_subtree(tree, "/a")
+    tree.set("/a/e", b"mine")
+    tree.nodes.pop("/a/b/c")
+    tree.batches.clear()
+    outcome = await make_import(tree, text, "/a", dry_run=True).run()
+    assert tree.batches == [] and outcome.state == "done"
     assert outcome.message == (
         "1 znode would be created, 0 overwritten; 6 are identical, 0 would be skipped, 1 is in conflict. "
         "First new znodes: /a/b/c. Nothing was changed."
@@ -50,18 +50,18 @@ async def test_a_dry_run_changes_nothing_and_says_all() -> None:
         {"path": "b/c", "status": "create"},
         {"path": "e", "status": "conflict", "differs": ["data"]},
     ]
-    outcome = await importing(forest, text, "/a", dry=True, existing="overwrite").run()
+    outcome = await make_import(tree, text, "/a", dry_run=True, existing="overwrite").run()
     assert "1 overwritten" in outcome.message
 
 
-async def test_a_file_that_was_cut_is_refused_before_anything_is_done() -> None:
-    forest = Forest(*SMALL)
-    text = await exported(forest, "/a")
-    for cut in (text[:-30], text.rpartition(b"{")[0], b"", text.replace(b'"e"', b'"E"')):
-        assert await stopped(importing(forest, cut, "/new").run()) == "bad-request"
-    assert forest.steps == [] and "/new" not in forest.nodes
+async def test_truncated_file_is_rejected_before_writing() -> None:
+    tree = FakeTree(*SMALL_TREE)
+    text = await export_subtree(tree, "/a")
+    for corrupted in (text[:-30], text.rpartition(b"{")[0], b"", text.replace(b'"e"', b'"E"')):
+        assert await failure_code(make_import(tree, corrupted, "/new").run()) == "bad-request"
+    assert tree.batches == [] and "/new" not in tree.nodes
 
 
-async def test_the_root_is_exported_without_zookeepers_own() -> None:
-    text = await exported(Forest(*SMALL), "/")
+async def test_root_export_excludes_zookeeper_subtree() -> None:
+    text = await export_subtree(FakeTree(*SMALL_TREE), "/")
     assert b"other" in text and b"zookeeper" not in text

@@ -1,4 +1,4 @@
-"""Whatever two subtrees hold, a move loses nothing: what is not the same at the new place stays at the old one."""
+"""A move never loses data: a znode without an identical copy at the destination remains at the source."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from dashboard.jobs.context import BridgeClient, JobContext, JobFailedError
 from dashboard.jobs.move import Move, RemainingZnodes
 from dashboard.jobs.subtree import is_same_acl
 from dashboard.jobs.transfer import TransferRules
-from tests.jobs.forest import Forest, Node
+from tests.jobs.forest import FakeTree, FakeZnode
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 
 SESSION = "0x100000f0a0001"
@@ -38,68 +38,73 @@ rules = st.builds(
 )
 
 
-def move(forest: Forest, **asked: Any) -> Move:
-    return Move(JobContext(BridgeClient(forest, "ann")), "/from", "/to", TransferRules(**asked))
+def make_move(tree: FakeTree, **options: Any) -> Move:
+    return Move(JobContext(BridgeClient(tree, "ann")), "/from", "/to", TransferRules(**options))
 
 
-def planted(source: dict[str, dict[str, Any]], there: dict[str, dict[str, Any]]) -> Forest:
-    forest = Forest("/from")
-    for top, tree in (("/from", source), ("/to", there)):
-        for path in sorted(tree):
-            above = [f"{top}{path[:at]}" for at in range(len(path)) if path[at] == "/"]
-            if any(each in forest.nodes and forest.nodes[each].kind == "ephemeral" for each in above):
+def build_tree(source: dict[str, dict[str, Any]], target: dict[str, dict[str, Any]]) -> FakeTree:
+    tree = FakeTree("/from")
+    for root, znodes in (("/from", source), ("/to", target)):
+        for path in sorted(znodes):
+            ancestors = [f"{root}{path[:index]}" for index in range(len(path)) if path[index] == "/"]
+            if any(ancestor in tree.nodes and tree.nodes[ancestor].kind == "ephemeral" for ancestor in ancestors):
                 continue
-            owner = SESSION if tree[path]["kind"] == "ephemeral" else ""
-            forest.plant(f"{top}{path}", owner=owner, **{**tree[path], "acl": list(tree[path]["acl"])})
-    return forest
+            owner = SESSION if znodes[path]["kind"] == "ephemeral" else ""
+            tree.add(f"{root}{path}", owner=owner, **{**znodes[path], "acl": list(znodes[path]["acl"])})
+    return tree
 
 
-def is_there(forest: Forest, path: str, was: Node, asked: TransferRules) -> bool:
-    found = forest.nodes.get(path)
-    if found is None or found.locked or found.data != was.data:
+def has_identical_copy(tree: FakeTree, path: str, original: FakeZnode, transfer_rules: TransferRules) -> bool:
+    znode = tree.nodes.get(path)
+    if znode is None or znode.locked or znode.data != original.data:
         return False
-    return not asked.acl or is_same_acl(found.acl, was.acl)
+    return not transfer_rules.acl or is_same_acl(znode.acl, original.acl)
 
 
 @given(trees, trees, rules, st.sampled_from([0, 400]))
-def test_nothing_is_lost_by_a_move(
-    source: dict[str, dict[str, Any]], there: dict[str, dict[str, Any]], asked: TransferRules, at_once: int
+def test_move_never_loses_data(
+    source: dict[str, dict[str, Any]],
+    target: dict[str, dict[str, Any]],
+    transfer_rules: TransferRules,
+    max_atomic_znodes: int,
 ) -> None:
-    forest = planted(source, there)
-    before = dict(forest.nodes)
+    tree = build_tree(source, target)
+    before = dict(tree.nodes)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", at_once)
+        patch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", max_atomic_znodes)
         patch.setattr("dashboard.jobs.move.BATCH_SIZE", 2)
         patch.setattr(context, "MAX_BATCH_OPERATIONS", 2)
-        task = Move(JobContext(BridgeClient(forest, "ann")), "/from", "/to", asked)
+        job = Move(JobContext(BridgeClient(tree, "ann")), "/from", "/to", transfer_rules)
         try:
-            outcome = asyncio.run(task.run())
+            outcome = asyncio.run(job.run())
         except JobFailedError:
             outcome = None
-    for path, was in before.items():
+    for path, original in before.items():
         if path == "/from" or path.startswith("/from/"):
-            here = path in forest.nodes and forest.nodes[path].data == was.data
-            assert here or is_there(forest, f"/to{path[5:]}", was, asked), path
-        elif path not in forest.nodes:
-            raise AssertionError(f"{path} is gone, which nobody moved")
-        elif asked.existing != "overwrite":
-            assert forest.nodes[path].data == was.data, path
-    left = forest.below("/from")
+            is_at_source = path in tree.nodes and tree.nodes[path].data == original.data
+            assert is_at_source or has_identical_copy(tree, f"/to{path[5:]}", original, transfer_rules), path
+        elif path not in tree.nodes:
+            raise AssertionError(f"{path} was deleted but is not in the source subtree")
+        elif transfer_rules.existing != "overwrite":
+            assert tree.nodes[path].data == original.data, path
+    remaining_paths = tree.list_subtree("/from")
     if outcome is not None and outcome.state == "done":
-        assert ("remain" in outcome.message) == bool(left)
+        assert ("remain" in outcome.message) == bool(remaining_paths)
         counts = outcome.report.get("counts", {"skip": 0})
-        assert counts["skip"] == len(left), outcome
+        assert counts["skip"] == len(remaining_paths), outcome
     elif outcome is not None:
-        assert outcome.problem is not None and set(left) == {path for path in before if path.startswith("/from")}
+        assert outcome.problem is not None and set(remaining_paths) == {
+            path for path in before if path.startswith("/from")
+        }
 
 
-async def test_what_is_kept_at_the_new_place_stays_at_the_old_one() -> None:
-    forest = Forest("/from/db", "/from/web")
-    forest.plant("/from/db/host", b"db1")
-    forest.plant("/to/db/host", b"other")
-    outcome = await move(forest, existing="skip").run()
-    assert forest.below("/from") == ["/from", "/from/db", "/from/db/host"]
-    assert (forest.nodes["/from/db/host"].data, forest.nodes["/to/db/host"].data) == (b"db1", b"other")
+async def test_skipped_conflict_remains_at_source() -> None:
+    tree = FakeTree("/from/db", "/from/web")
+    tree.add("/from/db/host", b"db1")
+    tree.add("/to/db/host", b"other")
+    outcome = await make_move(tree, existing="skip").run()
+    assert tree.list_subtree("/from") == ["/from", "/from/db", "/from/db/host"]
+    assert (tree.nodes["/from/db/host"].data, tree.nodes["/to/db/host"].data) == (b"db1", b"other")
     assert outcome.state == "done"
     assert outcome.message == (
         "Moved 1 znode to /to. 3 znodes remain at /from: 1 exists at the "
@@ -112,37 +117,37 @@ async def test_what_is_kept_at_the_new_place_stays_at_the_old_one() -> None:
     }
 
 
-async def test_a_move_of_nothing_at_all_has_failed() -> None:
-    forest = Forest()
-    forest.plant("/from", b"1")
-    forest.plant("/to", b"2")
-    outcome = await move(forest, existing="skip").run()
+async def test_move_fails_if_every_znode_is_skipped() -> None:
+    tree = FakeTree()
+    tree.add("/from", b"1")
+    tree.add("/to", b"2")
+    outcome = await make_move(tree, existing="skip").run()
     assert (outcome.state, outcome.problem and outcome.problem.code) == ("failed", "exists")
     assert (
         outcome.message
         == "Moved 0 znodes to /to. 1 znode remains at /from: 1 exists at the destination with different data."
     )
-    assert forest.nodes["/from"].data == b"1"
+    assert tree.nodes["/from"].data == b"1"
 
 
-async def test_as_many_are_copied_as_there_are(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_progress_includes_znodes_created_after_planning(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("dashboard.jobs.move.MAX_ATOMIC_ZNODES", 0)
-    forest = Forest("/from")
-    task = move(forest)
-    await task._copy.prepare()
-    forest.plant("/from/late")
-    await task._copy.write()
-    assert task.format_progress() == "Copied 2 of 2 znodes to /to; deleted 0 at /from"
+    tree = FakeTree("/from")
+    job = make_move(tree)
+    await job._copy.prepare()
+    tree.add("/from/late")
+    await job._copy.write()
+    assert job.format_progress() == "Copied 2 of 2 znodes to /to; deleted 0 at /from"
 
 
-def test_each_that_stays_is_counted_once() -> None:
-    staying = RemainingZnodes()
-    staying.add("a/b/c", "ephemeral")
-    staying.add("a/b", "differs", ["data"])
-    staying.add("a/b", "changed")
-    staying.add("a/d", "locked")
-    assert len(staying) == 5 and "" in staying and "e" not in staying
+def test_remaining_znodes_are_counted_once() -> None:
+    remaining = RemainingZnodes()
+    remaining.add("a/b/c", "ephemeral")
+    remaining.add("a/b", "differs", ["data"])
+    remaining.add("a/b", "changed")
+    remaining.add("a/d", "locked")
+    assert len(remaining) == 5 and "" in remaining and "e" not in remaining
     assert (
-        staying.format_reasons() == "1 exists at the destination with different data, 1 is ephemeral, "
+        remaining.format_reasons() == "1 exists at the destination with different data, 1 is ephemeral, "
         "1 is unreadable, 2 are ancestors of a remaining znode"
     )

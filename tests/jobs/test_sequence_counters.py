@@ -11,15 +11,15 @@ from dashboard.jobs.context import Outcome
 from dashboard.jobs.move import Move
 from dashboard.jobs.sequence_counters import MAX_LISTED
 from dashboard.jobs.transfer import TransferRules
-from tests.jobs.forest import Forest
-from tests.jobs.support import copying, exported, importing, working
+from tests.jobs.forest import FakeTree
+from tests.jobs.support import export_subtree, make_context, make_copy, make_import
 
 
-def add_queue(forest: Forest, path: str, numbers: Iterable[int], counter: int, **child_fields: Any) -> Forest:
-    forest.plant(path, sequence_counter=counter)
+def add_queue(tree: FakeTree, path: str, numbers: Iterable[int], counter: int, **child_fields: Any) -> FakeTree:
+    tree.add(path, sequence_counter=counter)
     for number in numbers:
-        forest.plant(f"{path}/e-{number:010}", **child_fields)
-    return forest
+        tree.add(f"{path}/e-{number:010}", **child_fields)
+    return tree
 
 
 def resets(outcome: Outcome) -> list[tuple[Any, ...]]:
@@ -28,13 +28,13 @@ def resets(outcome: Outcome) -> list[tuple[Any, ...]]:
 
 @pytest.mark.parametrize("job", ["dry run", "copy", "move", "import"])
 async def test_job_names_the_affected_parent(job: str) -> None:
-    forest = add_queue(Forest("/a/q-plain/x"), "/a/q", range(47, 50), 50)
+    tree = add_queue(FakeTree("/a/q-plain/x"), "/a/q", range(47, 50), 50)
     if job == "move":
-        outcome = await Move(working(forest), "/a", "/copy", TransferRules()).run()
+        outcome = await Move(make_context(tree), "/a", "/copy", TransferRules()).run()
     elif job == "import":
-        outcome = await importing(forest, await exported(forest, "/a"), "/copy").run()
+        outcome = await make_import(tree, await export_subtree(tree, "/a"), "/copy").run()
     else:
-        outcome = await copying(forest, dry=job == "dry run").run()
+        outcome = await make_copy(tree, dry_run=job == "dry run").run()
     assert resets(outcome) == [("/copy/q", 3, 49, True)]
     assert "not preserved for /copy/q. New sequential children can sort before" in outcome.message
 
@@ -53,27 +53,27 @@ async def test_job_names_the_affected_parent(job: str) -> None:
 async def test_warning_distinguishes_broken_order_from_reused_numbers(
     numbers: Iterable[int], counter: int, kind: str, expected: list[Any]
 ) -> None:
-    forest = add_queue(Forest(), "/a", numbers, counter, kind=kind)
-    assert resets(await copying(forest).run()) == expected
+    tree = add_queue(FakeTree(), "/a", numbers, counter, kind=kind)
+    assert resets(await make_copy(tree).run()) == expected
 
 
 @pytest.mark.parametrize(("counter", "expected"), [(49, []), (5, [("/q", 6, 49, True)])])
 async def test_copy_of_one_child_uses_the_counter_of_the_existing_parent(counter: int, expected: list[Any]) -> None:
-    forest = add_queue(add_queue(Forest(), "/a", [49], 50), "/q", (), counter)
-    assert resets(await copying(forest, "/q/e-0000000049", source="/a/e-0000000049", dry=True).run()) == expected
-    assert resets(await copying(forest, "/q", dry=True).run()) == expected
+    tree = add_queue(add_queue(FakeTree(), "/a", [49], 50), "/q", (), counter)
+    assert resets(await make_copy(tree, "/q/e-0000000049", source="/a/e-0000000049", dry_run=True).run()) == expected
+    assert resets(await make_copy(tree, "/q", dry_run=True).run()) == expected
 
 
 async def test_list_is_bounded_and_starts_with_broken_order() -> None:
-    forest = Forest()
+    tree = FakeTree()
     for number in range(30):
-        add_queue(forest, f"/a/drained-{number}", (), 5)
-    outcome = await copying(add_queue(forest, "/a/z", [7], 8), dry=True).run()
+        add_queue(tree, f"/a/drained-{number}", (), 5)
+    outcome = await make_copy(add_queue(tree, "/a/z", [7], 8), dry_run=True).run()
     assert len(resets(outcome)) == MAX_LISTED and resets(outcome)[0][0] == "/copy/z"
     assert outcome.report["counter_reset_count"] == 31 and "and 28 more" in outcome.message
 
 
 async def test_import_warns_about_a_drained_queue() -> None:
-    forest = add_queue(Forest(), "/a/q", (), 9)
-    outcome = await importing(forest, await exported(forest, "/a"), "/copy").run()
+    tree = add_queue(FakeTree(), "/a/q", (), 9)
+    outcome = await make_import(tree, await export_subtree(tree, "/a"), "/copy").run()
     assert resets(outcome) == [("/copy/q", 0, 8, False)]

@@ -6,17 +6,17 @@ from typing import Any
 import pytest
 
 from dashboard.accounts import access_links, rate_limit
-from tests.web.support import Browser, FakeHub, Person, on_cluster
+from tests.web.support import Browser, FakeHub, SignedInUser, configure_cluster
 
 
 @pytest.fixture(autouse=True)
-def changes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """As in `make demo`: people may change the tree."""
-    on_cluster(monkeypatch, allow_changes=True)
+def allow_changes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Allow changes to the tree, as `make demo` does."""
+    configure_cluster(monkeypatch, allow_changes=True)
 
 
 @pytest.fixture
-def quick(settings: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def fast_auth(settings: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """Use a fast password hash, and rate limits that do not change during a test."""
     settings.PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
     for name in ("ADDRESS_LIMIT", "ACCOUNT_CLIENT_LIMIT", "ACCOUNT_LIMIT"):
@@ -33,15 +33,15 @@ def hub() -> FakeHub:
 
 
 @pytest.fixture
-def stranger(database: None, hub: FakeHub) -> Browser:
+def anonymous(database: None, hub: FakeHub) -> Browser:
     return Browser(hub)
 
 
 @pytest.fixture
-async def operator(database: None, hub: FakeHub) -> Person:
-    return await Person.joined(hub, access_links.Role.OPERATOR)
+async def operator(database: None, hub: FakeHub) -> SignedInUser:
+    return await SignedInUser.from_link(hub, access_links.Role.OPERATOR)
 
 
 @pytest.fixture
-async def viewer(database: None, hub: FakeHub) -> Person:
-    return await Person.joined(hub, access_links.Role.VIEWER)
+async def viewer(database: None, hub: FakeHub) -> SignedInUser:
+    return await SignedInUser.from_link(hub, access_links.Role.VIEWER)

@@ -11,7 +11,7 @@ import pytest
 
 from dashboard.accounts import audit_log
 from dashboard.models import AuditEntry, ImmutableEntryError
-from tests.web.support import SCALE, Browser, FakeHub, Person, problem
+from tests.web.support import TIMEOUT_SCALE, Browser, FakeHub, SignedInUser, problem
 from zkbridge.protocol.calls import LINK_ACTIONS, METHODS, NODE_ACTIONS, PROBLEM_STATUS, SERVER_ACTIONS
 
 ADDRESSES = {"node.add": "/api/nodes", "server.add": "/api/servers", "lab.heal": "/api/lab/heal"}
@@ -30,7 +30,7 @@ def test_each_method_has_an_address() -> None:
 
 
 @pytest.mark.parametrize("method", METHODS)
-async def test_an_operator_acts(operator: Person, hub: FakeHub, method: str) -> None:
+async def test_an_operator_acts(operator: SignedInUser, hub: FakeHub, method: str) -> None:
     adds = method.endswith(".add")
     hub.outcome = {"id": "node-6"} if adds else {}
     response = await operator.post(ADDRESSES[method], BODIES.get(method))
@@ -46,7 +46,7 @@ async def test_an_operator_acts(operator: Person, hub: FakeHub, method: str) -> 
 
 
 @pytest.mark.parametrize("method", METHODS)
-async def test_a_viewer_may_not(viewer: Person, hub: FakeHub, method: str) -> None:
+async def test_a_viewer_may_not(viewer: SignedInUser, hub: FakeHub, method: str) -> None:
     response = await viewer.post(ADDRESSES[method], BODIES.get(method))
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     assert hub.calls == [] and await rows() == []
@@ -64,21 +64,23 @@ async def test_a_stranger_may_not(stranger: Browser, hub: FakeHub, method: str) 
     [{"X-CSRFToken": ""}, {"X-CSRFToken": "a" * 64}, {"Origin": "http://evil.example"}, {"Origin": "null"}],
     ids=["none", "wrong", "other origin", "no origin"],
 )
-async def test_a_request_from_elsewhere_is_refused(operator: Person, hub: FakeHub, headers: dict[str, str]) -> None:
+async def test_a_request_from_elsewhere_is_refused(
+    operator: SignedInUser, hub: FakeHub, headers: dict[str, str]
+) -> None:
     response = await operator.post("/api/nodes", headers=headers)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     assert hub.calls == [] and await rows() == []
 
 
-async def test_own_origin_is_accepted(operator: Person) -> None:
+async def test_own_origin_is_accepted(operator: SignedInUser) -> None:
     assert (await operator.post("/api/nodes", headers={"Origin": "http://testserver"})).status_code == 201
 
 
 @pytest.mark.parametrize(
     "code", [code for code in PROBLEM_STATUS if code not in ("not-authenticated", "not-permitted")]
 )
-async def test_problems_become_answers_and_rows(operator: Person, hub: FakeHub, code: str) -> None:
-    hub.fails(code)
+async def test_problems_become_answers_and_rows(operator: SignedInUser, hub: FakeHub, code: str) -> None:
+    hub.fail_with(code)
     response = await operator.post("/api/nodes/node-3/kill")
     assert (response.status_code, problem(response)) == (PROBLEM_STATUS[code], code)
     assert response.json()["problem"]["hint"] == "Try something else."
@@ -86,14 +88,14 @@ async def test_problems_become_answers_and_rows(operator: Person, hub: FakeHub, 
     assert (row.result, row.code) == ("unknown" if code == "unknown" else "failed", code)
 
 
-async def test_without_a_hub_nothing_is_done(operator: Person, hub: FakeHub) -> None:
+async def test_without_a_hub_nothing_is_done(operator: SignedInUser, hub: FakeHub) -> None:
     operator.browser.hub = None
     response = await operator.post("/api/nodes")
     assert (response.status_code, problem(response)) == (503, "bridge-unavailable")
     assert [(row.result, row.code) for row in await rows()] == [("failed", "bridge-unavailable")]
 
 
-async def test_what_nobody_foresaw_is_unknown(operator: Person, hub: FakeHub) -> None:
+async def test_what_nobody_foresaw_is_unknown(operator: SignedInUser, hub: FakeHub) -> None:
     hub.outcome = RuntimeError("the wires were cut")
     response = await operator.post("/api/nodes")
     assert (response.status_code, problem(response)) == (504, "unknown")
@@ -101,7 +103,7 @@ async def test_what_nobody_foresaw_is_unknown(operator: Person, hub: FakeHub) ->
     assert [row.result for row in await rows()] == ["unknown"]
 
 
-async def test_no_row_no_call(operator: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_no_row_no_call(operator: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
     def full(*arguments: object, **options: object) -> None:
         raise OSError("disk full")
 
@@ -111,10 +113,10 @@ async def test_no_row_no_call(operator: Person, hub: FakeHub, monkeypatch: pytes
     assert hub.calls == []
 
 
-async def test_the_row_is_there_before_the_call(operator: Person, hub: FakeHub) -> None:
+async def test_the_row_is_there_before_the_call(operator: SignedInUser, hub: FakeHub) -> None:
     hub.gate.clear()
     asked = asyncio.create_task(operator.post("/api/nodes/node-3/kill"))
-    await hub.asked()
+    await hub.wait_for_call()
     [row] = await rows()
     assert (row.result, row.ended_at) == ("pending", None)
     hub.gate.set()
@@ -122,14 +124,14 @@ async def test_the_row_is_there_before_the_call(operator: Person, hub: FakeHub) 
     assert [row.result for row in await rows()] == ["ok"]
 
 
-async def test_a_person_who_goes_away_leaves_a_closed_row(operator: Person, hub: FakeHub) -> None:
+async def test_a_person_who_goes_away_leaves_a_closed_row(operator: SignedInUser, hub: FakeHub) -> None:
     hub.gate.clear()
     asked = asyncio.create_task(operator.post("/api/nodes/node-3/kill"))
-    await hub.asked()
+    await hub.wait_for_call()
     asked.cancel()
     await asyncio.gather(asked, return_exceptions=True)
     hub.gate.set()
-    async with asyncio.timeout(5 * SCALE):
+    async with asyncio.timeout(5 * TIMEOUT_SCALE):
         while [row.result for row in await rows()] != ["ok"]:  # noqa: ASYNC110 - nothing tells of a row
             await asyncio.sleep(0.01)
 
@@ -159,7 +161,7 @@ BAD_IDS = [
 
 @pytest.mark.parametrize("id", BAD_IDS)
 @pytest.mark.parametrize("address", ["/api/nodes/{}/kill", "/api/servers/{}/kill"])
-async def test_ids_that_are_none(operator: Person, hub: FakeHub, address: str, id: str) -> None:
+async def test_ids_that_are_none(operator: SignedInUser, hub: FakeHub, address: str, id: str) -> None:
     response = await operator.post(address.format(id))
     assert response.status_code in (400, 404)
     problem(response)
@@ -168,33 +170,33 @@ async def test_ids_that_are_none(operator: Person, hub: FakeHub, address: str, i
 
 
 @pytest.mark.parametrize("id", ["node-3", "0x1000a2b3c4d50001"])
-async def test_ids_that_are(operator: Person, hub: FakeHub, id: str) -> None:
+async def test_ids_that_are(operator: SignedInUser, hub: FakeHub, id: str) -> None:
     assert (await operator.post(f"/api/nodes/{id}/dismiss")).status_code == 200
     assert hub.calls[0][1] == {"id": id}
 
 
 @pytest.mark.parametrize("address", ["/api/nodes/node-3/explode", "/api/servers/1/dismiss", "/api/nodes/node-3/add"])
-async def test_actions_that_are_none(operator: Person, hub: FakeHub, address: str) -> None:
+async def test_actions_that_are_none(operator: SignedInUser, hub: FakeHub, address: str) -> None:
     response = await operator.post(address)
     assert (response.status_code, problem(response)) == (404, "no-such-method")
     assert hub.calls == []
 
 
 @pytest.mark.parametrize("address", ["/api/nothing", "/api/nodes/node-3", "/api/nodes/a/b/c", "/api//nodes", "/api/"])
-async def test_addresses_that_are_none(operator: Person, address: str) -> None:
+async def test_addresses_that_are_none(operator: SignedInUser, address: str) -> None:
     response = await operator.post(address)
     assert (response.status_code, problem(response)) == (404, "not-found")
 
 
 @pytest.mark.parametrize("method", ["get", "put", "delete", "patch"])
-async def test_other_verbs(operator: Person, hub: FakeHub, method: str) -> None:
+async def test_other_verbs(operator: SignedInUser, hub: FakeHub, method: str) -> None:
     response = await getattr(operator.browser, method)("/api/nodes", headers={"X-CSRFToken": operator.csrf})
     assert (response.status_code, problem(response), response["Allow"]) == (405, "method-not-allowed", "POST")
     assert hub.calls == []
 
 
 @pytest.mark.parametrize("body", [{"command": "rm"}, {"id": "node-4"}, {"force": True}, [], [1], "x", 3, True])
-async def test_unknown_fields(operator: Person, hub: FakeHub, body: object) -> None:
+async def test_unknown_fields(operator: SignedInUser, hub: FakeHub, body: object) -> None:
     for address in ("/api/nodes", "/api/nodes/node-3/kill"):
         response = await operator.post(address, json.dumps(body))
         assert (response.status_code, problem(response)) == (400, "bad-request"), body
@@ -203,14 +205,14 @@ async def test_unknown_fields(operator: Person, hub: FakeHub, body: object) -> N
 
 
 @pytest.mark.parametrize("body", ["{", "\0", '{"a":', "[" * 20_000, '{"force": 1e999}', "\ud800"])
-async def test_bodies_that_are_not_json(operator: Person, hub: FakeHub, body: str) -> None:
+async def test_bodies_that_are_not_json(operator: SignedInUser, hub: FakeHub, body: str) -> None:
     response = await operator.post("/api/nodes", body.encode("utf-8", "surrogatepass"))
     assert (response.status_code, problem(response)) == (400, "bad-request")
     assert hub.calls == []
 
 
 @pytest.mark.parametrize("kind", ["text/plain", "multipart/form-data; boundary=x", "application/x-www-form-urlencoded"])
-async def test_other_kinds_of_body(operator: Person, hub: FakeHub, kind: str) -> None:
+async def test_other_kinds_of_body(operator: SignedInUser, hub: FakeHub, kind: str) -> None:
     response = await operator.browser.post(
         "/api/nodes", data=b"{}", content_type=kind, headers={"X-CSRFToken": operator.csrf}
     )
@@ -218,7 +220,7 @@ async def test_other_kinds_of_body(operator: Person, hub: FakeHub, kind: str) ->
     assert hub.calls == []
 
 
-async def test_bodies_that_are_too_large(operator: Person, hub: FakeHub) -> None:
+async def test_bodies_that_are_too_large(operator: SignedInUser, hub: FakeHub) -> None:
     response = await operator.post("/api/nodes", b" " * 65_537)
     assert (response.status_code, problem(response)) == (413, "too-large")
     response = await operator.post("/api/nodes", headers={"Transfer-Encoding": "chunked"})
@@ -226,7 +228,7 @@ async def test_bodies_that_are_too_large(operator: Person, hub: FakeHub) -> None
     assert hub.calls == []
 
 
-async def test_a_kill_can_be_forced(operator: Person, hub: FakeHub) -> None:
+async def test_a_kill_can_be_forced(operator: SignedInUser, hub: FakeHub) -> None:
     assert (await operator.post("/api/servers/2/kill", {"force": True})).status_code == 200
     assert hub.calls == [("server.kill", {"id": "2", "force": True}, "operator")]
     assert json.loads((await rows())[0].parameters) == {"id": "2", "force": True}
@@ -235,21 +237,21 @@ async def test_a_kill_can_be_forced(operator: Person, hub: FakeHub) -> None:
     assert len(hub.calls) == 1
 
 
-async def test_a_request_is_applied_once(operator: Person, hub: FakeHub) -> None:
+async def test_a_request_is_applied_once(operator: SignedInUser, hub: FakeHub) -> None:
     hub.outcome = {"id": "node-6"}
     key = {"X-Request-Id": str(uuid4())}
     hub.gate.clear()
     asked = [asyncio.create_task(operator.post("/api/nodes", headers=key)) for _ in range(4)]
-    await hub.asked()
+    await hub.wait_for_call()
     hub.gate.set()
     answers = [*await asyncio.gather(*asked), await operator.post("/api/nodes", headers=key)]
     assert [(a.status_code, a.json()) for a in answers] == [(201, {"result": "ok", "id": "node-6"})] * 5
     assert len(hub.calls) == 1 and len(await rows()) == 1
 
 
-async def test_a_problem_is_repeated_too(operator: Person, hub: FakeHub) -> None:
+async def test_a_problem_is_repeated_too(operator: SignedInUser, hub: FakeHub) -> None:
     key = {"X-Request-Id": str(uuid4())}
-    hub.fails("invalid-state")
+    hub.fail_with("invalid-state")
     first = await operator.post("/api/nodes/node-3/pause", headers=key)
     hub.outcome = {}
     second = await operator.post("/api/nodes/node-3/pause", headers=key)
@@ -257,7 +259,7 @@ async def test_a_problem_is_repeated_too(operator: Person, hub: FakeHub) -> None
     assert len(hub.calls) == 1
 
 
-async def test_a_key_is_of_one_request(operator: Person, hub: FakeHub) -> None:
+async def test_a_key_is_of_one_request(operator: SignedInUser, hub: FakeHub) -> None:
     key = {"X-Request-Id": str(uuid4())}
     await operator.post("/api/nodes/node-3/pause", headers=key)
     for address in ("/api/nodes/node-4/pause", "/api/nodes/node-3/resume"):
@@ -267,13 +269,13 @@ async def test_a_key_is_of_one_request(operator: Person, hub: FakeHub) -> None:
     assert len(hub.calls) == 1
 
 
-async def test_without_a_key_each_request_counts(operator: Person, hub: FakeHub) -> None:
+async def test_without_a_key_each_request_counts(operator: SignedInUser, hub: FakeHub) -> None:
     await operator.post("/api/nodes")
     await operator.post("/api/nodes")
     assert len(hub.calls) == 2 and len(await rows()) == 2
 
 
-async def test_a_permission_taken_away_counts_at_once(operator: Person, hub: FakeHub) -> None:
+async def test_a_permission_taken_away_counts_at_once(operator: SignedInUser, hub: FakeHub) -> None:
     from django.contrib.auth.models import Group, Permission
 
     kill = await Permission.objects.aget(codename="node.kill")
@@ -284,7 +286,7 @@ async def test_a_permission_taken_away_counts_at_once(operator: Person, hub: Fak
     assert "node.kill" not in may and "node.stop" in may
 
 
-async def test_rows_are_not_changed(operator: Person) -> None:
+async def test_rows_are_not_changed(operator: SignedInUser) -> None:
     await operator.post("/api/nodes")
     [row] = await rows()
     row.result = "failed"
@@ -298,7 +300,7 @@ async def test_rows_are_not_changed(operator: Person) -> None:
     assert [row.result for row in await rows()] == ["ok"]
 
 
-async def test_the_log_holds_no_bodies(operator: Person, caplog: pytest.LogCaptureFixture) -> None:
+async def test_the_log_holds_no_bodies(operator: SignedInUser, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.DEBUG)
     await operator.post("/api/nodes", {"password": "hunter2"})
     assert "hunter2" not in caplog.text and operator.csrf not in caplog.text
@@ -318,12 +320,12 @@ async def test_the_log_holds_no_bodies(operator: Person, caplog: pytest.LogCaptu
     ],
     ids=str,
 )
-async def test_a_link_that_cannot_be(operator: Person, hub: FakeHub, body: dict[str, object]) -> None:
+async def test_a_link_that_cannot_be(operator: SignedInUser, hub: FakeHub, body: dict[str, object]) -> None:
     response = await operator.post("/api/links/slow", body)
     assert (response.status_code, problem(response)) == (400, "bad-request")
     assert hub.calls == [] and await rows() == []
 
 
-async def test_links_have_no_such_action(operator: Person, hub: FakeHub) -> None:
+async def test_links_have_no_such_action(operator: SignedInUser, hub: FakeHub) -> None:
     response = await operator.post("/api/links/explode", BODIES["link.cut"])
     assert (response.status_code, problem(response)) == (404, "no-such-method") and hub.calls == []

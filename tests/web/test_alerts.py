@@ -8,12 +8,12 @@ from asgiref.sync import sync_to_async
 from django.contrib.auth.models import Group, User
 
 from dashboard.models import AuditEntry
-from tests.web.support import FakeHub, Person, problem
+from tests.web.support import FakeHub, SignedInUser, problem
 
 RULE = {"kind": "no-fault-tolerance", "to": ["oncall"]}
 
 
-async def test_only_admins_change_and_test_the_rules(operator: Person, hub: FakeHub) -> None:
+async def test_only_admins_change_and_test_the_rules(operator: SignedInUser, hub: FakeHub) -> None:
     body = {"name": "spare", "rule": RULE}
     assert problem(await operator.send("get", "/api/alerts")) == "not-permitted"
     assert problem(await operator.post("/api/alerts/test", body)) == "not-permitted"
@@ -24,8 +24,8 @@ async def test_only_admins_change_and_test_the_rules(operator: Person, hub: Fake
     assert (await operator.send("put", "/api/alerts", {"rules": {"spare": RULE}})).status_code == 200
     assert (await operator.post("/api/alerts/test", body)).status_code == 200
     assert (await operator.post("/api/alerts/test", body | {"send": True})).status_code == 200
-    assert hub.asked_for("alerts.change") == [{"rules": {"spare": RULE}}]
-    assert hub.asked_for("alerts.test") == [body | {"send": False}, body | {"send": True}]
+    assert hub.get_calls("alerts.change") == [{"rules": {"spare": RULE}}]
+    assert hub.get_calls("alerts.test") == [body | {"send": False}, body | {"send": True}]
     rows = [row async for row in AuditEntry.objects.order_by("id")]
     assert [(row.action, row.target) for row in rows] == [("alerts.change", "spare"), ("alerts.test", "spare")]
     assert json.loads(rows[0].parameters) == {"rules": {"spare": RULE}}

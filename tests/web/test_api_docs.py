@@ -11,7 +11,7 @@ from channels.testing import HttpCommunicator
 from django.core.asgi import get_asgi_application
 
 from dashboard.core.static_files import StaticFiles
-from tests.web.support import Browser, Person
+from tests.web.support import Browser, SignedInUser
 
 
 async def test_api_docs_require_sign_in(stranger: Browser) -> None:
@@ -19,7 +19,7 @@ async def test_api_docs_require_sign_in(stranger: Browser) -> None:
     assert response.status_code == 401 and b'value="/api/docs"' in response.content
 
 
-async def test_api_docs_use_bundled_assets_under_prefix(viewer: Person, settings: Any, tmp_path: Path) -> None:
+async def test_api_docs_use_bundled_assets_under_prefix(viewer: SignedInUser, settings: Any, tmp_path: Path) -> None:
     settings.PREFIX = "/tools"
     settings.STATIC_ROOT = tmp_path
     (tmp_path / "api_docs.json").write_text(json.dumps({"entry": {"isEntry": True, "file": "api_docs.js"}}))

@@ -17,7 +17,7 @@ from django.db import DatabaseError, connection, models, transaction
 
 from dashboard.accounts import audit_search, audit_triggers
 from dashboard.models import AuditEntry, ImmutableEntryError, Job
-from tests.web.support import Person, problem
+from tests.web.support import SignedInUser, problem
 
 DAY = datetime(2026, 3, 1, 12, tzinfo=UTC)
 
@@ -49,12 +49,12 @@ async def some(database: None) -> None:
     await sync_to_async(make)()
 
 
-async def numbers(person: Person, **filters: str) -> list[int]:
+async def numbers(person: SignedInUser, **filters: str) -> list[int]:
     answer = (await person.browser.get("/api/audit", filters)).json()
     return [round((datetime.fromisoformat(one["at"]) - DAY).total_seconds() / 3600) for one in answer["entries"]]
 
 
-async def test_rows_are_newest_first_and_of_this_cluster(some: None, operator: Person) -> None:
+async def test_rows_are_newest_first_and_of_this_cluster(some: None, operator: SignedInUser) -> None:
     assert await numbers(operator) == [7, 6, 5, 4, 3, 2, 1, 0]
 
 
@@ -77,7 +77,7 @@ async def test_rows_are_newest_first_and_of_this_cluster(some: None, operator: P
         ({"since": "2026-03-01T14:00:00+01:00", "user": "ann", "path": "/a", "result": "ok"}, [4, 3, 2, 1]),
     ],
 )
-async def test_filters(some: None, operator: Person, filters: dict[str, str], expected: list[int]) -> None:
+async def test_filters(some: None, operator: SignedInUser, filters: dict[str, str], expected: list[int]) -> None:
     assert await numbers(operator, **filters) == expected
 
 
@@ -100,7 +100,7 @@ async def test_filters(some: None, operator: Person, filters: dict[str, str], ex
         {"action": "\0"},
     ],
 )
-async def test_filters_that_cannot_be(some: None, operator: Person, filters: dict[str, str]) -> None:
+async def test_filters_that_cannot_be(some: None, operator: SignedInUser, filters: dict[str, str]) -> None:
     for address in ("/api/audit", "/api/audit.csv", "/api/audit.json"):
         if address == "/api/audit" or filters.keys() - {"limit", "before"}:
             response = await operator.browser.get(address, filters)
@@ -109,7 +109,7 @@ async def test_filters_that_cannot_be(some: None, operator: Person, filters: dic
         assert (await operator.browser.get("/audit", filters)).status_code == 400
 
 
-async def test_a_path_finds_what_was_brought_there(database: None, operator: Person) -> None:
+async def test_a_path_finds_what_was_brought_there(database: None, operator: SignedInUser) -> None:
     def make() -> None:
         for number, (method, to) in enumerate(
             [
@@ -130,7 +130,7 @@ async def test_a_path_finds_what_was_brought_there(database: None, operator: Per
     assert "<code>/a/1</code> to <code>/w3/a</code>" in page
 
 
-async def test_a_link_is_named_by_both_of_its_ends_once(operator: Person) -> None:
+async def test_a_link_is_named_by_both_of_its_ends_once(operator: SignedInUser) -> None:
     ends = {"from": "node-3", "to": "ensemble", "both": True}
     make = sync_to_async(row)
     await make(1, action="link.cut", target="node-3 and ensemble", parameters=json.dumps(ends))
@@ -138,7 +138,7 @@ async def test_a_link_is_named_by_both_of_its_ends_once(operator: Person) -> Non
     assert "<code>node-3 and ensemble</code></div>" in page and "to <code>ensemble" not in page
 
 
-async def test_pages_have_every_row_once(some: None, operator: Person) -> None:
+async def test_pages_have_every_row_once(some: None, operator: SignedInUser) -> None:
     seen: list[int] = []
     following: dict[str, Any] = {}
     while True:
@@ -150,27 +150,27 @@ async def test_pages_have_every_row_once(some: None, operator: Person) -> None:
     assert len(seen) == len(set(seen)) == 8 and seen == sorted(seen, reverse=True)
 
 
-async def test_who_may_not_read_it_does_not(some: None, viewer: Person) -> None:
+async def test_who_may_not_read_it_does_not(some: None, viewer: SignedInUser) -> None:
     for address in ("/api/audit", "/api/audit.csv", "/api/audit.json", "/audit"):
         response = await viewer.browser.get(address)
         assert response.status_code == 403 and b"/a/1" not in response.content
     assert b'href="/audit"' not in (await viewer.browser.get("/tokens")).content
 
 
-async def test_a_permission_taken_away_counts_at_once(some: None, operator: Person) -> None:
+async def test_a_permission_taken_away_counts_at_once(some: None, operator: SignedInUser) -> None:
     read = await Permission.objects.aget(codename="audit.read")
     await (await Group.objects.aget(name="operators")).permissions.aremove(read)
     assert (await operator.browser.get("/audit")).status_code == 403
 
 
-async def streamed(person: Person, address: str, **filters: str) -> str:
+async def streamed(person: SignedInUser, address: str, **filters: str) -> str:
     response = await person.browser.get(address, filters)
     assert response.status_code == 200 and "attachment" in response["Content-Disposition"]
     return b"".join([part async for part in response.streaming_content]).decode()
 
 
 async def test_files_have_what_passes_the_filters(
-    some: None, operator: Person, monkeypatch: pytest.MonkeyPatch
+    some: None, operator: SignedInUser, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(audit_search, "EXPORT_BATCH_SIZE", 2)
     found = json.loads(await streamed(operator, "/api/audit.json", path="/a"))
@@ -182,7 +182,7 @@ async def test_files_have_what_passes_the_filters(
     assert json.loads(await streamed(operator, "/api/audit.json", user="nobody")) == []
 
 
-async def test_the_page_looks_for_a_path_as_it_was_typed(database: None, operator: Person) -> None:
+async def test_the_page_looks_for_a_path_as_it_was_typed(database: None, operator: SignedInUser) -> None:
     for number, target in enumerate(("/app", "/app ", f"/{'x' * 5_000}"), 1):
         await sync_to_async(row)(number, target=target, user=f"who-{number}")
     for number, path in ((1, "/app"), (2, "/app "), (3, f"/{'x' * 5_000}")):
@@ -191,7 +191,7 @@ async def test_the_page_looks_for_a_path_as_it_was_typed(database: None, operato
 
 
 @pytest.mark.parametrize("separator", [",", ";", "\t", "|"])
-async def test_no_cell_is_a_formula(database: None, operator: Person, separator: str) -> None:
+async def test_no_cell_is_a_formula(database: None, operator: SignedInUser, separator: str) -> None:
     """Whatever the spreadsheet takes for what separates cells."""
     for formula in ("=1+1", "+1", "-1", "@SUM(A1)", "＝1+1"):
         for before in ("", "\t", "\r", "a;", "a\t", "a|", "a\n", 'a;"', "a; ", ";;"):
@@ -202,7 +202,7 @@ async def test_no_cell_is_a_formula(database: None, operator: Person, separator:
     assert text.count('""aversion"": -1') == 50, "what is no formula stays as it is"
 
 
-async def test_the_page(some: None, operator: Person) -> None:
+async def test_the_page(some: None, operator: SignedInUser) -> None:
     await sync_to_async(row)(9, user="<script>alert(1)</script>", target='/a"><b>', parameters='{"a": "<i>"}')
     await sync_to_async(row)(8, action="session.expire", target="0x7", response='{"result": "ok", "name": "pg1"}')
     page = (await operator.browser.get("/audit")).content.decode()
@@ -213,7 +213,7 @@ async def test_the_page(some: None, operator: Person) -> None:
     assert (await operator.browser.get("/audit", {"user": "nobody"})).content.count(b"<tr>") == 0
 
 
-async def test_the_pages_of_the_page(database: None, operator: Person, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_the_pages_of_the_page(database: None, operator: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("dashboard.pages.audit.PAGE_SIZE", 2)
     await sync_to_async(lambda: [row(number) for number in range(3)])()
     first = (await operator.browser.get("/audit", {"path": "/a"})).content.decode()

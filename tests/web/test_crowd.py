@@ -21,7 +21,7 @@ from dashboard.live.hub import Hub
 from tests.live.conftest import bridge, hub, socket_path
 from tests.live.support import FakeBridge, until
 from tests.live.test_consumer import ORIGIN, Socket
-from tests.web.support import SCALE, Browser
+from tests.web.support import TIMEOUT_SCALE, Browser
 from zkbridge.protocol.editing import ZnodeContents
 from zkbridge.protocol.frames import Result, Snapshot
 from zkbridge.protocol.znodes import Stat
@@ -49,7 +49,7 @@ class Student:
         self.socket = Socket(self._hub, cookie, app=self._app)
         self.socket.scope["client"] = [PROXY if settings.PROXIES else HERE, 50_000]
         self.socket.scope["headers"].append((b"x-forwarded-for", self.browser.address.encode()))
-        assert (await self.socket.connect(20 * SCALE))[0]
+        assert (await self.socket.connect(20 * TIMEOUT_SCALE))[0]
         for topic in topics:
             await self.socket.say(json.dumps({"op": "subscribe", "topic": topic}))
 
@@ -65,7 +65,7 @@ async def decoders() -> AsyncIterator[DecodingService]:
 
 
 @pytest.mark.thorough
-@pytest.mark.timeout(180 * SCALE)
+@pytest.mark.timeout(180 * TIMEOUT_SCALE)
 @pytest.mark.usefixtures("database")
 @pytest.mark.parametrize("behind", ["one address", "one reverse proxy"])
 async def test_three_hundred_get_in_and_work(

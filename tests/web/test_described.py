@@ -18,7 +18,7 @@ from dashboard.api import api
 from dashboard.api.schemas import _PROTOCOL_MESSAGES
 from dashboard.core.errors import HTTP_STATUS
 from dashboard.core.middleware import get_max_body_bytes
-from tests.web.support import Browser, FakeHub, Person, problem
+from tests.web.support import Browser, FakeHub, SignedInUser, problem
 
 
 async def described(browser: Browser) -> dict[str, Any]:
@@ -63,7 +63,7 @@ async def test_every_route_says_how_it_refuses_and_who_is_let_in(stranger: Brows
         ("/api/decoded?path=%2F&as=%20", "as"),
     ],
 )
-async def test_what_is_wrong_in_a_query_is_named(operator: Person, address: str, place: str) -> None:
+async def test_what_is_wrong_in_a_query_is_named(operator: SignedInUser, address: str, place: str) -> None:
     """It was said to be 'the body', of requests that have none."""
     response = await operator.browser.get(address)
     assert problem(response) == "bad-request"
@@ -82,7 +82,7 @@ async def test_what_is_wrong_in_a_query_is_named(operator: Person, address: str,
         ({"path": "/a", "acl": [{"scheme": "world"}]}, "acl.0.perms"),
     ],
 )
-async def test_what_is_wrong_in_a_body_is_named(operator: Person, hub: FakeHub, body: Any, place: str) -> None:
+async def test_what_is_wrong_in_a_body_is_named(operator: SignedInUser, hub: FakeHub, body: Any, place: str) -> None:
     response = await operator.post("/api/znodes", body)
     assert problem(response) == "bad-request" and not hub.calls
     assert f": {place}." in response.json()["problem"]["message"]
@@ -102,7 +102,7 @@ def wrong(shape: str, length: int) -> bytes:
 
 
 @pytest.mark.parametrize("shape", ["keys", "keys in data", "keys in an entry", "entries", "roles"])
-async def test_a_body_with_much_that_is_wrong_is_soon_refused(operator: Person, hub: FakeHub, shape: str) -> None:
+async def test_a_body_with_much_that_is_wrong_is_soon_refused(operator: SignedInUser, hub: FakeHub, shape: str) -> None:
     """Each thing is an error of its own, and 150,000 of them stopped the event loop for a second."""
     routes = [
         (verb, re.sub(r"{\w+}", "1", path))
@@ -137,7 +137,9 @@ HALF = "\ud800"
         {"scheme": "ip", "id": HALF},
     ],
 )
-async def test_half_a_character_in_an_acl_is_refused(operator: Person, hub: FakeHub, entry: dict[str, str]) -> None:
+async def test_half_a_character_in_an_acl_is_refused(
+    operator: SignedInUser, hub: FakeHub, entry: dict[str, str]
+) -> None:
     """No encoding has it: it was a 500 in a password, and in an id an action whose result was unknown."""
     requests: list[tuple[str, str, dict[str, Any]]] = [
         ("put", "/api/acl?path=%2Fa", {"aversion": -1}),

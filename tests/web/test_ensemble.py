@@ -16,7 +16,7 @@ from django.core.management import CommandError, call_command
 from dashboard.api import actions
 from dashboard.models import AuditEntry
 from tests.live.support import FakeBridge
-from tests.web.support import FakeHub, Person, on_cluster, problem
+from tests.web.support import FakeHub, SignedInUser, configure_cluster, problem
 from zkbridge.launcher.site import plan_bridges, write_config
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import ACCEPT
@@ -29,7 +29,7 @@ WHOLE = {"version": "0x100000000", "add": [], "remove": ["3"], "roles": {}, "for
 
 
 @pytest.fixture
-async def admin(operator: Person) -> Person:
+async def admin(operator: SignedInUser) -> SignedInUser:
     await sync_to_async(_promote)()
     return operator
 
@@ -43,7 +43,7 @@ async def rows() -> list[AuditEntry]:
 
 
 @pytest.mark.parametrize("address", [PREVIEW, RECONFIG])
-async def test_operators_may_not(operator: Person, hub: FakeHub, address: str) -> None:
+async def test_operators_may_not(operator: SignedInUser, hub: FakeHub, address: str) -> None:
     response = await operator.post(address, WANTED)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     assert hub.calls == [] and await rows() == []
@@ -51,15 +51,15 @@ async def test_operators_may_not(operator: Person, hub: FakeHub, address: str) -
 
 @pytest.mark.parametrize("address", [PREVIEW, RECONFIG])
 async def test_nobody_may_where_nothing_is_changed(
-    admin: Person, hub: FakeHub, address: str, monkeypatch: pytest.MonkeyPatch
+    admin: SignedInUser, hub: FakeHub, address: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    on_cluster(monkeypatch, allow_changes=False)
+    configure_cluster(monkeypatch, allow_changes=False)
     response = await admin.post(address, WANTED)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     assert "--allow-changes" in response.json()["problem"]["message"] and hub.calls == []
 
 
-async def test_a_preview_is_told_and_not_written_down(admin: Person, hub: FakeHub) -> None:
+async def test_a_preview_is_told_and_not_written_down(admin: SignedInUser, hub: FakeHub) -> None:
     hub.outcome = {"message": "2 servers", "notes": []}
     response = await admin.post(PREVIEW, {"add": [SEAT], "roles": {"2": "observer"}})
     assert (response.status_code, response.json()) == (200, hub.outcome)
@@ -68,13 +68,13 @@ async def test_a_preview_is_told_and_not_written_down(admin: Person, hub: FakeHu
     assert parameters["roles"] == {"2": "observer"} and await rows() == []
 
 
-async def test_a_change_is_written_down_and_called_once(admin: Person, hub: FakeHub) -> None:
+async def test_a_change_is_written_down_and_called_once(admin: SignedInUser, hub: FakeHub) -> None:
     hub.outcome = {"version": "0x6", "members": [], "message": "2 servers"}
     key = {"X-Request-Id": "7c0b4f0a-8e8b-4b52-9c33-0b1d6f4f2a11"}
     for _ in range(2):
         response = await admin.post(RECONFIG, WANTED, headers=key)
         assert response.json() == {"result": "ok", **hub.outcome}
-    assert hub.asked_for("ensemble.reconfig") == [WHOLE]
+    assert hub.get_calls("ensemble.reconfig") == [WHOLE]
     [row] = await rows()
     assert (row.action, row.target, row.result, json.loads(row.parameters)) == ("ensemble.reconfig", "3", "ok", WHOLE)
 
@@ -91,32 +91,32 @@ async def test_a_change_is_written_down_and_called_once(admin: Person, hub: Fake
         (WANTED | {"remove": ["1"] * 51}, "bad-request"),
     ],
 )
-async def test_what_cannot_be_is_refused_before(admin: Person, hub: FakeHub, body: Any, code: str) -> None:
+async def test_what_cannot_be_is_refused_before(admin: SignedInUser, hub: FakeHub, body: Any, code: str) -> None:
     response = await admin.post(RECONFIG, body)
     assert (response.status_code, problem(response)) == (400, code)
     assert hub.calls == [] and await rows() == []
 
 
-async def test_what_is_unknown_is_found_out(admin: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
-    hub.fails("unknown", "ensemble.reconfig")
+async def test_what_is_unknown_is_found_out(admin: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
+    hub.fail_with("unknown", "ensemble.reconfig")
     hub.outcomes["ensemble.verdict"] = {"verdict": "applied", "words": "The configuration is as wanted."}
     response = await admin.post(RECONFIG, WANTED)
     assert response.status_code == 504 and response.json()["problem"]["code"] == "unknown"
     for task in list(actions._verdict_tasks):
         await task
-    [asked] = hub.asked_for("ensemble.verdict")
+    [asked] = hub.get_calls("ensemble.verdict")
     assert asked["wanted"] == WHOLE and asked["at"] > 1e12
     [row] = await rows()
     assert (row.pk, row.result, row.verdict) == (response.json()["audit_id"], "unknown", "applied")
-    assert len(hub.asked_for("ensemble.reconfig")) == 1
+    assert len(hub.get_calls("ensemble.reconfig")) == 1
 
 
 async def test_operators_accept_an_ensemble_as_it_is_though_nothing_may_be_changed_there(
-    operator: Person, viewer: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+    operator: SignedInUser, viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    on_cluster(monkeypatch, allow_changes=False)
+    configure_cluster(monkeypatch, allow_changes=False)
     assert (await operator.post("/api/ensemble/accept")).json() == {"result": "ok"}
-    assert hub.asked_for(ACCEPT) == [{}]
+    assert hub.get_calls(ACCEPT) == [{}]
     assert problem(await viewer.post("/api/ensemble/accept")) == "not-permitted"
     assert [(row.action, row.user, row.result) for row in await rows()] == [(ACCEPT, "operator", "ok")]
 
@@ -127,7 +127,7 @@ async def test_the_command_accepts_too_and_says_why_not(
     monkeypatch.setenv("ZOOSCOPE_STATE_DIR", "/nowhere")
     monkeypatch.chdir(tmp_path)
     settings.RUN, bridge = tmp_path, FakeBridge(Path("bridge.sock"))
-    on_cluster(monkeypatch, zookeeper="host")
+    configure_cluster(monkeypatch, zookeeper="host")
     write_config(tmp_path, plan_bridges(settings.CLUSTERS, Path()))
     await bridge.start()
     try:

@@ -14,13 +14,13 @@ from django.contrib.auth.models import Group
 from dashboard.accounts import permissions
 from dashboard.core.errors import RequestError
 from dashboard.models import AuditEntry, Job
-from tests.web.support import HERE, FakeHub, Person, on_cluster, problem
+from tests.web.support import DEFAULT_CLUSTER, FakeHub, SignedInUser, configure_cluster, problem
 from zkbridge.protocol.calls import CHANGES, LONG
 
 
 @pytest.fixture(autouse=True)
 def hidden(monkeypatch: pytest.MonkeyPatch) -> None:
-    on_cluster(monkeypatch, hidden=("/a/hush",), redacted=("/a/keys",))
+    configure_cluster(monkeypatch, hidden=("/a/hush",), redacted=("/a/keys",))
 
 
 async def refusal(name: str, path: str, *, below: bool = False) -> str:
@@ -35,26 +35,26 @@ async def refusal(name: str, path: str, *, below: bool = False) -> str:
 
 
 @pytest.mark.parametrize("name", [*CHANGES, *LONG])
-async def test_nothing_is_done_to_what_one_may_not_see(operator: Person, name: str) -> None:
+async def test_nothing_is_done_to_what_one_may_not_see(operator: SignedInUser, name: str) -> None:
     for path in ("/a/hush", "/a/hush/b"):  # of which the bridge says that they are not there
         assert await refusal(name, path) == await refusal(name, path, below=True) == ""
     assert await refusal(name, "/a", below=True) == "not-permitted"
     assert await refusal(name, "/a/hushed") == await refusal(name, "/b", below=True) == ""
 
 
-async def test_what_is_redacted_is_not_moved(operator: Person) -> None:
+async def test_what_is_redacted_is_not_moved(operator: SignedInUser) -> None:
     """A copy or an export leaves its data out; a move would delete what it could not take along."""
     for path in ("/a/keys", "/a/keys/b"):
         assert await refusal("subtree.move", path, below=True) == "not-permitted"
     assert await refusal("znode.set", "/a/keys") == await refusal("subtree.export", "/a") == ""
 
 
-async def test_jobs_of_others_may_name_it(operator: Person) -> None:
-    await Job.objects.acreate(kind="subtree.delete", user="ann", path="/a", parameters="{}", cluster=HERE)
+async def test_jobs_of_others_may_name_it(operator: SignedInUser) -> None:
+    await Job.objects.acreate(kind="subtree.delete", user="ann", path="/a", parameters="{}", cluster=DEFAULT_CLUSTER)
     assert (await operator.browser.get("/api/jobs")).json()["jobs"] == []
 
 
-async def partial(person: Person, hub: FakeHub) -> Any:
+async def partial(person: SignedInUser, hub: FakeHub) -> Any:
     """What the first line of an export says of it."""
     hub.outcome = {
         "path": "/b",
@@ -73,11 +73,11 @@ async def partial(person: Person, hub: FakeHub) -> Any:
     return json.loads(await anext(aiter(response.streaming_content)))["partial"]  # type: ignore[attr-defined]
 
 
-async def test_a_file_says_that_it_may_lack_something(operator: Person, hub: FakeHub) -> None:
+async def test_a_file_says_that_it_may_lack_something(operator: SignedInUser, hub: FakeHub) -> None:
     assert await partial(operator, hub) is True
 
 
-async def test_redacted_data_are_refused_in_words(operator: Person, hub: FakeHub) -> None:
+async def test_redacted_data_are_refused_in_words(operator: SignedInUser, hub: FakeHub) -> None:
     stat = {
         "czxid": "0x1",
         "mzxid": "0x1",
@@ -100,7 +100,7 @@ async def test_redacted_data_are_refused_in_words(operator: Person, hub: FakeHub
         assert "redacted" in response.json()["problem"]["message"]
 
 
-async def test_the_audit_log_does_not_name_it_either(operator: Person) -> None:
+async def test_the_audit_log_does_not_name_it_either(operator: SignedInUser) -> None:
     def make() -> None:
         given: dict[str, Any] = {
             "user": "ann",
@@ -140,8 +140,10 @@ async def test_the_audit_log_does_not_name_it_either(operator: Person) -> None:
 PROTECTED = {"hidden": ("/a/hush",), "protected": ("/a/hush/app", "/b/c")}
 
 
-async def test_a_protected_prefix_that_is_hidden_is_not_told(operator: Person, monkeypatch: pytest.MonkeyPatch) -> None:
-    on_cluster(monkeypatch, **PROTECTED)
+async def test_a_protected_prefix_that_is_hidden_is_not_told(
+    operator: SignedInUser, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    configure_cluster(monkeypatch, **PROTECTED)
     assert (await operator.browser.get("/api/me")).json()["protected"] == ["/zookeeper", "/b/c"]
     assert await refusal("znode.set", "/a/hush/app") == await refusal("subtree.delete", "/a/hush", below=True) == ""
     assert await refusal("subtree.delete", "/b", below=True) == "protected"

@@ -13,7 +13,7 @@ from dashboard.api import history as module
 from dashboard.api.history import open_streams
 from dashboard.core.sharing import FairPool
 from dashboard.jobs.export_format import ExportReader
-from tests.web.support import Browser, FakeHub, Person, on_cluster, problem
+from tests.web.support import Browser, FakeHub, SignedInUser, configure_cluster, problem
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, SubtreeEntry
 from zkbridge.protocol.history import DiffPage, History, PastChange, PastSubtreePage, ZnodeDiff
 
@@ -24,7 +24,7 @@ CHANGES = [
 ]
 
 
-async def test_changes_are_told_with_every_field(viewer: Person, hub: FakeHub) -> None:
+async def test_changes_are_told_with_every_field(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.outcome = msgspec.to_builtins(History(CHANGES))
     response = await viewer.browser.get(
         "/api/history?path=/a&from=5&to=20&after=1-0&latest=true&recursive=true&kind=deleted&q=conf&gaps=true"
@@ -70,27 +70,27 @@ async def test_changes_are_told_with_every_field(viewer: Person, hub: FakeHub) -
 
 
 async def test_who_may_not_look_and_what_cannot_be_meant_is_refused(
-    viewer: Person, stranger: Browser, hub: FakeHub
+    viewer: SignedInUser, stranger: Browser, hub: FakeHub
 ) -> None:
     assert problem(await stranger.get("/api/history?path=/a")) == "not-authenticated"
     assert problem(await viewer.browser.get("/api/history?path=a")) == "bad-path"
     for wrong in ("limit=0", "limit=1001", "from=yesterday", "after=x", "recursive=perhaps", "kind=gap"):
         assert problem(await viewer.browser.get(f"/api/history?path=/a&{wrong}")) == "bad-request"
     assert not hub.calls
-    hub.fails("not-recorded")
+    hub.fail_with("not-recorded")
     assert problem(await viewer.browser.get("/api/history?path=/a")) == "not-recorded"
 
 
 async def test_nobody_reads_the_history_of_a_cluster_that_they_may_not_look_at(
-    viewer: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+    viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    on_cluster(monkeypatch, private=True)
+    configure_cluster(monkeypatch, private=True)
     assert (await viewer.browser.get("/api/history?path=/a")).status_code in (403, 404)
     assert not hub.calls
 
 
 async def test_a_stream_goes_on_after_an_id_and_ends_with_the_bridge(
-    viewer: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+    viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     hub.outcome = msgspec.to_builtins(History(CHANGES[1:2]))
     response = await viewer.browser.get("/api/history/stream?path=/a&after=1-0", headers={"Last-Event-ID": "2-0"})
@@ -100,12 +100,12 @@ async def test_a_stream_goes_on_after_an_id_and_ends_with_the_bridge(
     ident, data, *_ = (await anext(events)).decode().splitlines()
     assert ident == "id: 12-0" and msgspec.json.decode(data.removeprefix("data: "))["data"] == "AA=="
     await anext(events)
-    assert [asked["after"] for asked in hub.asked_for("history.read")] == ["2-0", "12-0"]
-    hub.fails("bridge-unavailable")
+    assert [asked["after"] for asked in hub.get_calls("history.read")] == ["2-0", "12-0"]
+    hub.fail_with("bridge-unavailable")
     assert [event async for event in events] == [] and not list(open_streams)
 
 
-async def test_a_person_has_a_few_streams(viewer: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_person_has_a_few_streams(viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "open_streams", FairPool(4, 1))
     hub.outcome = msgspec.to_builtins(History([]))
     first = await viewer.browser.get("/api/history/stream?path=/a")
@@ -128,7 +128,7 @@ def past(path: str, **more: Any) -> SubtreeEntry:
     return SubtreeEntry(path, "persistent", 0, -1, "", "0x5", **{"data": path.encode(), "acl": list(OPEN_ACL), **more})
 
 
-async def test_a_subtree_as_it_was_is_an_export_like_any_other(operator: Person, hub: FakeHub) -> None:
+async def test_a_subtree_as_it_was_is_an_export_like_any_other(operator: SignedInUser, hub: FakeHub) -> None:
     pages = [
         PastSubtreePage([past("/a"), past("/a/b", acl=list(UNKNOWN_ACL))], "12-3", "/a/b"),
         PastSubtreePage([past("/a/b/c", locked=True, data=None, acl=None), past("/a/gone/d")], "12-3"),
@@ -142,11 +142,13 @@ async def test_a_subtree_as_it_was_is_an_export_like_any_other(operator: Person,
     assert [(item.path, item.locked) for item in reader] == [("", False), ("b", False), ("b/c", True)]
     assert reader.header.zxid == "0x11" and reader.header.partial
     assert msgspec.json.decode(text.splitlines()[-1])["hidden_acls"] == 1, "it is not known, and so cannot be restored"
-    asked = [(one["before"], one.get("after", "")) for one in hub.asked_for("history.subtree")]
+    asked = [(one["before"], one.get("after", "")) for one in hub.get_calls("history.subtree")]
     assert asked == [("15-0", ""), ("12-3", "/a/b")]
 
 
-async def test_who_may_not_export_does_not_get_what_was_there(viewer: Person, operator: Person, hub: FakeHub) -> None:
+async def test_who_may_not_export_does_not_get_what_was_there(
+    viewer: SignedInUser, operator: SignedInUser, hub: FakeHub
+) -> None:
     assert problem(await viewer.browser.get("/api/export?path=/a&before=15-0")) == "not-permitted"
     assert problem(await operator.browser.get("/api/export?path=/a&before=now")) == "bad-request"
     assert not hub.calls
@@ -155,7 +157,7 @@ async def test_who_may_not_export_does_not_get_what_was_there(viewer: Person, op
 
 
 async def test_what_is_different_between_two_moments_is_a_file_for_who_may_export(
-    viewer: Person, operator: Person, hub: FakeHub
+    viewer: SignedInUser, operator: SignedInUser, hub: FakeHub
 ) -> None:
     address = "/api/history/diff?path=/a&from=5&to=2000"
     assert problem(await viewer.browser.get(address)) == "not-permitted"
@@ -174,7 +176,7 @@ async def test_what_is_different_between_two_moments_is_a_file_for_who_may_expor
 
 
 async def test_who_may_look_may_ask_who_wrote_and_what_fills_the_ensemble(
-    viewer: Person, stranger: Browser, hub: FakeHub
+    viewer: SignedInUser, stranger: Browser, hub: FakeHub
 ) -> None:
     for address in ("/api/usage?hours=1", "/api/history/sessions?q=node&path=/a", "/api/history/sessions/0x7"):
         assert problem(await stranger.get(address)) == "not-authenticated"
@@ -182,4 +184,4 @@ async def test_who_may_look_may_ask_who_wrote_and_what_fills_the_ensemble(
     for wrong in ("/api/usage?hours=-1", "/api/history/sessions?limit=0", "/api/history/sessions/7"):
         assert problem(await viewer.browser.get(wrong)) == "bad-request"
     assert [method for method, *_ in hub.calls] == ["usage.read", "session.lives", "session.life"]
-    assert hub.asked_for("session.lives") == [{"since": 0, "until": 1e15, "path": "/a", "text": "node", "limit": 100}]
+    assert hub.get_calls("session.lives") == [{"since": 0, "until": 1e15, "path": "/a", "text": "node", "limit": 100}]

@@ -11,9 +11,9 @@ from django.http import HttpResponse
 
 from dashboard.accounts import rate_limit
 from dashboard.models import AuditEntry
-from tests.web.support import FakeHub, Person, problem
+from tests.web.support import FakeHub, SignedInUser, problem
 
-pytestmark = pytest.mark.usefixtures("quick")
+pytestmark = pytest.mark.usefixtures("fast_auth")
 
 WHOLE = {"path": "/app", "exists": True, "zxid": "0x5"}
 SEEN = {"znode": WHOLE, "permissions": "r", "children": [{"name": "a"}]}
@@ -25,11 +25,11 @@ def answers(hub: FakeHub) -> None:
     hub.outcomes["identity.use"] = SEEN
 
 
-async def look(person: Person, password: str = SECRET, path: str = "/app", **more: Any) -> HttpResponse:
+async def look(person: SignedInUser, password: str = SECRET, path: str = "/app", **more: Any) -> HttpResponse:
     return await person.post("/api/identity", {"path": path, "user": "eve", "password": password, **more})
 
 
-async def test_it_takes_a_permission_of_its_own(viewer: Person, operator: Person, hub: FakeHub) -> None:
+async def test_it_takes_a_permission_of_its_own(viewer: SignedInUser, operator: SignedInUser, hub: FakeHub) -> None:
     assert problem(await look(viewer)) == "not-permitted" and not hub.calls
     found = (await look(operator)).json()
     assert found.pop("ticket")
@@ -45,9 +45,9 @@ async def test_it_takes_a_permission_of_its_own(viewer: Person, operator: Person
     }
 
 
-async def test_each_look_is_in_the_audit_log_without_the_password(operator: Person, hub: FakeHub) -> None:
+async def test_each_look_is_in_the_audit_log_without_the_password(operator: SignedInUser, hub: FakeHub) -> None:
     ticket = (await look(operator)).json()["ticket"]
-    hub.fails("not-live", "identity.use")
+    hub.fail_with("not-live", "identity.use")
     assert problem(await look(operator, path="/b", ticket=ticket)) == "not-live"
     rows = [row async for row in AuditEntry.objects.order_by("id")]
     assert [(row.action, row.target, row.result) for row in rows] == [
@@ -58,7 +58,7 @@ async def test_each_look_is_in_the_audit_log_without_the_password(operator: Pers
     assert SECRET not in str([vars(row) for row in rows])
 
 
-async def test_only_new_passwords_are_tries(operator: Person, hub: FakeHub) -> None:
+async def test_only_new_passwords_are_tries(operator: SignedInUser, hub: FakeHub) -> None:
     ticket = (await look(operator)).json()["ticket"]
     for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst - 1):
         assert (await look(operator, ticket=ticket, path="/b")).status_code == 200
@@ -72,7 +72,7 @@ async def test_only_new_passwords_are_tries(operator: Person, hub: FakeHub) -> N
 
 
 @pytest.mark.parametrize("way", ["znode", "subtree"])
-async def test_writing_an_acl_is_no_way_to_guess_passwords(operator: Person, hub: FakeHub, way: str) -> None:
+async def test_writing_an_acl_is_no_way_to_guess_passwords(operator: SignedInUser, hub: FakeHub, way: str) -> None:
     """Its answer tells whether the password was there already. Whoever may export can have the digests anyway."""
     here = {"path": "/app", "exists": True, "zxid": "0x5", "acl": [{"scheme": "digest", "id": "eve:x", "perms": "r"}]}
     hub.outcomes["znode.read"] = {**here, "stat": {"aversion": 0}}

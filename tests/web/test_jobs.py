@@ -20,8 +20,8 @@ from dashboard.core import sharing
 from dashboard.core.sharing import FairQueue
 from dashboard.jobs import delete, runner, store
 from dashboard.models import AuditEntry, Grant, Job
-from tests.jobs.forest import Forest
-from tests.web.support import HERE, SCALE, Browser, Person, problem
+from tests.jobs.forest import FakeTree
+from tests.web.support import DEFAULT_CLUSTER, TIMEOUT_SCALE, Browser, SignedInUser, problem
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.editing import AclEntry, Operation
 
@@ -39,8 +39,8 @@ JOBS = {
 
 
 @pytest.fixture
-def hub() -> Forest:  # in the place of a hub that only does as it is told
-    return Forest(*SMALL, page=100)
+def hub() -> FakeTree:  # in the place of a hub that only does as it is told
+    return FakeTree(*SMALL, page_size=100)
 
 
 @pytest.fixture(autouse=True)
@@ -50,8 +50,8 @@ def _often(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     yield
 
 
-async def ended(person: Person, ident: str) -> dict[str, Any]:
-    async with asyncio.timeout(10 * SCALE):
+async def ended(person: SignedInUser, ident: str) -> dict[str, Any]:
+    async with asyncio.timeout(10 * TIMEOUT_SCALE):
         while True:
             job = (await person.browser.get(f"/api/jobs/{ident}")).json()["job"]
             if job["state"] != "running":
@@ -59,7 +59,7 @@ async def ended(person: Person, ident: str) -> dict[str, Any]:
             await asyncio.sleep(0.01)
 
 
-async def finished(person: Person, address: str, body: Any, **options: Any) -> dict[str, Any]:
+async def finished(person: SignedInUser, address: str, body: Any, **options: Any) -> dict[str, Any]:
     response = await person.post(address, body, **options)
     assert response.status_code == 202, response.content
     return await ended(person, response.json()["job"]["id"])
@@ -69,23 +69,23 @@ async def audit_rows() -> list[AuditEntry]:
     return [row async for row in AuditEntry.objects.order_by("id")]
 
 
-async def exported(person: Person, path: str) -> bytes:
+async def exported(person: SignedInUser, path: str) -> bytes:
     response = await person.browser.get("/api/export", {"path": path})
     assert response.status_code == 200, response.content
     return b"".join([piece async for piece in response.streaming_content])  # type: ignore[attr-defined]
 
 
-async def upload(person: Person, address: str, text: bytes, **headers: str) -> Any:
+async def upload(person: SignedInUser, address: str, text: bytes, **headers: str) -> Any:
     return await person.browser.post(
         address, data=text, content_type="application/x-ndjson", headers={"X-CSRFToken": person.csrf, **headers}
     )
 
 
-async def test_an_operator_deletes_a_subtree(operator: Person, hub: Forest) -> None:
+async def test_an_operator_deletes_a_subtree(operator: SignedInUser, hub: FakeTree) -> None:
     job = await finished(operator, "/api/jobs/delete", DELETE)
     assert (job["state"], job["message"]) == ("done", "Deleted all 8 znodes.")
     assert (job["done"], job["total"], job["kind"], job["user"]) == (8, 8, "subtree.delete", "operator")
-    assert job["ended_at"] >= job["started_at"] and hub.below("/a") == []
+    assert job["ended_at"] >= job["started_at"] and hub.list_subtree("/a") == []
     [row] = await audit_rows()
     assert (row.action, row.target, row.result, row.code) == ("subtree.delete", "/a", "ok", "")
     assert json.loads(row.response) == {"job": job["id"], "message": job["message"]}
@@ -93,7 +93,7 @@ async def test_an_operator_deletes_a_subtree(operator: Person, hub: Forest) -> N
 
 
 @pytest.mark.parametrize("kind", JOBS)
-async def test_each_job_is_done_and_written_down(operator: Person, hub: Forest, kind: str) -> None:
+async def test_each_job_is_done_and_written_down(operator: SignedInUser, hub: FakeTree, kind: str) -> None:
     job = await finished(operator, *JOBS[kind])
     assert job["state"] == "done" and job["kind"] == kind, job
     [row] = await audit_rows()
@@ -101,7 +101,9 @@ async def test_each_job_is_done_and_written_down(operator: Person, hub: Forest, 
 
 
 @pytest.mark.parametrize("kind", JOBS)
-async def test_a_viewer_and_a_stranger_may_not(viewer: Person, stranger: Browser, hub: Forest, kind: str) -> None:
+async def test_a_viewer_and_a_stranger_may_not(
+    viewer: SignedInUser, stranger: Browser, hub: FakeTree, kind: str
+) -> None:
     address, body = JOBS[kind]
     response = await viewer.post(address, body)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
@@ -111,7 +113,7 @@ async def test_a_viewer_and_a_stranger_may_not(viewer: Person, stranger: Browser
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     response = await upload(viewer, "/api/jobs/import?path=/a", b"")
     assert (response.status_code, problem(response)) == (403, "not-permitted")
-    assert hub.steps == [] and await audit_rows() == [] and not await Job.objects.aexists()
+    assert hub.batches == [] and await audit_rows() == [] and not await Job.objects.aexists()
 
 
 @pytest.mark.parametrize(
@@ -139,14 +141,14 @@ async def test_a_viewer_and_a_stranger_may_not(viewer: Person, stranger: Browser
     ],
 )
 async def test_what_cannot_be_is_refused_at_once(
-    operator: Person, hub: Forest, address: str, body: dict[str, Any], code: str
+    operator: SignedInUser, hub: FakeTree, address: str, body: dict[str, Any], code: str
 ) -> None:
     response = await operator.post(f"/api/jobs/{address}", body)
     assert problem(response) == code, response.content
-    assert hub.steps == [] and await audit_rows() == [] and not await Job.objects.aexists()
+    assert hub.batches == [] and await audit_rows() == [] and not await Job.objects.aexists()
 
 
-async def test_a_second_request_with_the_same_key_is_the_same_job(operator: Person, hub: Forest) -> None:
+async def test_a_second_request_with_the_same_key_is_the_same_job(operator: SignedInUser, hub: FakeTree) -> None:
     headers = {"X-Request-Id": str(uuid4())}
     one = await operator.post("/api/jobs/copy", COPY, headers=headers)
     other = await operator.post("/api/jobs/copy", COPY, headers=headers)
@@ -160,12 +162,12 @@ async def test_a_second_request_with_the_same_key_is_the_same_job(operator: Pers
     await ended(operator, one.json()["job"]["id"])
 
 
-async def test_a_job_is_cancelled_between_steps(operator: Person, hub: Forest) -> None:
+async def test_a_job_is_cancelled_between_steps(operator: SignedInUser, hub: FakeTree) -> None:
     gate, reached = asyncio.Event(), asyncio.Event()
     call = hub.call
 
     async def slow(method: str, params: dict[str, Any], by: str, **more: Any) -> dict[str, Any]:
-        if method == "subtree.apply" and hub.steps:
+        if method == "subtree.apply" and hub.batches:
             reached.set()
             await gate.wait()
         return await call(method, params, by, **more)
@@ -175,17 +177,17 @@ async def test_a_job_is_cancelled_between_steps(operator: Person, hub: Forest) -
     await reached.wait()
     response = await operator.post(f"/api/jobs/{ident}/cancel")
     assert response.json()["job"]["cancelling"] is True
-    await asyncio.sleep(0.1 * SCALE)  # its worker looks every 0.01 s
+    await asyncio.sleep(0.1 * TIMEOUT_SCALE)  # its worker looks every 0.01 s
     gate.set()
     job = await ended(operator, ident)
     assert (job["state"], job["message"]) == ("cancelled", "Deleted 4 of 8 znodes before the job was canceled.")
-    assert (job["done"], len(hub.below("/a"))) == (4, 4)
+    assert (job["done"], len(hub.list_subtree("/a"))) == (4, 4)
     [row] = await audit_rows()
     assert (row.result, row.code) == ("failed", "cancelled")
 
 
-async def test_a_lost_step_is_unknown_and_looked_after(operator: Person, hub: Forest) -> None:
-    hub.losing = lambda ops: len(hub.steps) == 2
+async def test_a_lost_step_is_unknown_and_looked_after(operator: SignedInUser, hub: FakeTree) -> None:
+    hub.loses_result = lambda ops: len(hub.batches) == 2
     job = await finished(operator, "/api/jobs/delete", DELETE)
     assert job["state"] == "unknown" and job["problem"]["code"] == "unknown"
     assert job["message"] == (
@@ -195,22 +197,22 @@ async def test_a_lost_step_is_unknown_and_looked_after(operator: Person, hub: Fo
     assert (row.result, row.code) == ("unknown", "unknown")
 
 
-async def test_a_refusal_ends_it_with_what_was_done(operator: Person, hub: Forest) -> None:
-    hub.denied = lambda op: op.path == "/a/b/d"
+async def test_a_refusal_ends_it_with_what_was_done(operator: SignedInUser, hub: FakeTree) -> None:
+    hub.is_denied = lambda op: op.path == "/a/b/d"
     job = await finished(operator, "/api/jobs/delete", DELETE)
     assert (job["state"], job["problem"]["code"], job["message"]) == ("failed", "acl-denied", "Deleted 5 of 8 znodes.")
 
 
-async def test_what_nobody_foresaw_is_unknown(operator: Person, hub: Forest) -> None:
+async def test_what_nobody_foresaw_is_unknown(operator: SignedInUser, hub: FakeTree) -> None:
     def explode(ops: list[Operation]) -> None:
         raise RuntimeError("the wires were cut")
 
-    hub.before = explode
+    hub.before_batch = explode
     job = await finished(operator, "/api/jobs/delete", DELETE)
     assert job["state"] == "unknown" and "wires" not in json.dumps(job)
 
 
-async def test_the_job_of_a_process_that_ended_is_found_out(operator: Person, hub: Forest) -> None:
+async def test_the_job_of_a_process_that_ended_is_found_out(operator: SignedInUser, hub: FakeTree) -> None:
     row = await AuditEntry.objects.acreate(user="operator", client_ip="", action="subtree.delete", parameters="{}")
     job = await Job.objects.acreate(
         kind="subtree.delete",
@@ -220,12 +222,12 @@ async def test_the_job_of_a_process_that_ended_is_found_out(operator: Person, hu
         audit_entry=row,
         done=3,
         worker="gone",
-        cluster=HERE,
+        cluster=DEFAULT_CLUSTER,
         message="Deleted 3 of 8 znodes",
         last_seen_at=timezone.now() - store.HEARTBEAT_TIMEOUT - timedelta(seconds=1),
     )
     alive = await Job.objects.acreate(
-        kind="subtree.copy", user="ann", path="/a", parameters="{}", worker="other", cluster=HERE
+        kind="subtree.copy", user="ann", path="/a", parameters="{}", worker="other", cluster=DEFAULT_CLUSTER
     )
     found = {each["id"]: each for each in (await operator.browser.get("/api/jobs")).json()["jobs"]}
     assert found[str(job.pk)]["state"] == "unknown" and found[str(job.pk)]["message"] == "Deleted 3 of 8 znodes"
@@ -254,31 +256,31 @@ async def test_a_job_is_written_with_its_audit_rows_or_not_at_all(database: None
     assert (await Job.objects.acount(), await AuditEntry.objects.acount()) == (1, 2)
 
 
-async def test_as_many_as_may_wait(operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_as_many_as_may_wait(operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(runner, "job_slots", FairQueue(1, 0))
     response = await operator.post("/api/jobs/delete", DELETE)
-    assert (response.status_code, problem(response)) == (409, "too-many") and hub.steps == []
+    assert (response.status_code, problem(response)) == (409, "too-many") and hub.batches == []
     [row] = await audit_rows()
     assert (row.result, row.code) == ("failed", "too-many")
     assert not await Job.objects.aexists()
 
 
 async def test_a_job_waits_for_its_turn_and_can_be_cancelled_meanwhile(
-    operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch
+    operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(runner, "job_slots", turns := FairQueue(1, 20))
     async with turns.enqueue(sharing.Claimant("somebody else", can_write=True)):
         first, second = [(await operator.post("/api/jobs/delete", DELETE)).json()["job"]["id"] for _ in range(2)]
         await operator.post(f"/api/jobs/{second}/cancel")
         cancelled = await ended(operator, second)
-        assert (cancelled["state"], hub.steps) == ("cancelled", [])
+        assert (cancelled["state"], hub.batches) == ("cancelled", [])
         waiting = (await operator.browser.get(f"/api/jobs/{first}")).json()["job"]
         assert (waiting["state"], waiting["message"]) == ("running", "Queued")
     assert (await ended(operator, first))["state"] == "done"
 
 
 async def test_jobs_of_many_who_look_leave_room_for_who_may_act(
-    operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch
+    operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(runner, "job_slots", turns := FairQueue(4, 40))
     looking = [turns.enqueue(sharing.Claimant(f"viewer-{n}")) for n in range(20)]
@@ -288,7 +290,7 @@ async def test_jobs_of_many_who_look_leave_room_for_who_may_act(
         turn.release()
 
 
-async def test_only_ones_own_jobs_are_seen(operator: Person, viewer: Person, hub: Forest) -> None:
+async def test_only_ones_own_jobs_are_seen(operator: SignedInUser, viewer: SignedInUser, hub: FakeTree) -> None:
     job = await finished(operator, "/api/jobs/copy", COPY)
     assert (await viewer.browser.get("/api/jobs")).json() == {"jobs": []}
     response = await viewer.browser.get(f"/api/jobs/{job['id']}")
@@ -304,7 +306,7 @@ async def test_only_ones_own_jobs_are_seen(operator: Person, viewer: Person, hub
         assert problem(await operator.post(f"/api/jobs/{unknown}/cancel")) == "no-such-job"
 
 
-async def test_jobs_are_of_the_cluster_that_is_asked_about(operator: Person, hub: Forest) -> None:
+async def test_jobs_are_of_the_cluster_that_is_asked_about(operator: SignedInUser, hub: FakeTree) -> None:
     here = await finished(operator, "/api/jobs/copy", COPY)
     there = await Job.objects.acreate(
         kind="subtree.copy", user="operator", path="/a", parameters="{}", cluster="elsewhere"
@@ -318,7 +320,7 @@ async def test_jobs_are_of_the_cluster_that_is_asked_about(operator: Person, hub
     assert not (await Job.objects.aget(pk=there.pk)).cancelling
 
 
-async def test_an_export_is_imported_again(operator: Person, hub: Forest) -> None:
+async def test_an_export_is_imported_again(operator: SignedInUser, hub: FakeTree) -> None:
     hub.set("/a/e", b"\x00\xff")
     hub.nodes["/a/f"].acl = [AclEntry("world", "anyone", "cr")]
     text, before = await exported(operator, "/a"), hub.contents("/a")
@@ -337,13 +339,15 @@ async def test_an_export_is_imported_again(operator: Person, hub: Forest) -> Non
     assert imported["length"] == len(text) and len(imported["sha256"]) == 64
 
 
-async def test_nobody_guesses_a_password_by_comparing(operator: Person, viewer: Person, hub: Forest) -> None:
+async def test_nobody_guesses_a_password_by_comparing(
+    operator: SignedInUser, viewer: SignedInUser, hub: FakeTree
+) -> None:
     right, wrong = AclEntry("digest", "bob:right", "r"), AclEntry("digest", "bob:wrong", "r")
     hub.nodes["/a/e"].acl = hub.nodes["/other"].acl = [right]
     text = await exported(operator, "/a/e")
-    hub.plant("/guess", acl=[wrong])
+    hub.add("/guess", acl=[wrong])
 
-    async def same(person: Person, guess: bytes, path: str) -> list[int]:
+    async def same(person: SignedInUser, guess: bytes, path: str) -> list[int]:
         of_file = (await upload(person, "/api/jobs/diff-file?path=/a/e", guess)).json()["job"]["id"]
         jobs = [
             await ended(person, of_file),
@@ -362,7 +366,7 @@ async def test_nobody_guesses_a_password_by_comparing(operator: Person, viewer: 
 
 @pytest.mark.parametrize("existing", ["fail", "skip", "overwrite"])
 async def test_nobody_guesses_a_password_by_importing(
-    operator: Person, viewer: Person, hub: Forest, existing: str
+    operator: SignedInUser, viewer: SignedInUser, hub: FakeTree, existing: str
 ) -> None:
     """Who may import there but not export; what is imported has its own digests all the same."""
     right, wrong = AclEntry("digest", "bob:right", "r"), AclEntry("digest", "bob:wrong", "r")
@@ -371,7 +375,7 @@ async def test_nobody_guesses_a_password_by_importing(
         await Grant.objects.acreate(group=viewers, permission=name, prefix="/a")
     said = []
     for guess in (right, wrong):
-        hub.plant("/guess", acl=[guess])
+        hub.add("/guess", acl=[guess])
         hub.nodes["/a/e"].acl = [right]
         text = await exported(operator, "/guess")
         address = f"/api/jobs/import?path=/a/e&existing={existing}"
@@ -387,7 +391,7 @@ async def test_nobody_guesses_a_password_by_importing(
 
 @pytest.mark.parametrize(("granted", "code"), [("/other/x", None), ("/other/x/y", "not-permitted")])
 async def test_missing_parents_are_created_only_where_it_is_permitted(
-    operator: Person, viewer: Person, hub: Forest, granted: str, code: str | None
+    operator: SignedInUser, viewer: SignedInUser, hub: FakeTree, granted: str, code: str | None
 ) -> None:
     viewers = await Group.objects.aget(name=VIEWERS)
     for name in ("subtree.import", "subtree.copy"):
@@ -400,9 +404,9 @@ async def test_missing_parents_are_created_only_where_it_is_permitted(
     assert ("/other/x/y/b/c" in hub.nodes) == (code is None)
 
 
-async def test_an_export_is_a_file_to_save(operator: Person, hub: Forest) -> None:
+async def test_an_export_is_a_file_to_save(operator: SignedInUser, hub: FakeTree) -> None:
     response = await operator.browser.get("/api/export", {"path": "/a", "acl": "false"})
-    assert response["Content-Disposition"].startswith(f'attachment; filename="{HERE}-a-20')
+    assert response["Content-Disposition"].startswith(f'attachment; filename="{DEFAULT_CLUSTER}-a-20')
     assert response["Content-Type"] == "application/x-ndjson" and "sandbox" in response["Content-Security-Policy"]
     lines = [json.loads(line) for line in b"".join([p async for p in response.streaming_content]).splitlines()]  # type: ignore[attr-defined]
     assert lines[0]["zooscope"] == "export" and lines[0]["acl"] is False and lines[-1]["znodes"] == 8
@@ -411,8 +415,8 @@ async def test_an_export_is_a_file_to_save(operator: Person, hub: Forest) -> Non
     assert (response.status_code, problem(response)) == (404, "no-znode")
 
 
-async def test_an_export_that_is_broken_off_says_so_in_its_row(operator: Person, hub: Forest) -> None:
-    hub.page = 2
+async def test_an_export_that_is_broken_off_says_so_in_its_row(operator: SignedInUser, hub: FakeTree) -> None:
+    hub.page_size = 2
     reached, call = asyncio.Event(), hub.call
 
     async def slow(method: str, params: dict[str, Any], by: str, **more: Any) -> dict[str, Any]:
@@ -425,7 +429,7 @@ async def test_an_export_that_is_broken_off_says_so_in_its_row(operator: Person,
     saving = asyncio.create_task(exported(operator, "/a"))
     await reached.wait()
     saving.cancel()
-    async with asyncio.timeout(10 * SCALE):
+    async with asyncio.timeout(10 * TIMEOUT_SCALE):
         while True:
             [row] = await audit_rows()
             if row.result != "pending":
@@ -436,7 +440,7 @@ async def test_an_export_that_is_broken_off_says_so_in_its_row(operator: Person,
 
 
 @pytest.mark.parametrize("kind", ["application/json", "text/plain", "application/x-www-form-urlencoded"])
-async def test_only_an_export_is_taken_for_one(operator: Person, hub: Forest, kind: str) -> None:
+async def test_only_an_export_is_taken_for_one(operator: SignedInUser, hub: FakeTree, kind: str) -> None:
     response = await operator.browser.post(
         "/api/jobs/import?path=/a", data=b"{}", content_type=kind, headers={"X-CSRFToken": operator.csrf}
     )
@@ -444,7 +448,7 @@ async def test_only_an_export_is_taken_for_one(operator: Person, hub: Forest, ki
 
 
 async def test_an_export_goes_where_it_was_unless_a_path_is_given(
-    operator: Person, viewer: Person, hub: Forest
+    operator: SignedInUser, viewer: SignedInUser, hub: FakeTree
 ) -> None:
     text = await exported(operator, "/a/b")
     await finished(operator, "/api/jobs/delete", DELETE | {"path": "/a/b", "confirm": "/a/b"})
@@ -460,20 +464,22 @@ async def test_an_export_goes_where_it_was_unless_a_path_is_given(
     assert "Line 1: " in (await upload(operator, "/api/jobs/import", b"{}\n")).json()["problem"]["message"]
 
 
-async def test_a_file_that_is_no_export_ends_the_job_by_its_line(operator: Person, hub: Forest) -> None:
+async def test_a_file_that_is_no_export_ends_the_job_by_its_line(operator: SignedInUser, hub: FakeTree) -> None:
     response = await upload(operator, "/api/jobs/import?path=/a", b'{"zooscope":"export"}\n')
     job = await ended(operator, response.json()["job"]["id"])
     assert job["state"] == "failed" and job["problem"]["code"] == "bad-request"
-    assert "Line 1: " in job["problem"]["message"] and hub.steps == []
+    assert "Line 1: " in job["problem"]["message"] and hub.batches == []
 
 
-async def test_a_file_that_is_too_large_is_refused(operator: Person, hub: Forest, settings: Any) -> None:
+async def test_a_file_that_is_too_large_is_refused(operator: SignedInUser, hub: FakeTree, settings: Any) -> None:
     settings.MAX_UPLOAD = 1_000
     response = await upload(operator, "/api/jobs/import?path=/a", b"x" * 1_001)
     assert (response.status_code, problem(response)) == (413, "too-large")
 
 
-async def test_a_disk_that_is_full_is_told(operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_disk_that_is_full_is_told(
+    operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def full() -> None:
         raise OSError(28, "No space left on device")
 
@@ -483,15 +489,15 @@ async def test_a_disk_that_is_full_is_told(operator: Person, hub: Forest, monkey
     assert "No space left" in response.json()["problem"]["message"] and await audit_rows() == []
 
 
-async def test_a_subtree_is_counted(viewer: Person, hub: Forest) -> None:
-    hub.plant("/a/live", b"123", kind="ephemeral", owner="0x1f")
+async def test_a_subtree_is_counted(viewer: SignedInUser, hub: FakeTree) -> None:
+    hub.add("/a/live", b"123", kind="ephemeral", owner="0x1f")
     found = (await viewer.browser.get("/api/subtree", {"path": "/a"})).json()
     assert (found["znodes"], found["bytes"], found["ephemerals"], found["sessions"]) == (9, 3, 1, {"0x1f": 1})
     assert (await viewer.browser.get("/api/subtree", {"path": "/nowhere"})).json()["exists"] is False
     assert problem(await viewer.browser.get("/api/subtree", {"path": "a"})) == "bad-path"
 
 
-async def test_a_masked_digest_is_the_one_of_the_top(operator: Person, hub: Forest) -> None:
+async def test_a_masked_digest_is_the_one_of_the_top(operator: SignedInUser, hub: FakeTree) -> None:
     digest = "bob:fyVmFCwVbTJYrznoSu1koqYEYF0="
     hub.nodes["/a"].acl = [AclEntry("digest", digest, "r")]
     call = hub.call

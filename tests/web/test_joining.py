@@ -19,7 +19,7 @@ from dashboard.accounts import access_links, permissions
 from dashboard.accounts.access_links import Role
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.models import AccessLink, Grant
-from tests.web.support import Browser, FakeHub, Person, problem, signed_in
+from tests.web.support import Browser, FakeHub, SignedInUser, parse_sign_in, problem
 
 issue = sync_to_async(access_links.create_link)
 
@@ -40,7 +40,7 @@ async def test_a_stranger_is_told_how_to_join(stranger: Browser) -> None:
 async def test_an_operators_link_works_once(stranger: Browser, hub: FakeHub) -> None:
     token = await issue(Role.OPERATOR)
     response = await stranger.get(f"/login/link/{token}")
-    assert signed_in(response)[1] == "/" and token not in response.content.decode()
+    assert parse_sign_in(response)[1] == "/" and token not in response.content.decode()
     assert (response["Referrer-Policy"], response["Cache-Control"]) == ("no-referrer", "no-store")
     assert (await stranger.get("/api/me")).json()["role"] == "operator"
     for browser in (Browser(hub), stranger):
@@ -79,7 +79,7 @@ async def test_a_viewers_link_works_for_all_and_each_is_their_own(database: None
     assert len(names) == 3
 
 
-async def test_a_phone_that_scans_the_link_gets_its_page_at_once(stranger: Browser, operator: Person) -> None:
+async def test_a_phone_that_scans_the_link_gets_its_page_at_once(stranger: Browser, operator: SignedInUser) -> None:
     token = await issue(Role.VIEWER)
     response = await stranger.get(f"/phone/{token}")
     page = response.content.decode()
@@ -95,7 +95,7 @@ async def test_a_phone_that_scans_the_link_gets_its_page_at_once(stranger: Brows
     assert (await Browser(operator.browser.hub).get("/phone")).status_code == 401
 
 
-async def test_opening_it_again_changes_nothing(viewer: Person, operator: Person) -> None:
+async def test_opening_it_again_changes_nothing(viewer: SignedInUser, operator: SignedInUser) -> None:
     token = await issue(Role.VIEWER)
     for person in (viewer, operator):
         before = (await person.browser.get("/api/me")).json()
@@ -103,7 +103,7 @@ async def test_opening_it_again_changes_nothing(viewer: Person, operator: Person
         assert (await person.browser.get("/api/me")).json() == before
 
 
-async def test_a_viewer_becomes_an_operator(viewer: Person) -> None:
+async def test_a_viewer_becomes_an_operator(viewer: SignedInUser) -> None:
     key = viewer.browser.cookies
     before = {name: morsel.value for name, morsel in key.items()}
     assert (await viewer.browser.get(f"/login/link/{await issue(Role.OPERATOR)}")).status_code == 200
@@ -154,7 +154,7 @@ async def test_pasting(stranger: Browser, hub: FakeHub) -> None:
     assert (await Browser(hub).post("/invite", {"link": token})).status_code == 403
 
 
-async def test_leaving_ends_the_session(operator: Person, viewer: Person) -> None:
+async def test_leaving_ends_the_session(operator: SignedInUser, viewer: SignedInUser) -> None:
     for person in (operator, viewer):
         key = session(person.browser)
         assert (await permissions.get_session_user(key)).is_authenticated
@@ -164,20 +164,24 @@ async def test_leaving_ends_the_session(operator: Person, viewer: Person) -> Non
             assert not (await permissions.get_session_user(key)).is_authenticated
 
 
-async def test_who_has_lost_the_csrf_token_leaves_this_browser_at_least(operator: Person, viewer: Person) -> None:
+async def test_who_has_lost_the_csrf_token_leaves_this_browser_at_least(
+    operator: SignedInUser, viewer: SignedInUser
+) -> None:
     for person in (operator, viewer):
         assert (await person.browser.post("/logout")).status_code == 403
         assert (await person.browser.get("/")).status_code == 401
 
 
-async def test_a_user_who_is_deactivated_is_nobody(operator: Person) -> None:
+async def test_a_user_who_is_deactivated_is_nobody(operator: SignedInUser) -> None:
     await get_user_model().objects.aupdate(is_active=False)
     user = await permissions.get_session_user(session(operator.browser))
     assert permissions.get_role(user, await permissions.get_permissions(user)) == ""
     assert problem(await operator.browser.get("/api/me")) == "not-authenticated"
 
 
-async def test_revoking_ends_links_and_sessions(viewer: Person, operator: Person, stranger: Browser) -> None:
+async def test_revoking_ends_links_and_sessions(
+    viewer: SignedInUser, operator: SignedInUser, stranger: Browser
+) -> None:
     keys = [session(person.browser) for person in (viewer, operator)]
     links = [f"/login/link/{await issue(Role.OPERATOR)}", f"/invite/{await issue(Role.VIEWER)}"]
     await sync_to_async(access_links.revoke_all)()
@@ -191,7 +195,7 @@ async def test_revoking_ends_links_and_sessions(viewer: Person, operator: Person
     assert (await stranger.get(f"/login/link/{await issue(Role.OPERATOR)}")).status_code == 200
 
 
-async def test_a_link_that_is_opened_again_and_again_fills_nothing(viewer: Person, hub: FakeHub) -> None:
+async def test_a_link_that_is_opened_again_and_again_fills_nothing(viewer: SignedInUser, hub: FakeHub) -> None:
     """Whoever does so shuts nobody out, and nobody is logged out for them."""
     link = f"/invite/{await issue(Role.VIEWER)}"
     for _ in range(50):
@@ -201,7 +205,7 @@ async def test_a_link_that_is_opened_again_and_again_fills_nothing(viewer: Perso
     assert (await viewer.browser.get("/")).status_code == 200
 
 
-async def test_a_viewers_session_cannot_be_forged(viewer: Person) -> None:
+async def test_a_viewers_session_cannot_be_forged(viewer: SignedInUser) -> None:
     key = session(viewer.browser)
     data, rest = key.split(":", 1)
     other = signing.b64_encode(signing.b64_decode(data.encode()).replace(b"Backend", b"backend")).decode()
@@ -222,7 +226,7 @@ async def test_a_viewers_session_cannot_be_forged(viewer: Person) -> None:
     assert (await permissions.get_session_user(key)).is_authenticated
 
 
-async def test_a_viewers_session_outlasts_a_link_that_expires_by_a_week(viewer: Person) -> None:
+async def test_a_viewers_session_outlasts_a_link_that_expires_by_a_week(viewer: SignedInUser) -> None:
     """Who joins on its last day is not logged out in the middle of a lecture."""
     cookie = viewer.browser.cookies[settings.SESSION_COOKIE_NAME]
     assert int(cookie["max-age"]) > timedelta(days=36).total_seconds()
@@ -232,7 +236,7 @@ async def test_a_viewers_session_outlasts_a_link_that_expires_by_a_week(viewer: 
         assert (await viewer.browser.get("/")).status_code == status
 
 
-async def test_viewers_may_what_their_group_may_and_no_more(viewer: Person) -> None:
+async def test_viewers_may_what_their_group_may_and_no_more(viewer: SignedInUser) -> None:
     ann = await get_user_model().objects.acreate(username="ann")
     for to in ({"user": ann}, {"group": await Group.objects.aget(name="operators")}):
         await Grant.objects.acreate(permission="znode.set", prefix="/theirs", **to)
@@ -240,7 +244,7 @@ async def test_viewers_may_what_their_group_may_and_no_more(viewer: Person) -> N
     assert (await viewer.browser.get("/api/me")).json()["grants"] == [{"permission": "znode.set", "prefix": "/all"}]
 
 
-async def test_operators_are_told_the_viewers_link(operator: Person, hub: FakeHub) -> None:
+async def test_operators_are_told_the_viewers_link(operator: SignedInUser, hub: FakeHub) -> None:
     link = (await operator.browser.get("/api/me")).json()["invite_url"]
     assert (await operator.browser.get("/api/me")).json()["invite_url"] == link
     assert link.startswith("http://testserver/invite/")

@@ -19,8 +19,8 @@ from dashboard.core.sharing import Claimant as Somebody
 from dashboard.core.sharing import FairQueue
 from dashboard.jobs import runner
 from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant
-from tests.jobs.forest import Forest
-from tests.web.support import Browser, Person, problem
+from tests.jobs.forest import FakeTree
+from tests.web.support import Browser, SignedInUser, problem
 from tests.web.test_jobs import COPY, DELETE, ended, exported, finished, upload
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry, Operation
 
@@ -28,8 +28,8 @@ HERS = "bob:fyVmFCwVbTJYrznoSu1koqYEYF0="
 
 
 @pytest.fixture
-def hub() -> Forest:
-    return Forest("/a/b/c", "/a/b/d", "/a/e", "/a/f/g/h", "/bob", "/other/dig", page=2)
+def hub() -> FakeTree:
+    return FakeTree("/a/b/c", "/a/b/d", "/a/e", "/a/f/g/h", "/bob", "/other/dig", page_size=2)
 
 
 def operator_of() -> Any:
@@ -63,13 +63,13 @@ ENDS: dict[Callable[[], None], str] = {
 }
 
 
-def once(hub: Forest, step: int, do: Callable[[], None]) -> None:
+def once(hub: FakeTree, step: int, do: Callable[[], None]) -> None:
     """Do something while this step, counted from 1, is carried out."""
     call = hub.call
 
     async def interfering(method: str, params: dict[str, Any], by: str, **more: Any) -> dict[str, Any]:
         found = await call(method, params, by, **more)
-        if method == "subtree.apply" and len(hub.steps) == step:
+        if method == "subtree.apply" and len(hub.batches) == step:
             await sync_to_async(do)()
         return found
 
@@ -88,28 +88,28 @@ async def last_job() -> dict[str, Any]:
 
 @pytest.mark.parametrize("end", ENDS, ids=lambda end: end.__name__)
 async def test_a_job_goes_no_further_than_its_persons_rights(
-    operator: Person, hub: Forest, end: Callable[[], None]
+    operator: SignedInUser, hub: FakeTree, end: Callable[[], None]
 ) -> None:
     once(hub, 2, end)
     assert (await operator.post("/api/jobs/delete", DELETE)).status_code == 202
     job = await last_job()
     assert job["state"] == "failed" and job["message"] == "Deleted 4 of 8 znodes.", job
-    assert f'"{ENDS[end]}"' in job["problem"] and len(hub.steps) == 2
+    assert f'"{ENDS[end]}"' in job["problem"] and len(hub.batches) == 2
     row = await AuditEntry.objects.filter(action="subtree.delete").aget()
     assert (row.result, row.code) == ("failed", ENDS[end])
 
 
 async def test_a_job_that_waited_for_its_turn_does_not_begin(
-    operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch
+    operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(runner, "job_slots", turns := FairQueue(1, 20))
     async with turns.enqueue(Somebody("somebody else", can_write=True)):
         assert (await operator.post("/api/jobs/copy", COPY)).status_code == 202
         await sync_to_async(take_away)()
-    assert (await last_job())["state"] == "failed" and hub.steps == []
+    assert (await last_job())["state"] == "failed" and hub.batches == []
 
 
-async def test_the_end_of_a_token_ends_what_it_began(stranger: Browser, operator: Person, hub: Forest) -> None:
+async def test_the_end_of_a_token_ends_what_it_began(stranger: Browser, operator: SignedInUser, hub: FakeTree) -> None:
     @sync_to_async
     def token() -> str:
         return api_tokens.create(operator_of(), "one", ["subtree.delete"], None, "ann")[1]
@@ -119,17 +119,17 @@ async def test_the_end_of_a_token_ends_what_it_began(stranger: Browser, operator
     response = await stranger.post("/api/jobs/delete", DELETE, content_type="application/json", headers=shown)
     assert response.status_code == 202, response.content
     job = await last_job()
-    assert job["state"] == "failed" and "not-authenticated" in job["problem"] and len(hub.steps) == 1
+    assert job["state"] == "failed" and "not-authenticated" in job["problem"] and len(hub.batches) == 1
 
 
-async def test_an_acl_that_was_open_for_a_moment_is_set_all_the_same(operator: Person, hub: Forest) -> None:
+async def test_an_acl_that_was_open_for_a_moment_is_set_all_the_same(operator: SignedInUser, hub: FakeTree) -> None:
     hub.nodes["/a/b"].acl = shut = [AclEntry("ip", "10.0.0.1", "cdrwa")]
     before: list[Operation] = []
 
     def take_away_then(ops: list[Operation]) -> None:
         before.extend(ops)
 
-    hub.before = take_away_then
+    hub.before_batch = take_away_then
     once(hub, 1, take_away)
     assert (await operator.post("/api/jobs/copy", {"path": "/a", "to": "/copy"})).status_code == 202
     assert (await last_job())["state"] == "failed"
@@ -137,7 +137,7 @@ async def test_an_acl_that_was_open_for_a_moment_is_set_all_the_same(operator: P
 
 
 async def test_a_slow_request_is_answered_as_of_its_end(
-    operator: Person, hub: Forest, monkeypatch: pytest.MonkeyPatch
+    operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Whoever was let in when it began may be nobody when all of it is there."""
     written = permissions.check
@@ -151,7 +151,7 @@ async def test_a_slow_request_is_answered_as_of_its_end(
     assert (response.status_code, problem(response)) == (401, "not-authenticated") and hub.calls == []
 
 
-async def test_nothing_but_a_number_is_read_while_no_rights_change(operator: Person, hub: Forest) -> None:
+async def test_nothing_but_a_number_is_read_while_no_rights_change(operator: SignedInUser, hub: FakeTree) -> None:
     asked: list[str] = []
 
     def note(execute: Any, sql: str, *rest: Any) -> Any:
@@ -172,7 +172,7 @@ async def test_nothing_but_a_number_is_read_while_no_rights_change(operator: Per
     finally:
         await leave()
     looks = [sql for sql in asked if revision.TABLE in sql]
-    assert len(looks) > len(hub.steps) > 2
+    assert len(looks) > len(hub.batches) > 2
     assert sum("dashboard_grant" in sql for sql in asked) <= 3, "once for the request, however many steps"
 
 
@@ -191,7 +191,7 @@ async def test_nothing_but_a_number_is_read_while_no_rights_change(operator: Per
         lambda user: user.delete(),
     ],
 )
-async def test_every_change_of_rights_raises_the_revision(operator: Person, change: Callable[[Any], Any]) -> None:
+async def test_every_change_of_rights_raises_the_revision(operator: SignedInUser, change: Callable[[Any], Any]) -> None:
     user = await sync_to_async(operator_of)()
     await sync_to_async(api_tokens.create)(user, "one", [], None, "ann")
     before = await revision.aget_current()
@@ -206,9 +206,9 @@ async def test_every_change_of_rights_raises_the_revision(operator: Person, chan
 
 
 @pytest.fixture
-async def limited(database: None, hub: Forest) -> Person:
+async def limited(database: None, hub: FakeTree) -> SignedInUser:
     """May do everything with subtrees at /bob, and nothing elsewhere."""
-    person = await Person.joined(hub, access_links.Role.VIEWER)
+    person = await SignedInUser.from_link(hub, access_links.Role.VIEWER)
     viewers = await Group.objects.aget(name=VIEWERS)
     for name in ("copy", "move", "import", "acl", "delete", "export"):
         await Grant.objects.acreate(group=viewers, permission=f"subtree.{name}", prefix="/bob")
@@ -216,14 +216,14 @@ async def limited(database: None, hub: Forest) -> Person:
 
 
 async def test_digests_are_not_copied_out_of_where_one_may_not_export(
-    limited: Person, operator: Person, hub: Forest
+    limited: SignedInUser, operator: SignedInUser, hub: FakeTree
 ) -> None:
     hub.nodes["/other/dig"].acl = acl = [AclEntry("digest", HERS, "cdrwa")]
     wanted = {"path": "/other/dig", "to": "/bob/dig"}
     for existing in ("fail", "skip", "overwrite"):
         job = await finished(limited, "/api/jobs/copy", {**wanted, "existing": existing})
         assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted"), job
-        assert "subtree.export" in job["problem"]["message"] and hub.steps == []
+        assert "subtree.export" in job["problem"]["message"] and hub.batches == []
     assert (await finished(limited, "/api/jobs/copy", {**wanted, "acl": False}))["state"] == "done"
     assert hub.nodes["/bob/dig"].acl == list(OPEN_ACL), "they asked for that"
     assert HERS.encode() not in await exported(limited, "/bob")
@@ -233,15 +233,17 @@ async def test_digests_are_not_copied_out_of_where_one_may_not_export(
     assert hub.nodes["/bob/dig"].acl == acl, "an operator may export everywhere"
 
 
-async def test_digests_are_not_moved_either(limited: Person, hub: Forest) -> None:
+async def test_digests_are_not_moved_either(limited: SignedInUser, hub: FakeTree) -> None:
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.move", prefix="/other")
     hub.nodes["/other/dig"].acl = [AclEntry("digest", HERS, "cdrwa")]
     job = await finished(limited, "/api/jobs/move", {"path": "/other/dig", "to": "/bob/dig", "confirm": "/other/dig"})
-    assert (job["state"], job["problem"]["code"], hub.steps) == ("failed", "not-permitted", [])
+    assert (job["state"], job["problem"]["code"], hub.batches) == ("failed", "not-permitted", [])
 
 
-async def test_digests_do_not_go_down_to_where_one_may_export(operator: Person, viewer: Person, hub: Forest) -> None:
+async def test_digests_do_not_go_down_to_where_one_may_export(
+    operator: SignedInUser, viewer: SignedInUser, hub: FakeTree
+) -> None:
     """A mask stands for the digest of the top, which all below it would get."""
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.acl", prefix="/a")
@@ -251,7 +253,7 @@ async def test_digests_do_not_go_down_to_where_one_may_export(operator: Person, 
     assert (response.status_code, problem(response)) == (403, "not-permitted")
 
 
-async def test_acls_that_are_changed_in_place_keep_their_digests(viewer: Person, hub: Forest) -> None:
+async def test_acls_that_are_changed_in_place_keep_their_digests(viewer: SignedInUser, hub: FakeTree) -> None:
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.acl", prefix="/a")
     hub.nodes["/a/e"].acl = [AclEntry("digest", HERS, "cdrwa")]
@@ -260,14 +262,18 @@ async def test_acls_that_are_changed_in_place_keep_their_digests(viewer: Person,
     assert job["state"] == "done" and AclEntry("digest", HERS, "cdrwa") in hub.nodes["/a/e"].acl
 
 
-async def test_who_is_limited_to_a_path_stops_no_jobs_elsewhere(limited: Person, operator: Person, hub: Forest) -> None:
+async def test_who_is_limited_to_a_path_stops_no_jobs_elsewhere(
+    limited: SignedInUser, operator: SignedInUser, hub: FakeTree
+) -> None:
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="audit.read", prefix="/")
     job = await finished(operator, "/api/jobs/delete", DELETE)
     assert problem(await limited.post(f"/api/jobs/{job['id']}/cancel")) == "not-permitted"
 
 
-async def test_an_import_keeps_the_acls_of_its_file(limited: Person, operator: Person, hub: Forest) -> None:
+async def test_an_import_keeps_the_acls_of_its_file(
+    limited: SignedInUser, operator: SignedInUser, hub: FakeTree
+) -> None:
     hub.nodes["/other/dig"].acl = [AclEntry("digest", HERS, "cdrwa")]
     text = await exported(operator, "/other/dig")
     job = (await upload(limited, "/api/jobs/import?path=/bob/dig", text)).json()["job"]["id"]

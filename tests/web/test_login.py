@@ -16,9 +16,9 @@ from django.utils import timezone
 from dashboard.accounts import login, rate_limit, users
 from dashboard.core.sharing import CapacityError, FairQueue
 from dashboard.models import RateLimitBucket
-from tests.web.support import Browser, FakeHub, Person, signed_in
+from tests.web.support import Browser, FakeHub, SignedInUser, parse_sign_in
 
-pytestmark = pytest.mark.usefixtures("quick")
+pytestmark = pytest.mark.usefixtures("fast_auth")
 
 PASSWORD, WRONG = "correct horse battery", "incorrect horse"
 
@@ -41,7 +41,7 @@ async def test_the_right_name_and_password(ann: Any, stranger: Browser) -> None:
     page = await stranger.get("/login")
     assert page.status_code == 200 and b'type="password"' in page.content
     response = await log_in(stranger)
-    assert signed_in(response)[1] == "/"
+    assert parse_sign_in(response)[1] == "/"
     me = (await stranger.get("/api/me")).json()
     assert (me["user"], me["role"]) == ("ann", "operator")
 
@@ -266,7 +266,7 @@ async def test_suspicions_are_forgotten(database: None) -> None:
 async def test_it_leads_on_within_the_dashboard(ann: Any, stranger: Browser, wanted: str, leads: str) -> None:
     page = await stranger.get("/login", {"next": wanted})
     assert f'name="next" value="{leads}"' in page.content.decode()
-    assert signed_in(await log_in(stranger, next=wanted))[1] == leads
+    assert parse_sign_in(await log_in(stranger, next=wanted))[1] == leads
 
 
 async def test_it_needs_the_csrf_token(ann: Any, stranger: Browser) -> None:
@@ -275,7 +275,7 @@ async def test_it_needs_the_csrf_token(ann: Any, stranger: Browser) -> None:
     assert (await stranger.get("/api/me")).status_code == 401
 
 
-async def test_the_session_is_a_new_one(ann: Any, viewer: Person) -> None:
+async def test_the_session_is_a_new_one(ann: Any, viewer: SignedInUser) -> None:
     before = {morsel.value for key, morsel in viewer.browser.cookies.items() if "csrf" not in key}
     assert b"You are signed in as" in (await viewer.browser.get("/login")).content
     assert (await log_in(viewer.browser)).status_code == 200

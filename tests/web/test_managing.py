@@ -15,37 +15,37 @@ from dashboard.accounts import access_links, api_tokens, permissions, sso, users
 from dashboard.accounts.access_links import Role
 from dashboard.accounts.users import get_highest_role
 from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant, SsoAccount
-from tests.web.support import Browser, FakeHub, Person, problem, signed_in
+from tests.web.support import Browser, FakeHub, SignedInUser, parse_sign_in, problem
 
-pytestmark = pytest.mark.usefixtures("quick")
+pytestmark = pytest.mark.usefixtures("fast_auth")
 
 PASSWORD = "correct horse battery"  # noqa: S105
 add, grant = sync_to_async(users.add), sync_to_async(users.grant)
 
 
-async def logged_in(hub: FakeHub, name: str, role: str) -> Person:
+async def logged_in(hub: FakeHub, name: str, role: str) -> SignedInUser:
     await add(name, PASSWORD, role, "a test")
     return await with_password(hub, name)
 
 
-async def with_password(hub: FakeHub, name: str, password: str = PASSWORD) -> Person:
-    person = Person(Browser(hub))
+async def with_password(hub: FakeHub, name: str, password: str = PASSWORD) -> SignedInUser:
+    person = SignedInUser(Browser(hub))
     form = (await person.browser.get("/login")).cookies[settings.CSRF_COOKIE_NAME].value
     sent = {"name": name, "password": password, "csrfmiddlewaretoken": form}
-    person.csrf, _ = signed_in(await person.browser.post("/login", sent))
+    person.csrf, _ = parse_sign_in(await person.browser.post("/login", sent))
     return person
 
 
 @pytest.fixture
-async def ann(database: None, hub: FakeHub) -> Person:
+async def ann(database: None, hub: FakeHub) -> SignedInUser:
     return await logged_in(hub, "ann", "admin")
 
 
-async def do(person: Person, act: str, **given: Any) -> HttpResponse:
+async def do(person: SignedInUser, act: str, **given: Any) -> HttpResponse:
     return await person.post(f"/api/users/{act}", given)
 
 
-async def submit(person: Person, address: str = "/users", **given: Any) -> HttpResponse:
+async def submit(person: SignedInUser, address: str = "/users", **given: Any) -> HttpResponse:
     return await person.browser.post(address, {"csrfmiddlewaretoken": person.csrf, **given})
 
 
@@ -54,7 +54,7 @@ async def role(name: str) -> str:
     return get_highest_role(user.groups.all())
 
 
-async def test_only_who_may_manage_people_sees_them(operator: Person, ann: Person) -> None:
+async def test_only_who_may_manage_people_sees_them(operator: SignedInUser, ann: SignedInUser) -> None:
     assert (await operator.browser.get("/users")).status_code == 403
     assert problem(await operator.browser.get("/api/users")) == "not-permitted"
     assert problem(await do(operator, "role", name="ann", role="viewer")) == "not-permitted"
@@ -65,7 +65,7 @@ async def test_only_who_may_manage_people_sees_them(operator: Person, ann: Perso
 AUDIT_ACTIONS = {"add": "user.create", "grant": "permission.grant", "revoke": "permission.revoke"}
 
 
-async def test_all_of_the_command_can_be_done_with_the_same_words(ann: Person, hub: FakeHub) -> None:
+async def test_all_of_the_command_can_be_done_with_the_same_words(ann: SignedInUser, hub: FakeHub) -> None:
     for act, given in (
         ("add", {"name": "bob", "password": PASSWORD, "role": "viewer"}),
         ("role", {"name": "bob", "role": "operator"}),
@@ -101,7 +101,7 @@ async def test_all_of_the_command_can_be_done_with_the_same_words(ann: Person, h
         ("deactivate", {"name": "a\0"}, "U+0000"),
     ],
 )
-async def test_what_cannot_be_is_explained(ann: Person, act: str, given: dict[str, Any], words: str) -> None:
+async def test_what_cannot_be_is_explained(ann: SignedInUser, act: str, given: dict[str, Any], words: str) -> None:
     before = await AuditEntry.objects.acount()
     response = await do(ann, act, **given)
     assert problem(response) == "bad-request" and words in response.json()["problem"]["message"]
@@ -110,7 +110,7 @@ async def test_what_cannot_be_is_explained(ann: Person, act: str, given: dict[st
     assert await AuditEntry.objects.acount() == before
 
 
-async def test_nobody_gives_away_more_than_they_have(hub: FakeHub, ann: Person) -> None:
+async def test_nobody_gives_away_more_than_they_have(hub: FakeHub, ann: SignedInUser) -> None:
     """Somebody who may only manage people could otherwise make themselves an admin, or log in as one."""
     clerk = await logged_in(hub, "clerk", "viewer")
     user = await get_user_model().objects.aget(username="clerk")
@@ -132,7 +132,7 @@ async def test_nobody_gives_away_more_than_they_have(hub: FakeHub, ann: Person) 
         assert problem(await do(clerk, act, name="ann", **given)) == "bad-request"
 
 
-async def test_nobody_gets_in_as_somebody_whose_role_comes_back(hub: FakeHub, ann: Person, settings: Any) -> None:
+async def test_nobody_gets_in_as_somebody_whose_role_comes_back(hub: FakeHub, ann: SignedInUser, settings: Any) -> None:
     """By a password that was set while the role was away. An admin or single sign-on gives it back later."""
     clerk = await logged_in(hub, "clerk", "viewer")
     user = await get_user_model().objects.aget(username="clerk")
@@ -148,7 +148,9 @@ async def test_nobody_gets_in_as_somebody_whose_role_comes_back(hub: FakeHub, an
         assert (await do(ann, act, password=PASSWORD, **given)).status_code == 200
 
 
-async def test_a_private_cluster_stays_private(hub: FakeHub, ann: Person, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_private_cluster_stays_private(
+    hub: FakeHub, ann: SignedInUser, monkeypatch: pytest.MonkeyPatch
+) -> None:
     private = replace(settings.CLUSTERS[0], name="takeover", private=True)
     monkeypatch.setattr(settings, "CLUSTERS", (*settings.CLUSTERS, private))
     bob = await add("bob", PASSWORD, "viewer", "a test")
@@ -163,7 +165,7 @@ async def test_a_private_cluster_stays_private(hub: FakeHub, ann: Person, monkey
     assert "has permissions that you lack" in (await do(ann, "password", name="bob", password=f"{PASSWORD} two")).text
 
 
-async def test_a_token_manages_people_no_further_than_it_reaches(ann: Person, hub: FakeHub) -> None:
+async def test_a_token_manages_people_no_further_than_it_reaches(ann: SignedInUser, hub: FakeHub) -> None:
     user = await get_user_model().objects.aget(username="ann")
     make = sync_to_async(api_tokens.create)
     for scopes, codes in (([], (403, 403)), (["users.manage"], (200, 400))):
@@ -181,7 +183,7 @@ async def test_a_token_manages_people_no_further_than_it_reaches(ann: Person, hu
     ("act", "given"), [("role", {"role": "operator"}), ("deactivate", {})], ids=["role", "deactivate"]
 )
 async def test_the_last_admin_is_told_before_everybody_is_shut_out(
-    ann: Person, act: str, given: dict[str, str]
+    ann: SignedInUser, act: str, given: dict[str, str]
 ) -> None:
     assert problem(await do(ann, act, name="ann", **given)) == "last-administrator"
     page = await submit(ann, "/users?user=ann", do=act, name="ann", **given)
@@ -194,16 +196,16 @@ async def test_the_last_admin_is_told_before_everybody_is_shut_out(
 
 
 @pytest.mark.parametrize("kind", [Role.OPERATOR, Role.VIEWER])
-async def test_a_revoked_link_logs_out_who_came_by_it(ann: Person, hub: FakeHub, kind: Role) -> None:
-    guest, other = await Person.joined(hub, kind), await Person.joined(hub, kind)
+async def test_a_revoked_link_logs_out_who_came_by_it(ann: SignedInUser, hub: FakeHub, kind: Role) -> None:
+    guest, other = await SignedInUser.from_link(hub, kind), await SignedInUser.from_link(hub, kind)
     [link, _] = [one["id"] for one in (await ann.browser.get("/api/users")).json()["links"]]
     assert (await submit(ann, do="revoke-link", link=link)).status_code == 303
     assert [(await one.browser.get("/api/me")).status_code for one in (guest, other)] == [200, 401]
     assert (await AuditEntry.objects.aget(action="access_link.revoke")).target == f"{kind} link {link}"
 
 
-async def test_a_revoked_link_ends_the_tokens_that_were_made_with_it(ann: Person, hub: FakeHub) -> None:
-    guests = [await Person.joined(hub, Role.OPERATOR) for _ in range(2)]
+async def test_a_revoked_link_ends_the_tokens_that_were_made_with_it(ann: SignedInUser, hub: FakeHub) -> None:
+    guests = [await SignedInUser.from_link(hub, Role.OPERATOR) for _ in range(2)]
     tokens = [(await guest.post("/api/tokens", {"name": "mine"})).json()["token"] for guest in guests]
     form = {"name": "from the page", "days": "1", "csrfmiddlewaretoken": guests[0].csrf}
     assert (await guests[0].browser.post("/tokens", form)).status_code == 200
@@ -214,8 +216,8 @@ async def test_a_revoked_link_ends_the_tokens_that_were_made_with_it(ann: Person
     assert await ApiToken.objects.filter(revoked_at=None).acount() == 1
 
 
-async def test_links_that_let_nobody_in_are_not_listed(ann: Person, hub: FakeHub) -> None:
-    guest = await Person.joined(hub, Role.OPERATOR)
+async def test_links_that_let_nobody_in_are_not_listed(ann: SignedInUser, hub: FakeHub) -> None:
+    guest = await SignedInUser.from_link(hub, Role.OPERATOR)
     [link] = (await ann.browser.get("/api/users")).json()["links"]
     assert link["signed_in"] and link["last_used_at"]
     await guest.post("/logout")
@@ -223,13 +225,13 @@ async def test_links_that_let_nobody_in_are_not_listed(ann: Person, hub: FakeHub
 
 
 async def test_a_viewers_link_in_use_is_not_tidied_away(database: None, hub: FakeHub) -> None:
-    await Person.joined(hub, Role.VIEWER)
+    await SignedInUser.from_link(hub, Role.VIEWER)
     await AccessLink.objects.aupdate(last_used_at="2020-01-01T00:00Z")
     await sync_to_async(access_links.delete_expired)()
     assert await AccessLink.objects.aexists()
 
 
-async def test_a_token_of_somebody_else_is_revoked(ann: Person) -> None:
+async def test_a_token_of_somebody_else_is_revoked(ann: SignedInUser) -> None:
     bob = await add("bob", PASSWORD, "operator", "a test")
     token, text = await sync_to_async(api_tokens.create)(bob, "backup", [], None, "bob")
     page = (await ann.browser.get("/users?user=bob")).content.decode()
@@ -238,7 +240,7 @@ async def test_a_token_of_somebody_else_is_revoked(ann: Person) -> None:
     assert (await ApiToken.objects.aget()).revoked_at is not None
 
 
-async def test_grants_of_a_group_stay_with_it(ann: Person) -> None:
+async def test_grants_of_a_group_stay_with_it(ann: SignedInUser) -> None:
     given = {"name": "viewers", "permission": "znode.set", "prefix": "/a", "group": "1"}
     assert (await submit(ann, "/users?group=viewers", do="grant", **given)).status_code == 303
     assert "/a" in (await ann.browser.get("/users?group=viewers")).text
@@ -246,7 +248,7 @@ async def test_grants_of_a_group_stay_with_it(ann: Person) -> None:
     assert not await Grant.objects.aexists() and permissions.ADMINS in (await ann.browser.get("/users")).text
 
 
-async def test_what_single_sign_on_decides_is_marked(ann: Person, settings: Any) -> None:
+async def test_what_single_sign_on_decides_is_marked(ann: SignedInUser, settings: Any) -> None:
     settings.REMOTE_USER, settings.ROLES = "X-User", {"zk-team": "operator"}
     bob = await sync_to_async(sso.claim_account)("bob", SsoAccount.Owner.PROXY)
     await sync_to_async(sso.sync_roles)(bob, ["zk-team"])

@@ -21,7 +21,7 @@ from dashboard.accounts.viewers import VIEWERS
 from dashboard.live.browser_connection import HubCounters
 from dashboard.models import Grant
 from dashboard.pages import cluster_metrics
-from tests.web.support import HERE, Browser, FakeHub, Person
+from tests.web.support import DEFAULT_CLUSTER, Browser, FakeHub, SignedInUser
 from zkbridge.protocol import groups
 from zkbridge.protocol.clusters import Cluster
 
@@ -111,10 +111,10 @@ def read(response: HttpResponse) -> dict[tuple[str, tuple[tuple[str, str], ...]]
 
 
 def at(samples: dict[Any, float], name: str, **labels: str) -> float | None:
-    return samples.get((name, tuple(sorted({"cluster": HERE, **labels}.items()))))
+    return samples.get((name, tuple(sorted({"cluster": DEFAULT_CLUSTER, **labels}.items()))))
 
 
-async def test_what_is_seen(operator: Person) -> None:
+async def test_what_is_seen(operator: SignedInUser) -> None:
     samples = read(await operator.browser.get("/metrics"))
     assert at(samples, "zooscope_bridge_up") == 1
     assert at(samples, "zooscope_cluster_state", state="live") == 1
@@ -141,20 +141,20 @@ async def test_what_is_seen(operator: Person) -> None:
 
 
 @pytest.mark.parametrize(("sender", "value"), [("", None), ("this", 1), ("another", 0), ("unknown", None)])
-async def test_which_one_sends_alerts(operator: Person, hub: FakeHub, sender: str, value: int | None) -> None:
+async def test_which_one_sends_alerts(operator: SignedInUser, hub: FakeHub, sender: str, value: int | None) -> None:
     hub.topics["alerts"] = {"sender": sender}
     assert at(read(await operator.browser.get("/metrics")), "zooscope_alerts_sender") == value
 
 
 @pytest.mark.parametrize(("state", "up"), [("ok", 1), ("failing", 0), ("unknown", None)])
 async def test_a_webhook_that_was_never_used_is_not_called_up(
-    operator: Person, hub: FakeHub, state: str, up: int | None
+    operator: SignedInUser, hub: FakeHub, state: str, up: int | None
 ) -> None:
     hub.topics["alerts"] = {"webhook": {"state": state}}
     assert at(read(await operator.browser.get("/metrics")), "zooscope_webhook_up") == up
 
 
-async def test_of_itself(operator: Person, hub: FakeHub) -> None:
+async def test_of_itself(operator: SignedInUser, hub: FakeHub) -> None:
     await operator.post("/api/tokens", {"name": "counted"})
     counters = hub.counters = HubCounters()  # type: ignore[attr-defined]
     counters.frames, counters.bytes, counters.fell_behind, counters.closed_as_slow = 5, 900, 1, 2
@@ -191,7 +191,7 @@ def questions(found: Any) -> Iterator[tuple[str, str]]:
 
 @pytest.mark.parametrize("name", ["grafana.json", "prometheus-rules.yaml"])
 async def test_dashboard_and_rules_name_only_metrics_and_labels_that_there_are(
-    name: str, operator: Person, hub: FakeHub
+    name: str, operator: SignedInUser, hub: FakeHub
 ) -> None:
     systems = groups.Groups({"/a": groups.Group("/a", "election", "patroni", [])})
     hub.topics |= {"groups": msgspec.to_builtins(systems), "alerts": {**ALERTS, "notifications": {"state": "ok"}}}
@@ -227,7 +227,7 @@ def test_prometheus_tells_of_a_lost_quorum_once_though_two_processes_say_so(tmp_
         assert done.returncode == 0, done.stdout + done.stderr
 
 
-async def test_without_a_bridge_it_says_so_and_nothing_old(operator: Person, hub: FakeHub) -> None:
+async def test_without_a_bridge_it_says_so_and_nothing_old(operator: SignedInUser, hub: FakeHub) -> None:
     hub.state = "down"
     samples = read(await operator.browser.get("/metrics"))
     assert at(samples, "zooscope_bridge_up") == 0
@@ -235,14 +235,14 @@ async def test_without_a_bridge_it_says_so_and_nothing_old(operator: Person, hub
     assert not [name for name, _ in samples if name.startswith(old)]
 
 
-async def test_each_address_of_a_bridge_has_its_own_state(operator: Person, hub: FakeHub) -> None:
+async def test_each_address_of_a_bridge_has_its_own_state(operator: SignedInUser, hub: FakeHub) -> None:
     hub.bridges = {"a:7400": "up", "b:7400": "down", "c:7400": "unknown"}
     samples = read(await operator.browser.get("/metrics"))
     states = [at(samples, "zooscope_bridge_address_up", address=address) for address in hub.bridges]
     assert states == [1, 0, None]
 
 
-async def test_what_is_stale_is_not_told_as_live(operator: Person, hub: FakeHub) -> None:
+async def test_what_is_stale_is_not_told_as_live(operator: SignedInUser, hub: FakeHub) -> None:
     hub.topics |= {"status": {**STATUS, "state": "stale"}, "ensemble": {**ENSEMBLE, "answered": False}}
     samples = read(await operator.browser.get("/metrics"))
     assert at(samples, "zooscope_cluster_state", state="stale") == 1
@@ -262,7 +262,7 @@ async def refused(browser: Browser, **options: Any) -> tuple[int, str]:
     return response.status_code, response.content.decode()
 
 
-async def test_who_may_read_it(stranger: Browser, viewer: Person, operator: Person, hub: FakeHub) -> None:
+async def test_who_may_read_it(stranger: Browser, viewer: SignedInUser, operator: SignedInUser, hub: FakeHub) -> None:
     response = await stranger.get("/metrics")
     assert response.status_code == 401 and response["WWW-Authenticate"] == "Bearer"
     assert (await refused(viewer.browser))[0] == 403
@@ -279,7 +279,7 @@ def bearer(made: HttpResponse) -> dict[str, str]:
     return {"Authorization": f"Bearer {made.json()['token']}"}
 
 
-async def test_of_several_clusters_only_those_that_one_may_read(viewer: Person, hub: FakeHub) -> None:
+async def test_of_several_clusters_only_those_that_one_may_read(viewer: SignedInUser, hub: FakeHub) -> None:
     one, two = Cluster("one", title="one"), Cluster("two", title="two")
 
     class Both(Browser):

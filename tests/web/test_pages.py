@@ -26,7 +26,7 @@ from dashboard.core import csrf
 from dashboard.core.static_files import StaticFiles
 from dashboard.models import ApiToken, AuditEntry
 from dashboard.pages import views
-from tests.web.support import HERE, Browser, FakeHub, Person, on_cluster, problem, signed_in
+from tests.web.support import DEFAULT_CLUSTER, Browser, FakeHub, SignedInUser, configure_cluster, parse_sign_in, problem
 from zkbridge.protocol.calls import CHANGES, METHODS
 
 FOR_EVERYONE = {
@@ -108,7 +108,7 @@ async def test_every_route_refuses_strangers(stranger: Browser, hub: FakeHub) ->
         assert hub.calls == [] and not any("csrf" not in name for name in stranger.cookies), f"{method} {route}"
 
 
-async def test_every_changing_route_refuses_the_cookies_alone(operator: Person, hub: FakeHub) -> None:
+async def test_every_changing_route_refuses_the_cookies_alone(operator: SignedInUser, hub: FakeHub) -> None:
     """Whoever has them can write any header, and any cookie."""
     session = operator.browser.cookies[settings.SESSION_COOKIE_NAME].value
     for method, route in product(CHANGING, addresses()):
@@ -122,7 +122,7 @@ async def test_every_changing_route_refuses_the_cookies_alone(operator: Person, 
         assert hub.calls == [] and (await permissions.get_session_user(session)).is_authenticated, f"{method} {route}"
 
 
-async def test_no_page_and_no_cookie_tells_the_csrf_token(operator: Person, viewer: Person) -> None:
+async def test_no_page_and_no_cookie_tells_the_csrf_token(operator: SignedInUser, viewer: SignedInUser) -> None:
     data = viewer.browser.cookies[settings.SESSION_COOKIE_NAME].value.split(":")[0]
     assert csrf.SEED_SESSION_KEY in (read := signing.b64_decode(data.encode()).decode()) and viewer.csrf not in read
     for route, address in addresses().items():
@@ -132,11 +132,11 @@ async def test_no_page_and_no_cookie_tells_the_csrf_token(operator: Person, view
 
 
 async def test_no_answer_has_the_title_of_a_private_cluster(
-    stranger: Browser, viewer: Person, monkeypatch: pytest.MonkeyPatch
+    stranger: Browser, viewer: SignedInUser, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    on_cluster(monkeypatch, title="Takeover of Acme")
+    configure_cluster(monkeypatch, title="Takeover of Acme")
     assert b"Takeover" in (await stranger.get("/")).content + (await viewer.browser.get("/tokens")).content
-    on_cluster(monkeypatch, private=True)
+    configure_cluster(monkeypatch, private=True)
     for browser in (stranger, viewer.browser):
         for route, address in addresses().items():
             response = await browser.get(address)
@@ -144,7 +144,7 @@ async def test_no_answer_has_the_title_of_a_private_cluster(
                 assert b"Takeover" not in response.content, route
 
 
-async def test_the_cookies_alone_make_no_token_and_change_no_password(operator: Person) -> None:
+async def test_the_cookies_alone_make_no_token_and_change_no_password(operator: SignedInUser) -> None:
     forged = {"csrfmiddlewaretoken": operator.browser.cookies[settings.CSRF_COOKIE_NAME].value}
     for address in ("/tokens", "/password"):
         response = await operator.browser.post(address, {"name": "a", "days": "1", **forged})
@@ -153,12 +153,12 @@ async def test_the_cookies_alone_make_no_token_and_change_no_password(operator: 
     assert not await ApiToken.objects.aexists()
 
 
-async def test_who_signed_in_before_sessions_had_tokens_is_told_one_once(operator: Person, hub: FakeHub) -> None:
+async def test_who_signed_in_before_sessions_had_tokens_is_told_one_once(operator: SignedInUser, hub: FakeHub) -> None:
     store = SessionStore(operator.browser.cookies[settings.SESSION_COOKIE_NAME].value)
     await store.apop(csrf.SEED_SESSION_KEY)
     await store.asave()
     assert (await operator.post("/api/nodes")).status_code == 403
-    operator.csrf, onward = signed_in(await operator.browser.get("/znodes?znode=%2Fa"))
+    operator.csrf, onward = parse_sign_in(await operator.browser.get("/znodes?znode=%2Fa"))
     assert onward == "/znodes?znode=%2Fa"
     assert (await operator.post("/api/nodes")).status_code == 201
     assert b"data-csrf-token" not in (await operator.browser.get("/")).content
@@ -177,7 +177,7 @@ PERMITTED: dict[str, tuple[str, dict[str, Any] | None]] = {
 
 
 @pytest.mark.parametrize("request_", PERMITTED)
-async def test_every_change_refuses_who_may_only_look(viewer: Person, hub: FakeHub, request_: str) -> None:
+async def test_every_change_refuses_who_may_only_look(viewer: SignedInUser, hub: FakeHub, request_: str) -> None:
     method, _, route = request_.partition(" ")
     query, body = PERMITTED[request_]
     found = {route.replace("<str:", "<"): address for route, address in addresses().items()}
@@ -191,7 +191,7 @@ OWN_PHONE = {"api/phones", "api/phones/leave", "api/phones/crash"}
 """What everybody may do who may look: it changes only a phone of their own."""
 
 
-async def test_no_other_request_makes_a_change_either(viewer: Person, hub: FakeHub) -> None:
+async def test_no_other_request_makes_a_change_either(viewer: SignedInUser, hub: FakeHub) -> None:
     left_out = FOR_EVERYONE | OWN_PHONE
     routes = [route for route in addresses() if route.startswith("api/") and route not in left_out]
     for method, route in product(CHANGING, routes):
@@ -199,7 +199,7 @@ async def test_no_other_request_makes_a_change_either(viewer: Person, hub: FakeH
         assert 400 <= response.status_code < 500 and hub.calls == [], f"{method} {route}"
 
 
-async def test_a_token_without_scopes_changes_nothing_anywhere(operator: Person, hub: FakeHub) -> None:
+async def test_a_token_without_scopes_changes_nothing_anywhere(operator: SignedInUser, hub: FakeHub) -> None:
     token = (await operator.post("/api/tokens", {"name": "looks"})).json()["token"]
     headers = {"Authorization": f"Bearer {token}"}
     for route, address in addresses().items():
@@ -236,7 +236,7 @@ ALL = [
 
 
 @pytest.mark.parametrize("address", ALL)
-async def test_headers(stranger: Browser, operator: Person, address: str) -> None:
+async def test_headers(stranger: Browser, operator: SignedInUser, address: str) -> None:
     for browser in (stranger, operator.browser):
         response = await browser.get(address)
         policy = dict(part.strip().partition(" ")[::2] for part in response["Content-Security-Policy"].split(";"))
@@ -250,7 +250,7 @@ async def test_headers(stranger: Browser, operator: Person, address: str) -> Non
         assert "Server" not in response and b"Traceback" not in response.content
 
 
-async def test_headers_of_errors(stranger: Browser, operator: Person, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_headers_of_errors(stranger: Browser, operator: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*arguments: object) -> None:
         raise RuntimeError("hunter2")
 
@@ -288,7 +288,7 @@ class Outside(HTMLParser):
         self.named += [names[name] or "" for name in ("src", "href", "action") if name in names]
 
 
-async def test_pages_hold_nothing_inline_and_name_no_other_host(stranger: Browser, operator: Person) -> None:
+async def test_pages_hold_nothing_inline_and_name_no_other_host(stranger: Browser, operator: SignedInUser) -> None:
     pages = [await operator.browser.get(address) for address in ("/", "/login/link/x", "/tokens", "/audit", "/login")]
     pages += [
         await stranger.get(address) for address in ("/", "/nothing", "/login/link/x", "/invite/x", "/login", "/tokens")
@@ -300,14 +300,16 @@ async def test_pages_hold_nothing_inline_and_name_no_other_host(stranger: Browse
         assert all(re.match(r"/(?!/)|#\w", address) for address in outside.named), outside.named
 
 
-async def test_the_menu_has_the_pages_of_a_lab_only_where_there_is_one(operator: Person, hub: FakeHub) -> None:
+async def test_the_menu_has_the_pages_of_a_lab_only_where_there_is_one(operator: SignedInUser, hub: FakeHub) -> None:
     for lab, there in ((True, ["usage", "lab", "classroom"]), (False, ["usage"])):
         hub.topics = {"status": {"lab": lab}}
         menu = (await operator.browser.get("/audit")).content.decode().split("</nav>")[0]
         assert re.findall('<a href="/(lab|classroom|usage)"', menu) == there
 
 
-async def test_a_page_needs_the_thread_of_the_database_once(viewer: Person, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_page_needs_the_thread_of_the_database_once(
+    viewer: SignedInUser, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Hundreds open a page at once, and a change of the thread costs as much as a query."""
     run, entered = SyncToAsync.thread_handler, list[str]()
 
@@ -322,10 +324,10 @@ async def test_a_page_needs_the_thread_of_the_database_once(viewer: Person, monk
 
 
 async def test_the_shell_names_what_was_built(
-    operator: Person, viewer: Person, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    operator: SignedInUser, viewer: SignedInUser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(settings, "STATIC_ROOT", tmp_path)
-    on_cluster(monkeypatch, title='"><script>alert(1)</script>')
+    configure_cluster(monkeypatch, title='"><script>alert(1)</script>')
     response = await operator.browser.get("/")
     assert response.status_code == 503 and b"make demo" in response.content
     manifest = {"src/main.ts": {"file": "assets/main-1.js", "css": ["assets/main-2.css"], "isEntry": True}}
@@ -351,7 +353,7 @@ async def test_readiness_has_the_state_of_each_bridge_without_its_address(
 ) -> None:
     hub.bridges = {"a:7400": "up", "b:7400": "down"}
     answer = await stranger.get("/readyz")
-    assert answer.json()["addresses"] == {HERE: ["up", "down"]} and "7400" not in answer.content.decode()
+    assert answer.json()["addresses"] == {DEFAULT_CLUSTER: ["up", "down"]} and "7400" not in answer.content.decode()
 
 
 async def test_the_api_describes_itself(stranger: Browser) -> None:

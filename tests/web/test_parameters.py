@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from dashboard.api import api
-from tests.web.support import FakeHub, Person, problem
+from tests.web.support import FakeHub, SignedInUser, problem
 
 
 @pytest.mark.parametrize(
@@ -25,7 +25,7 @@ from tests.web.support import FakeHub, Person, problem
     ],
 )
 async def test_write_rejects_unused_parameter(
-    operator: Person, hub: FakeHub, verb: str, url: str, body: Any, message: str
+    operator: SignedInUser, hub: FakeHub, verb: str, url: str, body: Any, message: str
 ) -> None:
     response = await operator.send(verb, url, body)
     assert (response.status_code, problem(response)) == (400, "bad-request")

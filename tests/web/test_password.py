@@ -14,9 +14,9 @@ from django.http import HttpResponse
 from dashboard.accounts import api_tokens, login, rate_limit, users
 from dashboard.accounts.open_sockets import SocketRegistry
 from dashboard.models import AuditEntry
-from tests.web.support import Browser, FakeHub, Person, signed_in
+from tests.web.support import Browser, FakeHub, SignedInUser, parse_sign_in
 
-pytestmark = pytest.mark.usefixtures("quick")
+pytestmark = pytest.mark.usefixtures("fast_auth")
 
 OLD, NEW, WRONG = "correct horse battery", "staple of the stable", "incorrect horse"
 
@@ -30,7 +30,7 @@ async def logged_in(hub: FakeHub, password: str = OLD, address: str = "127.0.0.1
     browser = Browser(hub, address)
     await browser.get("/login")
     response = await browser.post("/login", {"name": "ann", "password": password, "csrfmiddlewaretoken": csrf(browser)})
-    browser.csrf, _ = signed_in(response)
+    browser.csrf, _ = parse_sign_in(response)
     return browser
 
 
@@ -150,7 +150,7 @@ async def test_guessing_the_present_one_is_slowed_as_at_the_log_in(ann: Any, hub
     assert (await here.post("/login", sent)).status_code == 429, "the guesses are counted together"
 
 
-async def test_who_came_by_a_link_has_none(operator: Person, viewer: Person) -> None:
+async def test_who_came_by_a_link_has_none(operator: SignedInUser, viewer: SignedInUser) -> None:
     for person in (operator, viewer):
         page = (await person.browser.get("/password")).content.decode()
         assert "so you have no password" in page and 'type="password"' not in page and "Change password" not in page

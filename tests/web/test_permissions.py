@@ -17,7 +17,7 @@ from dashboard.accounts import permissions
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.core.errors import RequestError
 from dashboard.models import Grant
-from tests.web.support import Person, on_cluster, problem
+from tests.web.support import SignedInUser, configure_cluster, problem
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 from zkbridge.protocol.clusters import Cluster, Sasl, Tls
 
@@ -60,7 +60,7 @@ async def test_the_ready_made_roles(group: str, role: str, count: int | None) ->
     )
 
 
-async def test_a_change_of_what_viewers_may_holds_at_once(viewer: Person) -> None:
+async def test_a_change_of_what_viewers_may_holds_at_once(viewer: SignedInUser) -> None:
     """Their rights are kept until anybody's change."""
     group = await Group.objects.aget(name=VIEWERS)
     permission = await Permission.objects.aget(codename="audit.read")
@@ -150,7 +150,7 @@ async def test_a_grant_on_one_cluster_holds_there_alone(monkeypatch: pytest.Monk
     user = await someone()
     await grant(user, "znode.set", "/a", cluster="other")
     assert await refusal(user, "znode.set", "/a") == "not-permitted"
-    on_cluster(monkeypatch, name="other")
+    configure_cluster(monkeypatch, name="other")
     assert await refusal(user, "znode.set", "/a") == ""
 
 
@@ -200,7 +200,7 @@ async def test_who_was_deactivated_may_nothing() -> None:
 
 @pytest.mark.parametrize("name", sorted(permissions.TREE_WRITE_PERMISSIONS))
 async def test_protected_prefixes_are_for_nobody(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    on_cluster(monkeypatch, protected=("/app/live",))
+    configure_cluster(monkeypatch, protected=("/app/live",))
     user = await someone("ann", "admins")
     for path in ("/zookeeper", "/zookeeper/config", "/app/live", "/app/live/a"):
         assert await refusal(user, name, path) == "protected"
@@ -230,7 +230,7 @@ async def test_paths_are_checked_first(path: str) -> None:
 
 
 async def test_an_installation_without_allow_changes_changes_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    on_cluster(monkeypatch, allow_changes=False)
+    configure_cluster(monkeypatch, allow_changes=False)
     user = await someone("ann", "admins", is_superuser=True)
     await grant(user, "znode.set", "/a")
     assert set((await permissions.get_permissions(user)).names) == set(PERMISSIONS) - permissions.WRITE_PERMISSIONS
@@ -265,7 +265,7 @@ async def test_a_token_carries_its_scopes_as_long_as_the_user_has_them() -> None
     assert await refusal(narrowed, "znode.delete", "/a") == "not-permitted"
 
 
-async def test_me_says_what_and_where(operator: Person, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_me_says_what_and_where(operator: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
     me = (await operator.browser.get("/api/me")).json()
     assert me["grants"] == [{"permission": name, "prefix": "/"} for name in me["permissions"]]
     assert (me["protected"], me["read_only"]) == (["/zookeeper"], False)
@@ -277,7 +277,7 @@ async def test_me_says_what_and_where(operator: Person, monkeypatch: pytest.Monk
     me = (await operator.browser.get("/api/me")).json()
     assert me["permissions"] == ["znode.set"]
     assert me["grants"] == [{"permission": "znode.set", "prefix": where} for where in ("/a", "/b")]
-    on_cluster(monkeypatch, allow_changes=False)
+    configure_cluster(monkeypatch, allow_changes=False)
     me = (await operator.browser.get("/api/me")).json()
     assert me["read_only"] is True and me["permissions"] == [] and me["role"] == "viewer"
     assert me["has_zookeeper_auth"] is False
@@ -288,7 +288,7 @@ async def test_me_says_what_and_where(operator: Person, monkeypatch: pytest.Monk
         {"tls": Tls(certificate="/c")},
     )
     for identity in signed:
-        on_cluster(monkeypatch, **identity)
+        configure_cluster(monkeypatch, **identity)
         assert (await operator.browser.get("/api/me")).json()["has_zookeeper_auth"] is True, identity
     assert problem(await operator.post("/api/nodes")) == "not-permitted"
 

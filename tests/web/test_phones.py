@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dashboard.models import AuditEntry
-from tests.web.support import Browser, FakeHub, Person, problem
+from tests.web.support import Browser, FakeHub, SignedInUser, problem
 
 LESSON = {
     "classroom.open": {},
@@ -20,7 +20,7 @@ LESSON = {
 
 
 @pytest.mark.parametrize("path", ["", "/leave", "/crash"])
-async def test_a_viewer_acts_for_the_phone_of_its_login(viewer: Person, hub: FakeHub, path: str) -> None:
+async def test_a_viewer_acts_for_the_phone_of_its_login(viewer: SignedInUser, hub: FakeHub, path: str) -> None:
     hub.outcome = {"name": "maple"}
     response = await viewer.post(f"/api/phones{path}")
     assert (response.status_code, response.json()) == (200, {"name": "maple", "question": "", "answer": ""})
@@ -31,7 +31,7 @@ async def test_a_viewer_acts_for_the_phone_of_its_login(viewer: Person, hub: Fak
 
 @pytest.mark.parametrize("method", LESSON)
 async def test_only_people_who_may_run_scenarios_decide_who_takes_part(
-    operator: Person, viewer: Person, stranger: Browser, hub: FakeHub, method: str
+    operator: SignedInUser, viewer: SignedInUser, stranger: Browser, hub: FakeHub, method: str
 ) -> None:
     path = "/api/" + method.replace(".", "/")
     response = await viewer.post(path, LESSON[method])

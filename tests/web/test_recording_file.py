@@ -13,7 +13,7 @@ import pytest
 
 from dashboard import recording_file
 from dashboard.models import AuditEntry
-from tests.web.support import FakeHub, Person, problem
+from tests.web.support import FakeHub, SignedInUser, problem
 from zkbridge.protocol.base import Sources
 from zkbridge.protocol.events import Part, Summary, SummaryEntry
 from zkbridge.protocol.groups import Diagram, Group, Groups, Leadership, Member, Node
@@ -70,7 +70,7 @@ def recorded(hub: FakeHub, tmp_path: Path, settings: Any) -> FakeHub:
     return hub
 
 
-async def test_file_contains_only_allowed_topics_fields_and_records(recorded: FakeHub, operator: Person) -> None:
+async def test_file_contains_only_allowed_topics_fields_and_records(recorded: FakeHub, operator: SignedInUser) -> None:
     answer = await operator.browser.get("/api/recording/file?from=13&to=20")
     assert isinstance(answer.streaming_content, AsyncIterator)
     text = b"".join([part async for part in answer.streaming_content]).decode()
@@ -86,7 +86,7 @@ async def test_file_contains_only_allowed_topics_fields_and_records(recorded: Fa
 
 
 async def test_who_may_not_export_gets_none_and_a_long_time_is_refused(
-    recorded: FakeHub, operator: Person, viewer: Person
+    recorded: FakeHub, operator: SignedInUser, viewer: SignedInUser
 ) -> None:
     address = "/api/recording/file?from=0&to=20"
     assert problem(await viewer.browser.get(address)) == "not-permitted"

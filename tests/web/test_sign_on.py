@@ -27,7 +27,7 @@ from dashboard.decoding.decoders import DecodingService
 from dashboard.live import consumer
 from dashboard.live.hub import Hub
 from dashboard.models import AuditEntry, SsoAccount
-from tests.web.support import SCALE
+from tests.web.support import TIMEOUT_SCALE
 from zkbridge.protocol.clusters import Cluster
 
 PROXY, ELSEWHERE = "10.0.0.5", "192.0.2.1"
@@ -59,7 +59,7 @@ class Company:
     async def get(self, path: str = "/api/me", method: str = "GET", *more: tuple[bytes, bytes]) -> tuple[int, str]:
         asked = HttpCommunicator(self.app, method, path, headers=[*self._headers(), *more])
         asked.scope["client"] = (self.at, 50_000)
-        answer = await asked.get_response(10 * SCALE)
+        answer = await asked.get_response(10 * TIMEOUT_SCALE)
         for name, value in answer["headers"]:
             if name.lower() == b"set-cookie":
                 self.cookies.load(value.decode())
@@ -74,14 +74,14 @@ class Company:
     async def socket(self) -> WebsocketCommunicator:
         socket = WebsocketCommunicator(self.app, "/live", self._headers())
         socket.scope["client"] = (self.at, 50_000)
-        assert (await socket.connect(5 * SCALE))[0]
+        assert (await socket.connect(5 * TIMEOUT_SCALE))[0]
         return socket
 
 
 async def frame(socket: WebsocketCommunicator, *kinds: str) -> dict[str, Any]:
     """The next frame of one of these kinds."""
     while True:
-        found: dict[str, Any] = msgspec.json.decode(await socket.receive_from(5 * SCALE))
+        found: dict[str, Any] = msgspec.json.decode(await socket.receive_from(5 * TIMEOUT_SCALE))
         if found["type"] in kinds:
             return found
 
@@ -173,7 +173,7 @@ async def test_open_sockets_follow_the_groups(company: Company) -> None:
     company.named("ann")
     assert await company.role() == "not-permitted"
     assert (await frame(socket, "error"))["problem"]["code"] == "not-permitted"
-    assert (await socket.receive_output(5 * SCALE))["code"] == consumer.CLOSE_FORBIDDEN
+    assert (await socket.receive_output(5 * TIMEOUT_SCALE))["code"] == consumer.CLOSE_FORBIDDEN
 
 
 async def test_a_first_request_counts_as_a_login_to_its_end(company: Company, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -8,7 +8,7 @@ import msgspec
 from prometheus_client.core import Metric
 
 from dashboard.pages import cluster_metrics
-from tests.web.support import Browser, FakeHub, Person, problem
+from tests.web.support import Browser, FakeHub, SignedInUser, problem
 from zkbridge.protocol.groups import Group, Groups, Leadership, Member, MissingMember
 
 PG = "/service/orders-db"
@@ -49,7 +49,7 @@ def told(*groups: Group, state: str = "live") -> dict[str, Any]:
     return {"status": {"state": state, "since": 1.0, "cluster": "demo", "epoch": 1}, "groups": value}
 
 
-async def test_who_leads_is_told_by_name(viewer: Person, hub: FakeHub) -> None:
+async def test_who_leads_is_told_by_name(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.topics = told(ORDERS, VACANT, HIVE)
     response = await viewer.browser.get("/api/applications")
     assert response.status_code == 200
@@ -71,7 +71,7 @@ async def test_who_leads_is_told_by_name(viewer: Person, hub: FakeHub) -> None:
     assert (hive["leader"], hive["members"]) == ("", ["h1"])
 
 
-async def test_what_is_not_known_now_is_not_told(viewer: Person, stranger: Browser, hub: FakeHub) -> None:
+async def test_what_is_not_known_now_is_not_told(viewer: SignedInUser, stranger: Browser, hub: FakeHub) -> None:
     hub.topics = told(ORDERS, state="stale")
     assert problem(await viewer.browser.get("/api/applications")) == "not-live"
     hub.state = "down"
@@ -117,7 +117,7 @@ def test_metrics_tell_no_old_leader() -> None:
     assert not [name for name in samples(told(ORDERS, state="no-quorum")) if "system" in name]
 
 
-async def test_it_is_told_how_many_systems_are_left_out(viewer: Person, hub: FakeHub) -> None:
+async def test_it_is_told_how_many_systems_are_left_out(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.topics = told(HIVE)
     assert "Zooscope-Omitted-Count" not in (await viewer.browser.get("/api/applications")).headers
     hub.topics["groups"]["omitted_count"] = 7

@@ -19,7 +19,7 @@ from dashboard.accounts.permissions import ClusterPermissions
 from dashboard.models import ApiToken, AuditEntry, Grant
 from dashboard.pages.tokens import _group_permissions
 from dashboard.settings import MaskTokens
-from tests.web.support import Browser, FakeHub, Person, problem
+from tests.web.support import Browser, FakeHub, SignedInUser, problem
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 
 PASSWORD = "correct horse battery"  # noqa: S105
@@ -117,20 +117,22 @@ async def test_what_has_ended_is_refused_in_words(ann: Any, hub: FakeHub, end: s
 
 
 @pytest.mark.parametrize("token", ["", "zs_", "x", "zs_" + "a" * 43, "zs_" + "a" * 5_000, "zs_\x7f", "eyJhbGci.e.x"])
-async def test_what_is_none_is_refused_though_a_session_is_there(operator: Person, hub: FakeHub, token: str) -> None:
+async def test_what_is_none_is_refused_though_a_session_is_there(
+    operator: SignedInUser, hub: FakeHub, token: str
+) -> None:
     carried = {"Authorization": f"Bearer {token}", "X-CSRFToken": operator.csrf}
     response = await operator.browser.post("/api/nodes", data=b"", content_type="", headers=carried)
     assert (response.status_code, problem(response)) == (401, "not-authenticated") and hub.calls == []
 
 
-async def test_other_schemes_are_left_to_whoever_uses_them(operator: Person) -> None:
+async def test_other_schemes_are_left_to_whoever_uses_them(operator: SignedInUser) -> None:
     """A proxy's own user and password do not keep a page from working, nor save it the CSRF token."""
     basic = {"Authorization": "Basic YTpi"}
     assert (await operator.browser.get("/api/me", headers=basic)).status_code == 200
     assert (await operator.browser.post("/api/nodes", data=b"", content_type="", headers=basic)).status_code == 403
 
 
-async def test_a_token_never_borrows_the_session(operator: Person, ann: Any, hub: FakeHub) -> None:
+async def test_a_token_never_borrows_the_session(operator: SignedInUser, ann: Any, hub: FakeHub) -> None:
     text = await make(ann)
     headers = {"Authorization": f"Bearer {text}", "X-CSRFToken": operator.csrf}
     assert (await operator.browser.get("/api/me", headers=headers)).json()["user"] == "ann"
@@ -161,7 +163,7 @@ async def test_its_use_is_noted_to_the_minute(ann: Any, hub: FakeHub) -> None:
     assert (await ApiToken.objects.aget()).last_used_at >= first  # type: ignore[operator]
 
 
-async def test_making_listing_and_revoking_over_http(operator: Person, hub: FakeHub) -> None:
+async def test_making_listing_and_revoking_over_http(operator: SignedInUser, hub: FakeHub) -> None:
     body = {"name": "deploy", "scopes": ["znode.set"]}
     made = await operator.post("/api/tokens", body)
     assert made.status_code == 201
@@ -198,7 +200,7 @@ async def test_making_listing_and_revoking_over_http(operator: Person, hub: Fake
         {"name": "a", "more": 1},
     ],
 )
-async def test_tokens_that_cannot_be(operator: Person, body: dict[str, Any]) -> None:
+async def test_tokens_that_cannot_be(operator: SignedInUser, body: dict[str, Any]) -> None:
     response = await operator.post("/api/tokens", body)
     assert (response.status_code, problem(response)) == (400, "bad-request")
     assert not await ApiToken.objects.aexists()
@@ -215,7 +217,7 @@ async def test_a_token_makes_no_tokens(ann: Any, hub: FakeHub) -> None:
     assert await ApiToken.objects.acount() == 1
 
 
-async def test_nobody_revokes_anothers(ann: Any, operator: Person, hub: FakeHub) -> None:
+async def test_nobody_revokes_anothers(ann: Any, operator: SignedInUser, hub: FakeHub) -> None:
     await make(ann)
     theirs = await ApiToken.objects.aget()
     response = await operator.browser.delete(f"/api/tokens/{theirs.pk}", headers={"X-CSRFToken": operator.csrf})
@@ -234,7 +236,7 @@ async def test_somebody_has_only_so_many(ann: Any, monkeypatch: pytest.MonkeyPat
     await make(ann)
 
 
-async def test_who_came_by_a_link_has_tokens_for_a_day(operator: Person) -> None:
+async def test_who_came_by_a_link_has_tokens_for_a_day(operator: SignedInUser) -> None:
     refused = await operator.post("/api/tokens", {"name": "a", "days": 2})
     assert problem(refused) == "bad-request" and "signing in with a link" in refused.json()["problem"]["message"]
     assert (await post(operator, "/tokens", name="a", days="365")).status_code == 400
@@ -245,12 +247,12 @@ async def test_who_came_by_a_link_has_tokens_for_a_day(operator: Person) -> None
     assert [token.expires_at <= tomorrow async for token in ApiToken.objects.all()] == [True, True]
 
 
-async def test_who_came_by_the_viewers_link_has_none(viewer: Person) -> None:
+async def test_who_came_by_the_viewers_link_has_none(viewer: SignedInUser) -> None:
     assert (await viewer.post("/api/tokens", {"name": "a"})).status_code == 400
     assert b"require an account with a password" in (await viewer.browser.get("/tokens")).content
 
 
-async def test_revoking_links_ends_the_tokens_of_their_operator(operator: Person, ann: Any, hub: FakeHub) -> None:
+async def test_revoking_links_ends_the_tokens_of_their_operator(operator: SignedInUser, ann: Any, hub: FakeHub) -> None:
     link = (await operator.post("/api/tokens", {"name": "a"})).json()["token"]
     own = await make(ann)
     await sync_to_async(access_links.revoke_all)()
@@ -265,11 +267,11 @@ async def test_an_action_of_a_script_is_applied_once(ann: Any, hub: FakeHub) -> 
     assert first.status_code == second.status_code == 201 and len(hub.calls) == 1
 
 
-async def post(person: Person, address: str, **fields: Any) -> HttpResponse:
+async def post(person: SignedInUser, address: str, **fields: Any) -> HttpResponse:
     return await person.browser.post(address, {"csrfmiddlewaretoken": person.csrf, **fields})
 
 
-async def test_the_page_makes_shows_once_and_revokes(operator: Person, hub: FakeHub) -> None:
+async def test_the_page_makes_shows_once_and_revokes(operator: SignedInUser, hub: FakeHub) -> None:
     made = await post(operator, "/tokens", name="<b>deploy</b>", days="1", scope=["znode.set", "node.kill"])
     text = api_tokens._TOKEN_PATTERN.search(made.content.decode())
     assert made.status_code == 200 and text and b"<b>deploy" not in made.content
@@ -284,7 +286,7 @@ async def test_the_page_makes_shows_once_and_revokes(operator: Person, hub: Fake
 
 
 @pytest.mark.parametrize(("days", "name"), [("x", "a"), ("", "a"), ("0", "a"), ("1000", "a"), ("7", "")])
-async def test_the_page_says_what_is_wrong(operator: Person, days: str, name: str) -> None:
+async def test_the_page_says_what_is_wrong(operator: SignedInUser, days: str, name: str) -> None:
     response = await post(operator, "/tokens", name=name, days=days)
     assert response.status_code == 400 and b'role="alert"' in response.content
     assert not await ApiToken.objects.aexists()

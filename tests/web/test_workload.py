@@ -7,7 +7,7 @@ import json
 import pytest
 
 from dashboard.models import AuditEntry
-from tests.web.support import Browser, FakeHub, Person, problem
+from tests.web.support import Browser, FakeHub, SignedInUser, problem
 from zkbridge.protocol.calls import WORKLOAD
 
 ADDRESSES = {
@@ -21,7 +21,7 @@ def body_of(method: str) -> dict[str, int] | None:
     return {"tasks": 1_000, "work": 5} if method == "workload.start" else None
 
 
-async def post(person: Person, method: str):  # type: ignore[no-untyped-def]
+async def post(person: SignedInUser, method: str):  # type: ignore[no-untyped-def]
     return await person.post(ADDRESSES[method], body_of(method))
 
 
@@ -30,7 +30,7 @@ def test_each_call_has_an_address() -> None:
 
 
 @pytest.mark.parametrize("method", WORKLOAD)
-async def test_an_operator_orders(operator: Person, hub: FakeHub, method: str) -> None:
+async def test_an_operator_orders(operator: SignedInUser, hub: FakeHub, method: str) -> None:
     hub.outcome = {"tasks": 1_000, "first": 20}
     response = await post(operator, method)
     assert response.status_code == (201 if method == "workload.start" else 200)
@@ -43,7 +43,7 @@ async def test_an_operator_orders(operator: Person, hub: FakeHub, method: str) -
 
 
 @pytest.mark.parametrize("method", WORKLOAD)
-async def test_others_may_not(viewer: Person, stranger: Browser, hub: FakeHub, method: str) -> None:
+async def test_others_may_not(viewer: SignedInUser, stranger: Browser, hub: FakeHub, method: str) -> None:
     response = await post(viewer, method)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     assert "workload.run" in response.json()["problem"]["message"]
@@ -53,7 +53,7 @@ async def test_others_may_not(viewer: Person, stranger: Browser, hub: FakeHub, m
 
 
 @pytest.mark.parametrize("wrong", ['{"tasks": "many"}', '{"tasks": 1, "speed": 2}', '{"tasks": 1.5}', "[]", ""])
-async def test_bodies_that_are_none(operator: Person, hub: FakeHub, wrong: str) -> None:
+async def test_bodies_that_are_none(operator: SignedInUser, hub: FakeHub, wrong: str) -> None:
     response = await operator.post("/api/workload", wrong)
     assert (response.status_code, problem(response)) == (400, "bad-request")
     assert hub.calls == []

@@ -19,7 +19,7 @@ from dashboard.core import clusters
 from dashboard.core.errors import RequestError
 from dashboard.core.errors import make_problem as problem_of
 from dashboard.models import AuditEntry
-from tests.web.support import SCALE, FakeHub, Person, problem
+from tests.web.support import TIMEOUT_SCALE, FakeHub, SignedInUser, problem
 
 A = "/api/znodes?path=%2Fa"
 STAT = {
@@ -65,14 +65,16 @@ def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
 
 async def judged() -> AuditEntry:
     """The only row, once it has its verdict."""
-    async with asyncio.timeout(5 * SCALE):
+    async with asyncio.timeout(5 * TIMEOUT_SCALE):
         while not (found := await rows()) or not found[0].verdict:  # noqa: ASYNC110 - nothing tells of a row
             await asyncio.sleep(0.01)
     return found[0]
 
 
 @pytest.mark.parametrize("method", REQUESTS)
-async def test_a_change_is_marked_called_once_and_written_down(operator: Person, hub: FakeHub, method: str) -> None:
+async def test_a_change_is_marked_called_once_and_written_down(
+    operator: SignedInUser, hub: FakeHub, method: str
+) -> None:
     verb, address, body = REQUESTS[method]
     hub.outcomes = {"znode.mark": {"zxid": "0x5"}, method: {"path": "/a", "zxid": "0x6"}}
     response = await operator.send(verb, address, body)
@@ -88,7 +90,7 @@ async def test_a_change_is_marked_called_once_and_written_down(operator: Person,
 
 
 @pytest.mark.parametrize("method", REQUESTS)
-async def test_who_may_not_does_not(viewer: Person, hub: FakeHub, method: str) -> None:
+async def test_who_may_not_does_not(viewer: SignedInUser, hub: FakeHub, method: str) -> None:
     verb, address, body = REQUESTS[method]
     response = await viewer.send(verb, address, body)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
@@ -96,7 +98,7 @@ async def test_who_may_not_does_not(viewer: Person, hub: FakeHub, method: str) -
 
 
 @pytest.mark.parametrize("method", REQUESTS)
-async def test_without_the_pages_token_nothing_is_done(operator: Person, hub: FakeHub, method: str) -> None:
+async def test_without_the_pages_token_nothing_is_done(operator: SignedInUser, hub: FakeHub, method: str) -> None:
     verb, address, body = REQUESTS[method]
     response = await operator.send(verb, address, body, headers={"X-CSRFToken": "a" * 64})
     assert (response.status_code, problem(response)) == (403, "not-permitted")
@@ -104,7 +106,7 @@ async def test_without_the_pages_token_nothing_is_done(operator: Person, hub: Fa
 
 
 @pytest.mark.parametrize("path", ["/zookeeper", "/zookeeper/quota/a"])
-async def test_zookeepers_own_is_protected(operator: Person, hub: FakeHub, path: str) -> None:
+async def test_zookeepers_own_is_protected(operator: SignedInUser, hub: FakeHub, path: str) -> None:
     response = await operator.send("delete", f"/api/znodes?path={path}&version=-1")
     assert (response.status_code, problem(response)) == (403, "protected")
     response = await operator.post("/api/znodes", {"path": path})
@@ -112,19 +114,19 @@ async def test_zookeepers_own_is_protected(operator: Person, hub: FakeHub, path:
 
 
 @pytest.mark.parametrize("path", ["", "a", "//", "/a/", "/a//b", "/a/../zookeeper", "/./a", "/a\0", "/\ud800", "/😀"])
-async def test_what_is_no_path_is_refused(operator: Person, hub: FakeHub, path: str) -> None:
+async def test_what_is_no_path_is_refused(operator: SignedInUser, hub: FakeHub, path: str) -> None:
     response = await operator.post("/api/znodes", {"path": path})
     assert response.status_code == 400 and problem(response) in ("bad-path", "bad-request")
     assert hub.calls == [] and await rows() == []
 
 
-async def test_the_root_is_not_deleted(operator: Person, hub: FakeHub) -> None:
+async def test_the_root_is_not_deleted(operator: SignedInUser, hub: FakeHub) -> None:
     assert problem(await operator.send("delete", "/api/znodes?path=%2F&version=-1")) == "bad-path"
     assert hub.calls == []
 
 
 async def test_the_name_of_a_sequential_znode_is_permitted_as_it_will_be(
-    operator: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+    operator: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     asked: list[str] = []
 
@@ -137,7 +139,7 @@ async def test_the_name_of_a_sequential_znode_is_permitted_as_it_will_be(
 
 
 async def test_no_parent_is_made_that_one_may_not_make(
-    operator: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+    operator: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def check(user: object, name: str, path: str, *, below: bool = False) -> None:
         if not f"{path}/".startswith("/mine/"):
@@ -145,9 +147,9 @@ async def test_no_parent_is_made_that_one_may_not_make(
 
     monkeypatch.setattr(permissions, "check", check)
     await operator.post("/api/znodes", {"path": "/mine/a/b", "parents": True})
-    assert hub.asked_for("znode.create")[0]["highest"] == "/mine"
+    assert hub.get_calls("znode.create")[0]["highest"] == "/mine"
     await operator.post("/api/znodes", {"path": "/mine", "parents": True})
-    assert hub.asked_for("znode.create")[1]["highest"] == "/mine"
+    assert hub.get_calls("znode.create")[1]["highest"] == "/mine"
 
 
 @pytest.mark.parametrize(
@@ -159,9 +161,9 @@ async def test_no_parent_is_made_that_one_may_not_make(
         ("base64", "AP8=", b"\0\xff"),
     ],
 )
-async def test_encodings(operator: Person, hub: FakeHub, encoding: str, value: Any, data: bytes) -> None:
+async def test_encodings(operator: SignedInUser, hub: FakeHub, encoding: str, value: Any, data: bytes) -> None:
     await operator.post("/api/znodes", {"path": "/a", "data": {"encoding": encoding, "value": value}})
-    assert base64.b64decode(hub.asked_for("znode.create")[0]["data"]) == data
+    assert base64.b64decode(hub.get_calls("znode.create")[0]["data"]) == data
 
 
 @pytest.mark.parametrize(
@@ -179,7 +181,7 @@ async def test_encodings(operator: Person, hub: FakeHub, encoding: str, value: A
         ("text", ["a"]),
     ],
 )
-async def test_data_that_cannot_be_read(operator: Person, hub: FakeHub, encoding: str, value: Any) -> None:
+async def test_data_that_cannot_be_read(operator: SignedInUser, hub: FakeHub, encoding: str, value: Any) -> None:
     body = json.dumps({"path": "/a", "data": {"encoding": encoding, "value": value}})
     response = await operator.post("/api/znodes", body)
     assert (response.status_code, problem(response)) == (400, "bad-request")
@@ -199,52 +201,52 @@ async def test_data_that_cannot_be_read(operator: Person, hub: FakeHub, encoding
         "null",
     ],
 )
-async def test_json_stays_as_it_is_spelled(operator: Person, hub: FakeHub, value: str) -> None:
+async def test_json_stays_as_it_is_spelled(operator: SignedInUser, hub: FakeHub, value: str) -> None:
     data = f'{{"encoding": "json", "value": {value} }}'
     await operator.post("/api/znodes", f'{{"path": "/a", "data": {data}}}')
     await operator.send("put", A, f'{{"data": {data}, "version": 0}}')
     for method in ("znode.create", "znode.set"):
-        assert base64.b64decode(hub.asked_for(method)[0]["data"]).decode() == value
+        assert base64.b64decode(hub.get_calls(method)[0]["data"]).decode() == value
 
 
 @pytest.mark.parametrize("value", ["NaN", "-Infinity", "[1,]", "", "[" * 100_000])
-async def test_what_json_has_not_is_refused(operator: Person, hub: FakeHub, value: str) -> None:
+async def test_what_json_has_not_is_refused(operator: SignedInUser, hub: FakeHub, value: str) -> None:
     response = await operator.post("/api/znodes", f'{{"path": "/a", "data": {{"encoding": "json", "value": {value}}}}}')
     assert problem(response) == "bad-request" and hub.calls == []
 
 
-async def test_servers_decide_how_much_a_znode_can_have(operator: Person, hub: FakeHub) -> None:
+async def test_servers_decide_how_much_a_znode_can_have(operator: SignedInUser, hub: FakeHub) -> None:
     data = {"encoding": "hex", "value": "00" * 1_200_000}
     assert (await operator.post("/api/znodes", {"path": "/a", "data": data})).status_code == 201
-    assert len(hub.asked_for("znode.create")) == 1
+    assert len(hub.get_calls("znode.create")) == 1
     response = await operator.send("put", A, b" " * 2_500_001)
     assert (response.status_code, problem(response)) == (413, "too-large")
 
 
 @pytest.mark.parametrize("more", [0, 100_000])
 @pytest.mark.parametrize("sent", [b'"\\ud800%s"', b'"\xed\xa0\x80%s"', b'["%s"]', b'"\xff%s"'])
-async def test_what_is_no_text_is_refused(operator: Person, hub: FakeHub, sent: bytes, more: int) -> None:
+async def test_what_is_no_text_is_refused(operator: SignedInUser, hub: FakeHub, sent: bytes, more: int) -> None:
     body = b'{"path": "/a", "data": {"encoding": "text", "value": %s}}' % (sent % (b"a" * more))
     response = await operator.post("/api/znodes", body)
     assert (response.status_code, problem(response)) == (400, "bad-request") and hub.calls == []
 
 
 @pytest.mark.parametrize("version", ["x", "1.5", "-2147483649", "2147483648", ""])
-async def test_versions_that_are_none(operator: Person, hub: FakeHub, version: str) -> None:
+async def test_versions_that_are_none(operator: SignedInUser, hub: FakeHub, version: str) -> None:
     response = await operator.send("delete", f"{A}&version={version}")
     assert (response.status_code, problem(response)) == (400, "bad-request")
     assert (await operator.send("delete", A)).status_code == 400 and hub.calls == []
 
 
-async def test_another_znode_of_the_same_name_is_not_deleted(operator: Person, hub: FakeHub) -> None:
+async def test_another_znode_of_the_same_name_is_not_deleted(operator: SignedInUser, hub: FakeHub) -> None:
     """It may have the version of the one that was seen."""
     hub.outcomes = {"znode.mark": {"stat": {"czxid": "0x1a"}}, "znode.delete": {"path": "/a", "zxid": "0x6"}}
     response = await operator.send("delete", f"{A}&version=0&czxid=0x19")
     assert (response.status_code, problem(response)) == (409, "wrong-version")
-    assert "deleted and re-created" in response.json()["problem"]["message"] and not hub.asked_for("znode.delete")
+    assert "deleted and re-created" in response.json()["problem"]["message"] and not hub.get_calls("znode.delete")
     for seen in ("0x1a", "0x001a", ""):
         assert (await operator.send("delete", f"{A}&version=0&czxid={seen}")).status_code == 200
-    assert hub.asked_for("znode.delete") == [{"path": "/a", "version": 0}] * 3
+    assert hub.get_calls("znode.delete") == [{"path": "/a", "version": 0}] * 3
     first, second, *_ = await rows()
     assert (first.result, first.code) == ("failed", "wrong-version")
     assert json.loads(second.parameters)["czxid"] == "0x1a"
@@ -254,7 +256,7 @@ async def test_another_znode_of_the_same_name_is_not_deleted(operator: Person, h
         assert problem(await operator.send("delete", f"{A}&version=0&czxid={wrong}")) == "bad-request"
 
 
-async def test_data_that_were_written_anew_are_not_replaced_or_deleted(operator: Person, hub: FakeHub) -> None:
+async def test_data_that_were_written_anew_are_not_replaced_or_deleted(operator: SignedInUser, hub: FakeHub) -> None:
     """ZooKeeper takes -1 for any version, even where that is the version."""
     hub.outcomes = {"znode.mark": {"stat": {"mzxid": "0x1a"}}, "znode.read": WHOLE}
     body = {"data": {"encoding": "text", "value": ""}, "version": -1, "mzxid": "0x19"}
@@ -263,11 +265,11 @@ async def test_data_that_were_written_anew_are_not_replaced_or_deleted(operator:
         await operator.send("delete", f"{A}&version=-1&mzxid=0x19"),
     ):
         assert (answer.status_code, problem(answer)) == (409, "wrong-version")
-    assert not hub.asked_for("znode.set") and not hub.asked_for("znode.delete")
+    assert not hub.get_calls("znode.set") and not hub.get_calls("znode.delete")
 
 
-async def test_a_conflict_tells_what_is_there_now_and_the_row_does_not(operator: Person, hub: FakeHub) -> None:
-    hub.fails("wrong-version", "znode.set")
+async def test_a_conflict_tells_what_is_there_now_and_the_row_does_not(operator: SignedInUser, hub: FakeHub) -> None:
+    hub.fail_with("wrong-version", "znode.set")
     hub.outcomes["znode.read"] = WHOLE
     key = {"X-Request-Id": str(uuid4())}
     answers = [await operator.send(*REQUESTS["znode.set"], headers=key) for _ in range(2)]
@@ -276,7 +278,7 @@ async def test_a_conflict_tells_what_is_there_now_and_the_row_does_not(operator:
         assert answer.json()["now"] == {"version": 3, "mzxid": "0x2", "length": 2, "data": "aGk="}
     [row] = await rows()
     assert "aGk=" not in row.response and (row.result, row.code) == ("failed", "wrong-version")
-    assert len(hub.asked_for("znode.set")) == 1
+    assert len(hub.get_calls("znode.set")) == 1
 
 
 def problem_code(response: Any) -> str:
@@ -284,18 +286,18 @@ def problem_code(response: Any) -> str:
 
 
 @pytest.mark.parametrize("method", REQUESTS)
-async def test_a_double_submit_is_applied_once(operator: Person, hub: FakeHub, method: str) -> None:
+async def test_a_double_submit_is_applied_once(operator: SignedInUser, hub: FakeHub, method: str) -> None:
     hub.outcomes = {method: {"path": "/a", "zxid": "0x6"}}
     key = {"X-Request-Id": str(uuid4())}
     answers = await asyncio.gather(*(operator.send(*REQUESTS[method], headers=key) for _ in range(3)))
     answers.append(await operator.send(*REQUESTS[method], headers=key))
     assert len({answer.status_code for answer in answers}) == 1
     assert [answer.json() for answer in answers] == [answers[0].json()] * 4
-    assert len(hub.asked_for(method)) == 1 and len(await rows()) == 1
+    assert len(hub.get_calls(method)) == 1 and len(await rows()) == 1
 
 
 async def test_a_key_is_of_one_change_of_one_cluster(
-    operator: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+    operator: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     key = {"X-Request-Id": str(uuid4())}
     verb, address, body = REQUESTS["znode.set"]
@@ -306,22 +308,22 @@ async def test_a_key_is_of_one_change_of_one_cluster(
     elsewhere = msgspec.structs.replace(settings.CLUSTERS[0], name="elsewhere")
     monkeypatch.setattr(clusters, "get_cluster", lambda request: elsewhere)
     assert problem(await operator.send(verb, address, body, headers=key)) == "bad-request"
-    assert len(hub.asked_for("znode.set")) == 1
+    assert len(hub.get_calls("znode.set")) == 1
 
 
 @pytest.mark.parametrize("code", ["not-live", "no-quorum", "bridge-unavailable", "unknown"])
-async def test_where_nothing_could_be_marked_nothing_was_done(operator: Person, hub: FakeHub, code: str) -> None:
-    hub.fails(code, "znode.mark")
+async def test_where_nothing_could_be_marked_nothing_was_done(operator: SignedInUser, hub: FakeHub, code: str) -> None:
+    hub.fail_with(code, "znode.mark")
     response = await operator.send(*REQUESTS["znode.set"])
     expected = "bridge-unavailable" if code == "unknown" else code
     assert (response.status_code, problem(response)) == (503, expected)
-    assert hub.asked_for("znode.set") == []
+    assert hub.get_calls("znode.set") == []
     assert [(row.result, row.code) for row in await rows()] == [("failed", expected)]
 
 
-async def test_what_is_unknown_is_found_out(operator: Person, hub: FakeHub) -> None:
-    hub.fails("unknown", "znode.set")
-    hub.fails("not-live", "znode.verdict")
+async def test_what_is_unknown_is_found_out(operator: SignedInUser, hub: FakeHub) -> None:
+    hub.fail_with("unknown", "znode.set")
+    hub.fail_with("not-live", "znode.verdict")
     hub.outcomes["znode.mark"] = {"zxid": "0x5"}
     response = await operator.send(*REQUESTS["znode.set"])
     assert response.status_code == 504 and problem_code(response) == "unknown"
@@ -329,22 +331,24 @@ async def test_what_is_unknown_is_found_out(operator: Person, hub: FakeHub) -> N
     assert (await operator.browser.get(address)).json() == {"result": "unknown", "verdict": "", "verdict_message": ""}
     hub.outcomes["znode.verdict"] = {"verdict": "applied", "words": "It has version 4."}
     await judged()
-    asked = hub.asked_for("znode.verdict")[-1]
-    assert asked == {"method": "znode.set", "params": hub.asked_for("znode.set")[0], "mark": {"zxid": "0x5"}}
+    asked = hub.get_calls("znode.verdict")[-1]
+    assert asked == {"method": "znode.set", "params": hub.get_calls("znode.set")[0], "mark": {"zxid": "0x5"}}
     answer = (await operator.browser.get(address)).json()
     assert answer == {"result": "unknown", "verdict": "applied", "verdict_message": "It has version 4."}
-    assert len(hub.asked_for("znode.set")) == 1
+    assert len(hub.get_calls("znode.set")) == 1
 
 
-async def test_who_asks_is_given_up_in_the_end(operator: Person, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_who_asks_is_given_up_in_the_end(
+    operator: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(actions, "VERDICT_TIMEOUT_SECONDS", 0.05)
-    hub.fails("unknown", "znode.delete")
-    hub.fails("not-live", "znode.verdict")
+    hub.fail_with("unknown", "znode.delete")
+    hub.fail_with("not-live", "znode.verdict")
     await operator.send(*REQUESTS["znode.delete"])
     assert (await judged()).verdict == "undetermined"
 
 
-async def test_an_action_is_told_to_who_made_it(operator: Person, viewer: Person) -> None:
+async def test_an_action_is_told_to_who_made_it(operator: SignedInUser, viewer: SignedInUser) -> None:
     assert (await operator.send(*REQUESTS["znode.set"])).status_code == 200
     [row] = await rows()
     assert (await operator.browser.get(f"/api/actions/{row.pk}")).json()["result"] == "ok"
@@ -356,7 +360,7 @@ async def test_an_action_is_told_to_who_made_it(operator: Person, viewer: Person
 # ── reading ─────────────────────────────────────────────────────────────────
 
 
-async def test_a_znode_is_read_without_anybodys_digest(viewer: Person, hub: FakeHub) -> None:
+async def test_a_znode_is_read_without_anybodys_digest(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.outcomes["znode.read"] = WHOLE
     answer = await viewer.browser.get(A)
     assert BOB.encode() not in answer.content
@@ -368,7 +372,7 @@ async def test_a_znode_is_read_without_anybodys_digest(viewer: Person, hub: Fake
     assert acl["acl"][1]["description"] == "User bob (digest) can read."
 
 
-async def test_what_is_not_there(viewer: Person, hub: FakeHub) -> None:
+async def test_what_is_not_there(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.outcomes["znode.read"] = {"path": "/a", "exists": False, "zxid": "0x9"}
     assert (await viewer.browser.get(A)).json() == {"path": "/a", "exists": False, "zxid": "0x9"}
     for address in ("/api/acl?path=%2Fa", "/api/data?path=%2Fa"):
@@ -376,7 +380,7 @@ async def test_what_is_not_there(viewer: Person, hub: FakeHub) -> None:
         assert (response.status_code, problem(response)) == (404, "no-znode")
 
 
-async def test_what_the_bridge_may_not_read(viewer: Person, hub: FakeHub) -> None:
+async def test_what_the_bridge_may_not_read(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.outcomes["znode.read"] = {"path": "/a", "exists": True, "locked": True, "stat": STAT, "zxid": "0x9"}
     read = (await viewer.browser.get(A)).json()
     assert read["locked"] and "data" not in read and "acl" not in read and read["length"] == 2
@@ -385,7 +389,7 @@ async def test_what_the_bridge_may_not_read(viewer: Person, hub: FakeHub) -> Non
         assert (response.status_code, problem(response)) == (403, "acl-denied")
 
 
-async def test_data_are_a_file_and_nothing_else(viewer: Person, hub: FakeHub) -> None:
+async def test_data_are_a_file_and_nothing_else(viewer: SignedInUser, hub: FakeHub) -> None:
     page = b"<script>alert(1)</script>"
     hub.outcomes["znode.read"] = WHOLE | {"path": "/a.html", "data": base64.b64encode(page).decode()}
     response = await viewer.browser.get("/api/data?path=%2Fa.html")
@@ -395,8 +399,10 @@ async def test_data_are_a_file_and_nothing_else(viewer: Person, hub: FakeHub) ->
 
 
 @pytest.mark.parametrize("code", ["unknown", "bridge-unavailable", "not-live"])
-async def test_a_read_without_an_answer_changes_nothing_and_says_so(viewer: Person, hub: FakeHub, code: str) -> None:
-    hub.fails(code, "znode.read")
+async def test_a_read_without_an_answer_changes_nothing_and_says_so(
+    viewer: SignedInUser, hub: FakeHub, code: str
+) -> None:
+    hub.fail_with(code, "znode.read")
     response = await viewer.browser.get(A)
     assert (response.status_code, problem(response)) == (503, "bridge-unavailable" if code == "unknown" else code)
 
@@ -404,18 +410,18 @@ async def test_a_read_without_an_answer_changes_nothing_and_says_so(viewer: Pers
 # ── ACLs ────────────────────────────────────────────────────────────────────
 
 
-async def set_acl(person: Person, *entries: dict[str, Any]) -> Any:
+async def set_acl(person: SignedInUser, *entries: dict[str, Any]) -> Any:
     return await person.send("put", "/api/acl?path=%2Fa", {"acl": list(entries), "aversion": 1})
 
 
 async def test_passwords_become_digests_and_are_kept_nowhere(
-    operator: Person, hub: FakeHub, caplog: pytest.LogCaptureFixture
+    operator: SignedInUser, hub: FakeHub, caplog: pytest.LogCaptureFixture
 ) -> None:
     entry = {"scheme": "digest", "user": "bob", "password": "hunter2", "perms": "rc"}
     response = await set_acl(operator, entry)
-    assert hub.asked_for("znode.acl")[0]["acl"] == [{"scheme": "digest", "id": BOB, "perms": "cr"}]
+    assert hub.get_calls("znode.acl")[0]["acl"] == [{"scheme": "digest", "id": BOB, "perms": "cr"}]
     await operator.post("/api/znodes", {"path": "/a", "acl": [entry]})
-    assert hub.asked_for("znode.create")[0]["acl"] == [{"scheme": "digest", "id": BOB, "perms": "cr"}]
+    assert hub.get_calls("znode.create")[0]["acl"] == [{"scheme": "digest", "id": BOB, "perms": "cr"}]
     for row in await rows():
         for secret in ("hunter2", BOB):
             assert secret not in row.parameters and secret not in row.response and secret not in caplog.text
@@ -423,10 +429,10 @@ async def test_passwords_become_digests_and_are_kept_nowhere(
         assert json.loads(row.parameters)["acl"][0]["id"] == "bob:•••"
 
 
-async def test_a_masked_digest_stays_as_it_is(operator: Person, hub: FakeHub) -> None:
+async def test_a_masked_digest_stays_as_it_is(operator: SignedInUser, hub: FakeHub) -> None:
     hub.outcomes["znode.read"] = WHOLE
     await set_acl(operator, {"scheme": "digest", "id": "bob:•••", "perms": "rw"})
-    assert hub.asked_for("znode.acl")[0]["acl"] == [{"scheme": "digest", "id": BOB, "perms": "rw"}]
+    assert hub.get_calls("znode.acl")[0]["acl"] == [{"scheme": "digest", "id": BOB, "perms": "rw"}]
 
 
 @pytest.mark.parametrize(
@@ -441,26 +447,26 @@ async def test_a_masked_digest_stays_as_it_is(operator: Person, hub: FakeHub) ->
         {"scheme": "digest", "user": "b:c", "password": "d", "perms": "r"},
     ],
 )
-async def test_acls_that_cannot_be(operator: Person, hub: FakeHub, entry: dict[str, Any]) -> None:
+async def test_acls_that_cannot_be(operator: SignedInUser, hub: FakeHub, entry: dict[str, Any]) -> None:
     hub.outcomes["znode.read"] = WHOLE
     response = await set_acl(operator, entry)
     assert (response.status_code, problem(response)) == (400, "bad-acl")
-    assert hub.asked_for("znode.acl") == [] and await rows() == []
+    assert hub.get_calls("znode.acl") == [] and await rows() == []
 
 
-async def test_a_new_znode_has_nothing_to_keep(operator: Person, hub: FakeHub) -> None:
+async def test_a_new_znode_has_nothing_to_keep(operator: SignedInUser, hub: FakeHub) -> None:
     entry = {"scheme": "digest", "id": "bob:•••", "perms": "r"}
     assert problem(await operator.post("/api/znodes", {"path": "/a", "acl": [entry]})) == "bad-acl"
     assert (await set_acl(operator)).status_code == 400 and hub.calls == []
 
 
-async def test_a_new_znode_with_an_empty_acl_is_not_made_open(operator: Person, hub: FakeHub) -> None:
+async def test_a_new_znode_with_an_empty_acl_is_not_made_open(operator: SignedInUser, hub: FakeHub) -> None:
     response = await operator.post("/api/znodes", {"path": "/a", "acl": []})
     assert (response.status_code, problem(response)) == (400, "bad-request")
     assert "acl" in response.json()["problem"]["message"] and hub.calls == [] and await rows() == []
 
 
-async def test_a_path_that_no_address_could_carry_is_not_made(operator: Person, hub: FakeHub) -> None:
+async def test_a_path_that_no_address_could_carry_is_not_made(operator: SignedInUser, hub: FakeHub) -> None:
     hub.outcomes["znode.mark"] = {}
     for path in ("/" + "a" * 60_000, "/" + "ü" * 2_667, "/" + "a" * 15_998):
         response = await operator.post("/api/znodes", {"path": path})
