@@ -1,4 +1,4 @@
-"""Who may change the rules of alerts, and what is written down of it."""
+"""/api/alerts: permissions and auditing."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.web.support import FakeHub, SignedInUser, problem
 RULE = {"kind": "no-fault-tolerance", "to": ["oncall"]}
 
 
-async def test_only_admins_change_and_test_the_rules(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_only_admins_can_change_and_test_rules(operator: SignedInUser, hub: FakeHub) -> None:
     body = {"name": "spare", "rule": RULE}
     assert problem(await operator.send("get", "/api/alerts")) == "not-permitted"
     assert problem(await operator.post("/api/alerts/test", body)) == "not-permitted"
@@ -26,6 +26,6 @@ async def test_only_admins_change_and_test_the_rules(operator: SignedInUser, hub
     assert (await operator.post("/api/alerts/test", body | {"send": True})).status_code == 200
     assert hub.get_calls("alerts.change") == [{"rules": {"spare": RULE}}]
     assert hub.get_calls("alerts.test") == [body | {"send": False}, body | {"send": True}]
-    rows = [row async for row in AuditEntry.objects.order_by("id")]
-    assert [(row.action, row.target) for row in rows] == [("alerts.change", "spare"), ("alerts.test", "spare")]
-    assert json.loads(rows[0].parameters) == {"rules": {"spare": RULE}}
+    entries = [entry async for entry in AuditEntry.objects.order_by("id")]
+    assert [(entry.action, entry.target) for entry in entries] == [("alerts.change", "spare"), ("alerts.test", "spare")]
+    assert json.loads(entries[0].parameters) == {"rules": {"spare": RULE}}

@@ -14,8 +14,8 @@ from dashboard.core.static_files import StaticFiles
 from tests.web.support import Browser, SignedInUser
 
 
-async def test_api_docs_require_sign_in(stranger: Browser) -> None:
-    response = await stranger.get("/api/docs")
+async def test_api_docs_require_sign_in(anonymous: Browser) -> None:
+    response = await anonymous.get("/api/docs")
     assert response.status_code == 401 and b'value="/api/docs"' in response.content
 
 

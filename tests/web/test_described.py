@@ -1,4 +1,4 @@
-"""What the API says of itself is so: names that stand for one thing, refusals, places of what is wrong."""
+"""The OpenAPI document, and the API's validation errors."""
 
 from __future__ import annotations
 
@@ -21,40 +21,42 @@ from dashboard.core.middleware import get_max_body_bytes
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
 
 
-async def described(browser: Browser) -> dict[str, Any]:
-    found: dict[str, Any] = (await browser.get("/api/openapi.json")).json()
-    return found
+async def get_openapi(browser: Browser) -> dict[str, Any]:
+    schema: dict[str, Any] = (await browser.get("/api/openapi.json")).json()
+    return schema
 
 
-def test_a_name_stands_for_one_shape() -> None:
-    """Two classes called 'Listed' were described as one: decoders were said to be jobs."""
-    shapes = {
+def test_schema_names_are_unique() -> None:
+    """Two schema classes with the same name would be merged in the OpenAPI document."""
+    schema_classes = {
         shape
         for name, module in list(sys.modules.items())
         if name.startswith("dashboard.api.")
         for shape in vars(module).values()
         if inspect.isclass(shape) and issubclass(shape, Schema) and shape is not Schema
     }
-    names = Counter(shape.__name__ for shape in shapes)
+    names = Counter(shape.__name__ for shape in schema_classes)
     assert len(names) > 30 and not [name for name, count in names.items() if count > 1]
-    _, passed_on = msgspec.json.schema_components(_PROTOCOL_MESSAGES, ref_template="{name}")
-    assert passed_on.keys() & names.keys() <= {"Problem"}, "which is the same in both"
+    _, protocol_schemas = msgspec.json.schema_components(_PROTOCOL_MESSAGES, ref_template="{name}")
+    assert protocol_schemas.keys() & names.keys() <= {"Problem"}, "both define Problem identically"
 
 
-async def test_every_route_says_how_it_refuses_and_who_is_let_in(stranger: Browser) -> None:
-    schema = await described(stranger)
+async def test_every_operation_documents_security_and_responses(anonymous: Browser) -> None:
+    schema = await get_openapi(anonymous)
     assert schema["components"]["schemas"]["ErrorResponse"]["properties"].keys() == {"problem", "audit_id", "now"}
-    for path, verbs in schema["paths"].items():
-        for verb, operation in verbs.items():
+    for path, operations in schema["paths"].items():
+        for http_method, operation in operations.items():
             answers = operation["responses"]
-            assert answers.keys() >= {str(status) for status in HTTP_STATUS.values()} - {"500"}, f"{verb} {path}"
+            assert answers.keys() >= {str(status) for status in HTTP_STATUS.values()} - {"500"}, f"{http_method} {path}"
             assert "500" not in answers and operation["security"] == [{"token": []}, {"session": []}]
-            good = [answer for status, answer in answers.items() if status < "300"]
-            assert good and all(answer.get("content") for answer in good), f"{verb} {path} says not what it answers"
+            successes = [answer for status, answer in answers.items() if status < "300"]
+            assert successes and all(answer.get("content") for answer in successes), (
+                f"{http_method} {path} has no documented response"
+            )
 
 
 @pytest.mark.parametrize(
-    ("address", "place"),
+    ("url", "location"),
     [
         ("/api/znodes", "path"),
         ("/api/children?path=%2F&limit=0", "limit"),
@@ -63,16 +65,15 @@ async def test_every_route_says_how_it_refuses_and_who_is_let_in(stranger: Brows
         ("/api/decoded?path=%2F&as=%20", "as"),
     ],
 )
-async def test_what_is_wrong_in_a_query_is_named(operator: SignedInUser, address: str, place: str) -> None:
-    """It was said to be 'the body', of requests that have none."""
-    response = await operator.browser.get(address)
+async def test_validation_error_names_query_parameter(operator: SignedInUser, url: str, location: str) -> None:
+    response = await operator.browser.get(url)
     assert problem(response) == "bad-request"
-    said = response.json()["problem"]["message"].partition(": ")[2].removesuffix(".")
-    assert set(said.split(", ")) == set(place.split(", "))
+    locations = response.json()["problem"]["message"].partition(": ")[2].removesuffix(".")
+    assert set(locations.split(", ")) == set(location.split(", "))
 
 
 @pytest.mark.parametrize(
-    ("body", "place"),
+    ("body", "location"),
     [
         ({"kind": "persistent"}, "path"),
         ({"path": "/a", "kind": "x"}, "kind"),
@@ -82,14 +83,16 @@ async def test_what_is_wrong_in_a_query_is_named(operator: SignedInUser, address
         ({"path": "/a", "acl": [{"scheme": "world"}]}, "acl.0.perms"),
     ],
 )
-async def test_what_is_wrong_in_a_body_is_named(operator: SignedInUser, hub: FakeHub, body: Any, place: str) -> None:
+async def test_validation_error_names_body_field(
+    operator: SignedInUser, hub: FakeHub, body: Any, location: str
+) -> None:
     response = await operator.post("/api/znodes", body)
     assert problem(response) == "bad-request" and not hub.calls
-    assert f": {place}." in response.json()["problem"]["message"]
+    assert f": {location}." in response.json()["problem"]["message"]
 
 
-def wrong(shape: str, length: int) -> bytes:
-    """A body of about this length in which as much as possible is wrong."""
+def build_invalid_body(shape: str, length: int) -> bytes:
+    """Build a body of about ``length`` bytes that causes as many validation errors as possible."""
     keys = ",".join(f'"{number:x}":1' for number in range(length // 9))
     entries = ",".join(["1"] * (length // 4 - 100))
     return {
@@ -102,53 +105,51 @@ def wrong(shape: str, length: int) -> bytes:
 
 
 @pytest.mark.parametrize("shape", ["keys", "keys in data", "keys in an entry", "entries", "roles"])
-async def test_a_body_with_much_that_is_wrong_is_soon_refused(operator: SignedInUser, hub: FakeHub, shape: str) -> None:
-    """Each thing is an error of its own, and 150,000 of them stopped the event loop for a second."""
+async def test_validation_error_count_is_bounded(operator: SignedInUser, hub: FakeHub, shape: str) -> None:
+    """Each error is a separate object, and 150,000 of them once blocked the event loop for a second."""
     routes = [
-        (verb, re.sub(r"{\w+}", "1", path))
-        for path, verbs in (await described(operator.browser))["paths"].items()
-        for verb, operation in verbs.items()
+        (http_method, re.sub(r"{\w+}", "1", path))
+        for path, operations in (await get_openapi(operator.browser))["paths"].items()
+        for http_method, operation in operations.items()
         if "application/json" in operation.get("requestBody", {}).get("content", {})
     ]
     assert len(routes) > 15
     errors: list[int] = []
     count = api.validation_error_from_error_contexts
 
-    def counting(contexts: list[ValidationErrorContext]) -> ValidationError:
+    def count_errors(contexts: list[ValidationErrorContext]) -> ValidationError:
         errors.append(sum(context.pydantic_validation_error.error_count() for context in contexts))
         return count(contexts)
 
-    with mock.patch.object(api, "validation_error_from_error_contexts", counting):
-        for verb, address in routes:
-            response = await operator.send(verb, address, wrong(shape, get_max_body_bytes(address) - 1_000))
-            assert problem(response) in ("bad-request", "too-large"), address
+    with mock.patch.object(api, "validation_error_from_error_contexts", count_errors):
+        for http_method, url in routes:
+            response = await operator.send(http_method, url, build_invalid_body(shape, get_max_body_bytes(url) - 1_000))
+            assert problem(response) in ("bad-request", "too-large"), url
     assert errors and max(errors) < 15_000 and not hub.calls
 
 
-HALF = "\ud800"
+LONE_SURROGATE = "\ud800"
 
 
 @pytest.mark.parametrize(
     "entry",
     [
-        {"scheme": "digest", "user": HALF, "password": "x"},
-        {"scheme": "digest", "user": "bob", "password": HALF},
-        {"scheme": "digest", "id": f"bob:{HALF}"},
-        {"scheme": "ip", "id": HALF},
+        {"scheme": "digest", "user": LONE_SURROGATE, "password": "x"},
+        {"scheme": "digest", "user": "bob", "password": LONE_SURROGATE},
+        {"scheme": "digest", "id": f"bob:{LONE_SURROGATE}"},
+        {"scheme": "ip", "id": LONE_SURROGATE},
     ],
 )
-async def test_half_a_character_in_an_acl_is_refused(
-    operator: SignedInUser, hub: FakeHub, entry: dict[str, str]
-) -> None:
-    """No encoding has it: it was a 500 in a password, and in an id an action whose result was unknown."""
+async def test_lone_surrogate_in_acl_is_rejected(operator: SignedInUser, hub: FakeHub, entry: dict[str, str]) -> None:
+    """It cannot be encoded, and once caused a 500 in a password and an unknown result in an ID."""
     requests: list[tuple[str, str, dict[str, Any]]] = [
         ("put", "/api/acl?path=%2Fa", {"aversion": -1}),
         ("post", "/api/jobs/acl", {"path": "/a", "confirm": "/a", "mode": "add"}),
         ("post", "/api/znodes", {"path": "/a"}),
     ]
-    for verb, address, body in requests:
-        response = await operator.send(verb, address, {**body, "acl": [{**entry, "perms": "r"}]})
-        assert response.status_code == 400 and problem(response) == "bad-acl", address
+    for http_method, url, body in requests:
+        response = await operator.send(http_method, url, {**body, "acl": [{**entry, "perms": "r"}]})
+        assert response.status_code == 400 and problem(response) == "bad-acl", url
     assert not hub.calls
 
 

@@ -1,4 +1,4 @@
-"""Over HTTP, too, what is hidden is not there, whoever asks: what is refused, and in which words."""
+"""Hidden and redacted paths in the API, jobs and the audit log."""
 
 from __future__ import annotations
 
@@ -19,43 +19,43 @@ from zkbridge.protocol.calls import CHANGES, LONG
 
 
 @pytest.fixture(autouse=True)
-def hidden(monkeypatch: pytest.MonkeyPatch) -> None:
+def restrict_paths(monkeypatch: pytest.MonkeyPatch) -> None:
     configure_cluster(monkeypatch, hidden=("/a/hush",), redacted=("/a/keys",))
 
 
-async def refusal(name: str, path: str, *, below: bool = False) -> str:
+async def get_error_code(name: str, path: str, *, recursive: bool = False) -> str:
     user = await get_user_model().objects.aget(username="operator")
     await user.groups.aset([await Group.objects.aget(name="admins")])
     try:
-        await permissions.check(user, name, path, recursive=below)
-    except RequestError as refused:
-        assert "hush" not in refused.problem.message
-        return refused.problem.code
+        await permissions.check(user, name, path, recursive=recursive)
+    except RequestError as error:
+        assert "hush" not in error.problem.message
+        return error.problem.code
     return ""
 
 
 @pytest.mark.parametrize("name", [*CHANGES, *LONG])
-async def test_nothing_is_done_to_what_one_may_not_see(operator: SignedInUser, name: str) -> None:
-    for path in ("/a/hush", "/a/hush/b"):  # of which the bridge says that they are not there
-        assert await refusal(name, path) == await refusal(name, path, below=True) == ""
-    assert await refusal(name, "/a", below=True) == "not-permitted"
-    assert await refusal(name, "/a/hushed") == await refusal(name, "/b", below=True) == ""
+async def test_recursive_write_over_hidden_znodes_is_rejected(operator: SignedInUser, name: str) -> None:
+    for path in ("/a/hush", "/a/hush/b"):  # The bridge reports that these do not exist.
+        assert await get_error_code(name, path) == await get_error_code(name, path, recursive=True) == ""
+    assert await get_error_code(name, "/a", recursive=True) == "not-permitted"
+    assert await get_error_code(name, "/a/hushed") == await get_error_code(name, "/b", recursive=True) == ""
 
 
-async def test_what_is_redacted_is_not_moved(operator: SignedInUser) -> None:
-    """A copy or an export leaves its data out; a move would delete what it could not take along."""
+async def test_redacted_data_cannot_be_moved(operator: SignedInUser) -> None:
+    """A copy or export omits redacted data, so a move would lose it."""
     for path in ("/a/keys", "/a/keys/b"):
-        assert await refusal("subtree.move", path, below=True) == "not-permitted"
-    assert await refusal("znode.set", "/a/keys") == await refusal("subtree.export", "/a") == ""
+        assert await get_error_code("subtree.move", path, recursive=True) == "not-permitted"
+    assert await get_error_code("znode.set", "/a/keys") == await get_error_code("subtree.export", "/a") == ""
 
 
-async def test_jobs_of_others_may_name_it(operator: SignedInUser) -> None:
+async def test_jobs_of_other_users_are_not_listed(operator: SignedInUser) -> None:
     await Job.objects.acreate(kind="subtree.delete", user="ann", path="/a", parameters="{}", cluster=DEFAULT_CLUSTER)
     assert (await operator.browser.get("/api/jobs")).json()["jobs"] == []
 
 
-async def partial(person: SignedInUser, hub: FakeHub) -> Any:
-    """What the first line of an export says of it."""
+async def get_partial_flag(client: SignedInUser, hub: FakeHub) -> Any:
+    """Return the ``partial`` flag from the header of an export."""
     hub.outcome = {
         "path": "/b",
         "exists": True,
@@ -68,16 +68,16 @@ async def partial(person: SignedInUser, hub: FakeHub) -> Any:
         "zxid": "0x1",
         "items": [],
     }
-    response = await person.browser.get("/api/export", {"path": "/b"})
+    response = await client.browser.get("/api/export", {"path": "/b"})
     assert response.status_code == 200, response.content
     return json.loads(await anext(aiter(response.streaming_content)))["partial"]  # type: ignore[attr-defined]
 
 
-async def test_a_file_says_that_it_may_lack_something(operator: SignedInUser, hub: FakeHub) -> None:
-    assert await partial(operator, hub) is True
+async def test_export_is_marked_partial(operator: SignedInUser, hub: FakeHub) -> None:
+    assert await get_partial_flag(operator, hub) is True
 
 
-async def test_redacted_data_are_refused_in_words(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_redacted_data_is_not_returned(operator: SignedInUser, hub: FakeHub) -> None:
     stat = {
         "czxid": "0x1",
         "mzxid": "0x1",
@@ -92,17 +92,17 @@ async def test_redacted_data_are_refused_in_words(operator: SignedInUser, hub: F
         "children": 0,
     }
     hub.outcome = {"path": "/a/keys", "exists": True, "stat": stat, "redacted": True, "zxid": "0x1"}
-    shown = (await operator.browser.get("/api/znodes", {"path": "/a/keys"})).json()
-    assert shown["redacted"] is True and "data" not in shown and shown["length"] == 5
-    for address in ("/api/data", "/api/decoded"):
-        response = await operator.browser.get(address, {"path": "/a/keys"})
+    znode = (await operator.browser.get("/api/znodes", {"path": "/a/keys"})).json()
+    assert znode["redacted"] is True and "data" not in znode and znode["length"] == 5
+    for url in ("/api/data", "/api/decoded"):
+        response = await operator.browser.get(url, {"path": "/a/keys"})
         assert (response.status_code, problem(response)) == (403, "not-permitted")
         assert "redacted" in response.json()["problem"]["message"]
 
 
-async def test_the_audit_log_does_not_name_it_either(operator: SignedInUser) -> None:
-    def make() -> None:
-        given: dict[str, Any] = {
+async def test_audit_log_omits_entries_that_mention_hidden_paths(operator: SignedInUser) -> None:
+    def create_entries() -> None:
+        defaults: dict[str, Any] = {
             "user": "ann",
             "client_ip": "",
             "action": "znode.set",
@@ -117,33 +117,35 @@ async def test_the_audit_log_does_not_name_it_either(operator: SignedInUser) -> 
             ("/a/hushed", '{"path": "/a/hushed"}'),
             ("/a", "{}"),
         ):
-            AuditEntry.objects.create(**given, target=target, parameters=parameters)
-        # What came of a deed may name what its target does not: jobs on all below /a, done by somebody who sees it.
-        for words in ("ACL of /a/hush/k denies", "There is no /a/hush.", "/a/hush: gone", "before /a/hush"):
-            answer = json.dumps({"problem": {"code": "failed", "message": words, "hint": ""}})
-            AuditEntry.objects.create(**{**given, "target": "/a", "parameters": "{}", "response": answer})
-        AuditEntry.objects.create(**given, target="/a", parameters="{}", verdict_message="/a/hush still exists.")
-        for words in ("/a/hushed is gone", "x/a/hush", "/b/a/hush"):
+            AuditEntry.objects.create(**defaults, target=target, parameters=parameters)
+        # The result of a job on /a, run through another cluster entry, can mention a hidden descendant.
+        for message in ("ACL of /a/hush/k denies", "There is no /a/hush.", "/a/hush: gone", "before /a/hush"):
+            answer = json.dumps({"problem": {"code": "failed", "message": message, "hint": ""}})
+            AuditEntry.objects.create(**{**defaults, "target": "/a", "parameters": "{}", "response": answer})
+        AuditEntry.objects.create(**defaults, target="/a", parameters="{}", verdict_message="/a/hush still exists.")
+        for message in ("/a/hushed is gone", "x/a/hush", "/b/a/hush"):
             AuditEntry.objects.create(
-                **{**given, "target": "/c", "parameters": "{}", "response": json.dumps({"w": words})}
+                **{**defaults, "target": "/c", "parameters": "{}", "response": json.dumps({"w": message})}
             )
 
-    await sync_to_async(make)()
-    rows = (await operator.browser.get("/api/audit")).json()["entries"]
-    assert [row["target"] for row in rows] == ["/c", "/c", "/c", "/a", "/a/hushed"]
-    for address in ("/audit", "/api/audit.csv", "/api/audit.json"):
-        response = await operator.browser.get(address)
+    await sync_to_async(create_entries)()
+    entries = (await operator.browser.get("/api/audit")).json()["entries"]
+    assert [entry["target"] for entry in entries] == ["/c", "/c", "/c", "/a", "/a/hushed"]
+    for url in ("/audit", "/api/audit.csv", "/api/audit.json"):
+        response = await operator.browser.get(url)
         content = b"".join([part async for part in response]) if response.streaming else response.content
-        assert b"/a/hushed" in content and not re.search(rb"(?<![bx])/a/hush\\b", content), address
+        assert b"/a/hushed" in content and not re.search(rb"(?<![bx])/a/hush\b", content), url
 
 
 PROTECTED = {"hidden": ("/a/hush",), "protected": ("/a/hush/app", "/b/c")}
 
 
-async def test_a_protected_prefix_that_is_hidden_is_not_told(
-    operator: SignedInUser, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_hidden_protected_prefix_is_not_revealed(operator: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
     configure_cluster(monkeypatch, **PROTECTED)
     assert (await operator.browser.get("/api/me")).json()["protected"] == ["/zookeeper", "/b/c"]
-    assert await refusal("znode.set", "/a/hush/app") == await refusal("subtree.delete", "/a/hush", below=True) == ""
-    assert await refusal("subtree.delete", "/b", below=True) == "protected"
+    assert (
+        await get_error_code("znode.set", "/a/hush/app")
+        == await get_error_code("subtree.delete", "/a/hush", recursive=True)
+        == ""
+    )
+    assert await get_error_code("subtree.delete", "/b", recursive=True) == "protected"

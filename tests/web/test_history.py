@@ -1,4 +1,4 @@
-"""/api/history: what is asked of the bridge, and how it is told."""
+"""/api/history, exports from the history, and /api/usage."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ CHANGES = [
 ]
 
 
-async def test_changes_are_told_with_every_field(viewer: SignedInUser, hub: FakeHub) -> None:
+async def test_changes_are_serialized_with_all_fields(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.outcome = msgspec.to_builtins(History(CHANGES))
     response = await viewer.browser.get(
         "/api/history?path=/a&from=5&to=20&after=1-0&latest=true&recursive=true&kind=deleted&q=conf&gaps=true"
     )
     assert response.status_code == 200
-    ((method, asked, who),) = hub.calls
-    assert method == "history.read" and who
-    assert asked == {
+    ((method, params, username),) = hub.calls
+    assert method == "history.read" and username
+    assert params == {
         "path": "/a",
         "recursive": True,
         "kind": "deleted",
@@ -66,22 +66,22 @@ async def test_changes_are_told_with_every_field(viewer: SignedInUser, hub: Fake
         "acl": None,
         "from": None,
     }
-    assert acl["acl"][0]["id"] == "bob:•••", "digests are for nobody"
+    assert acl["acl"][0]["id"] == "bob:•••", "digests must be masked"
 
 
-async def test_who_may_not_look_and_what_cannot_be_meant_is_refused(
-    viewer: SignedInUser, stranger: Browser, hub: FakeHub
+async def test_history_rejects_anonymous_and_invalid_requests(
+    viewer: SignedInUser, anonymous: Browser, hub: FakeHub
 ) -> None:
-    assert problem(await stranger.get("/api/history?path=/a")) == "not-authenticated"
+    assert problem(await anonymous.get("/api/history?path=/a")) == "not-authenticated"
     assert problem(await viewer.browser.get("/api/history?path=a")) == "bad-path"
-    for wrong in ("limit=0", "limit=1001", "from=yesterday", "after=x", "recursive=perhaps", "kind=gap"):
-        assert problem(await viewer.browser.get(f"/api/history?path=/a&{wrong}")) == "bad-request"
+    for invalid in ("limit=0", "limit=1001", "from=yesterday", "after=x", "recursive=perhaps", "kind=gap"):
+        assert problem(await viewer.browser.get(f"/api/history?path=/a&{invalid}")) == "bad-request"
     assert not hub.calls
     hub.fail_with("not-recorded")
     assert problem(await viewer.browser.get("/api/history?path=/a")) == "not-recorded"
 
 
-async def test_nobody_reads_the_history_of_a_cluster_that_they_may_not_look_at(
+async def test_history_of_private_cluster_requires_access(
     viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     configure_cluster(monkeypatch, private=True)
@@ -89,7 +89,7 @@ async def test_nobody_reads_the_history_of_a_cluster_that_they_may_not_look_at(
     assert not hub.calls
 
 
-async def test_a_stream_goes_on_after_an_id_and_ends_with_the_bridge(
+async def test_stream_resumes_after_id_and_ends_on_bridge_error(
     viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     hub.outcome = msgspec.to_builtins(History(CHANGES[1:2]))
@@ -97,15 +97,17 @@ async def test_a_stream_goes_on_after_an_id_and_ends_with_the_bridge(
     assert response.status_code == 200 and response["Content-Type"] == "text/event-stream"
     events = aiter(response.streaming_content)
     assert await anext(events) == b": changes\n\n"
-    ident, data, *_ = (await anext(events)).decode().splitlines()
-    assert ident == "id: 12-0" and msgspec.json.decode(data.removeprefix("data: "))["data"] == "AA=="
+    event_id, data, *_ = (await anext(events)).decode().splitlines()
+    assert event_id == "id: 12-0" and msgspec.json.decode(data.removeprefix("data: "))["data"] == "AA=="
     await anext(events)
-    assert [asked["after"] for asked in hub.get_calls("history.read")] == ["2-0", "12-0"]
+    assert [params["after"] for params in hub.get_calls("history.read")] == ["2-0", "12-0"]
     hub.fail_with("bridge-unavailable")
     assert [event async for event in events] == [] and not list(open_streams)
 
 
-async def test_a_person_has_a_few_streams(viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_streams_per_user_are_limited(
+    viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(module, "open_streams", FairPool(4, 1))
     hub.outcome = msgspec.to_builtins(History([]))
     first = await viewer.browser.get("/api/history/stream?path=/a")
@@ -113,40 +115,42 @@ async def test_a_person_has_a_few_streams(viewer: SignedInUser, hub: FakeHub, mo
 
     async def follow() -> None:
         async for _ in first.streaming_content:
-            following.set()
+            is_streaming.set()
 
-    following = asyncio.Event()
+    is_streaming = asyncio.Event()
     client = asyncio.create_task(follow())
-    await following.wait()
+    await is_streaming.wait()
     assert problem(await viewer.browser.get("/api/history/stream?path=/a")) == "too-many"
     client.cancel()
     await asyncio.wait([client])
     assert (await viewer.browser.get("/api/history/stream?path=/a")).status_code == 200
 
 
-def past(path: str, **more: Any) -> SubtreeEntry:
-    return SubtreeEntry(path, "persistent", 0, -1, "", "0x5", **{"data": path.encode(), "acl": list(OPEN_ACL), **more})
+def past_entry(path: str, **fields: Any) -> SubtreeEntry:
+    return SubtreeEntry(
+        path, "persistent", 0, -1, "", "0x5", **{"data": path.encode(), "acl": list(OPEN_ACL), **fields}
+    )
 
 
-async def test_a_subtree_as_it_was_is_an_export_like_any_other(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_history_export_uses_export_format(operator: SignedInUser, hub: FakeHub) -> None:
     pages = [
-        PastSubtreePage([past("/a"), past("/a/b", acl=list(UNKNOWN_ACL))], "12-3", "/a/b"),
-        PastSubtreePage([past("/a/b/c", locked=True, data=None, acl=None), past("/a/gone/d")], "12-3"),
+        PastSubtreePage([past_entry("/a"), past_entry("/a/b", acl=list(UNKNOWN_ACL))], "12-3", "/a/b"),
+        PastSubtreePage([past_entry("/a/b/c", locked=True, data=None, acl=None), past_entry("/a/gone/d")], "12-3"),
     ]
     hub.outcomes["history.subtree"] = msgspec.to_builtins(pages[0])
     response = await operator.browser.get("/api/export?path=/a&before=15-0")
     assert response.status_code == 200, response.content
     hub.outcomes["history.subtree"] = msgspec.to_builtins(pages[1])
-    text = b"".join([piece async for piece in response.streaming_content])
+    text = b"".join([chunk async for chunk in response.streaming_content])
     reader = ExportReader(text.splitlines(keepends=True))
     assert [(item.path, item.locked) for item in reader] == [("", False), ("b", False), ("b/c", True)]
     assert reader.header.zxid == "0x11" and reader.header.partial
-    assert msgspec.json.decode(text.splitlines()[-1])["hidden_acls"] == 1, "it is not known, and so cannot be restored"
-    asked = [(one["before"], one.get("after", "")) for one in hub.get_calls("history.subtree")]
-    assert asked == [("15-0", ""), ("12-3", "/a/b")]
+    assert msgspec.json.decode(text.splitlines()[-1])["hidden_acls"] == 1, "an unknown ACL cannot be restored"
+    params = [(call["before"], call.get("after", "")) for call in hub.get_calls("history.subtree")]
+    assert params == [("15-0", ""), ("12-3", "/a/b")]
 
 
-async def test_who_may_not_export_does_not_get_what_was_there(
+async def test_history_export_requires_export_permission(
     viewer: SignedInUser, operator: SignedInUser, hub: FakeHub
 ) -> None:
     assert problem(await viewer.browser.get("/api/export?path=/a&before=15-0")) == "not-permitted"
@@ -156,32 +160,35 @@ async def test_who_may_not_export_does_not_get_what_was_there(
     assert problem(await operator.browser.get("/api/export?path=/a&before=15-0")) == "no-znode"
 
 
-async def test_what_is_different_between_two_moments_is_a_file_for_who_may_export(
+async def test_history_diff_download_requires_export_permission(
     viewer: SignedInUser, operator: SignedInUser, hub: FakeHub
 ) -> None:
-    address = "/api/history/diff?path=/a&from=5&to=2000"
-    assert problem(await viewer.browser.get(address)) == "not-permitted"
+    url = "/api/history/diff?path=/a&from=5&to=2000"
+    assert problem(await viewer.browser.get(url)) == "not-permitted"
     assert problem(await operator.browser.get("/api/history/diff?path=/a&from=5")) == "bad-request"
     assert not hub.calls
-    pairs = [ZnodeDiff("/a", past("/a"), replace(past("/a"), mzxid="0x6", data=b"\0")), ZnodeDiff("/a/b", past("/a/b"))]
+    pairs = [
+        ZnodeDiff("/a", past_entry("/a"), replace(past_entry("/a"), mzxid="0x6", data=b"\0")),
+        ZnodeDiff("/a/b", past_entry("/a/b")),
+    ]
     hub.outcome = msgspec.to_builtins(DiffPage(pairs))
-    response = await operator.browser.get(address)
-    lines = b"".join([piece async for piece in response.streaming_content]).splitlines()
-    head, changed, deleted, end = map(msgspec.json.decode, lines)
-    assert (head["from"], head["to"]) == ("1970-01-01T00:00:00.005Z", "1970-01-01T00:00:02.000Z")
+    response = await operator.browser.get(url)
+    lines = b"".join([chunk async for chunk in response.streaming_content]).splitlines()
+    header, changed, deleted, trailer = map(msgspec.json.decode, lines)
+    assert (header["from"], header["to"]) == ("1970-01-01T00:00:00.005Z", "1970-01-01T00:00:02.000Z")
     assert (changed["path"], changed["differs"], changed["after"]["base64"]) == ("", ["data"], "AA==")
     assert (deleted["path"], deleted["status"], deleted["before"]["text"]) == ("b", "deleted", "/a/b")
     assert "after" not in deleted
-    assert end == {"end": True, "znodes": 2}
+    assert trailer == {"end": True, "znodes": 2}
 
 
-async def test_who_may_look_may_ask_who_wrote_and_what_fills_the_ensemble(
-    viewer: SignedInUser, stranger: Browser, hub: FakeHub
+async def test_viewer_can_read_usage_and_session_activity(
+    viewer: SignedInUser, anonymous: Browser, hub: FakeHub
 ) -> None:
-    for address in ("/api/usage?hours=1", "/api/history/sessions?q=node&path=/a", "/api/history/sessions/0x7"):
-        assert problem(await stranger.get(address)) == "not-authenticated"
-        assert (await viewer.browser.get(address)).status_code == 200
-    for wrong in ("/api/usage?hours=-1", "/api/history/sessions?limit=0", "/api/history/sessions/7"):
-        assert problem(await viewer.browser.get(wrong)) == "bad-request"
+    for url in ("/api/usage?hours=1", "/api/history/sessions?q=node&path=/a", "/api/history/sessions/0x7"):
+        assert problem(await anonymous.get(url)) == "not-authenticated"
+        assert (await viewer.browser.get(url)).status_code == 200
+    for invalid in ("/api/usage?hours=-1", "/api/history/sessions?limit=0", "/api/history/sessions/7"):
+        assert problem(await viewer.browser.get(invalid)) == "bad-request"
     assert [method for method, *_ in hub.calls] == ["usage.read", "session.lives", "session.life"]
     assert hub.get_calls("session.lives") == [{"since": 0, "until": 1e15, "path": "/a", "text": "node", "limit": 100}]

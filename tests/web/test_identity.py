@@ -1,4 +1,4 @@
-"""/api/identity: who may look as another identity, that it is no way to guess passwords, and what is kept."""
+"""/api/identity: permission, auditing, and rate limits on password guessing."""
 
 from __future__ import annotations
 
@@ -15,26 +15,26 @@ from tests.web.support import FakeHub, SignedInUser, problem
 
 pytestmark = pytest.mark.usefixtures("fast_auth")
 
-WHOLE = {"path": "/app", "exists": True, "zxid": "0x5"}
-SEEN = {"znode": WHOLE, "permissions": "r", "children": [{"name": "a"}]}
+ZNODE = {"path": "/app", "exists": True, "zxid": "0x5"}
+BRIDGE_RESULT = {"znode": ZNODE, "permissions": "r", "children": [{"name": "a"}]}
 SECRET = "open sesame"  # noqa: S105
 
 
 @pytest.fixture(autouse=True)
-def answers(hub: FakeHub) -> None:
-    hub.outcomes["identity.use"] = SEEN
+def stub_bridge(hub: FakeHub) -> None:
+    hub.outcomes["identity.use"] = BRIDGE_RESULT
 
 
-async def look(person: SignedInUser, password: str = SECRET, path: str = "/app", **more: Any) -> HttpResponse:
-    return await person.post("/api/identity", {"path": path, "user": "eve", "password": password, **more})
+async def view_as(client: SignedInUser, password: str = SECRET, path: str = "/app", **extra: Any) -> HttpResponse:
+    return await client.post("/api/identity", {"path": path, "user": "eve", "password": password, **extra})
 
 
-async def test_it_takes_a_permission_of_its_own(viewer: SignedInUser, operator: SignedInUser, hub: FakeHub) -> None:
-    assert problem(await look(viewer)) == "not-permitted" and not hub.calls
-    found = (await look(operator)).json()
-    assert found.pop("ticket")
-    assert found == {
-        "znode": WHOLE,
+async def test_identity_view_requires_permission(viewer: SignedInUser, operator: SignedInUser, hub: FakeHub) -> None:
+    assert problem(await view_as(viewer)) == "not-permitted" and not hub.calls
+    result = (await view_as(operator)).json()
+    assert result.pop("ticket")
+    assert result == {
+        "znode": ZNODE,
         "permissions": "r",
         "unverified_permissions": "",
         "password": "",
@@ -45,52 +45,53 @@ async def test_it_takes_a_permission_of_its_own(viewer: SignedInUser, operator: 
     }
 
 
-async def test_each_look_is_in_the_audit_log_without_the_password(operator: SignedInUser, hub: FakeHub) -> None:
-    ticket = (await look(operator)).json()["ticket"]
+async def test_identity_view_is_audited_without_password(operator: SignedInUser, hub: FakeHub) -> None:
+    ticket = (await view_as(operator)).json()["ticket"]
     hub.fail_with("not-live", "identity.use")
-    assert problem(await look(operator, path="/b", ticket=ticket)) == "not-live"
-    rows = [row async for row in AuditEntry.objects.order_by("id")]
-    assert [(row.action, row.target, row.result) for row in rows] == [
+    assert problem(await view_as(operator, path="/b", ticket=ticket)) == "not-live"
+    entries = [entry async for entry in AuditEntry.objects.order_by("id")]
+    assert [(entry.action, entry.target, entry.result) for entry in entries] == [
         ("identity.use", "/app", "ok"),
         ("identity.use", "/b", "failed"),
     ]
-    assert json.loads(rows[0].parameters) == {"user": "eve"}
-    assert SECRET not in str([vars(row) for row in rows])
+    assert json.loads(entries[0].parameters) == {"user": "eve"}
+    assert SECRET not in str([vars(entry) for entry in entries])
 
 
-async def test_only_new_passwords_are_tries(operator: SignedInUser, hub: FakeHub) -> None:
-    ticket = (await look(operator)).json()["ticket"]
+async def test_only_new_credentials_count_against_rate_limit(operator: SignedInUser, hub: FakeHub) -> None:
+    ticket = (await view_as(operator)).json()["ticket"]
     for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst - 1):
-        assert (await look(operator, ticket=ticket, path="/b")).status_code == 200
-        assert (await look(operator, "guess", ticket=ticket)).status_code == 200
-    made = len(hub.calls)
-    refused = await look(operator, "guess", ticket=ticket)
-    assert (refused.status_code, problem(refused)) == (429, "rate-limited") and int(refused["Retry-After"]) > 0
-    assert len(hub.calls) == made
-    assert (await look(operator, ticket=ticket)).status_code == 200
-    assert problem(await look(operator, ticket="x")) == "rate-limited"
+        assert (await view_as(operator, ticket=ticket, path="/b")).status_code == 200
+        assert (await view_as(operator, "guess", ticket=ticket)).status_code == 200
+    call_count = len(hub.calls)
+    rejected = await view_as(operator, "guess", ticket=ticket)
+    assert (rejected.status_code, problem(rejected)) == (429, "rate-limited") and int(rejected["Retry-After"]) > 0
+    assert len(hub.calls) == call_count
+    assert (await view_as(operator, ticket=ticket)).status_code == 200
+    assert problem(await view_as(operator, ticket="x")) == "rate-limited"
 
 
-@pytest.mark.parametrize("way", ["znode", "subtree"])
-async def test_writing_an_acl_is_no_way_to_guess_passwords(operator: SignedInUser, hub: FakeHub, way: str) -> None:
-    """Its answer tells whether the password was there already. Whoever may export can have the digests anyway."""
-    here = {"path": "/app", "exists": True, "zxid": "0x5", "acl": [{"scheme": "digest", "id": "eve:x", "perms": "r"}]}
-    hub.outcomes["znode.read"] = {**here, "stat": {"aversion": 0}}
-    kept = {"scheme": "digest", "id": "eve:•••", "perms": "r"}
+@pytest.mark.parametrize("target", ["znode", "subtree"])
+async def test_acl_writes_are_rate_limited_like_password_guesses(
+    operator: SignedInUser, hub: FakeHub, target: str
+) -> None:
+    """The response reveals whether the password was already set. Users who can export are exempt."""
+    znode = {"path": "/app", "exists": True, "zxid": "0x5", "acl": [{"scheme": "digest", "id": "eve:x", "perms": "r"}]}
+    hub.outcomes["znode.read"] = {**znode, "stat": {"aversion": 0}}
+    masked_entry = {"scheme": "digest", "id": "eve:•••", "perms": "r"}
 
-    async def guess(*more: dict[str, str]) -> int:
-        acl = [*more, {"scheme": "digest", "user": "eve", "password": SECRET, "perms": "r"}]
-        if way == "znode":
+    async def guess(*extra: dict[str, str]) -> int:
+        acl = [*extra, {"scheme": "digest", "user": "eve", "password": SECRET, "perms": "r"}]
+        if target == "znode":
             return (await operator.send("put", "/api/acl?path=/app", {"acl": acl, "aversion": 0})).status_code
         body = {"path": "/app", "confirm": "/app", "acl": acl, "mode": "remove"}
         return (await operator.post("/api/jobs/acl", body)).status_code
 
-    more = [kept] if way == "znode" else []
-    assert 429 not in [await guess(*more) for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst + 1)]
+    extra = [masked_entry] if target == "znode" else []
+    assert 429 not in [await guess(*extra) for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst + 1)]
     operators = await Group.objects.aget(name="operators")
     await operators.permissions.aremove(await Permission.objects.aget(codename="subtree.export"))
-    assert [await guess(*more) == 429 for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst + 1)] == [
-        False
-    ] * rate_limit.ACCOUNT_CLIENT_LIMIT.burst + [True]
-    if way == "znode":
+    burst = rate_limit.ACCOUNT_CLIENT_LIMIT.burst
+    assert [await guess(*extra) == 429 for _ in range(burst + 1)] == [False] * burst + [True]
+    if target == "znode":
         assert await guess() == 200, "the old password is gone, so nothing is compared"

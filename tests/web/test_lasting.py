@@ -1,4 +1,4 @@
-"""Rights are those of the moment: what goes on for long ends when its person's rights do, and says why."""
+"""Permissions are rechecked during long operations, and path-scoped users cannot obtain foreign digests."""
 
 from __future__ import annotations
 
@@ -15,16 +15,15 @@ from django.db import connection
 
 from dashboard.accounts import access_links, api_tokens, permissions, revision
 from dashboard.accounts.viewers import VIEWERS
-from dashboard.core.sharing import Claimant as Somebody
-from dashboard.core.sharing import FairQueue
+from dashboard.core.sharing import Claimant, FairQueue
 from dashboard.jobs import runner
 from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant
 from tests.jobs.forest import FakeTree
 from tests.web.support import Browser, SignedInUser, problem
-from tests.web.test_jobs import COPY, DELETE, ended, exported, finished, upload
+from tests.web.test_jobs import COPY, DELETE, download_export, run_job, upload, wait_for_job
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry, Operation
 
-HERS = "bob:fyVmFCwVbTJYrznoSu1koqYEYF0="
+BOB_DIGEST = "bob:fyVmFCwVbTJYrznoSu1koqYEYF0="
 
 
 @pytest.fixture
@@ -32,17 +31,17 @@ def hub() -> FakeTree:
     return FakeTree("/a/b/c", "/a/b/d", "/a/e", "/a/f/g/h", "/bob", "/other/dig", page_size=2)
 
 
-def operator_of() -> Any:
+def get_operator() -> Any:
     return get_user_model().objects.get(username="operator")
 
 
 def deactivate() -> None:
-    """Without any function of ours: somebody else's program may do it."""
+    """Bypass `dashboard.accounts.users`, as another program would."""
     get_user_model().objects.filter(username="operator").update(is_active=False)
 
 
-def take_away() -> None:
-    operator_of().groups.clear()
+def remove_groups() -> None:
+    get_operator().groups.clear()
 
 
 def sign_out() -> None:
@@ -50,34 +49,34 @@ def sign_out() -> None:
 
 
 def change_password() -> None:
-    user = operator_of()
+    user = get_operator()
     user.set_password("something else")
     user.save()
 
 
-ENDS: dict[Callable[[], None], str] = {
+REVOCATIONS: dict[Callable[[], None], str] = {
     deactivate: "not-authenticated",
     sign_out: "not-authenticated",
     change_password: "not-authenticated",
-    take_away: "not-permitted",
+    remove_groups: "not-permitted",
 }
 
 
-def once(hub: FakeTree, step: int, do: Callable[[], None]) -> None:
-    """Do something while this step, counted from 1, is carried out."""
+def run_during_batch(hub: FakeTree, batch_number: int, action: Callable[[], None]) -> None:
+    """Run ``action`` while the given batch (starting at 1) is applied."""
     call = hub.call
 
-    async def interfering(method: str, params: dict[str, Any], by: str, **more: Any) -> dict[str, Any]:
-        found = await call(method, params, by, **more)
-        if method == "subtree.apply" and len(hub.batches) == step:
-            await sync_to_async(do)()
-        return found
+    async def interfering(method: str, params: dict[str, Any], username: str, **kwargs: Any) -> dict[str, Any]:
+        result = await call(method, params, username, **kwargs)
+        if method == "subtree.apply" and len(hub.batches) == batch_number:
+            await sync_to_async(action)()
+        return result
 
     hub.call = interfering  # type: ignore[method-assign]
 
 
-async def last_job() -> dict[str, Any]:
-    """As its row says: whoever began it may not even ask any more."""
+async def wait_for_last_job() -> dict[str, Any]:
+    """Read the job from the database, because its user may no longer have access to the API."""
     async with asyncio.timeout(30):
         while True:
             job = await runner.Job.objects.afirst()
@@ -86,64 +85,64 @@ async def last_job() -> dict[str, Any]:
             await asyncio.sleep(0.01)
 
 
-@pytest.mark.parametrize("end", ENDS, ids=lambda end: end.__name__)
-async def test_a_job_goes_no_further_than_its_persons_rights(
-    operator: SignedInUser, hub: FakeTree, end: Callable[[], None]
+@pytest.mark.parametrize("revoke", REVOCATIONS, ids=lambda revoke: revoke.__name__)
+async def test_job_stops_when_access_is_revoked(
+    operator: SignedInUser, hub: FakeTree, revoke: Callable[[], None]
 ) -> None:
-    once(hub, 2, end)
+    run_during_batch(hub, 2, revoke)
     assert (await operator.post("/api/jobs/delete", DELETE)).status_code == 202
-    job = await last_job()
+    job = await wait_for_last_job()
     assert job["state"] == "failed" and job["message"] == "Deleted 4 of 8 znodes.", job
-    assert f'"{ENDS[end]}"' in job["problem"] and len(hub.batches) == 2
-    row = await AuditEntry.objects.filter(action="subtree.delete").aget()
-    assert (row.result, row.code) == ("failed", ENDS[end])
+    assert f'"{REVOCATIONS[revoke]}"' in job["problem"] and len(hub.batches) == 2
+    entry = await AuditEntry.objects.filter(action="subtree.delete").aget()
+    assert (entry.result, entry.code) == ("failed", REVOCATIONS[revoke])
 
 
-async def test_a_job_that_waited_for_its_turn_does_not_begin(
+async def test_queued_job_does_not_start_after_revocation(
     operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runner, "job_slots", turns := FairQueue(1, 20))
-    async with turns.enqueue(Somebody("somebody else", can_write=True)):
+    monkeypatch.setattr(runner, "job_slots", slots := FairQueue(1, 20))
+    async with slots.enqueue(Claimant("another user", can_write=True)):
         assert (await operator.post("/api/jobs/copy", COPY)).status_code == 202
-        await sync_to_async(take_away)()
-    assert (await last_job())["state"] == "failed" and hub.batches == []
+        await sync_to_async(remove_groups)()
+    assert (await wait_for_last_job())["state"] == "failed" and hub.batches == []
 
 
-async def test_the_end_of_a_token_ends_what_it_began(stranger: Browser, operator: SignedInUser, hub: FakeTree) -> None:
+async def test_revoking_token_stops_its_job(anonymous: Browser, operator: SignedInUser, hub: FakeTree) -> None:
     @sync_to_async
     def token() -> str:
-        return api_tokens.create(operator_of(), "one", ["subtree.delete"], None, "ann")[1]
+        return api_tokens.create(get_operator(), "one", ["subtree.delete"], None, "ann")[1]
 
-    shown = {"Authorization": f"Bearer {await token()}"}
-    once(hub, 1, lambda: api_tokens.revoke_all(operator_of(), "ann") and None)
-    response = await stranger.post("/api/jobs/delete", DELETE, content_type="application/json", headers=shown)
+    headers = {"Authorization": f"Bearer {await token()}"}
+    run_during_batch(hub, 1, lambda: api_tokens.revoke_all(get_operator(), "ann") and None)
+    response = await anonymous.post("/api/jobs/delete", DELETE, content_type="application/json", headers=headers)
     assert response.status_code == 202, response.content
-    job = await last_job()
+    job = await wait_for_last_job()
     assert job["state"] == "failed" and "not-authenticated" in job["problem"] and len(hub.batches) == 1
 
 
-async def test_an_acl_that_was_open_for_a_moment_is_set_all_the_same(operator: SignedInUser, hub: FakeTree) -> None:
-    hub.nodes["/a/b"].acl = shut = [AclEntry("ip", "10.0.0.1", "cdrwa")]
-    before: list[Operation] = []
+async def test_temporary_acl_entry_is_removed_after_revocation(operator: SignedInUser, hub: FakeTree) -> None:
+    hub.nodes["/a/b"].acl = restrictive_acl = [AclEntry("ip", "10.0.0.1", "cdrwa")]
+    operations: list[Operation] = []
 
-    def take_away_then(ops: list[Operation]) -> None:
-        before.extend(ops)
+    def record_operations(ops: list[Operation]) -> None:
+        operations.extend(ops)
 
-    hub.before_batch = take_away_then
-    once(hub, 1, take_away)
+    hub.before_batch = record_operations
+    run_during_batch(hub, 1, remove_groups)
     assert (await operator.post("/api/jobs/copy", {"path": "/a", "to": "/copy"})).status_code == 202
-    assert (await last_job())["state"] == "failed"
-    assert any(op.keep for op in before) and hub.nodes["/copy/b"].acl == shut
+    assert (await wait_for_last_job())["state"] == "failed"
+    assert any(op.keep for op in operations) and hub.nodes["/copy/b"].acl == restrictive_acl
 
 
-async def test_a_slow_request_is_answered_as_of_its_end(
+async def test_slow_request_is_reauthorized_before_bridge_call(
     operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Whoever was let in when it began may be nobody when all of it is there."""
-    written = permissions.check
+    """A user who was authorized when the request began may be deactivated before it is executed."""
+    real_check = permissions.check
 
     async def slow(*arguments: Any, **options: Any) -> None:
-        await written(*arguments, **options)
+        await real_check(*arguments, **options)
         await sync_to_async(deactivate)()
 
     monkeypatch.setattr(permissions, "check", slow)
@@ -151,29 +150,29 @@ async def test_a_slow_request_is_answered_as_of_its_end(
     assert (response.status_code, problem(response)) == (401, "not-authenticated") and hub.calls == []
 
 
-async def test_nothing_but_a_number_is_read_while_no_rights_change(operator: SignedInUser, hub: FakeTree) -> None:
-    asked: list[str] = []
+async def test_recheck_reads_only_the_revision_while_it_is_unchanged(operator: SignedInUser, hub: FakeTree) -> None:
+    queries: list[str] = []
 
-    def note(execute: Any, sql: str, *rest: Any) -> Any:
-        asked.append(sql)
+    def record_query(execute: Any, sql: str, *rest: Any) -> Any:
+        queries.append(sql)
         return execute(sql, *rest)
 
     @sync_to_async
-    def listen() -> None:
-        connection.execute_wrappers.append(note)
+    def start_recording() -> None:
+        connection.execute_wrappers.append(record_query)
 
     @sync_to_async
-    def leave() -> None:
-        connection.execute_wrappers.remove(note)
+    def stop_recording() -> None:
+        connection.execute_wrappers.remove(record_query)
 
-    await listen()
+    await start_recording()
     try:
-        assert (await finished(operator, "/api/jobs/delete", DELETE))["state"] == "done"
+        assert (await run_job(operator, "/api/jobs/delete", DELETE))["state"] == "done"
     finally:
-        await leave()
-    looks = [sql for sql in asked if revision.TABLE in sql]
-    assert len(looks) > len(hub.batches) > 2
-    assert sum("dashboard_grant" in sql for sql in asked) <= 3, "once for the request, however many steps"
+        await stop_recording()
+    revision_queries = [sql for sql in queries if revision.TABLE in sql]
+    assert len(revision_queries) > len(hub.batches) > 2
+    assert sum("dashboard_grant" in sql for sql in queries) <= 3, "once for the request, however many steps"
 
 
 @pytest.mark.parametrize(
@@ -191,60 +190,62 @@ async def test_nothing_but_a_number_is_read_while_no_rights_change(operator: Sig
         lambda user: user.delete(),
     ],
 )
-async def test_every_change_of_rights_raises_the_revision(operator: SignedInUser, change: Callable[[Any], Any]) -> None:
-    user = await sync_to_async(operator_of)()
+async def test_every_permission_change_increments_revision(
+    operator: SignedInUser, change: Callable[[Any], Any]
+) -> None:
+    user = await sync_to_async(get_operator)()
     await sync_to_async(api_tokens.create)(user, "one", [], None, "ann")
     before = await revision.aget_current()
     await get_user_model().objects.aupdate(last_login=None)
     await ApiToken.objects.aupdate(last_used_at=None)
-    assert await revision.aget_current() == before, "to be there changes nobody's rights"
+    assert await revision.aget_current() == before, "last-seen times do not affect the revision"
     await sync_to_async(change)(user)
     assert await revision.aget_current() > before
 
 
-# Who is limited to a path gets no digests from elsewhere.
+# Users who are limited to a path cannot obtain digests from other paths.
 
 
 @pytest.fixture
 async def limited(database: None, hub: FakeTree) -> SignedInUser:
-    """May do everything with subtrees at /bob, and nothing elsewhere."""
-    person = await SignedInUser.from_link(hub, access_links.Role.VIEWER)
+    """A user who has all subtree permissions at /bob, and none elsewhere."""
+    client = await SignedInUser.from_link(hub, access_links.Role.VIEWER)
     viewers = await Group.objects.aget(name=VIEWERS)
     for name in ("copy", "move", "import", "acl", "delete", "export"):
         await Grant.objects.acreate(group=viewers, permission=f"subtree.{name}", prefix="/bob")
-    return person
+    return client
 
 
-async def test_digests_are_not_copied_out_of_where_one_may_not_export(
+async def test_copying_digests_requires_export_permission(
     limited: SignedInUser, operator: SignedInUser, hub: FakeTree
 ) -> None:
-    hub.nodes["/other/dig"].acl = acl = [AclEntry("digest", HERS, "cdrwa")]
-    wanted = {"path": "/other/dig", "to": "/bob/dig"}
+    hub.nodes["/other/dig"].acl = acl = [AclEntry("digest", BOB_DIGEST, "cdrwa")]
+    body = {"path": "/other/dig", "to": "/bob/dig"}
     for existing in ("fail", "skip", "overwrite"):
-        job = await finished(limited, "/api/jobs/copy", {**wanted, "existing": existing})
+        job = await run_job(limited, "/api/jobs/copy", {**body, "existing": existing})
         assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted"), job
         assert "subtree.export" in job["problem"]["message"] and hub.batches == []
-    assert (await finished(limited, "/api/jobs/copy", {**wanted, "acl": False}))["state"] == "done"
-    assert hub.nodes["/bob/dig"].acl == list(OPEN_ACL), "they asked for that"
-    assert HERS.encode() not in await exported(limited, "/bob")
-    job = await finished(limited, "/api/jobs/copy", {**wanted, "existing": "overwrite"})
+    assert (await run_job(limited, "/api/jobs/copy", {**body, "acl": False}))["state"] == "done"
+    assert hub.nodes["/bob/dig"].acl == list(OPEN_ACL), "the request excluded ACLs"
+    assert BOB_DIGEST.encode() not in await download_export(limited, "/bob")
+    job = await run_job(limited, "/api/jobs/copy", {**body, "existing": "overwrite"})
     assert job["state"] == "failed" and hub.nodes["/bob/dig"].acl == list(OPEN_ACL)
-    assert (await finished(operator, "/api/jobs/copy", {**wanted, "existing": "overwrite"}))["state"] == "done"
+    assert (await run_job(operator, "/api/jobs/copy", {**body, "existing": "overwrite"}))["state"] == "done"
     assert hub.nodes["/bob/dig"].acl == acl, "an operator may export everywhere"
 
 
-async def test_digests_are_not_moved_either(limited: SignedInUser, hub: FakeTree) -> None:
+async def test_moving_digests_requires_export_permission(limited: SignedInUser, hub: FakeTree) -> None:
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.move", prefix="/other")
-    hub.nodes["/other/dig"].acl = [AclEntry("digest", HERS, "cdrwa")]
-    job = await finished(limited, "/api/jobs/move", {"path": "/other/dig", "to": "/bob/dig", "confirm": "/other/dig"})
+    hub.nodes["/other/dig"].acl = [AclEntry("digest", BOB_DIGEST, "cdrwa")]
+    job = await run_job(limited, "/api/jobs/move", {"path": "/other/dig", "to": "/bob/dig", "confirm": "/other/dig"})
     assert (job["state"], job["problem"]["code"], hub.batches) == ("failed", "not-permitted", [])
 
 
-async def test_digests_do_not_go_down_to_where_one_may_export(
+async def test_recursive_acl_cannot_copy_digests_to_exportable_descendants(
     operator: SignedInUser, viewer: SignedInUser, hub: FakeTree
 ) -> None:
-    """A mask stands for the digest of the top, which all below it would get."""
+    """A masked digest resolves to the root's digest, which every descendant would get."""
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.acl", prefix="/a")
     await Grant.objects.acreate(group=viewers, permission="subtree.export", prefix="/a/b")
@@ -253,29 +254,27 @@ async def test_digests_do_not_go_down_to_where_one_may_export(
     assert (response.status_code, problem(response)) == (403, "not-permitted")
 
 
-async def test_acls_that_are_changed_in_place_keep_their_digests(viewer: SignedInUser, hub: FakeTree) -> None:
+async def test_acl_change_preserves_existing_digests(viewer: SignedInUser, hub: FakeTree) -> None:
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.acl", prefix="/a")
-    hub.nodes["/a/e"].acl = [AclEntry("digest", HERS, "cdrwa")]
+    hub.nodes["/a/e"].acl = [AclEntry("digest", BOB_DIGEST, "cdrwa")]
     entry = {"scheme": "world", "id": "anyone", "perms": "r"}
-    job = await finished(viewer, "/api/jobs/acl", {"path": "/a", "confirm": "/a", "acl": [entry], "mode": "add"})
-    assert job["state"] == "done" and AclEntry("digest", HERS, "cdrwa") in hub.nodes["/a/e"].acl
+    job = await run_job(viewer, "/api/jobs/acl", {"path": "/a", "confirm": "/a", "acl": [entry], "mode": "add"})
+    assert job["state"] == "done" and AclEntry("digest", BOB_DIGEST, "cdrwa") in hub.nodes["/a/e"].acl
 
 
-async def test_who_is_limited_to_a_path_stops_no_jobs_elsewhere(
+async def test_path_scoped_user_cannot_cancel_jobs_elsewhere(
     limited: SignedInUser, operator: SignedInUser, hub: FakeTree
 ) -> None:
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="audit.read", prefix="/")
-    job = await finished(operator, "/api/jobs/delete", DELETE)
+    job = await run_job(operator, "/api/jobs/delete", DELETE)
     assert problem(await limited.post(f"/api/jobs/{job['id']}/cancel")) == "not-permitted"
 
 
-async def test_an_import_keeps_the_acls_of_its_file(
-    limited: SignedInUser, operator: SignedInUser, hub: FakeTree
-) -> None:
-    hub.nodes["/other/dig"].acl = [AclEntry("digest", HERS, "cdrwa")]
-    text = await exported(operator, "/other/dig")
+async def test_import_preserves_acls_from_file(limited: SignedInUser, operator: SignedInUser, hub: FakeTree) -> None:
+    hub.nodes["/other/dig"].acl = [AclEntry("digest", BOB_DIGEST, "cdrwa")]
+    text = await download_export(operator, "/other/dig")
     job = (await upload(limited, "/api/jobs/import?path=/bob/dig", text)).json()["job"]["id"]
-    assert (await ended(limited, job))["state"] == "done", "whoever has the file has its digests"
-    assert hub.nodes["/bob/dig"].acl == [AclEntry("digest", HERS, "cdrwa")]
+    assert (await wait_for_job(limited, job))["state"] == "done", "the file already contains the digests"
+    assert hub.nodes["/bob/dig"].acl == [AclEntry("digest", BOB_DIGEST, "cdrwa")]

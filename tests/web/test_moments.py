@@ -1,4 +1,4 @@
-"""/api/recording/topic: one question for all who look at the same moment."""
+"""/api/recording/topic and its shared cache."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ from tests.web.support import Browser, FakeHub, SignedInUser, problem
 TOPIC = "children%3Fpath%3D%252Fapp"
 
 
-async def test_many_who_look_at_the_same_moment_ask_once(
+async def test_concurrent_requests_share_one_bridge_call(
     viewer: SignedInUser, operator: SignedInUser, hub: FakeHub
 ) -> None:
     hub.outcome = {"value": {"path": "/app", "exists": True}}
-    address = f"/api/recording/topic?topic={TOPIC}&at=1000.7"
-    answers = await asyncio.gather(*(person.browser.get(address) for person in (viewer, operator, viewer)))
-    assert [answer.json() for answer in answers] == [hub.outcome] * 3
-    assert [(method, asked) for method, asked, _ in hub.calls] == [
+    url = f"/api/recording/topic?topic={TOPIC}&at=1000.7"
+    responses = await asyncio.gather(*(client.browser.get(url) for client in (viewer, operator, viewer)))
+    assert [response.json() for response in responses] == [hub.outcome] * 3
+    assert [(method, params) for method, params, _ in hub.calls] == [
         ("history.topic", {"topic": "children?path=%2Fapp", "at": 1000})
     ]
 
 
-async def test_who_may_not_look_gets_no_kept_answer(viewer: SignedInUser, stranger: Browser, hub: FakeHub) -> None:
+async def test_cached_response_requires_authentication(viewer: SignedInUser, anonymous: Browser, hub: FakeHub) -> None:
     hub.outcome = {"value": {}}
-    address = f"/api/recording/topic?topic={TOPIC}&at=2000"
-    assert (await viewer.browser.get(address)).status_code == 200
-    assert problem(await stranger.get(address)) == "not-authenticated"
+    url = f"/api/recording/topic?topic={TOPIC}&at=2000"
+    assert (await viewer.browser.get(url)).status_code == 200
+    assert problem(await anonymous.get(url)) == "not-authenticated"
     assert problem(await viewer.browser.get("/api/recording/topic?topic=changes&at=now")) == "bad-request"

@@ -1,4 +1,4 @@
-"""Copies from one cluster to another: who may, what is written down on each side, and what stays unseen."""
+"""Copies between clusters: permissions, auditing and private clusters."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from dashboard.jobs import runner, store
 from dashboard.models import AuditEntry, Grant, Job
 from tests.jobs.forest import FakeTree
 from tests.web.support import DEFAULT_CLUSTER, SignedInUser, problem
-from tests.web.test_jobs import ended, finished
+from tests.web.test_jobs import run_job, wait_for_job
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.editing import AclEntry
 
-THERE = Cluster("there", "zk", allow_changes=True)
-LOCKED = Cluster("locked", "zk")
+DESTINATION = Cluster("there", "zk", allow_changes=True)
+READ_ONLY = Cluster("locked", "zk")
 PRIVATE = Cluster("secret", "zk", allow_changes=True, private=True)
 COPY = {"path": "/a", "to": "/a", "cluster": "there"}
 
@@ -36,94 +36,96 @@ def other() -> FakeTree:
 
 
 @pytest.fixture(autouse=True)
-def _several(monkeypatch: pytest.MonkeyPatch, hub: FakeTree, other: FakeTree) -> None:
-    """All requests come to the first cluster, which nobody can change. There are three others."""
-    here = Cluster(DEFAULT_CLUSTER, "zk")
-    monkeypatch.setattr(settings, "CLUSTERS", (here, THERE, LOCKED, PRIVATE))
-    hubs = ((here, hub), (THERE, other), (LOCKED, FakeTree()), (PRIVATE, FakeTree()))
-    plain = SignedInUser.from_link.__func__  # type: ignore[attr-defined]
+def _configure_clusters(monkeypatch: pytest.MonkeyPatch, hub: FakeTree, other: FakeTree) -> None:
+    """Route requests to a read-only source cluster, and add three other clusters."""
+    source = Cluster(DEFAULT_CLUSTER, "zk")
+    monkeypatch.setattr(settings, "CLUSTERS", (source, DESTINATION, READ_ONLY, PRIVATE))
+    hubs = ((source, hub), (DESTINATION, other), (READ_ONLY, FakeTree()), (PRIVATE, FakeTree()))
+    real_from_link = SignedInUser.from_link.__func__  # type: ignore[attr-defined]
 
-    async def joined(kind: type[SignedInUser], *about: Any) -> SignedInUser:
-        person: SignedInUser = await plain(kind, *about)
-        scope = person.browser._base_scope
-        person.browser._base_scope = lambda **request: {**scope(**request), "hubs": hubs}  # type: ignore[method-assign]
-        return person
+    async def from_link(cls: type[SignedInUser], *args: Any) -> SignedInUser:
+        client: SignedInUser = await real_from_link(cls, *args)
+        scope = client.browser._base_scope
+        client.browser._base_scope = lambda **request: {**scope(**request), "hubs": hubs}  # type: ignore[method-assign]
+        return client
 
-    monkeypatch.setattr(SignedInUser, "from_link", classmethod(joined))
+    monkeypatch.setattr(SignedInUser, "from_link", classmethod(from_link))
 
 
-async def test_a_subtree_is_copied_and_written_down_on_both_sides(
-    operator: SignedInUser, hub: FakeTree, other: FakeTree
-) -> None:
+async def test_copy_is_audited_on_both_clusters(operator: SignedInUser, hub: FakeTree, other: FakeTree) -> None:
     assert (await operator.browser.get("/api/me")).json()["copy_targets"] == ["there"]
-    job = await finished(operator, "/api/jobs/copy", {**COPY, "dry_run": True})
+    job = await run_job(operator, "/api/jobs/copy", {**COPY, "dry_run": True})
     assert job["message"].startswith("4 znodes would be created on there, ") and other.list_subtree("/a") == []
-    job = await finished(operator, "/api/jobs/copy", COPY)
+    job = await run_job(operator, "/api/jobs/copy", COPY)
     assert job["message"] == "Copied 4 of 4 znodes to /a on there."
     assert other.contents("/a") == hub.contents("/a") and hub.batches == []
-    rows = [row async for row in AuditEntry.objects.order_by("id")][2:]
-    assert [(row.cluster, row.target, row.result) for row in rows] == [
+    entries = [entry async for entry in AuditEntry.objects.order_by("id")][2:]
+    assert [(entry.cluster, entry.target, entry.result) for entry in entries] == [
         (DEFAULT_CLUSTER, "/a", "ok"),
         ("there", "/a", "ok"),
     ]
-    assert json.loads(rows[1].parameters)["from"] == DEFAULT_CLUSTER
+    assert json.loads(entries[1].parameters)["from"] == DEFAULT_CLUSTER
 
 
-async def test_each_side_has_its_own_permissions(viewer: SignedInUser, hub: FakeTree, other: FakeTree) -> None:
+async def test_each_cluster_checks_its_own_permissions(viewer: SignedInUser, hub: FakeTree, other: FakeTree) -> None:
     assert problem(await viewer.post("/api/jobs/copy", COPY)) == "not-permitted"
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.copy", prefix="/a", cluster="there")
     assert (await viewer.browser.get("/api/me")).json()["copy_targets"] == ["there"]
     hub.nodes["/a/d"].acl = [AclEntry("digest", "bob:digest", "r")]
-    job = await finished(viewer, "/api/jobs/copy", COPY)
-    assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted")  # the digest may not go along
+    job = await run_job(viewer, "/api/jobs/copy", COPY)
+    assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted")  # Copying the digest is not allowed.
     assert other.batches == []
     await Grant.objects.acreate(group=viewers, permission="subtree.export", prefix="/a", cluster=DEFAULT_CLUSTER)
-    assert (await finished(viewer, "/api/jobs/copy", COPY))["state"] == "done"
+    assert (await run_job(viewer, "/api/jobs/copy", COPY))["state"] == "done"
     assert other.nodes["/a/d"].acl == hub.nodes["/a/d"].acl
 
 
 @pytest.mark.parametrize(
     ("cluster", "code"), [("locked", "not-permitted"), ("secret", "bad-request"), ("nowhere", "bad-request")]
 )
-async def test_what_cannot_be_changed_or_seen_is_refused(operator: SignedInUser, cluster: str, code: str) -> None:
+async def test_read_only_or_inaccessible_destination_is_rejected(
+    operator: SignedInUser, cluster: str, code: str
+) -> None:
     response = await operator.post("/api/jobs/copy", {**COPY, "cluster": cluster})
     assert problem(response) == code
-    words = response.json()["problem"]["message"]
-    assert code != "bad-request" or words == "The destination cluster does not exist, or you do not have access to it."
+    message = response.json()["problem"]["message"]
+    assert (
+        code != "bad-request" or message == "The destination cluster does not exist, or you do not have access to it."
+    )
     assert not await AuditEntry.objects.aexists()
 
 
-async def test_records_of_one_cluster_do_not_name_a_private_one(operator: SignedInUser) -> None:
+async def test_records_do_not_name_private_cluster(operator: SignedInUser) -> None:
     user = await User.objects.aget(username="operator")
     await Grant.objects.acreate(user=user, permission="cluster.view", prefix="/", cluster="secret")
-    job = await finished(operator, "/api/jobs/copy", {**COPY, "cluster": "secret"})
+    job = await run_job(operator, "/api/jobs/copy", {**COPY, "cluster": "secret"})
     assert job["message"] == "Copied 4 of 4 znodes to /a on a private cluster."
-    row = await AuditEntry.objects.aget(cluster=DEFAULT_CLUSTER)
-    assert "secret" not in row.parameters + row.response + json.dumps(job)
+    entry = await AuditEntry.objects.aget(cluster=DEFAULT_CLUSTER)
+    assert "secret" not in entry.parameters + entry.response + json.dumps(job)
     assert await AuditEntry.objects.filter(cluster="secret", result="ok").acount() == 1
 
 
-async def test_a_copy_into_itself_through_another_entry_ends(
+async def test_copy_into_itself_through_another_entry_aborts(
     operator: SignedInUser, hub: FakeTree, other: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Both clusters are one ensemble."""
+    """Both cluster entries refer to the same ensemble."""
     monkeypatch.setattr("dashboard.jobs.transfer.GROWTH_MARGIN_ZNODES", 10)
     other.nodes = hub.nodes
     hub.page_size = 1
     monkeypatch.setattr("dashboard.jobs.context.MAX_BATCH_OPERATIONS", 1)
-    job = await finished(operator, "/api/jobs/copy", {**COPY, "to": "/a/b/c/x"})
+    job = await run_job(operator, "/api/jobs/copy", {**COPY, "to": "/a/b/c/x"})
     assert job["state"] == "failed" and "keeps growing during the copy" in job["problem"]["message"]
     assert len(hub.nodes) < 40
 
 
-async def test_both_rows_are_closed_if_the_process_ends(
+async def test_abandoned_copy_closes_both_audit_entries(
     operator: SignedInUser, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(runner, "start", lambda *about: None)
+    monkeypatch.setattr(runner, "start", lambda *args: None)
     response = await operator.post("/api/jobs/copy", COPY)
-    ident = response.json()["job"]["id"]
+    job_id = response.json()["job"]["id"]
     await Job.objects.aupdate(last_seen_at="2020-01-01T00:00:00Z")
     await store.close_abandoned()
-    assert (await ended(operator, ident))["state"] == "unknown"
-    assert [row.result async for row in AuditEntry.objects.all()] == ["unknown", "unknown"]
+    assert (await wait_for_job(operator, job_id))["state"] == "unknown"
+    assert [entry.result async for entry in AuditEntry.objects.all()] == ["unknown", "unknown"]

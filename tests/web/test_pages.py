@@ -1,4 +1,4 @@
-"""What holds for every address: who gets an answer, with which headers, and that pages hold nothing inline."""
+"""Properties of every route: authentication, CSRF protection, security headers and no inline content."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from dashboard.pages import views
 from tests.web.support import DEFAULT_CLUSTER, Browser, FakeHub, SignedInUser, configure_cluster, parse_sign_in, problem
 from zkbridge.protocol.calls import CHANGES, METHODS
 
-FOR_EVERYONE = {
+PUBLIC_ROUTES = {
     "login",
     "login/link/<str:token>",
     "invite/<str:token>",
@@ -37,11 +37,11 @@ FOR_EVERYONE = {
     "invite",
     "api/openapi.json",
 }
-"""Addresses that answer, in their own way, people who have not joined."""
 
-CHANGING = ("post", "put", "delete", "patch")
+WRITE_METHODS = ("post", "put", "delete", "patch")
 
-VALUES = {
+# By the name of the route parameter or its converter.
+SAMPLE_PARAMETERS = {
     "token": "a" * 32,
     "id": "node-1",
     "action": "kill",
@@ -50,121 +50,125 @@ VALUES = {
     "int": "1",
     "uuidstr": "00000000-0000-4000-8000-000000000000",
 }
-"""By the name of what stands in a route, or what converts it."""
 
 
-def views_of(patterns: list[URLPattern | URLResolver], before: str = "") -> Iterator[tuple[str, Callable[..., Any]]]:
-    """Every route of the URL map, with its view."""
+def iterate_routes(
+    patterns: list[URLPattern | URLResolver], prefix: str = ""
+) -> Iterator[tuple[str, Callable[..., Any]]]:
     for pattern in patterns:
-        route = before + str(pattern.pattern)
+        route = prefix + str(pattern.pattern)
         if isinstance(pattern, URLResolver):
-            yield from views_of(pattern.url_patterns, route)
+            yield from iterate_routes(pattern.url_patterns, route)
         else:
             yield route, pattern.callback
 
 
-def addresses() -> dict[str, str]:
-    """Every route, with an address that it takes."""
+def get_sample_urls() -> dict[str, str]:
+    """Return a matching URL for every route."""
     return {
-        route: "/" + re.sub(r"<(?:(\w+):)?(\w+)>", lambda at: VALUES.get(at[1]) or VALUES[at[2]], route)
-        for route, _ in views_of(get_resolver().url_patterns)
+        route: "/"
+        + re.sub(
+            r"<(?:(\w+):)?(\w+)>", lambda match: SAMPLE_PARAMETERS.get(match[1]) or SAMPLE_PARAMETERS[match[2]], route
+        )
+        for route, _ in iterate_routes(get_resolver().url_patterns)
     }
 
 
-def test_the_list_is_of_routes() -> None:
-    assert set(addresses()) >= FOR_EVERYONE
+def test_public_routes_exist() -> None:
+    assert set(get_sample_urls()) >= PUBLIC_ROUTES
 
 
 def test_no_view_is_synchronous() -> None:
-    """All synchronous code shares one thread, also that which reads the database: a slow view stops every request."""
-    views = dict(views_of(get_resolver().url_patterns))
-    of_api = {
+    """Synchronous code shares one thread with the database, so a slow synchronous view would block every request."""
+    views = dict(iterate_routes(get_resolver().url_patterns))
+    api_views = {
         f"{prefix}{operation.path}": operation.view_func
         for prefix, router in api._routers
         for view in router.path_operations.values()
         for operation in view.operations
     }
-    assert len(of_api) > 30
-    assert not [route for route, view in {**views, **of_api}.items() if not iscoroutinefunction(view)]
+    assert len(api_views) > 30
+    assert not [route for route, view in {**views, **api_views}.items() if not iscoroutinefunction(view)]
 
 
-async def test_the_api_is_described_once_for_each_cluster() -> None:
-    """It takes long: a hundred strangers who asked for it let everybody else wait for 17 s."""
+async def test_openapi_document_is_built_once_per_cluster() -> None:
+    """Building it is slow: a hundred anonymous requests once delayed all others by 17 s."""
     api.get_openapi_json.cache_clear()
-    with mock.patch.object(api, "get_openapi_schema", wraps=api.get_openapi_schema) as made:
+    with mock.patch.object(api, "get_openapi_schema", wraps=api.get_openapi_schema) as build_schema:
         for root in ("", "/c/other") * 3:
             request = AsyncRequestFactory().get("/api/openapi.json")
             request.META["SCRIPT_NAME"] = root
             assert f"{root}/api/me" in json.loads((await openapi_view(request)).content)["paths"]
-    assert made.call_count == 2
+    assert build_schema.call_count == 2
 
 
-async def test_every_route_refuses_strangers(stranger: Browser, hub: FakeHub) -> None:
-    for method, route in product(("get", "head", "options", *CHANGING), addresses()):
-        response = await getattr(stranger, method)(addresses()[route])
-        if route not in FOR_EVERYONE:
+async def test_every_route_rejects_anonymous_users(anonymous: Browser, hub: FakeHub) -> None:
+    for method, route in product(("get", "head", "options", *WRITE_METHODS), get_sample_urls()):
+        response = await getattr(anonymous, method)(get_sample_urls()[route])
+        if route not in PUBLIC_ROUTES:
             assert response.status_code in (401, 403, 404, 405), f"{method} {route}"
         assert response.status_code < 500 or response.status_code == 503, f"{method} {route}"
-        assert hub.calls == [] and not any("csrf" not in name for name in stranger.cookies), f"{method} {route}"
+        assert hub.calls == [] and not any("csrf" not in name for name in anonymous.cookies), f"{method} {route}"
 
 
-async def test_every_changing_route_refuses_the_cookies_alone(operator: SignedInUser, hub: FakeHub) -> None:
-    """Whoever has them can write any header, and any cookie."""
+async def test_every_write_route_rejects_cookies_without_csrf_token(operator: SignedInUser, hub: FakeHub) -> None:
+    """An attacker who has the cookies can also set any header and any other cookie."""
     session = operator.browser.cookies[settings.SESSION_COOKIE_NAME].value
-    for method, route in product(CHANGING, addresses()):
-        operator.browser.cookies[settings.SESSION_COOKIE_NAME] = session  # some answers take it away
+    for method, route in product(WRITE_METHODS, get_sample_urls()):
+        operator.browser.cookies[settings.SESSION_COOKIE_NAME] = session  # Some responses delete it.
         operator.browser.cookies[settings.CSRF_COOKIE_NAME] = forged = "s" * 32
         headers = {"Origin": "http://testserver", "X-CSRFToken": forged}
         send = getattr(operator.browser, method)
-        response = await send(addresses()[route], data=b"", content_type="", headers=headers)
-        refusals = (400, 401, 405) if route in ("invite", "login") else (403, 405)  # there nobody needs to be signed in
-        assert response.status_code in refusals, f"{method} {route}"
+        response = await send(get_sample_urls()[route], data=b"", content_type="", headers=headers)
+        expected_statuses = (400, 401, 405) if route in ("invite", "login") else (403, 405)  # Public routes.
+        assert response.status_code in expected_statuses, f"{method} {route}"
         assert hub.calls == [] and (await permissions.get_session_user(session)).is_authenticated, f"{method} {route}"
 
 
-async def test_no_page_and_no_cookie_tells_the_csrf_token(operator: SignedInUser, viewer: SignedInUser) -> None:
+async def test_csrf_token_is_not_in_pages_or_cookies(operator: SignedInUser, viewer: SignedInUser) -> None:
     data = viewer.browser.cookies[settings.SESSION_COOKIE_NAME].value.split(":")[0]
     assert csrf.SEED_SESSION_KEY in (read := signing.b64_decode(data.encode()).decode()) and viewer.csrf not in read
-    for route, address in addresses().items():
-        response = await operator.browser.get(address)
+    for route, url in get_sample_urls().items():
+        response = await operator.browser.get(url)
         if not response.streaming:
             assert operator.csrf not in response.content.decode() + str(response.headers), route
 
 
-async def test_no_answer_has_the_title_of_a_private_cluster(
-    stranger: Browser, viewer: SignedInUser, monkeypatch: pytest.MonkeyPatch
+async def test_responses_omit_title_of_private_cluster(
+    anonymous: Browser, viewer: SignedInUser, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     configure_cluster(monkeypatch, title="Takeover of Acme")
-    assert b"Takeover" in (await stranger.get("/")).content + (await viewer.browser.get("/tokens")).content
+    assert b"Takeover" in (await anonymous.get("/")).content + (await viewer.browser.get("/tokens")).content
     configure_cluster(monkeypatch, private=True)
-    for browser in (stranger, viewer.browser):
-        for route, address in addresses().items():
-            response = await browser.get(address)
+    for browser in (anonymous, viewer.browser):
+        for route, url in get_sample_urls().items():
+            response = await browser.get(url)
             if not response.streaming:
                 assert b"Takeover" not in response.content, route
 
 
-async def test_the_cookies_alone_make_no_token_and_change_no_password(operator: SignedInUser) -> None:
+async def test_cookies_alone_cannot_create_token_or_change_password(operator: SignedInUser) -> None:
     forged = {"csrfmiddlewaretoken": operator.browser.cookies[settings.CSRF_COOKIE_NAME].value}
-    for address in ("/tokens", "/password"):
-        response = await operator.browser.post(address, {"name": "a", "days": "1", **forged})
+    for url in ("/tokens", "/password"):
+        response = await operator.browser.post(url, {"name": "a", "days": "1", **forged})
         assert response.status_code == 403 and b"sign in again or open a new link" in response.content
     assert problem(await operator.browser.post("/api/tokens", {"name": "a"}, "application/json")) == "not-permitted"
     assert not await ApiToken.objects.aexists()
 
 
-async def test_who_signed_in_before_sessions_had_tokens_is_told_one_once(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_session_without_csrf_token_receives_one_once(operator: SignedInUser, hub: FakeHub) -> None:
     store = SessionStore(operator.browser.cookies[settings.SESSION_COOKIE_NAME].value)
     await store.apop(csrf.SEED_SESSION_KEY)
     await store.asave()
     assert (await operator.post("/api/nodes")).status_code == 403
-    operator.csrf, onward = parse_sign_in(await operator.browser.get("/znodes?znode=%2Fa"))
-    assert onward == "/znodes?znode=%2Fa"
+    operator.csrf, next_url = parse_sign_in(await operator.browser.get("/znodes?znode=%2Fa"))
+    assert next_url == "/znodes?znode=%2Fa"
     assert (await operator.post("/api/nodes")).status_code == 201
     assert b"data-csrf-token" not in (await operator.browser.get("/")).content
 
 
-PERMITTED: dict[str, tuple[str, dict[str, Any] | None]] = {
+# The query and body of requests that are valid except for the missing permission.
+GUARDED_REQUESTS: dict[str, tuple[str, dict[str, Any] | None]] = {
     "post api/nodes": ("", None),
     "post api/nodes/<id>/<action>": ("", None),
     "post api/servers/<id>/<action>": ("", None),
@@ -173,44 +177,43 @@ PERMITTED: dict[str, tuple[str, dict[str, Any] | None]] = {
     "delete api/znodes": ("?path=/a&version=0", None),
     "put api/acl": ("?path=/a", {"acl": [{"scheme": "world", "id": "anyone", "perms": "r"}], "aversion": 0}),
 }
-"""Requests that take a permission, with a query and body that are right: nothing else is wrong with them."""
 
 
-@pytest.mark.parametrize("request_", PERMITTED)
-async def test_every_change_refuses_who_may_only_look(viewer: SignedInUser, hub: FakeHub, request_: str) -> None:
+@pytest.mark.parametrize("request_", GUARDED_REQUESTS)
+async def test_viewer_is_denied_valid_write_requests(viewer: SignedInUser, hub: FakeHub, request_: str) -> None:
     method, _, route = request_.partition(" ")
-    query, body = PERMITTED[request_]
-    found = {route.replace("<str:", "<"): address for route, address in addresses().items()}
-    address = found[route].replace("/servers/node-1/", "/servers/1/")
-    response = await viewer.send(method, address + query, body)
+    query, body = GUARDED_REQUESTS[request_]
+    urls = {route.replace("<str:", "<"): url for route, url in get_sample_urls().items()}
+    url = urls[route].replace("/servers/node-1/", "/servers/1/")
+    response = await viewer.send(method, url + query, body)
     assert (response.status_code, response.json()["problem"]["code"]) == (403, "not-permitted")
     assert hub.calls == []
 
 
-OWN_PHONE = {"api/phones", "api/phones/leave", "api/phones/crash"}
-"""What everybody may do who may look: it changes only a phone of their own."""
+# Any viewer can use these, because they affect only the viewer's own participant.
+PARTICIPANT_ROUTES = {"api/phones", "api/phones/leave", "api/phones/crash"}
 
 
-async def test_no_other_request_makes_a_change_either(viewer: SignedInUser, hub: FakeHub) -> None:
-    left_out = FOR_EVERYONE | OWN_PHONE
-    routes = [route for route in addresses() if route.startswith("api/") and route not in left_out]
-    for method, route in product(CHANGING, routes):
-        response = await viewer.send(method, addresses()[route])
+async def test_viewer_cannot_write_through_any_api_route(viewer: SignedInUser, hub: FakeHub) -> None:
+    excluded = PUBLIC_ROUTES | PARTICIPANT_ROUTES
+    routes = [route for route in get_sample_urls() if route.startswith("api/") and route not in excluded]
+    for method, route in product(WRITE_METHODS, routes):
+        response = await viewer.send(method, get_sample_urls()[route])
         assert 400 <= response.status_code < 500 and hub.calls == [], f"{method} {route}"
 
 
-async def test_a_token_without_scopes_changes_nothing_anywhere(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_token_without_scopes_cannot_write(operator: SignedInUser, hub: FakeHub) -> None:
     token = (await operator.post("/api/tokens", {"name": "looks"})).json()["token"]
     headers = {"Authorization": f"Bearer {token}"}
-    for route, address in addresses().items():
-        for method in CHANGING if route not in (*FOR_EVERYONE, "logout") else ():
-            response = await getattr(Browser(hub), method)(address, data=b"", content_type="", headers=headers)
+    for route, url in get_sample_urls().items():
+        for method in WRITE_METHODS if route not in (*PUBLIC_ROUTES, "logout") else ():
+            response = await getattr(Browser(hub), method)(url, data=b"", content_type="", headers=headers)
             assert 400 <= response.status_code < 500, f"{method} {route}: {response.status_code}"
     assert not {method for method, *_ in hub.calls} & {*METHODS, *CHANGES, "subtree.apply"}
-    assert not [row.action async for row in AuditEntry.objects.exclude(action="token.create")]
+    assert not [entry.action async for entry in AuditEntry.objects.exclude(action="token.create")]
 
 
-ALL = [
+SAMPLE_URLS = [
     "/",
     "/znodes",
     "/healthz",
@@ -235,10 +238,10 @@ ALL = [
 ]
 
 
-@pytest.mark.parametrize("address", ALL)
-async def test_headers(stranger: Browser, operator: SignedInUser, address: str) -> None:
-    for browser in (stranger, operator.browser):
-        response = await browser.get(address)
+@pytest.mark.parametrize("url", SAMPLE_URLS)
+async def test_security_headers_are_set(anonymous: Browser, operator: SignedInUser, url: str) -> None:
+    for browser in (anonymous, operator.browser):
+        response = await browser.get(url)
         policy = dict(part.strip().partition(" ")[::2] for part in response["Content-Security-Policy"].split(";"))
         assert policy["default-src"] == "'self'" and policy["frame-ancestors"] == policy["base-uri"] == "'none'"
         assert policy["form-action"] == "'self'" and "script-src" not in policy and "style-src" not in policy
@@ -250,7 +253,9 @@ async def test_headers(stranger: Browser, operator: SignedInUser, address: str) 
         assert "Server" not in response and b"Traceback" not in response.content
 
 
-async def test_headers_of_errors(stranger: Browser, operator: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_error_responses_have_security_headers(
+    anonymous: Browser, operator: SignedInUser, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def fail(*arguments: object) -> None:
         raise RuntimeError("hunter2")
 
@@ -259,71 +264,67 @@ async def test_headers_of_errors(stranger: Browser, operator: SignedInUser, monk
     monkeypatch.setattr(views.permissions, "get_permissions", fail)
     failed = await operator.browser.get("/")
     in_api = await operator.browser.get("/api/me")
-    host = await stranger.get("/", headers={"Host": "evil.example"})
-    forged = await stranger.post("/invite", {"link": "x"})
-    verb = await stranger.options("/znodes")
-    large = await stranger.post("/invite", {"link": "x" * 70_000})
-    expected = [(failed, 500), (in_api, 500), (host, 400), (forged, 403), (verb, 405), (large, 413)]
+    host = await anonymous.get("/", headers={"Host": "evil.example"})
+    forged = await anonymous.post("/invite", {"link": "x"})
+    http_method = await anonymous.options("/znodes")
+    large = await anonymous.post("/invite", {"link": "x" * 70_000})
+    expected = [(failed, 500), (in_api, 500), (host, 400), (forged, 403), (http_method, 405), (large, 413)]
     for response, status in expected:
         assert response.status_code == status
         assert "default-src 'self'" in response["Content-Security-Policy"]
         assert b"hunter2" not in response.content and b"evil" not in response.content
     assert in_api.json()["problem"]["code"] == "failed"
-    assert verb["Allow"] == "GET, HEAD"
+    assert http_method["Allow"] == "GET, HEAD"
 
 
-class Outside(HTMLParser):
-    """Collects what a strict policy would refuse, and every address that a page names."""
+class CspViolationFinder(HTMLParser):
+    """Collect the inline content that a strict CSP would block, and every URL in a page."""
 
     def __init__(self) -> None:
         super().__init__()
         self.inline: list[str] = []
-        self.named: list[str] = []
+        self.urls: list[str] = []
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         names = dict(attrs)
         if tag == "style" or "style" in names or (tag == "script" and not names.get("src")):
             self.inline.append(tag)
         self.inline += [name for name in names if name.startswith("on")]
-        self.named += [names[name] or "" for name in ("src", "href", "action") if name in names]
+        self.urls += [names[name] or "" for name in ("src", "href", "action") if name in names]
 
 
-async def test_pages_hold_nothing_inline_and_name_no_other_host(stranger: Browser, operator: SignedInUser) -> None:
-    pages = [await operator.browser.get(address) for address in ("/", "/login/link/x", "/tokens", "/audit", "/login")]
-    pages += [
-        await stranger.get(address) for address in ("/", "/nothing", "/login/link/x", "/invite/x", "/login", "/tokens")
-    ]
+async def test_pages_have_no_inline_content_or_external_urls(anonymous: Browser, operator: SignedInUser) -> None:
+    pages = [await operator.browser.get(url) for url in ("/", "/login/link/x", "/tokens", "/audit", "/login")]
+    pages += [await anonymous.get(url) for url in ("/", "/nothing", "/login/link/x", "/invite/x", "/login", "/tokens")]
     for page in pages:
-        outside = Outside()
-        outside.feed(page.content.decode())
-        assert outside.inline == []
-        assert all(re.match(r"/(?!/)|#\w", address) for address in outside.named), outside.named
+        finder = CspViolationFinder()
+        finder.feed(page.content.decode())
+        assert finder.inline == []
+        assert all(re.match(r"/(?!/)|#\w", url) for url in finder.urls), finder.urls
 
 
-async def test_the_menu_has_the_pages_of_a_lab_only_where_there_is_one(operator: SignedInUser, hub: FakeHub) -> None:
-    for lab, there in ((True, ["usage", "lab", "classroom"]), (False, ["usage"])):
+async def test_menu_shows_lab_pages_only_with_a_lab(operator: SignedInUser, hub: FakeHub) -> None:
+    for lab, expected in ((True, ["usage", "lab", "classroom"]), (False, ["usage"])):
         hub.topics = {"status": {"lab": lab}}
         menu = (await operator.browser.get("/audit")).content.decode().split("</nav>")[0]
-        assert re.findall('<a href="/(lab|classroom|usage)"', menu) == there
+        assert re.findall('<a href="/(lab|classroom|usage)"', menu) == expected
 
 
-async def test_a_page_needs_the_thread_of_the_database_once(
-    viewer: SignedInUser, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Hundreds open a page at once, and a change of the thread costs as much as a query."""
-    run, entered = SyncToAsync.thread_handler, list[str]()
+async def test_page_switches_to_database_thread_once(viewer: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Hundreds of users open a page at once, and a thread switch costs as much as a query."""
+    run, sync_calls = SyncToAsync.thread_handler, list[str]()
 
-    def enter(change: Any, *arguments: Any, **options: Any) -> Any:
-        entered.append(change.func.__name__)
+    def record_call(change: Any, *arguments: Any, **options: Any) -> Any:
+        sync_calls.append(change.func.__name__)
         return run(change, *arguments, **options)
 
-    monkeypatch.setattr(SyncToAsync, "thread_handler", enter)
+    monkeypatch.setattr(SyncToAsync, "thread_handler", record_call)
     assert (await viewer.browser.get("/")).status_code in (200, 503)  # it may not be built
     by_django = {"sync_send", "close", "process_request", "process_view", "process_response"}
-    assert [name for name in entered if name not in by_django] == ["load_session_access"]
+    assert [name for name in sync_calls if name not in by_django] == ["load_session_access"]
 
 
-async def test_the_shell_names_what_was_built(
+async def test_shell_references_built_assets(
     operator: SignedInUser, viewer: SignedInUser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(settings, "STATIC_ROOT", tmp_path)
@@ -332,33 +333,33 @@ async def test_the_shell_names_what_was_built(
     assert response.status_code == 503 and b"make demo" in response.content
     manifest = {"src/main.ts": {"file": "assets/main-1.js", "css": ["assets/main-2.css"], "isEntry": True}}
     (tmp_path / "main.json").write_text(json.dumps(manifest))
-    for person, role in ((operator, "operator"), (viewer, "viewer")):
-        page = (await person.browser.get("/znodes")).content.decode()
+    for client, role in ((operator, "operator"), (viewer, "viewer")):
+        page = (await client.browser.get("/znodes")).content.decode()
         assert 'src="/static/assets/main-1.js"' in page and 'href="/static/assets/main-2.css"' in page
         assert f'data-role="{role}"' in page and 'data-base=""' in page
         assert "<script>alert" not in page
 
 
-async def test_health_needs_no_sign_in(stranger: Browser, hub: FakeHub) -> None:
+async def test_health_checks_need_no_authentication(anonymous: Browser, hub: FakeHub) -> None:
     for state, status in (("up", 200), ("unresponsive", 503), ("down", 503)):
         hub.state = state
-        answer = await stranger.get("/healthz", headers={"Host": "10.1.2.3:8000"})
-        assert (answer.status_code, answer.json()) == (status, {"web": "up", "bridge": state})
-        for address in ("/livez", "/readyz"):
-            assert (await stranger.get(address, headers={"Host": "10.1.2.3:8000"})).status_code == 200
+        response = await anonymous.get("/healthz", headers={"Host": "10.1.2.3:8000"})
+        assert (response.status_code, response.json()) == (status, {"web": "up", "bridge": state})
+        for url in ("/livez", "/readyz"):
+            assert (await anonymous.get(url, headers={"Host": "10.1.2.3:8000"})).status_code == 200
 
 
-async def test_readiness_has_the_state_of_each_bridge_without_its_address(
-    database: None, stranger: Browser, hub: FakeHub
+async def test_readiness_reports_bridge_states_without_addresses(
+    database: None, anonymous: Browser, hub: FakeHub
 ) -> None:
     hub.bridges = {"a:7400": "up", "b:7400": "down"}
-    answer = await stranger.get("/readyz")
-    assert answer.json()["addresses"] == {DEFAULT_CLUSTER: ["up", "down"]} and "7400" not in answer.content.decode()
+    response = await anonymous.get("/readyz")
+    assert response.json()["addresses"] == {DEFAULT_CLUSTER: ["up", "down"]} and "7400" not in response.content.decode()
 
 
-async def test_the_api_describes_itself(stranger: Browser) -> None:
-    described = (await stranger.get("/api/openapi.json")).json()
-    assert set(described["paths"]) == {
+async def test_openapi_document_lists_all_paths(anonymous: Browser) -> None:
+    schema = (await anonymous.get("/api/openapi.json")).json()
+    assert set(schema["paths"]) == {
         "/api/decode",
         "/api/decoded",
         "/api/decoders",
@@ -440,7 +441,7 @@ async def test_the_api_describes_itself(stranger: Browser) -> None:
     }
 
 
-async def test_files_of_the_page_are_answered_before_django(tmp_path: Path) -> None:
+async def test_static_files_are_served_before_django(tmp_path: Path) -> None:
     (tmp_path / "assets").mkdir()
     (tmp_path / "assets" / "main-Ab12Cd34.js").write_text("1")
     (tmp_path / "mark.svg").write_text("<svg/>")
@@ -448,21 +449,21 @@ async def test_files_of_the_page_are_answered_before_django(tmp_path: Path) -> N
     async def django(scope: dict[str, Any], receive: Any, send: Any) -> None:
         await send({"type": "http.response.start", "status": 404, "headers": []})
 
-    async def ask(path: str, **headers: str) -> tuple[int, dict[bytes, bytes], bytes]:
+    async def fetch(path: str, **headers: str) -> tuple[int, dict[bytes, bytes], bytes]:
         sent: list[dict[str, Any]] = []
 
         async def send(message: dict[str, Any]) -> None:
             sent.append(message)
 
-        named = [(name.replace("_", "-").encode(), value.encode()) for name, value in headers.items()]
-        scope = {"path": path, "method": "GET", "headers": named}
+        raw_headers = [(name.replace("_", "-").encode(), value.encode()) for name, value in headers.items()]
+        scope = {"path": path, "method": "GET", "headers": raw_headers}
         await StaticFiles(django, tmp_path, "/static/")(scope, None, send)
         return sent[0]["status"], dict(sent[0]["headers"]), sent[-1].get("body", b"")
 
-    status, headers, body = await ask("/static/assets/main-Ab12Cd34.js")
+    status, headers, body = await fetch("/static/assets/main-Ab12Cd34.js")
     assert (status, body) == (200, b"1") and b"immutable" in headers[b"cache-control"]
     assert headers[b"x-content-type-options"] == b"nosniff"
-    status, headers, body = await ask("/static/mark.svg")
+    status, headers, body = await fetch("/static/mark.svg")
     assert b"immutable" not in headers[b"cache-control"] and b"sandbox" in headers[b"content-security-policy"]
-    assert (await ask("/static/mark.svg", if_none_match=headers[b"etag"].decode()))[0] == 304
-    assert (await ask("/static/../manage.py"))[0] == 404
+    assert (await fetch("/static/mark.svg", if_none_match=headers[b"etag"].decode()))[0] == 304
+    assert (await fetch("/static/../manage.py"))[0] == 404

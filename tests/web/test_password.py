@@ -1,4 +1,4 @@
-"""One's own new password: who may, what is asked for, what ends with the old one, what is written down."""
+"""/password: validation, session and token revocation, and auditing."""
 
 from __future__ import annotations
 
@@ -18,7 +18,9 @@ from tests.web.support import Browser, FakeHub, SignedInUser, parse_sign_in
 
 pytestmark = pytest.mark.usefixtures("fast_auth")
 
-OLD, NEW, WRONG = "correct horse battery", "staple of the stable", "incorrect horse"
+OLD = "correct horse battery"
+NEW = "staple of the stable"
+WRONG = "incorrect horse"
 
 
 @pytest.fixture
@@ -26,7 +28,7 @@ async def ann(database: None) -> Any:
     return await sync_to_async(users.add)("ann", OLD, "operator", "a test")
 
 
-async def logged_in(hub: FakeHub, password: str = OLD, address: str = "127.0.0.1") -> Browser:
+async def sign_in(hub: FakeHub, password: str = OLD, address: str = "127.0.0.1") -> Browser:
     browser = Browser(hub, address)
     await browser.get("/login")
     response = await browser.post("/login", {"name": "ann", "password": password, "csrfmiddlewaretoken": csrf(browser)})
@@ -35,76 +37,72 @@ async def logged_in(hub: FakeHub, password: str = OLD, address: str = "127.0.0.1
 
 
 def csrf(browser: Browser) -> str:
-    [found] = [morsel.value for key, morsel in browser.cookies.items() if "csrf" in key]
-    return str(found)
+    [cookie] = [morsel.value for session_key, morsel in browser.cookies.items() if "csrf" in session_key]
+    return str(cookie)
 
 
-def key(browser: Browser) -> str:
-    found = browser.cookies[settings.SESSION_COOKIE_NAME].value
-    return str(found)
+def session_key(browser: Browser) -> str:
+    cookie = browser.cookies[settings.SESSION_COOKIE_NAME].value
+    return str(cookie)
 
 
-async def change(
-    browser: Browser, present: str = OLD, new: str = NEW, again: str | None = None, **more: str
+async def change_password(
+    browser: Browser, current: str = OLD, new: str = NEW, confirmation: str | None = None, **fields: str
 ) -> HttpResponse:
-    sent = {"current": present, "new": new, "confirmation": new if again is None else again, **more}
-    return await browser.post("/password", {**sent, "csrfmiddlewaretoken": browser.csrf})
+    form = {"current": current, "new": new, "confirmation": new if confirmation is None else confirmation, **fields}
+    return await browser.post("/password", {**form, "csrfmiddlewaretoken": browser.csrf})
 
 
-async def noted() -> list[tuple[str, str, str]]:
-    rows = AuditEntry.objects.filter(action="user.password")
-    return [(row.user, row.target, row.client_ip) async for row in rows]
+async def get_audit_entries() -> list[tuple[str, str, str]]:
+    entries = AuditEntry.objects.filter(action="user.password")
+    return [(entry.user, entry.target, entry.client_ip) async for entry in entries]
 
 
-async def test_a_new_one_ends_all_other_sessions_and_is_written_down(ann: Any, hub: FakeHub) -> None:
-    here, there = await logged_in(hub), await logged_in(hub, address="10.0.0.9")
-    assert b'href="/password"' in (await here.get("/tokens")).content
-    before = key(here)
-    response = await change(here)
+async def test_change_ends_other_sessions_and_is_audited(ann: Any, hub: FakeHub) -> None:
+    browser, other_browser = await sign_in(hub), await sign_in(hub, address="10.0.0.9")
+    assert b'href="/password"' in (await browser.get("/tokens")).content
+    before = session_key(browser)
+    response = await change_password(browser)
     assert (response.status_code, response["Location"]) == (303, "/password?changed")
-    assert b"Your password has been changed" in (await here.get("/password?changed")).content
-    assert key(here) != before, "the cookie that was known goes, too"
-    assert (await here.get("/api/me")).json()["user"] == "ann"
-    assert (await there.get("/api/me")).status_code == 401
+    assert b"Your password has been changed" in (await browser.get("/password?changed")).content
+    assert session_key(browser) != before, "the session key is rotated"
+    assert (await browser.get("/api/me")).json()["user"] == "ann"
+    assert (await other_browser.get("/api/me")).status_code == 401
     assert await login.verify_credentials("ann", NEW) == ann and await login.verify_credentials("ann", OLD) is None
-    assert await noted() == [("ann", "ann", "127.0.0.1")]
+    assert await get_audit_entries() == [("ann", "ann", "127.0.0.1")]
 
 
-@pytest.mark.parametrize("asked", [{}, {"tokens": "revoke"}, {"tokens": "keep"}])
-async def test_a_new_one_ends_tokens_unless_their_owner_keeps_them(
-    ann: Any, hub: FakeHub, asked: dict[str, str]
-) -> None:
-    here = await logged_in(hub)
-    assert b"<fieldset" not in (await here.get("/password")).content
+@pytest.mark.parametrize("choice", [{}, {"tokens": "revoke"}, {"tokens": "keep"}])
+async def test_change_revokes_tokens_unless_user_keeps_them(ann: Any, hub: FakeHub, choice: dict[str, str]) -> None:
+    browser = await sign_in(hub)
+    assert b"<fieldset" not in (await browser.get("/password")).content
     _, text = await sync_to_async(api_tokens.create)(ann, "<backup>", [], 30, "ann")
-    page = (await here.get("/password")).content.decode()
+    page = (await browser.get("/password")).content.decode()
     assert f"&lt;backup&gt; (<code>{text[:8]}…" in page and 'value="revoke" checked' in page
-    again = (await change(here, WRONG, **asked)).content.decode()
-    chosen = asked.get("tokens", "revoke")
-    assert f'value="{chosen}" checked' in again and again.count(" checked") == 1, "what was chosen stays so"
-    assert await sync_to_async(api_tokens.authenticate)(text), "the password is the old one, and so are the tokens"
-    assert (await change(here, **asked)).status_code == 303
-    works = await sync_to_async(api_tokens.authenticate)(text) is not None
-    said = (await here.get("/password?changed")).content.decode()
-    assert works == (chosen == "keep") == ("1 API token is still active" in said)
-    assert await AuditEntry.objects.filter(action="token.revoke").acount() == (not works)
+    again = (await change_password(browser, WRONG, **choice)).content.decode()
+    chosen = choice.get("tokens", "revoke")
+    assert f'value="{chosen}" checked' in again and again.count(" checked") == 1, "the form keeps the choice"
+    assert await sync_to_async(api_tokens.authenticate)(text), "a failed change keeps the tokens"
+    assert (await change_password(browser, **choice)).status_code == 303
+    is_token_active = await sync_to_async(api_tokens.authenticate)(text) is not None
+    pages = (await browser.get("/password?changed")).content.decode()
+    assert is_token_active == (chosen == "keep") == ("1 API token is still active" in pages)
+    assert await AuditEntry.objects.filter(action="token.revoke").acount() == (not is_token_active)
 
 
-async def test_sockets_of_sessions_that_ended_end_at_once(
-    ann: Any, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    here, there = await logged_in(hub), await logged_in(hub)
-    sockets, ended = SocketRegistry(), []
-    for browser in (here, there):
-        sockets.add(key(browser), lambda browser=browser: ended.append(browser))
-    scope = here._base_scope
-    monkeypatch.setattr(here, "_base_scope", lambda **request: {**scope(**request), "sockets": sockets})
-    await change(here)
-    assert ended == [here, there], "this browser's pages, which join again with the new cookie, and all others"
+async def test_change_closes_sockets_of_ended_sessions(ann: Any, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
+    browser, other_browser = await sign_in(hub), await sign_in(hub)
+    sockets, closed = SocketRegistry(), []
+    for client in (browser, other_browser):
+        sockets.add(session_key(client), lambda browser=client: closed.append(browser))
+    scope = browser._base_scope
+    monkeypatch.setattr(browser, "_base_scope", lambda **request: {**scope(**request), "sockets": sockets})
+    await change_password(browser)
+    assert closed == [browser, other_browser], "all sockets close; this browser reconnects with its new cookie"
 
 
 @pytest.mark.parametrize(
-    ("present", "new", "again", "why"),
+    ("current", "new", "confirmation", "message"),
     [
         (WRONG, NEW, None, "current password is incorrect"),
         ("", NEW, None, "current password is incorrect"),
@@ -117,67 +115,67 @@ async def test_sockets_of_sessions_that_ended_end_at_once(
         (OLD, "x" * 5_000, None, "too long"),
     ],
 )
-async def test_it_stays_where_something_is_wrong(
-    ann: Any, hub: FakeHub, present: str, new: str, again: str | None, why: str
+async def test_invalid_change_keeps_old_password(
+    ann: Any, hub: FakeHub, current: str, new: str, confirmation: str | None, message: str
 ) -> None:
-    here, there = await logged_in(hub), await logged_in(hub)
-    response = await change(here, present, new, again)
-    assert response.status_code == 400 and why in response.content.decode()
-    assert await login.verify_credentials("ann", OLD) == ann and await noted() == []
-    for browser in (here, there):
-        assert (await browser.get("/api/me")).status_code == 200
+    browser, other_browser = await sign_in(hub), await sign_in(hub)
+    response = await change_password(browser, current, new, confirmation)
+    assert response.status_code == 400 and message in response.content.decode()
+    assert await login.verify_credentials("ann", OLD) == ann and await get_audit_entries() == []
+    for client in (browser, other_browser):
+        assert (await client.get("/api/me")).status_code == 200
 
 
-async def test_one_like_the_name_is_refused(database: None, hub: FakeHub) -> None:
+async def test_password_similar_to_username_is_rejected(database: None, hub: FakeHub) -> None:
     await sync_to_async(users.add)("annabelle.lee", OLD, "viewer", "a test")
     user = await get_user_model().objects.aget(username="annabelle.lee")
     with pytest.raises(users.UserChangeError, match="similar"):
         users.check_password(user, "annabelle-lee")
 
 
-async def test_guessing_the_present_one_is_slowed_as_at_the_log_in(ann: Any, hub: FakeHub) -> None:
-    here = await logged_in(hub)
+async def test_current_password_shares_rate_limit_with_login(ann: Any, hub: FakeHub) -> None:
+    browser = await sign_in(hub)
     for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst):
-        assert (await change(here, WRONG)).status_code == 400
-    slowed = await change(here)
+        assert (await change_password(browser, WRONG)).status_code == 400
+    limited = await change_password(browser)
     assert (
-        slowed.status_code == 429
-        and 1 <= int(slowed["Retry-After"]) <= rate_limit.ACCOUNT_CLIENT_LIMIT.interval_seconds
+        limited.status_code == 429
+        and 1 <= int(limited["Retry-After"]) <= rate_limit.ACCOUNT_CLIENT_LIMIT.interval_seconds
     )
-    assert b"Try again in" in slowed.content and await login.verify_credentials("ann", OLD) == ann
-    await here.get("/login")
-    sent = {"name": "ann", "password": OLD, "csrfmiddlewaretoken": csrf(here)}
-    assert (await here.post("/login", sent)).status_code == 429, "the guesses are counted together"
+    assert b"Try again in" in limited.content and await login.verify_credentials("ann", OLD) == ann
+    await browser.get("/login")
+    form = {"name": "ann", "password": OLD, "csrfmiddlewaretoken": csrf(browser)}
+    assert (await browser.post("/login", form)).status_code == 429, "the guesses are counted together"
 
 
-async def test_who_came_by_a_link_has_none(operator: SignedInUser, viewer: SignedInUser) -> None:
-    for person in (operator, viewer):
-        page = (await person.browser.get("/password")).content.decode()
+async def test_link_users_cannot_set_password(operator: SignedInUser, viewer: SignedInUser) -> None:
+    for client in (operator, viewer):
+        page = (await client.browser.get("/password")).content.decode()
         assert "so you have no password" in page and 'type="password"' not in page and "Change password" not in page
-        sent = {"current": "", "new": NEW, "confirmation": NEW, "csrfmiddlewaretoken": person.csrf}
-        assert (await person.browser.post("/password", sent)).status_code == 403
+        form = {"current": "", "new": NEW, "confirmation": NEW, "csrfmiddlewaretoken": client.csrf}
+        assert (await client.browser.post("/password", form)).status_code == 403
     assert not [user async for user in get_user_model().objects.all() if user.has_usable_password()]
 
 
-async def test_a_stranger_is_asked_to_log_in(ann: Any, stranger: Browser) -> None:
-    response = await stranger.get("/password")
+async def test_anonymous_user_gets_login_form(ann: Any, anonymous: Browser) -> None:
+    response = await anonymous.get("/password")
     assert response.status_code == 401 and b'value="/password"' in response.content
 
 
-async def test_it_needs_the_csrf_token(ann: Any, hub: FakeHub) -> None:
-    here = await logged_in(hub)
-    response = await here.post("/password", {"current": OLD, "new": NEW, "confirmation": NEW})
+async def test_change_requires_csrf_token(ann: Any, hub: FakeHub) -> None:
+    browser = await sign_in(hub)
+    response = await browser.post("/password", {"current": OLD, "new": NEW, "confirmation": NEW})
     assert response.status_code == 403 and await login.verify_credentials("ann", OLD) == ann
 
 
-async def test_no_password_reaches_the_log_or_the_page(
-    ann: Any, hub: FakeHub, caplog: pytest.LogCaptureFixture
-) -> None:
+async def test_passwords_are_not_logged_or_echoed(ann: Any, hub: FakeHub, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.DEBUG, "django")
     caplog.set_level(logging.DEBUG, "dashboard")
-    here = await logged_in(hub)
-    said = (await change(here, WRONG)).content.decode() + (await change(here, OLD, "short")).content.decode()
-    await change(here)
+    browser = await sign_in(hub)
+    pages = (await change_password(browser, WRONG)).content.decode() + (
+        await change_password(browser, OLD, "short")
+    ).content.decode()
+    await change_password(browser)
     for secret in (OLD, NEW, WRONG, 'short"'):
-        assert secret not in caplog.text and secret not in said
+        assert secret not in caplog.text and secret not in pages
     assert "ann changed their password" in caplog.text

@@ -1,4 +1,4 @@
-"""Who may do what where: grants below paths, groups, protected prefixes, and the switch of the whole installation."""
+"""Roles, path-scoped grants, protected paths and read-only clusters."""
 
 from __future__ import annotations
 
@@ -25,247 +25,254 @@ pytestmark = pytest.mark.usefixtures("database")
 
 
 @sync_to_async
-def someone(name: str = "ann", *groups: str, looks: bool = True, **fields: Any) -> Any:
+def create_user(name: str = "ann", *groups: str, can_view: bool = True, **fields: Any) -> Any:
     user = get_user_model().objects.create_user(name, **fields)
     user.groups.set(Group.objects.filter(name__in=groups))
-    if looks:
+    if can_view:
         user.user_permissions.add(Permission.objects.get(codename=VIEW))
     return user
 
 
 @sync_to_async
-def grant(to: Any, permission: str, prefix: str = "/", cluster: str = "") -> None:
-    whom = {"group": to} if isinstance(to, Group) else {"user": to}
-    Grant.objects.create(permission=permission, prefix=prefix, cluster=cluster, **whom)
+def grant(grantee: Any, permission: str, prefix: str = "/", cluster: str = "") -> None:
+    grantee_fields = {"group": grantee} if isinstance(grantee, Group) else {"user": grantee}
+    Grant.objects.create(permission=permission, prefix=prefix, cluster=cluster, **grantee_fields)
 
 
-async def refusal(user: Any, name: str, path: str, **options: Any) -> str:
-    """The code that the check refuses with, '' where it does not."""
+async def get_error_code(user: Any, name: str, path: str, **options: Any) -> str:
+    """Return the error code of the permission check, or "" if it passes."""
     try:
         await permissions.check(user, name, path, **options)
-    except RequestError as refused:
-        assert refused.problem.message.endswith(".") and refused.problem.hint, refused.problem
-        return refused.problem.code
+    except RequestError as error:
+        assert error.problem.message.endswith(".") and error.problem.hint, error.problem
+        return error.problem.code
     return ""
 
 
 @pytest.mark.parametrize(
     ("group", "role", "count"), [("viewers", "viewer", 0), ("operators", "operator", -3), ("admins", "admin", None)]
 )
-async def test_the_ready_made_roles(group: str, role: str, count: int | None) -> None:
-    user = await someone("ann", group)
-    may = (await permissions.get_permissions(user)).names
+async def test_built_in_roles_have_expected_permissions(group: str, role: str, count: int | None) -> None:
+    user = await create_user("ann", group)
+    names = (await permissions.get_permissions(user)).names
     assert (
-        may == list(PERMISSIONS[:count]) and permissions.get_role(user, await permissions.get_permissions(user)) == role
+        names == list(PERMISSIONS[:count])
+        and permissions.get_role(user, await permissions.get_permissions(user)) == role
     )
 
 
-async def test_a_change_of_what_viewers_may_holds_at_once(viewer: SignedInUser) -> None:
-    """Their rights are kept until anybody's change."""
+async def test_change_to_viewers_group_applies_immediately(viewer: SignedInUser) -> None:
+    """Viewers' grants are cached until the revision changes."""
     group = await Group.objects.aget(name=VIEWERS)
     permission = await Permission.objects.aget(codename="audit.read")
 
-    async def may() -> bool:
+    async def can_read_audit_log() -> bool:
         return "audit.read" in (await viewer.browser.get("/api/me")).json()["permissions"]
 
-    assert not await may()
+    assert not await can_read_audit_log()
     await group.permissions.aadd(permission)
-    assert await may()
+    assert await can_read_audit_log()
     await group.permissions.aremove(permission)
-    assert not await may()
+    assert not await can_read_audit_log()
 
 
-async def test_rights_are_read_again_only_after_somebodys_change() -> None:
-    """Otherwise hundreds of people who open pages at once would wait for each other."""
-    ann = await someone("ann", "operators")
+async def test_grants_are_cached_until_revision_changes() -> None:
+    """Otherwise hundreds of users who open a page at once would wait for each other's queries."""
+    ann = await create_user("ann", "operators")
 
     @sync_to_async
     def queries() -> int:
-        with CaptureQueriesContext(connection) as found:
+        with CaptureQueriesContext(connection) as captured:
             permissions._get_grants(ann)
-        return len(found)
+        return len(captured)
 
     assert [await queries() for _ in range(3)] == [2, 1, 1], "one of them reads the revision"
     await grant(await Group.objects.aget(name=VIEWERS), "znode.set", "/app")
     assert [await queries() for _ in range(2)] == [2, 1]
 
 
-async def test_a_user_who_was_read_before_a_change_has_no_old_rights() -> None:
-    root = await someone("root", is_superuser=True)
+async def test_stale_user_object_has_current_permissions() -> None:
+    root = await create_user("root", is_superuser=True)
     assert "users.manage" in (await permissions.get_permissions(root)).names
     await get_user_model().objects.filter(pk=root.pk).aupdate(is_superuser=False)
     assert root.is_superuser and (await permissions.get_permissions(root)).names == []
 
 
-async def test_who_was_given_nothing_may_only_look() -> None:
-    user = await someone()
+async def test_user_without_grants_can_only_view() -> None:
+    user = await create_user()
     assert (await permissions.get_permissions(user)).names == [] and permissions.get_role(
         user, await permissions.get_permissions(user)
     ) == "viewer"
     for name in PERMISSIONS:
-        assert await refusal(user, name, "/a") == "not-permitted"
+        assert await get_error_code(user, name, "/a") == "not-permitted"
 
 
 @pytest.mark.parametrize("name", PERMISSIONS)
-async def test_who_changes_nothing_is_called_a_viewer(name: str) -> None:
-    user = await someone()
+async def test_role_is_derived_from_cluster_wide_permissions(name: str) -> None:
+    user = await create_user()
     await grant(user, name, "/")
-    looks = name in ("subtree.export", "watches.read", "identity.use", "metrics.read", "audit.read")
-    role = "viewer" if looks else "admin" if name == "users.manage" else "operator"
+    is_read_only = name in ("subtree.export", "watches.read", "identity.use", "metrics.read", "audit.read")
+    role = "viewer" if is_read_only else "admin" if name == "users.manage" else "operator"
     assert permissions.get_role(user, await permissions.get_permissions(user)) == role
 
 
-async def test_who_changes_only_what_is_below_a_path_is_no_operator() -> None:
-    user = await someone()
+async def test_path_scoped_grant_does_not_make_an_operator() -> None:
+    user = await create_user()
     await grant(user, "znode.set", "/app")
-    rights = await permissions.get_permissions(user)
-    assert permissions.get_role(user, rights) == "viewer" and rights.grants == [("znode.set", "/app")]
+    cluster_permissions = await permissions.get_permissions(user)
+    assert permissions.get_role(user, cluster_permissions) == "viewer" and cluster_permissions.grants == [
+        ("znode.set", "/app")
+    ]
 
 
-async def test_a_grant_holds_at_its_path_and_below() -> None:
-    user = await someone()
+async def test_grant_applies_at_and_under_its_path() -> None:
+    user = await create_user()
     await grant(user, "znode.set", "/app/a")
     assert (await permissions.get_permissions(user)).names == ["znode.set"]
     for path in ("/app/a", "/app/a/b", "/app/a/b/c"):
-        assert await refusal(user, "znode.set", path) == ""
+        assert await get_error_code(user, "znode.set", path) == ""
     for path in ("/", "/app", "/app/ab", "/app/b", "/app/A", "/a"):
-        assert await refusal(user, "znode.set", path) == "not-permitted"
-    assert await refusal(user, "znode.delete", "/app/a") == "not-permitted"
-    assert await refusal(user, "znode.set", "/app", below=True) == "not-permitted"
+        assert await get_error_code(user, "znode.set", path) == "not-permitted"
+    assert await get_error_code(user, "znode.delete", "/app/a") == "not-permitted"
+    assert await get_error_code(user, "znode.set", "/app", recursive=True) == "not-permitted"
 
 
-async def test_grants_of_groups_and_of_the_root() -> None:
-    user = await someone("ann", "viewers")
+async def test_group_grants_apply_to_members() -> None:
+    user = await create_user("ann", "viewers")
     viewers = await Group.objects.aget(name="viewers")
     await grant(viewers, "znode.create", "/scratch")
     await grant(viewers, "subtree.delete", "/")
-    assert await refusal(user, "znode.create", "/scratch/a") == ""
-    assert await refusal(user, "subtree.delete", "/a", below=True) == ""
+    assert await get_error_code(user, "znode.create", "/scratch/a") == ""
+    assert await get_error_code(user, "subtree.delete", "/a", recursive=True) == ""
     assert (await permissions.get_permissions(user)).grants == [("znode.create", "/scratch"), ("subtree.delete", "/")]
     await user.groups.aclear()
     assert (await permissions.get_permissions(user)).names == []
 
 
-async def test_a_grant_on_one_cluster_holds_there_alone(monkeypatch: pytest.MonkeyPatch) -> None:
-    user = await someone()
+async def test_grant_applies_only_to_its_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
+    user = await create_user()
     await grant(user, "znode.set", "/a", cluster="other")
-    assert await refusal(user, "znode.set", "/a") == "not-permitted"
+    assert await get_error_code(user, "znode.set", "/a") == "not-permitted"
     configure_cluster(monkeypatch, name="other")
-    assert await refusal(user, "znode.set", "/a") == ""
+    assert await get_error_code(user, "znode.set", "/a") == ""
 
 
 @pytest.mark.parametrize("name", [name for name in PERMISSIONS if name not in permissions.PATH_SCOPED_PERMISSIONS])
-async def test_what_concerns_no_path_is_granted_for_all_or_not_at_all(name: str) -> None:
-    user = await someone()
+async def test_cluster_wide_permission_ignores_path_scoped_grant(name: str) -> None:
+    user = await create_user()
     await grant(user, name, "/a")
     assert (await permissions.get_permissions(user)).names == []
     await grant(user, name)
     assert (await permissions.get_permissions(user)).names == [name]
 
 
-async def test_who_may_not_look_may_do_nothing() -> None:
-    user = await someone(looks=False)
+async def test_grants_require_view_permission() -> None:
+    user = await create_user(can_view=False)
     await grant(user, "znode.set")
-    assert (await permissions.get_permissions(user)).names == [] and await refusal(
+    assert (await permissions.get_permissions(user)).names == [] and await get_error_code(
         user, "znode.set", "/a"
     ) == "not-permitted"
     await grant(user, VIEW, cluster=settings.CLUSTERS[0].name)
     assert (await permissions.get_permissions(user)).names == ["znode.set"]
 
 
-async def test_a_private_cluster_is_for_those_who_were_granted_it_by_name() -> None:
-    known = (Cluster("open"), Cluster("other"), Cluster("closed", private=True))
-    ann, bob, eve = await someone("ann", "admins"), await someone("bob", looks=False), await someone("eve", looks=False)
+async def test_private_cluster_requires_explicit_grant() -> None:
+    clusters = (Cluster("open"), Cluster("other"), Cluster("closed", private=True))
+    ann, bob, eve = (
+        await create_user("ann", "admins"),
+        await create_user("bob", can_view=False),
+        await create_user("eve", can_view=False),
+    )
     await grant(await Group.objects.aget(name="viewers"), VIEW, cluster="closed")
     await grant(eve, VIEW, cluster="other")
-    assert await permissions.get_visible_clusters(ann, known) == {"open", "other"}
-    assert await permissions.get_visible_clusters(bob, known) == set()
-    assert await permissions.get_visible_clusters(eve, known) == {"other"}
+    assert await permissions.get_visible_clusters(ann, clusters) == {"open", "other"}
+    assert await permissions.get_visible_clusters(bob, clusters) == set()
+    assert await permissions.get_visible_clusters(eve, clusters) == {"other"}
     await ann.groups.aadd(await Group.objects.aget(name="viewers"))
-    assert await permissions.get_visible_clusters(ann, known) == {"open", "other", "closed"}
+    assert await permissions.get_visible_clusters(ann, clusters) == {"open", "other", "closed"}
 
 
-async def test_a_grant_of_something_unknown_is_none() -> None:
-    user = await someone()
+async def test_unknown_permission_is_ignored() -> None:
+    user = await create_user()
     await grant(user, "znode.explode")
     assert (await permissions.get_permissions(user)).names == []
 
 
-async def test_who_was_deactivated_may_nothing() -> None:
-    user = await someone("ann", "admins", is_active=False)
+async def test_deactivated_user_has_no_permissions() -> None:
+    user = await create_user("ann", "admins", is_active=False)
     assert (await permissions.get_permissions(user)).names == [] and permissions.get_role(
         user, await permissions.get_permissions(user)
     ) == ""
 
 
 @pytest.mark.parametrize("name", sorted(permissions.TREE_WRITE_PERMISSIONS))
-async def test_protected_prefixes_are_for_nobody(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_protected_paths_cannot_be_modified_by_admins(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     configure_cluster(monkeypatch, protected=("/app/live",))
-    user = await someone("ann", "admins")
+    user = await create_user("ann", "admins")
     for path in ("/zookeeper", "/zookeeper/config", "/app/live", "/app/live/a"):
-        assert await refusal(user, name, path) == "protected"
+        assert await get_error_code(user, name, path) == "protected"
     for path in ("/", "/app"):
-        assert await refusal(user, name, path, below=True) == "protected"
-        assert await refusal(user, name, path) == ""
+        assert await get_error_code(user, name, path, recursive=True) == "protected"
+        assert await get_error_code(user, name, path) == ""
     for path in ("/zookeeperx", "/app/lives", "/a"):
-        assert await refusal(user, name, path, below=True) == ""
-    assert await refusal(await someone("bob"), name, "/zookeeper") == "not-permitted"
+        assert await get_error_code(user, name, path, recursive=True) == ""
+    assert await get_error_code(await create_user("bob"), name, "/zookeeper") == "not-permitted"
 
 
-async def test_whole_trees_are_imported_which_leaves_out_zookeepers_own() -> None:
-    user = await someone("ann", "admins")
-    assert await refusal(user, "subtree.import", "/", below=True) == ""
-    assert await refusal(user, "subtree.copy", "/", below=True) == "protected"
+async def test_import_at_root_is_allowed_despite_zookeeper_subtree() -> None:
+    user = await create_user("ann", "admins")
+    assert await get_error_code(user, "subtree.import", "/", recursive=True) == ""
+    assert await get_error_code(user, "subtree.copy", "/", recursive=True) == "protected"
 
 
-async def test_protected_znodes_are_exported() -> None:
-    assert await refusal(await someone("ann", "admins"), "subtree.export", "/", below=True) == ""
+async def test_protected_znodes_can_be_exported() -> None:
+    assert await get_error_code(await create_user("ann", "admins"), "subtree.export", "/", recursive=True) == ""
 
 
 @pytest.mark.parametrize(
     "path", ["", "a", "//a", "/a/", "/a//b", "/a/../b", "/./a", "/a\0", "/zookeeper/.", "//zookeeper"]
 )
-async def test_paths_are_checked_first(path: str) -> None:
-    assert await refusal(await someone("ann", "admins"), "znode.set", path) == "bad-path"
+async def test_invalid_path_is_rejected(path: str) -> None:
+    assert await get_error_code(await create_user("ann", "admins"), "znode.set", path) == "bad-path"
 
 
-async def test_an_installation_without_allow_changes_changes_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_read_only_cluster_denies_all_writes(monkeypatch: pytest.MonkeyPatch) -> None:
     configure_cluster(monkeypatch, allow_changes=False)
-    user = await someone("ann", "admins", is_superuser=True)
+    user = await create_user("ann", "admins", is_superuser=True)
     await grant(user, "znode.set", "/a")
     assert set((await permissions.get_permissions(user)).names) == set(PERMISSIONS) - permissions.WRITE_PERMISSIONS
     for name in permissions.WRITE_PERMISSIONS:
-        with pytest.raises(RequestError) as refused:
+        with pytest.raises(RequestError) as error:
             await permissions.check(user, name, "/a")
-        assert "--allow-changes" in refused.value.problem.message and refused.value.problem.code == "not-permitted"
-    assert await refusal(user, "subtree.export", "/a", below=True) == ""
+        assert "--allow-changes" in error.value.problem.message and error.value.problem.code == "not-permitted"
+    assert await get_error_code(user, "subtree.export", "/a", recursive=True) == ""
 
 
-async def test_who_asks_about_another_cluster_is_judged_by_its_rules(monkeypatch: pytest.MonkeyPatch) -> None:
-    user = await someone("ann", "operators")
+async def test_bound_cluster_determines_permissions(monkeypatch: pytest.MonkeyPatch) -> None:
+    user = await create_user("ann", "operators")
     await grant(user, "users.manage", cluster="two")
     two = Cluster("two", protected=("/b",), allow_changes=True)
     assert (
-        await refusal(user, "znode.set", "/b") == ""
+        await get_error_code(user, "znode.set", "/b") == ""
         and "users.manage" not in (await permissions.get_permissions(user)).names
     )
     permissions.bind_cluster(user, two)
     assert (
-        await refusal(user, "znode.set", "/b") == "protected"
+        await get_error_code(user, "znode.set", "/b") == "protected"
         and "users.manage" in (await permissions.get_permissions(user)).names
     )
     permissions.bind_cluster(user, Cluster("three"))
-    assert await refusal(user, "znode.set", "/a") == "not-permitted"
+    assert await get_error_code(user, "znode.set", "/a") == "not-permitted"
 
 
-async def test_a_token_carries_its_scopes_as_long_as_the_user_has_them() -> None:
-    user = await someone("ann", "operators")
+async def test_token_has_intersection_of_scopes_and_user_permissions() -> None:
+    user = await create_user("ann", "operators")
     narrowed = permissions.bind_cluster(user, settings.CLUSTERS[0], ["znode.set", "users.manage"])
     assert permissions.uses_api_token(narrowed) and (await permissions.get_permissions(narrowed)).names == ["znode.set"]
-    assert await refusal(narrowed, "znode.delete", "/a") == "not-permitted"
+    assert await get_error_code(narrowed, "znode.delete", "/a") == "not-permitted"
 
 
-async def test_me_says_what_and_where(operator: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_me_reports_permissions_and_grants(operator: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
     me = (await operator.browser.get("/api/me")).json()
     assert me["grants"] == [{"permission": name, "prefix": "/"} for name in me["permissions"]]
     assert (me["protected"], me["read_only"]) == (["/zookeeper"], False)
@@ -276,18 +283,18 @@ async def test_me_says_what_and_where(operator: SignedInUser, monkeypatch: pytes
     await grant(user, "znode.set", "/a")
     me = (await operator.browser.get("/api/me")).json()
     assert me["permissions"] == ["znode.set"]
-    assert me["grants"] == [{"permission": "znode.set", "prefix": where} for where in ("/a", "/b")]
+    assert me["grants"] == [{"permission": "znode.set", "prefix": prefix} for prefix in ("/a", "/b")]
     configure_cluster(monkeypatch, allow_changes=False)
     me = (await operator.browser.get("/api/me")).json()
     assert me["read_only"] is True and me["permissions"] == [] and me["role"] == "viewer"
     assert me["has_zookeeper_auth"] is False
-    signed: tuple[dict[str, Any], ...] = (
+    credentials: tuple[dict[str, Any], ...] = (
         {"digest_env": "D"},
         {"digest_file": "/d"},
         {"sasl": Sasl("GSSAPI")},
         {"tls": Tls(certificate="/c")},
     )
-    for identity in signed:
+    for identity in credentials:
         configure_cluster(monkeypatch, **identity)
         assert (await operator.browser.get("/api/me")).json()["has_zookeeper_auth"] is True, identity
     assert problem(await operator.post("/api/nodes")) == "not-permitted"

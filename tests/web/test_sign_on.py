@@ -1,4 +1,4 @@
-"""Single sign-on by a proxy, through the whole application: whose headers count, and what groups give."""
+"""Single sign-on through an authenticating proxy, tested against the whole ASGI application."""
 
 from __future__ import annotations
 
@@ -30,66 +30,69 @@ from dashboard.models import AuditEntry, SsoAccount
 from tests.web.support import TIMEOUT_SCALE
 from zkbridge.protocol.clusters import Cluster
 
-PROXY, ELSEWHERE = "10.0.0.5", "192.0.2.1"
-PASSWORD = (b"authorization", b"Basic " + b64encode(b"ann:of the:proxy"))
-ADMINS, STAFF = "zk-admins", "staff"
+PROXY = "10.0.0.5"
+UNTRUSTED_ADDRESS = "192.0.2.1"
+PROXY_SECRET_HEADER = (b"authorization", b"Basic " + b64encode(b"ann:of the:proxy"))
+ADMINS = "zk-admins"
+STAFF = "staff"
 
 
-class Company:
-    """A browser in a company, whose proxy sends what the provider says of the person. ``at``: where requests come
-    from."""
+class ProxiedBrowser:
+    """A browser behind a proxy that adds identity headers."""
 
     def __init__(self, hub: Hub) -> None:
         self.app = asgi.create_application([(current.CLUSTERS[0], hub)], ["http://testserver"], DecodingService())
         self.cookies: SimpleCookie = SimpleCookie()
-        self.at = PROXY
+        self.client_ip = PROXY
         self.headers: list[tuple[bytes, bytes]] = []
 
-    def named(self, name: str, *groups: str) -> None:
+    def set_identity(self, name: str, *groups: str) -> None:
         self.headers = [
             (b"x-forwarded-user", name.encode()),
             (b"x-forwarded-groups", ",".join(groups).encode()),
-            PASSWORD,
+            PROXY_SECRET_HEADER,
         ]
 
     def _headers(self) -> list[tuple[bytes, bytes]]:
         jar = "; ".join(f"{name}={morsel.value}" for name, morsel in self.cookies.items())
         return [(b"host", b"testserver"), (b"origin", b"http://testserver"), (b"cookie", jar.encode()), *self.headers]
 
-    async def get(self, path: str = "/api/me", method: str = "GET", *more: tuple[bytes, bytes]) -> tuple[int, str]:
-        asked = HttpCommunicator(self.app, method, path, headers=[*self._headers(), *more])
-        asked.scope["client"] = (self.at, 50_000)
-        answer = await asked.get_response(10 * TIMEOUT_SCALE)
-        for name, value in answer["headers"]:
+    async def get(
+        self, path: str = "/api/me", method: str = "GET", *extra_headers: tuple[bytes, bytes]
+    ) -> tuple[int, str]:
+        communicator = HttpCommunicator(self.app, method, path, headers=[*self._headers(), *extra_headers])
+        communicator.scope["client"] = (self.client_ip, 50_000)
+        response = await communicator.get_response(10 * TIMEOUT_SCALE)
+        for name, value in response["headers"]:
             if name.lower() == b"set-cookie":
                 self.cookies.load(value.decode())
-        return answer["status"], answer["body"].decode()
+        return response["status"], response["body"].decode()
 
-    async def role(self) -> str:
-        """The person's name and role, or the code of the refusal."""
+    async def get_identity(self) -> str:
+        """Return the username and role, or the error code."""
         status, text = await self.get()
-        found: dict[str, Any] = msgspec.json.decode(text)
-        return f"{found['user']} {found['role']}" if status == 200 else found["problem"]["code"]
+        result: dict[str, Any] = msgspec.json.decode(text)
+        return f"{result['user']} {result['role']}" if status == 200 else result["problem"]["code"]
 
     async def socket(self) -> WebsocketCommunicator:
         socket = WebsocketCommunicator(self.app, "/live", self._headers())
-        socket.scope["client"] = (self.at, 50_000)
+        socket.scope["client"] = (self.client_ip, 50_000)
         assert (await socket.connect(5 * TIMEOUT_SCALE))[0]
         return socket
 
 
-async def frame(socket: WebsocketCommunicator, *kinds: str) -> dict[str, Any]:
-    """The next frame of one of these kinds."""
+async def receive_frame(socket: WebsocketCommunicator, *kinds: str) -> dict[str, Any]:
+    """Return the next frame of one of these types."""
     while True:
-        found: dict[str, Any] = msgspec.json.decode(await socket.receive_from(5 * TIMEOUT_SCALE))
-        if found["type"] in kinds:
-            return found
+        result: dict[str, Any] = msgspec.json.decode(await socket.receive_from(5 * TIMEOUT_SCALE))
+        if result["type"] in kinds:
+            return result
 
 
 @pytest_asyncio.fixture
-async def company(
+async def browser(
     database: None, settings: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> AsyncIterator[Company]:
+) -> AsyncIterator[ProxiedBrowser]:
     settings.REMOTE_USER = "X-Forwarded-User"
     settings.PROXIES = addresses.parse_networks(PROXY)
     settings.REMOTE_PASSWORD = "of the:proxy"  # noqa: S105
@@ -98,24 +101,24 @@ async def company(
     settings.AUTHENTICATION_BACKENDS = [*settings.AUTHENTICATION_BACKENDS, "dashboard.accounts.sso.ProxyBackend"]
     monkeypatch.setattr(asgi, "django_application", get_asgi_application())
     hub = Hub(Cluster("here", socket=str(tmp_path / "no-bridge")))
-    yield Company(hub)
+    yield ProxiedBrowser(hub)
     await hub.stop()
 
 
-async def test_the_groups_of_each_request_give_the_roles(company: Company) -> None:
+async def test_roles_follow_groups_of_each_request(browser: ProxiedBrowser) -> None:
     for groups, role in (([ADMINS, "x"], "admin"), (["zk-team", STAFF], "operator"), ([STAFF], "viewer")):
-        company.named("ann", *groups)
-        assert await company.role() == f"ann {role}"
-    company.named("ann", "x")
-    status, text = await company.get()
+        browser.set_identity("ann", *groups)
+        assert await browser.get_identity() == f"ann {role}"
+    browser.set_identity("ann", "x")
+    status, text = await browser.get()
     assert status == 403 and "none of your groups" in text and "zk-admins, zk-team, staff" in text
-    await company.get("/")  # gives the session its CSRF token
-    status, text = await company.get("/")
+    await browser.get("/")  # gives the session its CSRF token
+    status, text = await browser.get("/")
     assert status == 403 and "none of your groups" in text
-    company.named("ann", ADMINS)
-    assert await company.role() == "ann admin"
-    company.named("bob", STAFF)
-    assert await company.role() == "bob viewer"
+    browser.set_identity("ann", ADMINS)
+    assert await browser.get_identity() == "ann admin"
+    browser.set_identity("bob", STAFF)
+    assert await browser.get_identity() == "bob viewer"
 
 
 @pytest.mark.parametrize(
@@ -126,154 +129,153 @@ async def test_the_groups_of_each_request_give_the_roles(company: Company) -> No
         [(b"x-forwarded-for", PROXY.encode()), (b"x-forwarded-user", b"ann"), (b"x-forwarded-groups", b"zk-admins")],
     ],
 )
-async def test_nobody_but_a_listed_proxy_says_who_somebody_is(company: Company, forged: list[Any]) -> None:
-    company.at, company.headers = ELSEWHERE, [*forged, PASSWORD]
-    assert await company.role() == "not-authenticated"
-    socket = await company.socket()
-    assert (await frame(socket, "error", "hello"))["problem"]["code"] == "not-authenticated"
+async def test_identity_headers_require_trusted_proxy(browser: ProxiedBrowser, forged: list[Any]) -> None:
+    browser.client_ip, browser.headers = UNTRUSTED_ADDRESS, [*forged, PROXY_SECRET_HEADER]
+    assert await browser.get_identity() == "not-authenticated"
+    socket = await browser.socket()
+    assert (await receive_frame(socket, "error", "hello"))["problem"]["code"] == "not-authenticated"
     assert not await User.objects.filter(username="ann").aexists()
 
 
 @pytest.mark.parametrize(
-    "shown", [b"", b"Basic", b"Basic \xff", b"Basic " + b64encode(b"ann:"), b"Bearer of the:proxy"]
+    "authorization", [b"", b"Basic", b"Basic \xff", b"Basic " + b64encode(b"ann:"), b"Bearer of the:proxy"]
 )
-async def test_a_proxy_that_does_not_know_the_password_is_not_believed(company: Company, shown: bytes) -> None:
-    """It passes on what clients write."""
-    company.named("ann", ADMINS)
-    company.headers[-1] = (b"authorization", shown)
-    assert await company.role() == "not-authenticated"
+async def test_identity_headers_require_proxy_secret(browser: ProxiedBrowser, authorization: bytes) -> None:
+    """Such a proxy may be forwarding headers that the client wrote."""
+    browser.set_identity("ann", ADMINS)
+    browser.headers[-1] = (b"authorization", authorization)
+    assert await browser.get_identity() == "not-authenticated"
 
 
-async def test_a_session_counts_only_through_the_proxy(company: Company) -> None:
-    """Who has the cookie, and reaches Zooscope past the proxy, is nobody. The session ends."""
-    company.named("ann", ADMINS)
-    assert await company.role() == "ann admin"
-    for at, name in ((ELSEWHERE, "ann"), (PROXY, "bob")):
-        company.at = at
-        company.named(name, ADMINS)
-        assert (await frame(await company.socket(), "error", "hello"))["problem"]["code"] == "not-authenticated"
-    company.at = ELSEWHERE
-    assert await company.role() == "not-authenticated" and not await Session.objects.aexists()
+async def test_session_is_valid_only_through_proxy(browser: ProxiedBrowser) -> None:
+    """A client that has the cookie but bypasses the proxy is anonymous, and the session ends."""
+    browser.set_identity("ann", ADMINS)
+    assert await browser.get_identity() == "ann admin"
+    for client_ip, name in ((UNTRUSTED_ADDRESS, "ann"), (PROXY, "bob")):
+        browser.client_ip = client_ip
+        browser.set_identity(name, ADMINS)
+        assert (await receive_frame(await browser.socket(), "error", "hello"))["problem"]["code"] == "not-authenticated"
+    browser.client_ip = UNTRUSTED_ADDRESS
+    assert await browser.get_identity() == "not-authenticated" and not await Session.objects.aexists()
 
 
-async def test_a_header_that_the_client_wrote_too_does_not_count(company: Company) -> None:
-    company.named("ann", STAFF)
-    company.headers.append((b"x-forwarded-groups", ADMINS.encode()))
-    assert await company.role() == "not-authenticated"
+async def test_duplicate_identity_header_is_rejected(browser: ProxiedBrowser) -> None:
+    browser.set_identity("ann", STAFF)
+    browser.headers.append((b"x-forwarded-groups", ADMINS.encode()))
+    assert await browser.get_identity() == "not-authenticated"
 
 
-async def test_open_sockets_follow_the_groups(company: Company) -> None:
-    company.named("ann", ADMINS)
-    assert await company.role() == "ann admin"
-    socket = await company.socket()
-    assert (await frame(socket, "hello"))["role"] == "admin"
-    company.named("ann", STAFF)
-    assert await company.role() == "ann viewer"
-    assert (await frame(socket, "hello"))["role"] == "viewer"
-    company.named("ann")
-    assert await company.role() == "not-permitted"
-    assert (await frame(socket, "error"))["problem"]["code"] == "not-permitted"
+async def test_open_sockets_follow_group_changes(browser: ProxiedBrowser) -> None:
+    browser.set_identity("ann", ADMINS)
+    assert await browser.get_identity() == "ann admin"
+    socket = await browser.socket()
+    assert (await receive_frame(socket, "hello"))["role"] == "admin"
+    browser.set_identity("ann", STAFF)
+    assert await browser.get_identity() == "ann viewer"
+    assert (await receive_frame(socket, "hello"))["role"] == "viewer"
+    browser.set_identity("ann")
+    assert await browser.get_identity() == "not-permitted"
+    assert (await receive_frame(socket, "error"))["problem"]["code"] == "not-permitted"
     assert (await socket.receive_output(5 * TIMEOUT_SCALE))["code"] == consumer.CLOSE_FORBIDDEN
 
 
-async def test_a_first_request_counts_as_a_login_to_its_end(company: Company, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Scripts send no cookies, so each of their requests is one. If anybody's rights change, its session is read
-    again."""
+async def test_first_request_survives_recheck(browser: ProxiedBrowser, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Scripts send no cookies, so each request signs in, and a recheck must find the new session."""
     monkeypatch.setattr(permissions, "RECHECK_INTERVAL_SECONDS", 0)
-    company.named("ann", STAFF)
-    status, text = await company.get("/api/subtree?path=/")
+    browser.set_identity("ann", STAFF)
+    status, text = await browser.get("/api/subtree?path=/")
     assert msgspec.json.decode(text)["problem"]["code"] == "bridge-unavailable", (status, text)
 
 
-async def test_groups_that_give_no_role_are_told(company: Company, caplog: pytest.LogCaptureFixture) -> None:
-    """In the log, and once in the audit log, which admins read on a page."""
+async def test_groups_without_role_are_logged(browser: ProxiedBrowser, caplog: pytest.LogCaptureFixture) -> None:
+    """They are logged at each sign-in, and recorded once in the audit log."""
     for _ in range(2):
-        company.named("dave", "zk-admin", "ops")
-        assert await company.role() == "not-permitted"
-        company.cookies.clear()
+        browser.set_identity("dave", "zk-admin", "ops")
+        assert await browser.get_identity() == "not-permitted"
+        browser.cookies.clear()
     assert (
         caplog.text.count(
             "dave signed in through a proxy from 10.0.0.5. Groups from the identity provider: 'ops, zk-admin'"
         )
         == 2
     )
-    rows = [row async for row in AuditEntry.objects.filter(target="dave", action="user.role")]
-    assert [msgspec.json.decode(row.parameters) for row in rows] == [{"role": "", "groups": "ops, zk-admin"}]
+    entries = [entry async for entry in AuditEntry.objects.filter(target="dave", action="user.role")]
+    assert [msgspec.json.decode(entry.parameters) for entry in entries] == [{"role": "", "groups": "ops, zk-admin"}]
 
 
-async def test_what_an_administrator_gave_stays(company: Company) -> None:
-    company.named("ann", STAFF)
-    assert await company.role() == "ann viewer"
+async def test_manually_assigned_role_is_kept(browser: ProxiedBrowser) -> None:
+    browser.set_identity("ann", STAFF)
+    assert await browser.get_identity() == "ann viewer"
     await sync_to_async(users.set_role)("ann", "operator", "a test")
-    company.named("ann", "zk-team")
-    assert await company.role() == "ann operator"
-    company.named("ann")
-    assert await company.role() == "ann operator"
+    browser.set_identity("ann", "zk-team")
+    assert await browser.get_identity() == "ann operator"
+    browser.set_identity("ann")
+    assert await browser.get_identity() == "ann operator"
     await sync_to_async(users.set_active)("ann", False, "a test")
-    assert (await company.get())[0] == 403
+    assert (await browser.get())[0] == 403
 
 
-async def test_names_of_those_who_come_by_a_link_cannot_be_had(company: Company) -> None:
+async def test_reserved_or_invalid_usernames_are_rejected(browser: ProxiedBrowser) -> None:
     await sync_to_async(access_links.get_operator_user)()
     for name in ("operator", "viewer-0123456789ab", "a\tb", "a" * 151):
-        company.named(name, ADMINS)
-        assert (await company.get())[0] == 403
+        browser.set_identity(name, ADMINS)
+        assert (await browser.get())[0] == 403
 
 
-async def test_two_names_that_are_not_in_utf8_are_not_one_person(company: Company) -> None:
+async def test_non_utf8_usernames_are_rejected(browser: ProxiedBrowser) -> None:
     for name in (b"j\xf6rg", b"j\xe4rg"):
-        company.headers = [(b"x-forwarded-user", name), (b"x-forwarded-groups", ADMINS.encode()), PASSWORD]
-        assert (await company.get())[0] == 403
+        browser.headers = [(b"x-forwarded-user", name), (b"x-forwarded-groups", ADMINS.encode()), PROXY_SECRET_HEADER]
+        assert (await browser.get())[0] == 403
     assert not await User.objects.aexists()
 
 
-async def test_links_work_as_without_a_proxy(company: Company) -> None:
+async def test_links_work_behind_proxy(browser: ProxiedBrowser) -> None:
     link = await sync_to_async(access_links.create_link)(access_links.Role.VIEWER)
-    assert (await company.get(f"/invite/{link}"))[0] == 200
-    assert (await company.role()).startswith("viewer-")
-    company.named("ann", ADMINS)
-    assert (await company.role()).startswith("viewer-"), "until the viewer logs out"
+    assert (await browser.get(f"/invite/{link}"))[0] == 200
+    assert (await browser.get_identity()).startswith("viewer-")
+    browser.set_identity("ann", ADMINS)
+    assert (await browser.get_identity()).startswith("viewer-"), "until the viewer logs out"
 
 
-async def test_logging_out_says_that_the_company_still_knows_the_person(company: Company, settings: Any) -> None:
+async def test_logout_links_to_provider_sign_out(browser: ProxiedBrowser, settings: Any) -> None:
     settings.SIGN_OUT = "/oauth2/sign_out"
-    company.named("ann", STAFF)
-    _, page = await company.get("/")
-    found = re.search('data-csrf-token="([^"]+)"', page)
-    assert found, "the first page gives the session its token"
-    status, text = await company.get("/logout", "POST", (b"x-csrftoken", found[1].encode()))
+    browser.set_identity("ann", STAFF)
+    _, page = await browser.get("/")
+    result = re.search('data-csrf-token="([^"]+)"', page)
+    assert result, "the first page gives the session its token"
+    status, text = await browser.get("/logout", "POST", (b"x-csrftoken", result[1].encode()))
     assert status == 200 and 'href="/oauth2/sign_out"' in text
 
 
 @pytest.mark.parametrize("name", ["j\u00f6rg", "J\u00d6RG", "jo\u0308rg", "\uff4a\u00f6rg", "j\u00f6rg "])
-async def test_proxy_cannot_sign_in_as_local_account_or_variant(company: Company, name: str) -> None:
+async def test_proxy_cannot_sign_in_as_local_account_or_variant(browser: ProxiedBrowser, name: str) -> None:
     await sync_to_async(users.add)("j\u00f6rg", "a long passphrase", "admin", "a test")
-    company.named(name, STAFF)
-    status, text = await company.get()
+    browser.set_identity(name, STAFF)
+    status, text = await browser.get()
     assert status == 403 and "already has a user with your name" in text
     assert await User.objects.acount() == 1
-    assert (await company.get("/login"))[0] == 200
+    assert (await browser.get("/login"))[0] == 200
 
 
-async def test_proxy_cannot_sign_in_as_passwordless_account_it_did_not_create(company: Company) -> None:
+async def test_proxy_cannot_sign_in_as_passwordless_account_it_did_not_create(browser: ProxiedBrowser) -> None:
     await sync_to_async(sso.claim_account)("from-oidc", SsoAccount.Owner.OIDC)
     await User.objects.acreate_user("from-shell")
     for name in ("from-oidc", "from-shell", "Operator"):
-        company.named(name, STAFF)
-        assert await company.role() == "not-permitted"
+        browser.set_identity(name, STAFF)
+        assert await browser.get_identity() == "not-permitted"
 
 
-async def test_released_account_is_claimed_by_one_sign_in_method(company: Company) -> None:
+async def test_released_account_is_claimed_by_one_sign_in_method(browser: ProxiedBrowser) -> None:
     await sync_to_async(users.add)("ann", "a long passphrase", "operator", "a test")
     await sync_to_async(users.set_password)("ann", None, "a test")
-    company.named("ann", STAFF)
-    assert await company.role() == "ann operator"
+    browser.set_identity("ann", STAFF)
+    assert await browser.get_identity() == "ann operator"
     with pytest.raises(RequestError):
         await sync_to_async(sso.claim_account)("ann", SsoAccount.Owner.OIDC)
 
 
-async def test_proxy_loses_account_that_gets_a_password(company: Company) -> None:
-    company.named("ann", STAFF)
-    assert await company.role() == "ann viewer"
+async def test_proxy_loses_account_that_gets_a_password(browser: ProxiedBrowser) -> None:
+    browser.set_identity("ann", STAFF)
+    assert await browser.get_identity() == "ann viewer"
     await sync_to_async(users.set_password)("ann", "a long passphrase", "a test")
-    assert await company.role() == "not-permitted"
+    assert await browser.get_identity() == "not-permitted"

@@ -1,4 +1,4 @@
-"""What runs on the ensemble, over the API and in /metrics."""
+"""Applications in /api/applications and /metrics."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ ORDERS = Group(
     missing=[MissingMember("pg3")],
 )
 VACANT = Group(
-    "/election", "election", "Curator LeaderLatch", [], name="election", state="broken", message="Nobody leads."
+    "/election", "election", "Curator LeaderLatch", [], name="election", state="broken", message="There is no leader."
 )
 HIVE = Group(
     "/hive",
@@ -38,19 +38,19 @@ HIVE = Group(
     state="ok",
     message="1 member.",
 )
-STRANGE = Group(
+UNRECOGNIZED = Group(
     "/sync", "", "", [Member("/sync/a", "0x4")], name="sync", message="1 session owns ephemeral znodes here."
 )
 
 
-def told(*groups: Group, state: str = "live") -> dict[str, Any]:
-    """Values of topics, as they come from the bridge."""
+def make_topics(*groups: Group, state: str = "live") -> dict[str, Any]:
+    """Build the topic snapshots that the bridge would send."""
     value = msgspec.to_builtins(Groups({group.path: group for group in groups}, {PG: [Leadership("pg1", 7.0)]}))
     return {"status": {"state": state, "since": 1.0, "cluster": "demo", "epoch": 1}, "groups": value}
 
 
-async def test_who_leads_is_told_by_name(viewer: SignedInUser, hub: FakeHub) -> None:
-    hub.topics = told(ORDERS, VACANT, HIVE)
+async def test_applications_are_listed_with_leader_names(viewer: SignedInUser, hub: FakeHub) -> None:
+    hub.topics = make_topics(ORDERS, VACANT, HIVE)
     response = await viewer.browser.get("/api/applications")
     assert response.status_code == 200
     orders, vacant, hive = response.json()
@@ -71,54 +71,56 @@ async def test_who_leads_is_told_by_name(viewer: SignedInUser, hub: FakeHub) -> 
     assert (hive["leader"], hive["members"]) == ("", ["h1"])
 
 
-async def test_what_is_not_known_now_is_not_told(viewer: SignedInUser, stranger: Browser, hub: FakeHub) -> None:
-    hub.topics = told(ORDERS, state="stale")
+async def test_list_fails_without_live_data(viewer: SignedInUser, anonymous: Browser, hub: FakeHub) -> None:
+    hub.topics = make_topics(ORDERS, state="stale")
     assert problem(await viewer.browser.get("/api/applications")) == "not-live"
     hub.state = "down"
     assert problem(await viewer.browser.get("/api/applications")) == "bridge-unavailable"
-    assert problem(await stranger.get("/api/applications")) == "not-authenticated"
+    assert problem(await anonymous.get("/api/applications")) == "not-authenticated"
 
 
-def samples(values: dict[str, Any]) -> dict[str, Metric]:
+def collect(values: dict[str, Any]) -> dict[str, Metric]:
     return {family.name: family for family in cluster_metrics.collect_families([("here", values)])}
 
 
-def test_each_system_has_a_state_and_a_leader_in_metrics() -> None:
-    found = samples(told(ORDERS, VACANT, HIVE, STRANGE))
+def test_metrics_report_state_and_leader() -> None:
+    families = collect(make_topics(ORDERS, VACANT, HIVE, UNRECOGNIZED))
     states = {
-        (one.labels["path"], one.labels["state"]): one.value for one in found["zooscope_application_state"].samples
+        (item.labels["path"], item.labels["state"]): item.value
+        for item in families["zooscope_application_state"].samples
     }
     assert states[PG, "attention"] == states["/election", "broken"] == states["/hive", "ok"] == 1
     assert states[PG, "ok"] == 0 and len(states) == 3 * 4
     leaders = {
-        one.labels["path"]: (one.labels["leader"], one.value) for one in found["zooscope_application_leader"].samples
+        item.labels["path"]: (item.labels["leader"], item.value)
+        for item in families["zooscope_application_leader"].samples
     }
     assert leaders == {PG: ("pg1", 1), "/election": ("", 0)}
 
 
-def test_labels_of_systems_are_bounded_and_elections_come_first() -> None:
+def test_application_labels_are_bounded_and_elections_come_first() -> None:
     many = [msgspec.structs.replace(HIVE, path=f"/a/{number}") for number in range(1_000)]
-    found = samples(told(*many, ORDERS))
-    assert len(found["zooscope_application_state"].samples) == 4 * cluster_metrics.MAX_LABELED_APPLICATIONS
-    assert found["zooscope_application_leader"].samples[0].labels["name"] == "orders-db"
+    families = collect(make_topics(*many, ORDERS))
+    assert len(families["zooscope_application_state"].samples) == 4 * cluster_metrics.MAX_LABELED_APPLICATIONS
+    assert families["zooscope_application_leader"].samples[0].labels["name"] == "orders-db"
 
 
-def test_new_elections_push_none_out_of_metrics_that_was_known_before() -> None:
+def test_new_elections_do_not_displace_existing_series() -> None:
     new = [msgspec.structs.replace(ORDERS, path=f"/a/{number}", name="new") for number in range(100)]
-    led = {one.path: [Leadership("x", 2.0)] for one in new} | {PG: [Leadership("pg1", 1.0)]}
-    values = told(*new, ORDERS)
-    values["groups"]["leader_history"] = msgspec.to_builtins(led)
-    found = samples(values)
-    assert found["zooscope_application_leader"].samples[0].labels["path"] == PG
-    assert found["zooscope_applications_omitted"].samples[0].value == 101 - cluster_metrics.MAX_LABELED_APPLICATIONS
+    leader_history = {item.path: [Leadership("x", 2.0)] for item in new} | {PG: [Leadership("pg1", 1.0)]}
+    values = make_topics(*new, ORDERS)
+    values["groups"]["leader_history"] = msgspec.to_builtins(leader_history)
+    families = collect(values)
+    assert families["zooscope_application_leader"].samples[0].labels["path"] == PG
+    assert families["zooscope_applications_omitted"].samples[0].value == 101 - cluster_metrics.MAX_LABELED_APPLICATIONS
 
 
-def test_metrics_tell_no_old_leader() -> None:
-    assert not [name for name in samples(told(ORDERS, state="no-quorum")) if "system" in name]
+def test_metrics_omit_applications_without_live_data() -> None:
+    assert not [name for name in collect(make_topics(ORDERS, state="no-quorum")) if "application" in name]
 
 
-async def test_it_is_told_how_many_systems_are_left_out(viewer: SignedInUser, hub: FakeHub) -> None:
-    hub.topics = told(HIVE)
+async def test_omitted_count_is_reported_in_header(viewer: SignedInUser, hub: FakeHub) -> None:
+    hub.topics = make_topics(HIVE)
     assert "Zooscope-Omitted-Count" not in (await viewer.browser.get("/api/applications")).headers
     hub.topics["groups"]["omitted_count"] = 7
     assert (await viewer.browser.get("/api/applications")).headers["Zooscope-Omitted-Count"] == "7"

@@ -1,4 +1,4 @@
-"""Tokens of scripts: made once, shown once, worth no more than their scopes and their user, and worth nothing after."""
+"""API tokens: creation, scopes, expiry and revocation."""
 
 from __future__ import annotations
 
@@ -26,13 +26,15 @@ PASSWORD = "correct horse battery"  # noqa: S105
 
 
 @sync_to_async
-def make(user: Any, *scopes: str, name: str = "backup", days: int = 30) -> str:
+def create_token(user: Any, *scopes: str, name: str = "backup", days: int = 30) -> str:
     return api_tokens.create(user, name, scopes, days, user.get_username())[1]
 
 
-def test_each_permission_has_a_heading_of_its_own_on_the_page() -> None:
-    rights = ClusterPermissions(frozenset(PERMISSIONS))
-    assert sorted(name for _, names in _group_permissions(rights) for name, _ in names) == sorted(PERMISSIONS)
+def test_each_permission_is_in_exactly_one_group() -> None:
+    cluster_permissions = ClusterPermissions(frozenset(PERMISSIONS))
+    assert sorted(name for _, names in _group_permissions(cluster_permissions) for name, _ in names) == sorted(
+        PERMISSIONS
+    )
 
 
 @pytest.fixture
@@ -41,73 +43,73 @@ async def ann(database: None, settings: Any) -> Any:
     return await sync_to_async(users.add)("ann", PASSWORD, "operator", "a test")
 
 
-class Script(Browser):
-    """No cookies, a token."""
+class TokenClient(Browser):
+    """A client that authenticates with an API token and no cookies."""
 
     def __init__(self, hub: FakeHub, token: str) -> None:
         super().__init__(hub)
         self.token = token
 
-    async def ask(self, verb: str, address: str, body: Any = None, **headers: str) -> HttpResponse:
+    async def call(self, http_method: str, url: str, body: Any = None, **headers: str) -> HttpResponse:
         data = b"" if body is None else json.dumps(body).encode()
-        carried = {"Authorization": f"Bearer {self.token}", **headers}
-        kind = "" if body is None else "application/json"
+        all_headers = {"Authorization": f"Bearer {self.token}", **headers}
+        content_type = "" if body is None else "application/json"
         return (
-            await getattr(self, verb)(address, data=data, content_type=kind, headers=carried)
-            if verb != "get"
-            else (await self.get(address, headers=carried))
+            await getattr(self, http_method)(url, data=data, content_type=content_type, headers=all_headers)
+            if http_method != "get"
+            else (await self.get(url, headers=all_headers))
         )
 
 
-async def test_a_script_acts_without_cookies_and_csrf(ann: Any, hub: FakeHub) -> None:
-    script = Script(hub, await make(ann, "node.kill"))
-    me = (await script.ask("get", "/api/me")).json()
+async def test_token_needs_no_cookies_or_csrf_token(ann: Any, hub: FakeHub) -> None:
+    script = TokenClient(hub, await create_token(ann, "node.kill"))
+    me = (await script.call("get", "/api/me")).json()
     assert (me["user"], me["permissions"], me["invite_url"]) == ("ann", ["node.kill"], "")
-    assert (await script.ask("post", "/api/nodes/node-3/kill")).status_code == 200
+    assert (await script.call("post", "/api/nodes/node-3/kill")).status_code == 200
     assert hub.calls == [("node.kill", {"id": "node-3"}, "ann")]
-    row = await AuditEntry.objects.aget(action="node.kill")
-    assert (row.user, row.api_token) == ("ann", f"{script.token[:8]}… backup") and not script.cookies
-    refused = await script.ask("post", "/api/nodes/node-3/stop")
-    assert (refused.status_code, problem(refused)) == (403, "not-permitted")
+    entry = await AuditEntry.objects.aget(action="node.kill")
+    assert (entry.user, entry.api_token) == ("ann", f"{script.token[:8]}… backup") and not script.cookies
+    rejected = await script.call("post", "/api/nodes/node-3/stop")
+    assert (rejected.status_code, problem(rejected)) == (403, "not-permitted")
 
 
-async def test_scopes_are_worth_what_the_user_still_may(ann: Any, hub: FakeHub) -> None:
-    script = Script(hub, await make(ann, "node.kill", "znode.set"))
+async def test_scopes_are_limited_by_current_user_permissions(ann: Any, hub: FakeHub) -> None:
+    script = TokenClient(hub, await create_token(ann, "node.kill", "znode.set"))
     await ann.groups.aclear()
     await Grant.objects.acreate(user=ann, permission=VIEW)
     await Grant.objects.acreate(user=ann, permission="znode.set", prefix="/a")
-    me = (await script.ask("get", "/api/me")).json()
+    me = (await script.call("get", "/api/me")).json()
     assert me["grants"] == [{"permission": "znode.set", "prefix": "/a"}]
-    assert problem(await script.ask("post", "/api/nodes/node-3/kill")) == "not-permitted"
+    assert problem(await script.call("post", "/api/nodes/node-3/kill")) == "not-permitted"
 
 
-async def test_what_a_token_lacks_is_said_of_the_token(ann: Any, hub: FakeHub) -> None:
-    script = Script(hub, await make(ann, "node.kill"))
-    for answer, name in (
-        (await script.ask("post", "/api/nodes/node-3/stop"), "node.stop"),
-        (await script.ask("post", "/api/znodes", {"path": "/a"}), "znode.create"),
-        (await script.ask("get", "/api/audit"), "audit.read"),
+async def test_missing_scope_error_names_the_token(ann: Any, hub: FakeHub) -> None:
+    script = TokenClient(hub, await create_token(ann, "node.kill"))
+    for response, name in (
+        (await script.call("post", "/api/nodes/node-3/stop"), "node.stop"),
+        (await script.call("post", "/api/znodes", {"path": "/a"}), "znode.create"),
+        (await script.call("get", "/api/audit"), "audit.read"),
     ):
-        told = answer.json()["problem"]
+        payload = response.json()["problem"]
         assert (
-            told["message"] == f"This API token does not have the {name} scope."
-            and "token with this scope" in told["hint"]
-        ), told
+            payload["message"] == f"This API token does not have the {name} scope."
+            and "token with this scope" in payload["hint"]
+        ), payload
 
 
-@pytest.mark.parametrize("end", ["expired", "revoked", "deactivated", "deleted"])
-async def test_what_has_ended_is_refused_in_words(ann: Any, hub: FakeHub, end: str) -> None:
-    script = Script(hub, await make(ann, "node.kill"))
-    assert (await script.ask("get", "/api/me")).status_code == 200
-    if end == "expired":
+@pytest.mark.parametrize("reason", ["expired", "revoked", "deactivated", "deleted"])
+async def test_inactive_token_is_rejected(ann: Any, hub: FakeHub, reason: str) -> None:
+    script = TokenClient(hub, await create_token(ann, "node.kill"))
+    assert (await script.call("get", "/api/me")).status_code == 200
+    if reason == "expired":
         await ApiToken.objects.aupdate(expires_at=timezone.now())
-    elif end == "revoked":
+    elif reason == "revoked":
         await sync_to_async(api_tokens.revoke)(ann, (await ApiToken.objects.aget()).pk, "ann")
-    elif end == "deactivated":
+    elif reason == "deactivated":
         await sync_to_async(users.set_active)("ann", False, "a test")
     else:
         await ann.adelete()
-    response = await script.ask("post", "/api/nodes/node-3/kill")
+    response = await script.call("post", "/api/nodes/node-3/kill")
     assert (response.status_code, problem(response), response["WWW-Authenticate"]) == (
         401,
         "not-authenticated",
@@ -117,70 +119,68 @@ async def test_what_has_ended_is_refused_in_words(ann: Any, hub: FakeHub, end: s
 
 
 @pytest.mark.parametrize("token", ["", "zs_", "x", "zs_" + "a" * 43, "zs_" + "a" * 5_000, "zs_\x7f", "eyJhbGci.e.x"])
-async def test_what_is_none_is_refused_though_a_session_is_there(
-    operator: SignedInUser, hub: FakeHub, token: str
-) -> None:
-    carried = {"Authorization": f"Bearer {token}", "X-CSRFToken": operator.csrf}
-    response = await operator.browser.post("/api/nodes", data=b"", content_type="", headers=carried)
+async def test_invalid_token_does_not_fall_back_to_session(operator: SignedInUser, hub: FakeHub, token: str) -> None:
+    all_headers = {"Authorization": f"Bearer {token}", "X-CSRFToken": operator.csrf}
+    response = await operator.browser.post("/api/nodes", data=b"", content_type="", headers=all_headers)
     assert (response.status_code, problem(response)) == (401, "not-authenticated") and hub.calls == []
 
 
-async def test_other_schemes_are_left_to_whoever_uses_them(operator: SignedInUser) -> None:
-    """A proxy's own user and password do not keep a page from working, nor save it the CSRF token."""
+async def test_other_authorization_schemes_are_ignored(operator: SignedInUser) -> None:
+    """A proxy's Basic credentials neither break a session nor exempt it from the CSRF check."""
     basic = {"Authorization": "Basic YTpi"}
     assert (await operator.browser.get("/api/me", headers=basic)).status_code == 200
     assert (await operator.browser.post("/api/nodes", data=b"", content_type="", headers=basic)).status_code == 403
 
 
-async def test_a_token_never_borrows_the_session(operator: SignedInUser, ann: Any, hub: FakeHub) -> None:
-    text = await make(ann)
-    headers = {"Authorization": f"Bearer {text}", "X-CSRFToken": operator.csrf}
+async def test_token_does_not_use_session_permissions(operator: SignedInUser, ann: Any, hub: FakeHub) -> None:
+    secret = await create_token(ann)
+    headers = {"Authorization": f"Bearer {secret}", "X-CSRFToken": operator.csrf}
     assert (await operator.browser.get("/api/me", headers=headers)).json()["user"] == "ann"
     response = await operator.browser.post("/api/nodes", data=b"", content_type="", headers=headers)
     assert problem(response) == "not-permitted" and hub.calls == []
 
 
-async def test_wrong_tokens_are_slowed_and_right_ones_are_not(ann: Any, hub: FakeHub) -> None:
-    wrong, right = Script(hub, "zs_" + "a" * 43), Script(hub, await make(ann))
+async def test_only_invalid_tokens_are_rate_limited(ann: Any, hub: FakeHub) -> None:
+    wrong, right = TokenClient(hub, "zs_" + "a" * 43), TokenClient(hub, await create_token(ann))
     for _ in range(rate_limit.TOKEN_LIMIT.burst):
         assert not await rate_limit.count_attempt(rate_limit.token_buckets("127.0.0.1"))
-    response = await wrong.ask("get", "/api/me")
-    while response.status_code == 401:  # of those that have leaked away meanwhile
-        response = await wrong.ask("get", "/api/me")
+    response = await wrong.call("get", "/api/me")
+    while response.status_code == 401:  # The bucket may have drained slightly.
+        response = await wrong.call("get", "/api/me")
     assert (response.status_code, problem(response)) == (429, "rate-limited") and 0 < int(response["Retry-After"]) <= 10
-    assert (await right.ask("get", "/api/me")).status_code == 200
+    assert (await right.call("get", "/api/me")).status_code == 200
 
 
-async def test_its_use_is_noted_to_the_minute(ann: Any, hub: FakeHub) -> None:
-    script = Script(hub, await make(ann))
+async def test_last_use_is_recorded_once_a_minute(ann: Any, hub: FakeHub) -> None:
+    script = TokenClient(hub, await create_token(ann))
     assert (await ApiToken.objects.aget()).last_used_at is None
-    await script.ask("get", "/api/me")
+    await script.call("get", "/api/me")
     first = (await ApiToken.objects.aget()).last_used_at
-    await script.ask("get", "/api/me")
+    await script.call("get", "/api/me")
     assert first is not None and (await ApiToken.objects.aget()).last_used_at == first
     await ApiToken.objects.aupdate(last_used_at=first - timedelta(minutes=2))
-    await script.ask("get", "/api/me")
+    await script.call("get", "/api/me")
     assert (await ApiToken.objects.aget()).last_used_at >= first  # type: ignore[operator]
 
 
-async def test_making_listing_and_revoking_over_http(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_tokens_are_created_listed_and_revoked(operator: SignedInUser, hub: FakeHub) -> None:
     body = {"name": "deploy", "scopes": ["znode.set"]}
-    made = await operator.post("/api/tokens", body)
-    assert made.status_code == 201
-    told = made.json()
-    assert api_tokens._TOKEN_PATTERN.fullmatch(told["token"]) and told["token"].startswith(told["prefix"])
+    created = await operator.post("/api/tokens", body)
+    assert created.status_code == 201
+    payload = created.json()
+    assert api_tokens._TOKEN_PATTERN.fullmatch(payload["token"]) and payload["token"].startswith(payload["prefix"])
     [listed] = (await operator.browser.get("/api/tokens")).json()
-    assert listed == {key: value for key, value in told.items() if key != "token"} and listed["state"] == "active"
-    kept = str([row async for row in ApiToken.objects.values()]) + str(
-        [row async for row in AuditEntry.objects.values()]
+    assert listed == {key: value for key, value in payload.items() if key != "token"} and listed["state"] == "active"
+    stored = str([entry async for entry in ApiToken.objects.values()]) + str(
+        [entry async for entry in AuditEntry.objects.values()]
     )
-    assert told["token"] not in kept and told["token"][8:20] not in kept
-    response = await operator.browser.delete(f"/api/tokens/{told['id']}", headers={"X-CSRFToken": operator.csrf})
+    assert payload["token"] not in stored and payload["token"][8:20] not in stored
+    response = await operator.browser.delete(f"/api/tokens/{payload['id']}", headers={"X-CSRFToken": operator.csrf})
     assert response.json() == {"result": "ok"}
-    assert (await Script(hub, told["token"]).ask("get", "/api/me")).status_code == 401
-    again = await operator.browser.delete(f"/api/tokens/{told['id']}", headers={"X-CSRFToken": operator.csrf})
+    assert (await TokenClient(hub, payload["token"]).call("get", "/api/me")).status_code == 401
+    again = await operator.browser.delete(f"/api/tokens/{payload['id']}", headers={"X-CSRFToken": operator.csrf})
     assert (again.status_code, problem(again)) == (404, "no-such-token")
-    methods = [row.action async for row in AuditEntry.objects.order_by("id")]
+    methods = [entry.action async for entry in AuditEntry.objects.order_by("id")]
     assert methods == ["token.create", "token.revoke"]
 
 
@@ -200,46 +200,46 @@ async def test_making_listing_and_revoking_over_http(operator: SignedInUser, hub
         {"name": "a", "more": 1},
     ],
 )
-async def test_tokens_that_cannot_be(operator: SignedInUser, body: dict[str, Any]) -> None:
+async def test_invalid_token_request_is_rejected(operator: SignedInUser, body: dict[str, Any]) -> None:
     response = await operator.post("/api/tokens", body)
     assert (response.status_code, problem(response)) == (400, "bad-request")
     assert not await ApiToken.objects.aexists()
 
 
-async def test_a_token_makes_no_tokens(ann: Any, hub: FakeHub) -> None:
-    script = Script(hub, await make(ann, "users.manage"))
+async def test_token_cannot_manage_tokens(ann: Any, hub: FakeHub) -> None:
+    script = TokenClient(hub, await create_token(ann, "users.manage"))
     for response in (
-        await script.ask("get", "/api/tokens"),
-        await script.ask("post", "/api/tokens", {"name": "more"}),
-        await script.ask("delete", f"/api/tokens/{(await ApiToken.objects.aget()).pk}"),
+        await script.call("get", "/api/tokens"),
+        await script.call("post", "/api/tokens", {"name": "more"}),
+        await script.call("delete", f"/api/tokens/{(await ApiToken.objects.aget()).pk}"),
     ):
         assert (response.status_code, problem(response)) == (403, "not-permitted")
     assert await ApiToken.objects.acount() == 1
 
 
-async def test_nobody_revokes_anothers(ann: Any, operator: SignedInUser, hub: FakeHub) -> None:
-    await make(ann)
-    theirs = await ApiToken.objects.aget()
-    response = await operator.browser.delete(f"/api/tokens/{theirs.pk}", headers={"X-CSRFToken": operator.csrf})
+async def test_user_cannot_revoke_token_of_another_user(ann: Any, operator: SignedInUser, hub: FakeHub) -> None:
+    await create_token(ann)
+    other_token = await ApiToken.objects.aget()
+    response = await operator.browser.delete(f"/api/tokens/{other_token.pk}", headers={"X-CSRFToken": operator.csrf})
     assert response.status_code == 404
     assert (await operator.browser.get("/api/tokens")).json() == []
     assert await api_tokens.active_tokens(ann).acount() == 1
 
 
-async def test_somebody_has_only_so_many(ann: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_active_tokens_per_user_are_limited(ann: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(api_tokens, "MAX_ACTIVE_TOKENS", 2)
-    await make(ann)
-    await make(ann)
+    await create_token(ann)
+    await create_token(ann)
     with pytest.raises(api_tokens.TokenCreationError, match="2 active tokens"):
-        await make(ann)
+        await create_token(ann)
     await ApiToken.objects.aupdate(expires_at=timezone.now())
-    await make(ann)
+    await create_token(ann)
 
 
-async def test_who_came_by_a_link_has_tokens_for_a_day(operator: SignedInUser) -> None:
-    refused = await operator.post("/api/tokens", {"name": "a", "days": 2})
-    assert problem(refused) == "bad-request" and "signing in with a link" in refused.json()["problem"]["message"]
-    assert (await post(operator, "/tokens", name="a", days="365")).status_code == 400
+async def test_tokens_of_link_users_last_one_day(operator: SignedInUser) -> None:
+    rejected = await operator.post("/api/tokens", {"name": "a", "days": 2})
+    assert problem(rejected) == "bad-request" and "signing in with a link" in rejected.json()["problem"]["message"]
+    assert (await submit_form(operator, "/tokens", name="a", days="365")).status_code == 400
     for days in ({}, {"days": 1}):
         assert (await operator.post("/api/tokens", {"name": "a", **days})).status_code == 201
     assert b'max="1" value="1"' in (await operator.browser.get("/tokens")).content
@@ -247,75 +247,84 @@ async def test_who_came_by_a_link_has_tokens_for_a_day(operator: SignedInUser) -
     assert [token.expires_at <= tomorrow async for token in ApiToken.objects.all()] == [True, True]
 
 
-async def test_who_came_by_the_viewers_link_has_none(viewer: SignedInUser) -> None:
+async def test_invited_viewer_cannot_create_tokens(viewer: SignedInUser) -> None:
     assert (await viewer.post("/api/tokens", {"name": "a"})).status_code == 400
     assert b"require an account with a password" in (await viewer.browser.get("/tokens")).content
 
 
-async def test_revoking_links_ends_the_tokens_of_their_operator(operator: SignedInUser, ann: Any, hub: FakeHub) -> None:
+async def test_revoking_links_revokes_operator_tokens(operator: SignedInUser, ann: Any, hub: FakeHub) -> None:
     link = (await operator.post("/api/tokens", {"name": "a"})).json()["token"]
-    own = await make(ann)
+    own = await create_token(ann)
     await sync_to_async(access_links.revoke_all)()
-    assert (await Script(hub, link).ask("get", "/api/me")).status_code == 401
-    assert (await Script(hub, own).ask("get", "/api/me")).status_code == 200
+    assert (await TokenClient(hub, link).call("get", "/api/me")).status_code == 401
+    assert (await TokenClient(hub, own).call("get", "/api/me")).status_code == 200
 
 
-async def test_an_action_of_a_script_is_applied_once(ann: Any, hub: FakeHub) -> None:
-    script = Script(hub, await make(ann, "node.add"))
+async def test_duplicate_token_request_is_applied_once(ann: Any, hub: FakeHub) -> None:
+    script = TokenClient(hub, await create_token(ann, "node.add"))
     key = {"X-Request-Id": str(uuid4())}
-    first, second = [await script.ask("post", "/api/nodes", **key) for _ in range(2)]
+    first, second = [await script.call("post", "/api/nodes", **key) for _ in range(2)]
     assert first.status_code == second.status_code == 201 and len(hub.calls) == 1
 
 
-async def post(person: SignedInUser, address: str, **fields: Any) -> HttpResponse:
-    return await person.browser.post(address, {"csrfmiddlewaretoken": person.csrf, **fields})
+async def submit_form(client: SignedInUser, url: str, **fields: Any) -> HttpResponse:
+    return await client.browser.post(url, {"csrfmiddlewaretoken": client.csrf, **fields})
 
 
-async def test_the_page_makes_shows_once_and_revokes(operator: SignedInUser, hub: FakeHub) -> None:
-    made = await post(operator, "/tokens", name="<b>deploy</b>", days="1", scope=["znode.set", "node.kill"])
-    text = api_tokens._TOKEN_PATTERN.search(made.content.decode())
-    assert made.status_code == 200 and text and b"<b>deploy" not in made.content
-    assert made["Cache-Control"] == "no-store"
-    assert (await Script(hub, text[0]).ask("get", "/api/me")).json()["permissions"] == ["node.kill", "znode.set"]
+async def test_page_shows_secret_once_and_revokes(operator: SignedInUser, hub: FakeHub) -> None:
+    created = await submit_form(operator, "/tokens", name="<b>deploy</b>", days="1", scope=["znode.set", "node.kill"])
+    secret = api_tokens._TOKEN_PATTERN.search(created.content.decode())
+    assert created.status_code == 200 and secret and b"<b>deploy" not in created.content
+    assert created["Cache-Control"] == "no-store"
+    assert (await TokenClient(hub, secret[0]).call("get", "/api/me")).json()["permissions"] == [
+        "node.kill",
+        "znode.set",
+    ]
     page = (await operator.browser.get("/tokens")).content.decode()
-    assert text[0] not in page and "&lt;b&gt;deploy" in page and 'value="znode.set"' in page
+    assert secret[0] not in page and "&lt;b&gt;deploy" in page and 'value="znode.set"' in page
     token = await ApiToken.objects.aget()
-    assert (await post(operator, f"/tokens/{token.pk}/revoke")).status_code == 303
-    assert (await Script(hub, text[0]).ask("get", "/api/me")).status_code == 401
+    assert (await submit_form(operator, f"/tokens/{token.pk}/revoke")).status_code == 303
+    assert (await TokenClient(hub, secret[0]).call("get", "/api/me")).status_code == 401
     assert "revoked" in (await operator.browser.get("/tokens")).content.decode()
 
 
 @pytest.mark.parametrize(("days", "name"), [("x", "a"), ("", "a"), ("0", "a"), ("1000", "a"), ("7", "")])
-async def test_the_page_says_what_is_wrong(operator: SignedInUser, days: str, name: str) -> None:
-    response = await post(operator, "/tokens", name=name, days=days)
+async def test_page_reports_invalid_input(operator: SignedInUser, days: str, name: str) -> None:
+    response = await submit_form(operator, "/tokens", name=name, days=days)
     assert response.status_code == 400 and b'role="alert"' in response.content
     assert not await ApiToken.objects.aexists()
 
 
-async def test_the_page_offers_what_its_person_may_and_where(ann: Any, stranger: Browser) -> None:
+async def test_page_offers_only_the_users_permissions(ann: Any, anonymous: Browser) -> None:
     await ann.groups.aclear()
     await Grant.objects.acreate(user=ann, permission=VIEW)
     await Grant.objects.acreate(user=ann, permission="znode.set", prefix="/<a>")
-    await stranger.aforce_login(ann)
-    await stranger.get("/tokens")  # the first answer tells the CSRF token
-    page = (await stranger.get("/tokens")).content.decode()
+    await anonymous.aforce_login(ann)
+    await anonymous.get("/tokens")  # The first response delivers the CSRF token.
+    page = (await anonymous.get("/tokens")).content.decode()
     assert page.count('name="scope"') == 1 and "under /&lt;a&gt;" in page and "/audit" not in page
 
 
-async def test_a_stranger_is_asked_to_log_in(stranger: Browser) -> None:
-    response = await stranger.get("/tokens?a=b")
+async def test_anonymous_user_gets_login_form(anonymous: Browser) -> None:
+    response = await anonymous.get("/tokens?a=b")
     assert response.status_code == 401 and b'name="next" value="/tokens?a=b"' in response.content
 
 
-def test_tokens_do_not_reach_the_log() -> None:
-    text = "zs_" + "Ab3-x_9" * 6 + "z"
-    for words in (text, f"Bearer {text}", f"'Authorization': '{text}'", f"b'{text}'", f"GET /x?token={text}&a=b"):
-        record = logging.LogRecord("x", logging.INFO, "", 1, "%s", (words,), None)
+def test_tokens_are_masked_in_logs() -> None:
+    secret = "zs_" + "Ab3-x_9" * 6 + "z"
+    for message in (
+        secret,
+        f"Bearer {secret}",
+        f"'Authorization': '{secret}'",
+        f"b'{secret}'",
+        f"GET /x?token={secret}&a=b",
+    ):
+        record = logging.LogRecord("x", logging.INFO, "", 1, "%s", (message,), None)
         MaskTokens().filter(record)
-        assert text[3:12] not in record.getMessage() and "zs_…" in record.getMessage()
+        assert secret[3:12] not in record.getMessage() and "zs_…" in record.getMessage()
 
 
-def test_tokens_are_long_and_differ(database: None) -> None:
+def test_tokens_are_long_and_unique(database: None) -> None:
     user = get_user_model().objects.create(username=access_links.OPERATOR_USERNAME)
-    made = {api_tokens.create(user, "a", [], 1, "ann")[1] for _ in range(20)}
-    assert len(made) == 20 and all(len(text) == 46 for text in made)
+    created = {api_tokens.create(user, "a", [], 1, "ann")[1] for _ in range(20)}
+    assert len(created) == 20 and all(len(secret) == 46 for secret in created)

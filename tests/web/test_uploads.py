@@ -1,4 +1,4 @@
-"""Who gets room for what they send, on the disk and in memory, where there is too little for all."""
+"""Fair sharing of disk space for uploads, and of memory for large bodies."""
 
 from __future__ import annotations
 
@@ -16,87 +16,89 @@ from dashboard.core.sharing import FairQueue
 
 
 @pytest.fixture
-def room(settings: Any) -> UploadSpace:
-    """For 400 bytes."""
+def space(settings: Any) -> UploadSpace:
+    """A quota of 400 bytes."""
     settings.MAX_UPLOAD = 100
     return UploadSpace()
 
 
-class File:
-    """One that ``who`` sends, as far as `come` was called."""
+class StreamingUpload:
+    """An upload whose data arrives as the test calls `send`."""
 
-    def __init__(self, room: UploadSpace, who: str) -> None:
-        self._pieces = asyncio.Queue[bytes]()
-        request: Any = SimpleNamespace(auth=SimpleNamespace(get_username=lambda: who), scope={"body": self._body()})
-        self.receiving = asyncio.create_task(room.receive(request))
+    def __init__(self, space: UploadSpace, username: str) -> None:
+        self._chunks = asyncio.Queue[bytes]()
+        request: Any = SimpleNamespace(
+            auth=SimpleNamespace(get_username=lambda: username), scope={"body": self._body()}
+        )
+        self.receiving = asyncio.create_task(space.receive(request))
 
     async def _body(self) -> AsyncIterator[bytes]:
-        while piece := await self._pieces.get():
-            yield piece
-            self._pieces.task_done()
+        while chunk := await self._chunks.get():
+            yield chunk
+            self._chunks.task_done()
 
-    async def come(self, length: int) -> None:
-        """So many bytes of it, and have them written or refused."""
-        self._pieces.put_nowait(b"x" * length)
-        written = asyncio.create_task(self._pieces.join())
+    async def send(self, length: int) -> None:
+        """Send ``length`` bytes and wait until they are written or rejected."""
+        self._chunks.put_nowait(b"x" * length)
+        written = asyncio.create_task(self._chunks.join())
         await asyncio.wait([written, self.receiving], return_when=asyncio.FIRST_COMPLETED)
         written.cancel()
 
     async def end(self) -> Upload:
-        self._pieces.put_nowait(b"")
+        self._chunks.put_nowait(b"")
         return await self.receiving
 
 
-async def sent(room: UploadSpace, who: str, length: int = 100) -> Upload:
-    file = File(room, who)
-    await file.come(length)
+async def upload(space: UploadSpace, username: str, length: int = 100) -> Upload:
+    file = StreamingUpload(space, username)
+    await file.send(length)
     return await file.end()
 
 
-async def test_files_that_never_end_give_way(room: UploadSpace) -> None:
-    unfinished = [File(room, who) for who in ("ann", "ann", "bob", "bob")]
+async def test_unfinished_upload_is_evicted_when_quota_is_full(space: UploadSpace) -> None:
+    unfinished = [StreamingUpload(space, username) for username in ("ann", "ann", "bob", "bob")]
     for file in unfinished:
-        await file.come(99)
-    assert (await sent(room, "eve")).length == 100
+        await file.send(99)
+    assert (await upload(space, "eve")).length == 100
     for file in unfinished:
-        await file.come(1)
+        await file.send(1)
     assert [file.receiving.done() for file in unfinished].count(True) == 1
 
 
-async def test_one_person_has_half_of_the_room(room: UploadSpace) -> None:
-    kept = [await sent(room, "ann"), await sent(room, "ann")]
+async def test_one_user_can_use_half_of_quota(space: UploadSpace) -> None:
+    uploads = [await upload(space, "ann"), await upload(space, "ann")]
     with pytest.raises(RequestError, match="too-many"):
-        await sent(room, "ann", 1)
-    assert len(kept) == 2 and await sent(room, "bob")
+        await upload(space, "ann", 1)
+    assert len(uploads) == 2 and await upload(space, "bob")
 
 
-async def test_a_file_has_its_room_until_nobody_reads_it(room: UploadSpace) -> None:
-    kept = [await sent(room, who) for who in ("ann", "ann", "bob", "bob")]
+async def test_upload_counts_until_garbage_collected(space: UploadSpace) -> None:
+    uploads = [await upload(space, username) for username in ("ann", "ann", "bob", "bob")]
     with pytest.raises(RequestError, match="too-many"):
-        await sent(room, "eve", 1)
-    kept.pop()
-    assert await sent(room, "eve")
+        await upload(space, "eve", 1)
+    uploads.pop()
+    assert await upload(space, "eve")
 
 
-async def test_large_bodies_wait_in_the_network_for_their_turn(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_large_bodies_wait_for_a_slot(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(auth, "large_body_slots", FairQueue(4, 40))
-    begun = asyncio.Queue[str]()
+    started = asyncio.Queue[str]()
 
-    async def read(who: str, *, ends: bool) -> None:
+    async def read(username: str, *, ends: bool) -> None:
         async def body() -> AsyncIterator[bytes]:
-            begun.put_nowait(who)
+            started.put_nowait(username)
             yield b"x"
             if not ends:
                 await asyncio.Event().wait()
 
         request: Any = SimpleNamespace(scope={"body": body()}, META={})
-        user: Any = SimpleNamespace(get_username=lambda: who)
+        user: Any = SimpleNamespace(get_username=lambda: username)
         await auth._read_large_body(request, user)
         assert request._body == b"x"
 
     endless = [asyncio.create_task(read("ann", ends=False)) for _ in range(4)]
-    await begun.get()
+    await started.get()
     await read("bob", ends=True)
-    assert [begun.get_nowait() for _ in range(begun.qsize())] == ["ann", "bob"], "one person has half of the places"
-    for one in endless:
-        one.cancel()
+    assert [started.get_nowait() for _ in range(started.qsize())] == ["ann", "bob"], "one user gets half of the slots"
+    for task in endless:
+        task.cancel()

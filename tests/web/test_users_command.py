@@ -1,4 +1,4 @@
-"""``zooscope users``: names, passwords, roles and grants at the shell, and what the audit log has of it."""
+"""The ``zooscope users`` command."""
 
 from __future__ import annotations
 
@@ -23,58 +23,60 @@ PASSWORD = "correct horse battery"  # noqa: S105
 
 
 @pytest.fixture(autouse=True)
-def here(monkeypatch: pytest.MonkeyPatch, settings: Any) -> None:
-    """The test's own database, whatever runs on this machine; and a hash that costs nothing."""
+def isolate(monkeypatch: pytest.MonkeyPatch, settings: Any) -> None:
+    """Use the test database even if Zooscope is running on this machine, and a fast password hash."""
     monkeypatch.setenv("ZOOSCOPE_STATE_DIR", "/nowhere")
     settings.PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
 
 
-def say(*words: str, typed: str = "") -> str:
-    """What the command prints, with ``typed`` on its standard input."""
+def run_users(*args: str, stdin: str = "") -> str:
+    """Run the command and return its output."""
     out, patch = io.StringIO(), pytest.MonkeyPatch()
-    patch.setattr("sys.stdin", io.StringIO(typed))
+    patch.setattr("sys.stdin", io.StringIO(stdin))
     try:
-        call_command("users", *words, stdout=out)
+        call_command("users", *args, stdout=out)
     finally:
         patch.undo()
     return out.getvalue()
 
 
-def refused(*words: str, typed: str = "") -> str:
-    rows = AuditEntry.objects.count()
+def get_error(*args: str, stdin: str = "") -> str:
+    entry_count = AuditEntry.objects.count()
     with pytest.raises(CommandError) as error:
-        say(*words, typed=typed)
-    assert AuditEntry.objects.count() == rows
+        run_users(*args, stdin=stdin)
+    assert AuditEntry.objects.count() == entry_count
     return str(error.value)
 
 
-def test_the_command_acts_on_the_run_that_is_meant() -> None:
+def test_command_locates_the_running_instance() -> None:
     from dashboard.management.commands.users import Command
 
     assert issubclass(Command, RunCommand)
 
 
-def test_somebody_is_added_and_logs_in(tmp_path: Path) -> None:
-    assert "Created user ann with the operator role" in say("add", "ann", "--role", "operator", typed=f"{PASSWORD}\n")
+def test_add_creates_user_with_password_and_role(tmp_path: Path) -> None:
+    assert "Created user ann with the operator role" in run_users(
+        "add", "ann", "--role", "operator", stdin=f"{PASSWORD}\n"
+    )
     file = tmp_path / "password"
     file.write_text(f"{PASSWORD} two\n")
-    say("add", "bob", "--password-file", str(file))
-    say("add", "carol", "--password-file", "-", typed=PASSWORD)
+    run_users("add", "bob", "--password-file", str(file))
+    run_users("add", "carol", "--password-file", "-", stdin=PASSWORD)
     for name, password in (("ann", PASSWORD), ("bob", f"{PASSWORD} two"), ("carol", PASSWORD)):
         assert get_user_model().objects.get(username=name).check_password(password)
-    assert say("list") == "ann  operators\nbob  viewers\ncarol  viewers\n"
-    row = AuditEntry.objects.order_by("id")[0]
-    assert (row.action, row.target, row.result, json.loads(row.parameters)) == (
+    assert run_users("list") == "ann  operators\nbob  viewers\ncarol  viewers\n"
+    entry = AuditEntry.objects.order_by("id")[0]
+    assert (entry.action, entry.target, entry.result, json.loads(entry.parameters)) == (
         "user.create",
         "ann",
         "ok",
         {"role": "operator"},
     )
-    assert row.user.endswith(" (CLI)") and PASSWORD not in str(list(AuditEntry.objects.values()))
+    assert entry.user.endswith(" (CLI)") and PASSWORD not in str(list(AuditEntry.objects.values()))
 
 
 @pytest.mark.parametrize(
-    ("name", "password", "words"),
+    ("name", "password", "message"),
     [
         ("ann", "short", "too short"),
         ("ann", "password1234", "too common"),
@@ -87,52 +89,55 @@ def test_somebody_is_added_and_logs_in(tmp_path: Path) -> None:
         ("ann", "", "too short"),
     ],
 )
-def test_names_and_passwords_that_cannot_be(name: str, password: str, words: str) -> None:
-    said = refused("add", name, typed=password)
-    assert words in said and (len(password) < 10 or password not in said)
+def test_invalid_username_or_password_is_rejected(name: str, password: str, message: str) -> None:
+    error_message = get_error("add", name, stdin=password)
+    assert message in error_message and (len(password) < 10 or password not in error_message)
     assert not get_user_model().objects.exists()
 
 
-def test_nobody_is_added_twice() -> None:
-    say("add", "ann", typed=PASSWORD)
-    assert "already" in refused("add", "ann", typed=PASSWORD)
+def test_duplicate_username_is_rejected() -> None:
+    run_users("add", "ann", stdin=PASSWORD)
+    assert "already" in get_error("add", "ann", stdin=PASSWORD)
 
 
-def test_a_password_is_never_an_argument() -> None:
+def test_password_cannot_be_an_argument() -> None:
     with pytest.raises(CommandError):
-        say("add", "ann", PASSWORD)
+        run_users("add", "ann", PASSWORD)
     with pytest.raises(CommandError):
-        say("add", "ann", "--password", PASSWORD)
+        run_users("add", "ann", "--password", PASSWORD)
 
 
-def test_roles() -> None:
-    say("add", "ann", typed=PASSWORD)
+def test_role_replaces_group() -> None:
+    run_users("add", "ann", stdin=PASSWORD)
     for role in ("admin", "operator", "viewer"):
-        assert f"role of ann to {role}" in say("role", "ann", role)
+        assert f"role of ann to {role}" in run_users("role", "ann", role)
         assert [group.name for group in get_user_model().objects.get().groups.all()] == [f"{role}s"]
-    assert "Unknown user 'bob'" in refused("role", "bob", "admin")
+    assert "Unknown user 'bob'" in get_error("role", "bob", "admin")
     with pytest.raises(CommandError):
-        say("role", "ann", "king")
+        run_users("role", "ann", "king")
 
 
-def test_grants() -> None:
-    say("add", "ann", typed=PASSWORD)
-    say("grant", "ann", "znode.set", "--path", "/app")
-    say("grant", "ann", "znode.set", "--path", "/app")
-    say("grant", "viewers", "znode.create", "--group", "--path", "/scratch", "--cluster", "east")
+def test_grants_are_added_listed_and_revoked() -> None:
+    run_users("add", "ann", stdin=PASSWORD)
+    run_users("grant", "ann", "znode.set", "--path", "/app")
+    run_users("grant", "ann", "znode.set", "--path", "/app")
+    run_users("grant", "viewers", "znode.create", "--group", "--path", "/scratch", "--cluster", "east")
     assert Grant.objects.count() == 2
-    assert say("list") == (
+    assert run_users("list") == (
         "ann  viewers\n    znode.set under /app\ngroup viewers\n    znode.create under /scratch on east\n"
     )
-    assert "no such grant" in refused("revoke", "ann", "znode.set", "--path", "/")
-    say("revoke", "ann", "znode.set", "--path", "/app")
-    say("grant", "ann", "audit.read")
-    assert "audit.read everywhere" in say("list")
-    assert [row.action for row in AuditEntry.objects.order_by("-id")[:2]] == ["permission.grant", "permission.revoke"]
+    assert "no such grant" in get_error("revoke", "ann", "znode.set", "--path", "/")
+    run_users("revoke", "ann", "znode.set", "--path", "/app")
+    run_users("grant", "ann", "audit.read")
+    assert "audit.read everywhere" in run_users("list")
+    assert [entry.action for entry in AuditEntry.objects.order_by("-id")[:2]] == [
+        "permission.grant",
+        "permission.revoke",
+    ]
 
 
 @pytest.mark.parametrize(
-    ("words", "why"),
+    ("args", "message"),
     [
         (("ann", "znode.explode"), "Unknown permission 'znode.explode'"),
         (("ann", "znode.set", "--path", "/a/"), "segment"),
@@ -141,83 +146,82 @@ def test_grants() -> None:
         (("kings", "znode.set", "--group"), "Available groups: admins, operators, viewers"),
     ],
 )
-def test_grants_that_cannot_be(words: tuple[str, ...], why: str) -> None:
-    say("add", "ann", typed=PASSWORD)
-    assert why in refused("grant", *words)
+def test_invalid_grant_is_rejected(args: tuple[str, ...], message: str) -> None:
+    run_users("add", "ann", stdin=PASSWORD)
+    assert message in get_error("grant", *args)
 
 
-def test_tokens_are_made_at_the_shell() -> None:
-    say("add", "ann", typed=PASSWORD)
-    text = say("token", "ann", "--name", "backup", "--scope", "subtree.export", "--scope", "audit.read", "--days", "7")
+def test_token_is_created_and_listed() -> None:
+    run_users("add", "ann", stdin=PASSWORD)
+    text = run_users(
+        "token", "ann", "--name", "backup", "--scope", "subtree.export", "--scope", "audit.read", "--days", "7"
+    )
     token = api_tokens.authenticate(text.strip())
     assert token is not None and (token.name, api_tokens.get_scopes(token)) == (
         "backup",
         ["subtree.export", "audit.read"],
     )
-    assert "Unknown permission 'root'" in refused("token", "ann", "--scope", "root")
-    assert "1 to 365 days" in refused("token", "ann", "--days", "0")
-    [_, listed] = say("list").splitlines()
+    assert "Unknown permission 'root'" in get_error("token", "ann", "--scope", "root")
+    assert "1 to 365 days" in get_error("token", "ann", "--days", "0")
+    [_, listed] = run_users("list").splitlines()
     assert listed.startswith(f"    token {text[:8]}… backup, expires ") and listed.endswith(
         ": subtree.export, audit.read"
     )
 
 
-def test_tokens_of_who_came_by_a_link_are_listed_too() -> None:
+def test_tokens_of_link_operator_are_listed() -> None:
     access_links.get_operator_user()
-    assert say("list") == ""
-    text = say("token", "operator")
-    assert say("list").startswith(f"operator  operators\n    token {text[:8]}… created with the CLI, expires ")
+    assert run_users("list") == ""
+    text = run_users("token", "operator")
+    assert run_users("list").startswith(f"operator  operators\n    token {text[:8]}… created with the CLI, expires ")
 
 
-@pytest.mark.parametrize("end", [("deactivate", "ann"), ("password", "ann")])
-def test_what_shuts_somebody_out_ends_their_tokens_for_good(end: tuple[str, ...]) -> None:
+@pytest.mark.parametrize("command", [("deactivate", "ann"), ("password", "ann")])
+def test_deactivation_and_password_reset_revoke_tokens(command: tuple[str, ...]) -> None:
     for name in ("ann", "bob"):
-        say("add", name, typed=PASSWORD)
-    anns, bobs = (say("token", name).strip() for name in ("ann", "bob"))
-    assert "API tokens were revoked" in say(*end, typed=f"{PASSWORD} two")
-    say("activate", "ann")
-    assert api_tokens.authenticate(anns) is None and api_tokens.authenticate(bobs) is not None
-    assert say("list").count("token zs_") == 1
-    assert AuditEntry.objects.get(action="token.revoke").target == f"{anns[:8]}… created with the CLI"
+        run_users("add", name, stdin=PASSWORD)
+    ann_token, bob_token = (run_users("token", name).strip() for name in ("ann", "bob"))
+    assert "API tokens were revoked" in run_users(*command, stdin=f"{PASSWORD} two")
+    run_users("activate", "ann")
+    assert api_tokens.authenticate(ann_token) is None and api_tokens.authenticate(bob_token) is not None
+    assert run_users("list").count("token zs_") == 1
+    assert AuditEntry.objects.get(action="token.revoke").target == f"{ann_token[:8]}… created with the CLI"
 
 
-def test_a_token_that_only_looks_is_not_made_silently() -> None:
-    say("add", "ann", typed=PASSWORD)
+def test_token_without_scopes_prints_warning() -> None:
+    run_users("add", "ann", stdin=PASSWORD)
     out, err = io.StringIO(), io.StringIO()
     call_command("users", "token", "ann", stdout=out, stderr=err)
-    assert api_tokens.authenticate(out.getvalue().strip()) is not None, (
-        "the token alone, for whoever takes it from there"
-    )
+    assert api_tokens.authenticate(out.getvalue().strip()) is not None, "stdout has only the token"
     assert "because no --scope" in err.getvalue()
     err = io.StringIO()
     call_command("users", "token", "ann", "--scope", "znode.set", stdout=out, stderr=err)
     assert err.getvalue() == ""
 
 
-def test_a_password_is_taken_away_from_who_has_single_sign_on() -> None:
-    say("add", "ann", "--role", "operator", typed=f"{PASSWORD}\n")
-    assert "Removed the password of ann" in say("password", "ann", "--remove")
+def test_password_can_be_removed_for_sso() -> None:
+    run_users("add", "ann", "--role", "operator", stdin=f"{PASSWORD}\n")
+    assert "Removed the password of ann" in run_users("password", "ann", "--remove")
     ann = get_user_model().objects.get(username="ann")
     assert not ann.has_usable_password() and ann.groups.get().name == "operators"
 
 
-def test_deactivating_and_new_passwords_end_sessions() -> None:
+def test_deactivation_and_password_reset_end_sessions() -> None:
     for name in ("ann", "bob"):
-        say("add", name, typed=PASSWORD)
+        run_users("add", name, stdin=PASSWORD)
         Client().force_login(get_user_model().objects.get(username=name))
-    say("deactivate", "ann")
-    assert Session.objects.count() == 1 and "deactivated" in say("list")
-    say("activate", "ann")
-    assert "deactivated" not in say("list")
-    say("password", "bob", typed=f"{PASSWORD} two")
+    run_users("deactivate", "ann")
+    assert Session.objects.count() == 1 and "deactivated" in run_users("list")
+    run_users("activate", "ann")
+    assert "deactivated" not in run_users("list")
+    run_users("password", "bob", stdin=f"{PASSWORD} two")
     assert Session.objects.count() == 0
     assert get_user_model().objects.get(username="bob").check_password(f"{PASSWORD} two")
 
 
-def test_those_who_came_by_a_link_come_and_go_without_them() -> None:
-    """A person's name and password outlive their session, and the revoking of links."""
-    say("add", "ann", typed=PASSWORD)
-    say("add", "bob", "--role", "operator", typed=PASSWORD)
+def test_link_cleanup_keeps_password_accounts() -> None:
+    run_users("add", "ann", stdin=PASSWORD)
+    run_users("add", "bob", "--role", "operator", stdin=PASSWORD)
     get_user_model().objects.update(date_joined="2020-01-01T00:00Z")
     access_links.delete_expired()
     access_links.revoke_all()

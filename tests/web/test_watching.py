@@ -1,4 +1,4 @@
-"""What serve and bridge are told to watch, and that nothing is begun where it is not valid."""
+"""Cluster selection and validation in the serve, bridge and demo commands."""
 
 from __future__ import annotations
 
@@ -15,44 +15,48 @@ from dashboard.management.commands import demo
 from zkbridge.model.connect_string import ConnectStringError
 from zkbridge.protocol.clusters import Cluster, ConfigError
 
-NOTHING: dict[str, Any] = {"config": "", "zookeeper": "", "name": "", "preview_bytes": "", "allow_changes": False}
+NO_OPTIONS: dict[str, Any] = {"config": "", "zookeeper": "", "name": "", "preview_bytes": "", "allow_changes": False}
 
 
 @pytest.fixture(autouse=True)
-def clean(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def isolate(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.delenv("ZOOSCOPE_CONFIG", raising=False)
     monkeypatch.chdir(tmp_path)
 
 
-def chosen(**options: Any) -> tuple[Cluster, ...]:
-    return start.chosen(**NOTHING | options)
+def load_clusters(**options: Any) -> tuple[Cluster, ...]:
+    return start.chosen(**NO_OPTIONS | options)
 
 
-def refusal(**options: Any) -> str:
+def get_error(**options: Any) -> str:
     with pytest.raises(ConfigError) as caught:
-        chosen(**options)
+        load_clusters(**options)
     return str(caught.value)
 
 
-def test_one_cluster_by_options_and_environment(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert chosen(zookeeper="zk1:2181/a") == (Cluster("zk1-2181", "zk1:2181/a", "zk1:2181"),)
-    (found,) = chosen(zookeeper="zk", name="My zoo", preview_bytes="64", allow_changes=True)
-    assert found == Cluster("My-zoo", "zk", "My zoo", allow_changes=True, preview_bytes=64)
-    assert chosen(zookeeper="zk", history_dir="kept")[0].history_dir == str(Path.cwd() / "kept")
-    (found,) = chosen(zookeeper="zk", history_size_mb="0", history_retention_days="7")
-    assert (found.history_size_mb, found.history_retention_days) == (0, 7)
+def test_single_cluster_comes_from_options_and_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert load_clusters(zookeeper="zk1:2181/a") == (Cluster("zk1-2181", "zk1:2181/a", "zk1:2181"),)
+    (cluster,) = load_clusters(zookeeper="zk", name="My zoo", preview_bytes="64", allow_changes=True)
+    assert cluster == Cluster("My-zoo", "zk", "My zoo", allow_changes=True, preview_bytes=64)
+    assert load_clusters(zookeeper="zk", history_dir="kept")[0].history_dir == str(Path.cwd() / "kept")
+    (cluster,) = load_clusters(zookeeper="zk", history_size_mb="0", history_retention_days="7")
+    assert (cluster.history_size_mb, cluster.history_retention_days) == (0, 7)
     monkeypatch.setenv("ZOOSCOPE_ZOOKEEPER", "zk9")
     monkeypatch.setenv("ZOOSCOPE_DIGEST", "ann:hers")
     monkeypatch.setenv("ZOOSCOPE_PREVIEW_BYTES", "128")
-    assert chosen() == (Cluster("zk9-2181", "zk9", "zk9:2181", digest_env="ZOOSCOPE_DIGEST", preview_bytes=128),)
+    assert load_clusters() == (Cluster("zk9-2181", "zk9", "zk9:2181", digest_env="ZOOSCOPE_DIGEST", preview_bytes=128),)
 
 
-def test_several_of_a_file(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_several_clusters_come_from_configuration_file(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     file = tmp_path / "z.toml"
     file.write_text("[clusters.a]\nzookeeper='zk1'\n[clusters.b]\nzookeeper='zk2'")
     monkeypatch.setenv("ZOOSCOPE_CONFIG", str(file))
-    assert [cluster.name for cluster in chosen()] == ["a", "b"] == [c.name for c in chosen(config=str(file))]
-    assert [cluster.name for cluster in chosen(zookeeper="zk")] == ["zk-2181"], "what is typed goes before"
+    assert (
+        [cluster.name for cluster in load_clusters()] == ["a", "b"] == [c.name for c in load_clusters(config=str(file))]
+    )
+    assert [cluster.name for cluster in load_clusters(zookeeper="zk")] == ["zk-2181"], (
+        "options override the environment"
+    )
     for option in (
         "zookeeper",
         "name",
@@ -63,7 +67,7 @@ def test_several_of_a_file(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> N
         "learner",
         "allow_changes",
     ):
-        assert f"--{option.replace('_', '-')} cannot be used with --config" in refusal(
+        assert f"--{option.replace('_', '-')} cannot be used with --config" in get_error(
             config=str(file), **{option: "x"}
         )
 
@@ -72,7 +76,7 @@ BRIDGES = "zookeeper='zk'\nbridges={ca='a', certificate='c', key='k', listen='he
 
 
 @pytest.mark.parametrize(
-    ("lines", "words"),
+    ("lines", "message"),
     [
         ("zookeeper='zk:no'", "[clusters.a], zookeeper: 'no' in 'zk:no' is not a valid port"),
         ("zookeeper='zk'\ntls={ca='ca.pem'}", "[clusters.a.tls], ca: {folder}/ca.pem cannot be read: No such file"),
@@ -94,64 +98,64 @@ BRIDGES = "zookeeper='zk'\nbridges={ca='a', certificate='c', key='k', listen='he
         ),
     ],
 )
-def test_what_the_file_names_is_looked_at(lines: str, words: str, tmp_path: Path) -> None:
+def test_files_and_variables_in_configuration_are_validated(lines: str, message: str, tmp_path: Path) -> None:
     (tmp_path / "z.toml").write_text(f"[clusters.a]\n{lines}")
-    said = refusal(config=str(tmp_path / "z.toml"))
-    assert said.startswith(f"{tmp_path}/z.toml, {words.format(folder=tmp_path)}")
+    error_message = get_error(config=str(tmp_path / "z.toml"))
+    assert error_message.startswith(f"{tmp_path}/z.toml, {message.format(folder=tmp_path)}")
 
 
-def test_what_the_environment_names_is_looked_at(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_environment_settings_are_validated(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("ZOOSCOPE_TLS_CA", "ca.pem")
-    assert refusal(zookeeper="zk").startswith(f"ZOOSCOPE_TLS_CA: {tmp_path}/ca.pem cannot be read")
+    assert get_error(zookeeper="zk").startswith(f"ZOOSCOPE_TLS_CA: {tmp_path}/ca.pem cannot be read")
     monkeypatch.delenv("ZOOSCOPE_TLS_CA")
-    assert refusal().startswith("No cluster specified")
+    assert get_error().startswith("No cluster specified")
     with pytest.raises(ConnectStringError):
-        chosen(zookeeper="zk:no")
+        load_clusters(zookeeper="zk:no")
 
 
 @pytest.mark.parametrize(
-    ("options", "words"),
+    ("options", "message"),
     [
         (["--cluster", "nobody's"], 'Unknown cluster "nobody\'s". Available: zookeeper.'),
         (["--zookeeper", "zk"], "requires --socket"),
         ([], "No cluster specified"),
     ],
 )
-def test_a_bridge_that_cannot_begin_says_why(options: list[str], words: str) -> None:
+def test_bridge_reports_invalid_options(options: list[str], message: str) -> None:
     with pytest.raises(CommandError) as caught:
         call_command("bridge", *options)
-    assert words in str(caught.value)
+    assert message in str(caught.value)
 
 
-def test_a_bridge_asks_which_cluster_of_the_file(monkeypatch: pytest.MonkeyPatch, settings: Any) -> None:
+def test_bridge_requires_cluster_option_with_several_clusters(monkeypatch: pytest.MonkeyPatch, settings: Any) -> None:
     monkeypatch.setenv("ZOOSCOPE_CONFIG", "zooscope.toml")
     settings.CLUSTERS = [Cluster("prod", "zk1"), Cluster("test", "zk2")]
     with pytest.raises(CommandError, match="^--cluster is required. Available: prod, test.$"):
         call_command("bridge")
 
 
-@pytest.mark.parametrize("place", ["/proc/nope", "{folder}/file"])
-def test_a_folder_of_plots_that_cannot_be_written_is_refused_before_anything_starts(place: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize("directory", ["/proc/nope", "{folder}/file"])
+def test_unwritable_history_directory_is_rejected(directory: str, tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
-    place = place.format(folder=tmp_path)
-    why = "no such file or directory" if place.startswith("/proc") else "file exists"
-    alternatives = (why, "not a directory")
-    told = refusal(zookeeper="zk", history_dir=place)
-    assert told.startswith(f"ZOOSCOPE_HISTORY_DIR: cannot write to the directory {place}: ")
-    assert any(words in told for words in alternatives)
+    directory = directory.format(folder=tmp_path)
+    reason = "no such file or directory" if directory.startswith("/proc") else "file exists"
+    alternatives = (reason, "not a directory")
+    error_message = get_error(zookeeper="zk", history_dir=directory)
+    assert error_message.startswith(f"ZOOSCOPE_HISTORY_DIR: cannot write to the directory {directory}: ")
+    assert any(message in error_message for message in alternatives)
     file = tmp_path / "z.toml"
-    file.write_text(f"[clusters.a]\nzookeeper='zk'\nhistory_dir='{place}'")
-    assert f"[clusters.a], history_dir: cannot write to the directory {place}" in refusal(config=str(file))
-    with pytest.raises(CommandError, match=f"history_dir: cannot write to the directory {place}"):
-        call_command("bridge", zookeeper="zk", history_dir=place, socket=tmp_path / "b.sock")
+    file.write_text(f"[clusters.a]\nzookeeper='zk'\nhistory_dir='{directory}'")
+    assert f"[clusters.a], history_dir: cannot write to the directory {directory}" in get_error(config=str(file))
+    with pytest.raises(CommandError, match=f"history_dir: cannot write to the directory {directory}"):
+        call_command("bridge", zookeeper="zk", history_dir=directory, socket=tmp_path / "b.sock")
 
 
-def test_a_full_disk_is_no_reason_not_to_begin(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    def full(**where: Any) -> None:
+def test_full_disk_does_not_prevent_startup(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    def fail_disk_full(**kwargs: Any) -> None:
         raise OSError(errno.ENOSPC, "No space left on device")
 
-    monkeypatch.setattr("tempfile.TemporaryFile", full)
-    assert chosen(zookeeper="zk", history_dir=str(tmp_path / "kept"))[0].history_dir == str(tmp_path / "kept")
+    monkeypatch.setattr("tempfile.TemporaryFile", fail_disk_full)
+    assert load_clusters(zookeeper="zk", history_dir=str(tmp_path / "kept"))[0].history_dir == str(tmp_path / "kept")
 
 
 @pytest.mark.parametrize(
@@ -169,7 +173,7 @@ def test_a_full_disk_is_no_reason_not_to_begin(monkeypatch: pytest.MonkeyPatch, 
 def test_variable_is_rejected_where_it_would_be_ignored(monkeypatch: pytest.MonkeyPatch, name: str, value: str) -> None:
     Path("z.toml").write_text("[clusters.a]\nzookeeper='zk1'")
     monkeypatch.setenv(name, value)
-    assert refusal(config="z.toml").startswith(f"{name} would have no effect with a configuration file.")
+    assert get_error(config="z.toml").startswith(f"{name} would have no effect with a configuration file.")
     with pytest.raises(ConfigError, match=name):
         clusters.load({"ZOOSCOPE_CONFIG": "z.toml", name: value}, "", Path("/bridge.sock"), Path("/run"))
     with pytest.raises(ConfigError, match=f"{name} would have no effect in the demo"):

@@ -1,4 +1,4 @@
-"""The workload over HTTP: one permission for three calls, each with its own row."""
+"""/api/workload: permissions, validation and auditing."""
 
 from __future__ import annotations
 
@@ -10,50 +10,52 @@ from dashboard.models import AuditEntry
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
 from zkbridge.protocol.calls import WORKLOAD
 
-ADDRESSES = {
+WORKLOAD_URLS = {
     "workload.start": "/api/workload",
     "workload.stop": "/api/workload/stop",
     "workload.clear": "/api/workload/clear",
 }
 
 
-def body_of(method: str) -> dict[str, int] | None:
+def get_body(method: str) -> dict[str, int] | None:
     return {"tasks": 1_000, "work": 5} if method == "workload.start" else None
 
 
-async def post(person: SignedInUser, method: str):  # type: ignore[no-untyped-def]
-    return await person.post(ADDRESSES[method], body_of(method))
+async def post(client: SignedInUser, method: str):  # type: ignore[no-untyped-def]
+    return await client.post(WORKLOAD_URLS[method], get_body(method))
 
 
-def test_each_call_has_an_address() -> None:
-    assert set(ADDRESSES) == set(WORKLOAD)
+def test_every_workload_call_has_a_url() -> None:
+    assert set(WORKLOAD_URLS) == set(WORKLOAD)
 
 
 @pytest.mark.parametrize("method", WORKLOAD)
-async def test_an_operator_orders(operator: SignedInUser, hub: FakeHub, method: str) -> None:
+async def test_operator_call_is_forwarded_and_audited(operator: SignedInUser, hub: FakeHub, method: str) -> None:
     hub.outcome = {"tasks": 1_000, "first": 20}
     response = await post(operator, method)
     assert response.status_code == (201 if method == "workload.start" else 200)
     assert response.json() == {"result": "ok", "tasks": 1_000, "first": 20}
-    [(called, parameters, by)] = hub.calls
-    assert (called, by) == (method, "operator")
-    assert parameters == ({"tasks": 1_000, "rate": 0, "seconds": 60, "work": 5} if body_of(method) else {})
-    row = await AuditEntry.objects.aget()
-    assert (row.action, row.result, json.loads(row.parameters)) == (method, "ok", parameters)
+    [(called, parameters, username)] = hub.calls
+    assert (called, username) == (method, "operator")
+    assert parameters == ({"tasks": 1_000, "rate": 0, "seconds": 60, "work": 5} if get_body(method) else {})
+    entry = await AuditEntry.objects.aget()
+    assert (entry.action, entry.result, json.loads(entry.parameters)) == (method, "ok", parameters)
 
 
 @pytest.mark.parametrize("method", WORKLOAD)
-async def test_others_may_not(viewer: SignedInUser, stranger: Browser, hub: FakeHub, method: str) -> None:
+async def test_workload_requires_permission(
+    viewer: SignedInUser, anonymous: Browser, hub: FakeHub, method: str
+) -> None:
     response = await post(viewer, method)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     assert "workload.run" in response.json()["problem"]["message"]
-    response = await stranger.post(ADDRESSES[method], data=b"", content_type="")
+    response = await anonymous.post(WORKLOAD_URLS[method], data=b"", content_type="")
     assert (response.status_code, problem(response)) == (401, "not-authenticated")
     assert hub.calls == [] and not await AuditEntry.objects.aexists()
 
 
-@pytest.mark.parametrize("wrong", ['{"tasks": "many"}', '{"tasks": 1, "speed": 2}', '{"tasks": 1.5}', "[]", ""])
-async def test_bodies_that_are_none(operator: SignedInUser, hub: FakeHub, wrong: str) -> None:
-    response = await operator.post("/api/workload", wrong)
+@pytest.mark.parametrize("invalid", ['{"tasks": "many"}', '{"tasks": 1, "speed": 2}', '{"tasks": 1.5}', "[]", ""])
+async def test_invalid_body_is_rejected(operator: SignedInUser, hub: FakeHub, invalid: str) -> None:
+    response = await operator.post("/api/workload", invalid)
     assert (response.status_code, problem(response)) == (400, "bad-request")
     assert hub.calls == []
