@@ -11,7 +11,7 @@ from dashboard.jobs.context import BridgeClient, JobContext, JobFailedError
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
 from dashboard.jobs.sources import FileSource, LiveSource
 from dashboard.jobs.transfer import Transfer, TransferRules
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from zkbridge.protocol.editing import AclEntry
 
 SMALL_TREE = ("/a/b/c", "/a/b/d", "/a/e", "/a/f/g/h", "/other")

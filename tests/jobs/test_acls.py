@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from dashboard.jobs.acls import AclChange, compute_acl
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import READ_ONLY, SMALL_TREE, make_context
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 

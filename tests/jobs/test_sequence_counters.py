@@ -11,7 +11,7 @@ from dashboard.jobs.context import Outcome
 from dashboard.jobs.move import Move
 from dashboard.jobs.sequence_counters import MAX_LISTED
 from dashboard.jobs.transfer import TransferRules
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import export_subtree, make_context, make_copy, make_import
 
 

@@ -20,7 +20,7 @@ from dashboard.core import sharing
 from dashboard.core.sharing import FairQueue
 from dashboard.jobs import delete, runner, store
 from dashboard.models import AuditEntry, Grant, Job
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from tests.web.support import DEFAULT_CLUSTER, TIMEOUT_SCALE, Browser, SignedInUser, problem
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.editing import AclEntry, Operation

@@ -12,7 +12,7 @@ from django.contrib.auth.models import Group, User
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.jobs import runner, store
 from dashboard.models import AuditEntry, Grant, Job
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from tests.web.support import DEFAULT_CLUSTER, SignedInUser, problem
 from tests.web.test_jobs import run_job, wait_for_job
 from zkbridge.protocol.clusters import Cluster

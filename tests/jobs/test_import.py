@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dashboard.jobs.delete import Deletion
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import READ_ONLY, SMALL_TREE, export_subtree, failure_code, make_context, make_import
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dashboard.jobs.context import JobCancelledError, JobFailedError, ResultLostError
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import READ_ONLY, SESSION, SMALL_TREE, failure_code, make_copy
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry, Operation
 

@@ -48,7 +48,9 @@ async def test_viewer_can_decode_znode(viewer: SignedInUser, hub: FakeHub, decod
     assert raw["hex"] == GZIP.hex() and raw["text"] is None
 
 
-async def test_posted_bytes_decode_like_znode_data(viewer: SignedInUser, hub: FakeHub, decoders: DecodingService) -> None:
+async def test_posted_bytes_decode_like_znode_data(
+    viewer: SignedInUser, hub: FakeHub, decoders: DecodingService
+) -> None:
     set_znode(hub, data=GZIP)
     from_znode = (await viewer.browser.get("/api/decoded?path=%2Fa")).json()
     body = {"data": {"encoding": "base64", "value": base64.b64encode(GZIP).decode()}, "path": "/a"}
@@ -75,13 +77,17 @@ async def test_missing_or_unreadable_znode_is_rejected(
 
 
 @pytest.mark.parametrize("code", ["bridge-unavailable", "not-live"])
-async def test_bridge_error_is_returned(viewer: SignedInUser, hub: FakeHub, decoders: DecodingService, code: str) -> None:
+async def test_bridge_error_is_returned(
+    viewer: SignedInUser, hub: FakeHub, decoders: DecodingService, code: str
+) -> None:
     hub.fail_with(code)
     assert problem(await viewer.browser.get("/api/decoded?path=%2Fa")) == code
 
 
 @pytest.mark.parametrize("path", ["", "a", "/a/", "//", "/a/../b", "/\x00", "/%ff"])
-async def test_invalid_path_is_rejected(viewer: SignedInUser, hub: FakeHub, decoders: DecodingService, path: str) -> None:
+async def test_invalid_path_is_rejected(
+    viewer: SignedInUser, hub: FakeHub, decoders: DecodingService, path: str
+) -> None:
     response = await viewer.browser.get("/api/decoded", {"path": path})
     assert response.status_code == 400 and problem(response) in ("bad-path", "bad-request") or path == "/%ff"
     response = await viewer.post("/api/decode", {"data": TEXT_DATA, "path": path})

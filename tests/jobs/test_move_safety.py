@@ -14,7 +14,7 @@ from dashboard.jobs.context import BridgeClient, JobContext, JobFailedError
 from dashboard.jobs.move import Move, RemainingZnodes
 from dashboard.jobs.subtree import is_same_acl
 from dashboard.jobs.transfer import TransferRules
-from tests.jobs.forest import FakeTree, FakeZnode
+from tests.jobs.fake_tree import FakeTree, FakeZnode
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 
 SESSION = "0x100000f0a0001"

@@ -11,7 +11,7 @@ from dashboard.jobs.compare import HistoryDiff, SubtreeDiff, classify_change
 from dashboard.jobs.context import Outcome, Report
 from dashboard.jobs.sources import LiveSource
 from dashboard.jobs.subtree import ZnodeItem
-from tests.jobs.forest import FakeTree, FakeZnode
+from tests.jobs.fake_tree import FakeTree, FakeZnode
 from tests.jobs.support import READ_ONLY, SESSION, SMALL_TREE, failure_code, make_context, make_copy
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, SubtreeEntry
 from zkbridge.protocol.history import DiffPage, ZnodeDiff

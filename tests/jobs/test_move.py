@@ -8,7 +8,7 @@ import pytest
 
 from dashboard.jobs.move import Move
 from dashboard.jobs.transfer import TransferRules
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import READ_ONLY, SESSION, SMALL_TREE, failure_code, make_context
 from zkbridge.protocol.editing import Operation
 

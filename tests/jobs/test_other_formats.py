@@ -12,7 +12,7 @@ import pytest
 
 from dashboard.jobs import other_formats, sources
 from dashboard.jobs.context import JobFailedError
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import READ_ONLY, SMALL_TREE, export_subtree, make_import
 from zkbridge.protocol.editing import OPEN_ACL
 

@@ -9,7 +9,7 @@ import pytest
 
 from dashboard.jobs.delete import Deletion
 from dashboard.live.bridge_connection import CallFailed
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import SMALL_TREE, make_context
 from zkbridge.protocol.base import Problem
 

@@ -6,7 +6,7 @@ import pytest
 
 from dashboard.jobs.context import JobCancelledError, Outcome, ResultLostError
 from dashboard.jobs.delete import Deletion
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import SMALL_TREE, failure_code, make_context
 
 

@@ -18,7 +18,7 @@ from dashboard.accounts.viewers import VIEWERS
 from dashboard.core.sharing import Claimant, FairQueue
 from dashboard.jobs import runner
 from dashboard.models import AccessLink, ApiToken, AuditEntry, Grant
-from tests.jobs.forest import FakeTree
+from tests.jobs.fake_tree import FakeTree
 from tests.web.support import Browser, SignedInUser, problem
 from tests.web.test_jobs import COPY, DELETE, download_export, run_job, upload, wait_for_job
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry, Operation
