@@ -63,7 +63,7 @@ def main() -> None:
     except (InterfaceError, OperationalError, ProgrammingError) as error:
         from dashboard.core import database
 
-        sys.exit(database.explain(error))
+        sys.exit(database.explain_error(error))
 
 
 if __name__ == "__main__":

@@ -77,5 +77,5 @@ def create_hubs() -> list[tuple[Cluster, Hub]]:
     return hubs
 
 
-urls.check(settings.PREFIX)
+urls.validate_prefix(settings.PREFIX)
 application = create_application(create_hubs(), settings.ORIGINS, DecodingService())

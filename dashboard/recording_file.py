@@ -1,9 +1,13 @@
-"""A stretch of the past as one file: a page that plays it by itself, without a server.
+"""The format of a saved recording: a self-contained HTML file that plays back without a server.
 
-The build makes the page (static/recording.html). At `PLACE` it gets the data, in lines: first a `Head`, then what
-`zkbridge.protocol.tree_playback.RecordedTree` has as ``body``, then the stretches, each as GET /api/recording
-answers it,
-and at last `END`. All but that are JSON, packed with gzip, in base64. Before a stretch are its begin and its end.
+The front-end build produces the page (``static/recording.html``), in which these lines replace `DATA_PLACEHOLDER`:
+
+1. The `Header`.
+2. The ``body`` of a `zkbridge.protocol.tree_playback.RecordedTree`.
+3. One line per segment, as ``GET /api/recording`` returns it, prefixed with its start and end time.
+4. `END_MARKER`.
+
+The payloads are gzipped JSON in base64.
 """
 
 from __future__ import annotations
@@ -16,51 +20,54 @@ from typing import Any
 
 import msgspec
 
-from dashboard.core.assets import NotBuilt
+from dashboard.core.assets import NotBuiltError
 from zkbridge.protocol.recording import Overview
 from zkbridge.protocol.recording_export import TopicExporter, export_frames
 from zkbridge.protocol.tree_playback import ExportScope
 
+# Topic values differ between versions, so the page and its data must have the same one.
 VERSION = metadata.version("zooscope")
-"""Topics have other values in other versions, so the page and the data must be of the same one."""
 
-PLACE = "@recording@"
+DATA_PLACEHOLDER = "@recording@"
 
-END = "end"
+END_MARKER = "end"
 
 
-class Head(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"}):
-    """What the page must know at once. Times are in ms since 1970."""
+class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"}):
+    """The data that the viewer needs before the first segment. Times are Unix milliseconds.
+
+    Attributes:
+        cluster: The cluster's title.
+        at: The point in time at which playback starts, if the user chose one.
+        changes: Rows as in ``GET /api/history``, including the last change to each znode before the recording.
+    """
 
     version: str
     cluster: str
-    """Its title."""
     label: str
     since: float
     until: float
     at: float | None
-    """Where it opens, if somebody has chosen that."""
     overview: Overview
     changes: list[dict[str, Any]]
-    """As GET /api/history answers them, also those from before that made each znode what it was."""
 
 
-def page(dist: Path) -> tuple[str, str]:
-    """What comes before the data, and after them. Raise `NotBuilt`."""
+def read_viewer_html(dist: Path) -> tuple[str, str]:
+    """Return the HTML before and after the data, or raise `NotBuiltError`."""
     try:
-        before, _, after = (dist / "recording.html").read_text("utf-8").partition(PLACE)
+        before, _, after = (dist / "recording.html").read_text("utf-8").partition(DATA_PLACEHOLDER)
     except FileNotFoundError:
-        raise NotBuilt("The recording viewer has not been built.") from None
+        raise NotBuiltError("The recording viewer has not been built.") from None
     return before, after
 
 
-def line(body: bytes) -> str:
-    """``body``: packed JSON."""
+def encode_line(body: bytes) -> str:
+    """Encode gzipped JSON as a line of the file."""
     return base64.b64encode(body).decode() + "\n"
 
 
-def head_line(head: Head) -> str:
-    return line(gzip.compress(msgspec.json.encode(head), mtime=0))
+def encode_header(header: Header) -> str:
+    return encode_line(gzip.compress(msgspec.json.encode(header), mtime=0))
 
 
 def export_overview(overview: Overview, scope: ExportScope) -> Overview:
@@ -83,4 +90,4 @@ def export_segment(body: bytes, since: float, until: float, scope: ExportScope) 
         "gap": segment.get("gap", False),
         "frames": list(export_frames(segment["frames"], begin, end, TopicExporter(scope))),
     }
-    return f"{begin:.0f},{end:.0f},{line(gzip.compress(msgspec.json.encode(exported), mtime=0))}"
+    return f"{begin:.0f},{end:.0f},{encode_line(gzip.compress(msgspec.json.encode(exported), mtime=0))}"

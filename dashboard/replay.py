@@ -63,7 +63,7 @@ def read_data(path: Path) -> str:
     header_line = next(lines, None)
     if header_line is None:
         raise InvalidRecording("The file is not a Zooscope recording.")
-    if not data.rstrip().endswith(b"\n" + recording_file.END.encode()):
+    if not data.rstrip().endswith(b"\n" + recording_file.END_MARKER.encode()):
         raise InvalidRecording("The recording is incomplete. Download it again.")
 
     decoder = _RecordDecoder()
@@ -78,9 +78,9 @@ def read_data(path: Path) -> str:
     while match := SEGMENT_PATTERN.fullmatch(line := next(lines)):
         _, encoded_segment = decoder.decode(match[3], _Frames)
         output.append(f"{int(match[1])},{int(match[2])},{encoded_segment}")
-    if line != recording_file.END.encode() or next(lines, None) is not None:
+    if line != recording_file.END_MARKER.encode() or next(lines, None) is not None:
         raise InvalidRecording(DAMAGED_MESSAGE)
-    return "".join(output) + recording_file.END
+    return "".join(output) + recording_file.END_MARKER
 
 
 class _RecordDecoder:
@@ -96,7 +96,7 @@ class _RecordDecoder:
             record = msgspec.json.decode(self._decompress(compressed), type=record_type)
         except (ValueError, zlib.error, msgspec.DecodeError, RecursionError):
             raise InvalidRecording(DAMAGED_MESSAGE) from None
-        return record, recording_file.line(compressed)
+        return record, recording_file.encode_line(compressed)
 
     def _decompress(self, compressed: bytes) -> bytes:
         limit_bytes = min(MAX_DECOMPRESSED_RECORD_BYTES, self._remaining_bytes)

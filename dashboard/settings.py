@@ -65,7 +65,7 @@ HOME = Path(_general.home or _get_default_home()).absolute()
 RUN = Path(_general.state_dir or HOME)
 SECRET_KEY_FILE = Path(_general.secret_key_file or RUN / "secret-key")
 try:
-    CLUSTERS = clusters.load(
+    CLUSTERS = clusters.load_clusters(
         os.environ,
         os.environ.get("ZOOSCOPE_NAME", "").strip() or "zookeeper",
         Path(_general.bridge_socket or RUN / "bridge.sock"),

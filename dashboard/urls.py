@@ -1,4 +1,4 @@
-"""Every address of the web process but the WebSocket's and those in `dashboard.pages.health`."""
+"""HTTP routes. Health checks are in `dashboard.pages.health`, and WebSocket routes in `dashboard.live.routing`."""
 
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
@@ -46,14 +46,14 @@ handler404 = "dashboard.core.errors.page_not_found"
 handler500 = "dashboard.core.errors.server_error"
 
 
-def check(prefix: str) -> None:
+def validate_prefix(prefix: str) -> None:
     """Raise `ImproperlyConfigured` if the path of ZOOSCOPE_URL begins like an address of Zooscope's own, because then
     nobody could tell whether a proxy has removed it."""
-    first = prefix.removeprefix("/").partition("/")[0]
-    pages = [*health.HEALTH_VIEWS, *(f"/{one.pattern}" for one in urlpatterns)]
-    own = {"c", "live", "static", *(page.split("/")[1] for page in pages)}
-    if first and first in own:
+    first_segment = prefix.removeprefix("/").partition("/")[0]
+    paths = [*health.HEALTH_VIEWS, *(f"/{route.pattern}" for route in urlpatterns)]
+    reserved_segments = {"c", "live", "static", *(page.split("/")[1] for page in paths)}
+    if first_segment and first_segment in reserved_segments:
         raise ImproperlyConfigured(
-            f"ZOOSCOPE_URL cannot have the path {prefix}, because Zooscope's own URLs start with /{first}. "
+            f"ZOOSCOPE_URL cannot have the path {prefix}, because Zooscope's own URLs start with /{first_segment}. "
             "Choose another path, such as /zooscope."
         )

@@ -65,7 +65,7 @@ async def login_view(request: HttpRequest) -> HttpResponse:
     name = request.POST.get("name", "").strip()
     next_url = safe_next_url(request.POST.get("next", ""))
     address = request.META.get("REMOTE_ADDR") or ""
-    buckets = rate_limit.password_buckets(name, address, devices.of(request, name))
+    buckets = rate_limit.password_buckets(name, address, devices.get_device_id(request, name))
     wait_seconds = await rate_limit.count_attempt(buckets)
     if wait_seconds:
         logger.warning("Rate limiting sign-in attempts from %s", address)

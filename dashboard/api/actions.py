@@ -24,7 +24,7 @@ from dashboard.accounts import audit_log, permissions
 from dashboard.accounts.audit_log import Result
 from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import PATIENCE
@@ -59,7 +59,7 @@ class Command:
         return self.parameters
 
     async def execute(self, hub: Any, username: str) -> dict[str, Any]:
-        """Run the command once and return its result, or raise `CallFailed`."""
+        """Run the command once and return its result, or raise `CallError`."""
         value: dict[str, Any] = await hub.call(self.method, self.parameters, username)
         return value
 
@@ -170,7 +170,7 @@ async def audit_download(entry: AuditEntry, get_message: Callable[[], str]) -> A
         yield
         result = Result.OK
         code = ""
-    except (CallFailed, RequestError) as error:
+    except (CallError, RequestError) as error:
         code = error.problem.code
         raise
     finally:
@@ -190,7 +190,7 @@ async def _execute_and_record(request: HttpRequest, command: Command, entry: Aud
         result = Result.OK
         payload = {"result": "ok", **value}
         code = ""
-    except CallFailed as error:
+    except CallError as error:
         code = error.problem.code
         result = Result.UNKNOWN if code == "unknown" else Result.FAILED
         payload = {"problem": serialize_problem(error.problem)}
@@ -226,16 +226,16 @@ async def _build_response(
     problem = Problem(**payload["problem"])
     try:
         extra = await command.get_error_details(get_hub(request), problem, entry.pk)
-    except (CallFailed, RequestError):
+    except (CallError, RequestError):
         extra = {}
     return errors.json_response(problem, **extra)
 
 
 def get_hub(request: HttpRequest) -> AuthorizedHub:
-    """Return the hub of the request's cluster on behalf of its user. Raise `CallFailed` if there is none."""
+    """Return the hub of the request's cluster on behalf of its user. Raise `CallError` if there is none."""
     hub = getattr(request, "scope", {}).get("hub")
     if hub is None:
-        raise CallFailed(
+        raise CallError(
             errors.make_problem(
                 "bridge-unavailable", "The bridge for this cluster is unavailable. Nothing was changed."
             )
@@ -281,7 +281,7 @@ class AuthorizedHub:
         try:
             await permissions.recheck(self._user)
         except RequestError as error:
-            raise CallFailed(error.problem) from None
+            raise CallError(error.problem) from None
 
 
 def _get_request_id(request: HttpRequest) -> UUID | None:
@@ -298,7 +298,7 @@ async def query_bridge(request: HttpRequest, method: str, parameters: dict[str, 
     """Make a read-only, unaudited call to the bridge. Raise `RequestError` if it fails."""
     try:
         return await get_hub(request).call(method, parameters, request.auth.get_username())
-    except CallFailed as error:
+    except CallError as error:
         raise RequestError(_BRIDGE_UNRESPONSIVE if error.problem.code == "unknown" else error.problem) from None
 
 
@@ -367,7 +367,7 @@ async def _poll_verdict(hub: Any, entry: AuditEntry, parameters: dict[str, Any],
         try:
             verdict = await hub.call(method, parameters, entry.user)
             break
-        except CallFailed as error:
+        except CallError as error:
             logger.info("The outcome of audit log entry %s is still unknown: %s", entry.pk, error.problem.code)
             if error.problem.code in ("bad-request", "no-such-method"):
                 verdict = {"verdict": "undetermined", "words": error.problem.message}

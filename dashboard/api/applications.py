@@ -9,7 +9,7 @@ from ninja import Field, Router, Schema
 from dashboard.api import actions
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.groups import Group, GroupHealth, Groups, Leadership
 from zkbridge.protocol.status import SERVED_STATES, Status
 
@@ -47,7 +47,7 @@ async def list_applications(request: HttpRequest) -> HttpResponse:
     """
     try:
         snapshots = await actions.get_hub(request).get_snapshots(("status", "groups"), SNAPSHOT_TIMEOUT_SECONDS)
-    except CallFailed as error:
+    except CallError as error:
         raise RequestError(error.problem) from None
     if len(snapshots) < 2:
         reason = "Applications cannot be listed because the bridge is unavailable."

@@ -12,7 +12,7 @@ from dashboard.api import schemas
 from dashboard.api.actions import EmptyRequest, get_hub, run_action
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 
 router = Router(tags=["classroom"])
 lecturer_router = Router(tags=["classroom"])
@@ -90,7 +90,7 @@ async def _call_as_participant(request: HttpRequest, method: str, **parameters: 
         )
     try:
         return PhoneResponse(**await get_hub(request).call(method, parameters, request.auth.get_username()))
-    except CallFailed as error:
+    except CallError as error:
         raise RequestError(error.problem) from None
 
 

@@ -24,7 +24,7 @@ from dashboard.core.sharing import Claimant, FairPool
 from dashboard.jobs.compare import classify_change, serialize_side
 from dashboard.jobs.context import BridgeClient, format_znodes
 from dashboard.jobs.subtree import ZnodeItem
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE, DiffPage, History, PastChange
 from zkbridge.protocol.usage import SessionActivityDetail, SessionActivityList
 from zkbridge.protocol.znodes import MissingDataReason
@@ -165,7 +165,7 @@ async def download_diff(request: HttpRequest, query: Query[HistoryDiffQuery]) ->
     pages = BridgeClient(actions.get_hub(request), request.auth.get_username()).iterate_diff_pages(path, since, until)
     try:
         first_page = await anext(pages)
-    except CallFailed as error:
+    except CallError as error:
         raise RequestError(error.problem) from None
     entry = await actions.open_audit_entry(request, "subtree.export", path, {"path": path, "from": since, "to": until})
     cluster = clusters.get_cluster(request)

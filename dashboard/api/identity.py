@@ -20,7 +20,7 @@ from dashboard.api.actions import Command, execute_command
 from dashboard.api.schemas import ZnodePath
 from dashboard.api.znodes import CLUSTER_UNREACHABLE, validate_path
 from dashboard.core import clusters
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.calls import IDENTITY
 from zkbridge.protocol.editing import IdentityReadResult
 
@@ -83,8 +83,8 @@ class IdentityRead(Command):
     async def execute(self, hub: Any, username: str) -> dict[str, Any]:
         try:
             self.result = await super().execute(hub, username)
-        except CallFailed as error:
-            raise CallFailed(CLUSTER_UNREACHABLE if error.problem.code == "unknown" else error.problem) from None
+        except CallError as error:
+            raise CallError(CLUSTER_UNREACHABLE if error.problem.code == "unknown" else error.problem) from None
         return {}
 
 

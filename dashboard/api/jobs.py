@@ -33,7 +33,7 @@ from dashboard.jobs.move import Move
 from dashboard.jobs.runner import JobWork
 from dashboard.jobs.sources import FileSource, HistorySource, LiveSource
 from dashboard.jobs.transfer import Transfer, TransferRules
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
@@ -169,7 +169,7 @@ class MoveRequest(DestinationRequest):
 
 class RecursiveAclRequest(JobRequest):
     confirm: ZnodePath
-    acl: Annotated[list[AclEntryRequest], Field(min_length=1, max_length=acl.MOST)]
+    acl: Annotated[list[AclEntryRequest], Field(min_length=1, max_length=acl.MAX_ENTRIES)]
     # Replace the ACL, or add or remove these permissions.
     mode: Literal["replace", "add", "remove"]
     # Remove permissions even if no identity could change the ACL afterwards.
@@ -277,7 +277,7 @@ async def set_acl(request: HttpRequest, body: RecursiveAclRequest) -> HttpRespon
     await identity_rate_limit.count_acl_attempts(request, body.path, entries)
     if any(map(acl.is_masked, entries)):
         entries = await _unmask_digests(request, body.path, entries)
-    masked_acl = [{**msgspec.to_builtins(ace), "id": acl.masked(ace).id} for ace in entries]
+    masked_acl = [{**msgspec.to_builtins(ace), "id": acl.mask_digest(ace).id} for ace in entries]
     parameters = {"path": body.path, "acl": masked_acl, "mode": body.mode, **({"force": True} if body.force else {})}
 
     def create_work(context: JobContext) -> AclChange:
@@ -409,8 +409,8 @@ async def _unmask_digests(request: HttpRequest, path: str, entries: list[AclEntr
         raise RequestError(errors.make_problem("not-permitted", message, "Provide the password instead."))
     znode = await read_existing_znode(request, path)
     try:
-        return acl.unmasked(entries, znode.acl or [])
-    except acl.BadAcl as error:
+        return acl.restore_digests(entries, znode.acl or [])
+    except acl.InvalidAclError as error:
         raise RequestError(errors.make_problem("bad-acl", str(error), "Nothing was changed.")) from None
 
 
@@ -614,7 +614,7 @@ async def _start_job(
         slot = runner.job_slots.enqueue(get_requester(request, is_write=audited))
     except CapacityError:
         raise await _abort_job(job, runner.QUEUE_FULL) from None
-    except (CallFailed, RequestError) as error:
+    except (CallError, RequestError) as error:
         raise await _abort_job(job, error.problem) from None
     runner.start(job, BridgeClient(hub, job.user), create_work, slot)
     return _accepted_response(job)

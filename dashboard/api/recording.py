@@ -24,7 +24,7 @@ from dashboard.api.actions import query_bridge
 from dashboard.api.history import UnixMs, serialize_change
 from dashboard.api.schemas import file_response, protocol_response
 from dashboard.core import clusters, errors
-from dashboard.core.assets import NotBuilt
+from dashboard.core.assets import NotBuiltError
 from dashboard.core.errors import RequestError
 from dashboard.models import AuditEntry
 from zkbridge.protocol.recording import MAX_OVERVIEW_BUCKETS, EncodedSegment, Overview
@@ -217,8 +217,8 @@ async def export_file(request: HttpRequest, query: Query[RecordingFileQuery]) ->
             errors.make_problem("too-large", message, f"About {max_duration} would fit. Choose a shorter time range.")
         )
     try:
-        html_start, html_end = recording_file.page(settings.STATIC_ROOT)
-    except NotBuilt as error:
+        html_start, html_end = recording_file.read_viewer_html(settings.STATIC_ROOT)
+    except NotBuiltError as error:
         raise RequestError(errors.make_problem("failed", str(error))) from None
     tree = msgspec.convert(
         await query_bridge(request, "recording.tree", {"since": since, "until": until}), RecordedTree
@@ -226,7 +226,7 @@ async def export_file(request: HttpRequest, query: Query[RecordingFileQuery]) ->
     audit_parameters = {"from": int(since), "to": int(until)}
     entry = await actions.open_audit_entry(request, "subtree.export", "/", audit_parameters)
     cluster = clusters.get_cluster(request)
-    head = recording_file.Head(
+    head = recording_file.Header(
         recording_file.VERSION,
         cluster.title,
         cluster.label,
@@ -238,8 +238,8 @@ async def export_file(request: HttpRequest, query: Query[RecordingFileQuery]) ->
     )
 
     async def generate_chunks() -> AsyncIterator[str]:
-        yield html_start + recording_file.head_line(head)
-        yield recording_file.line(tree.body)
+        yield html_start + recording_file.encode_header(head)
+        yield recording_file.encode_line(tree.body)
         at = since
         has_more = True
         while has_more:
@@ -248,7 +248,7 @@ async def export_file(request: HttpRequest, query: Query[RecordingFileQuery]) ->
             yield await asyncio.to_thread(recording_file.export_segment, segment.body, since, until, tree.scope)
             at = segment.end
             has_more = segment.complete and segment.end < until
-        yield recording_file.END + html_end
+        yield recording_file.END_MARKER + html_end
 
     name = f"zooscope-{datetime.fromtimestamp(since / 1000, UTC):%Y%m%d-%H%M%S}.html"
     return StreamingHttpResponse(

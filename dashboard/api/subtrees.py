@@ -22,7 +22,7 @@ from dashboard.jobs import sources
 from dashboard.jobs.context import BridgeClient, format_uncopyable_acls, format_znodes
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
 from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.editing import MAX_DATA_BYTES, ReadSubtreePage, SubtreeCount, SubtreePage
 
 router = Router(tags=["subtrees"])
@@ -67,7 +67,7 @@ async def export(
         if before:
             return await _export_from_history(request, client, {**parameters, "before": before})
         subtree_count = await client.count(path)
-    except CallFailed as error:
+    except CallError as error:
         raise RequestError(error.problem) from None
     if not subtree_count.exists:
         raise RequestError(
@@ -92,7 +92,7 @@ async def export(
 async def _export_from_history(
     request: HttpRequest, client: BridgeClient, parameters: dict[str, Any]
 ) -> StreamingHttpResponse:
-    """Export the subtree as it was before a recorded change. Raise `CallFailed` if the bridge call fails."""
+    """Export the subtree as it was before a recorded change. Raise `CallError` if the bridge call fails."""
     pages = client.iterate_past_pages(parameters["path"], parameters["before"])
     first_items, page = await anext(pages)
     if not first_items:

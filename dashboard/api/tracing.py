@@ -7,7 +7,7 @@ from dashboard.api import actions
 from dashboard.api.schemas import protocol_response
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.tracing import Tracing
 
 router = Router(tags=["sessions"])
@@ -20,7 +20,7 @@ async def list_clients(request: HttpRequest) -> HttpResponse:
     """``address`` is the connect string of the tracing proxy, or '' if tracing is disabled."""
     try:
         snapshots = await actions.get_hub(request).get_snapshots(("tracing",), SNAPSHOT_TIMEOUT_SECONDS)
-    except CallFailed as error:
+    except CallError as error:
         raise RequestError(error.problem) from None
     if "tracing" not in snapshots:
         message = "Tracing data is unavailable because Zooscope cannot reach the cluster."

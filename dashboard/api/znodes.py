@@ -21,7 +21,7 @@ from dashboard.api.schemas import EMPTY_DATA, Data, ZnodePath, file_response
 from dashboard.core import acl, errors
 from dashboard.core.errors import RequestError
 from dashboard.jobs.subtree import parent_of
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import AclEntry, ChildNames, ZnodeContents
@@ -53,7 +53,7 @@ class AclEntryRequest(Schema):
 class AclRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    acl: Annotated[list[AclEntryRequest], Field(min_length=1, max_length=acl.MOST)]
+    acl: Annotated[list[AclEntryRequest], Field(min_length=1, max_length=acl.MAX_ENTRIES)]
     aversion: schemas.Version
 
 
@@ -79,7 +79,7 @@ class CreateRequest(Schema):
     # In ms, only for kind 'ttl'.
     ttl: Annotated[int, Field(ge=0, lt=1 << 40)] = 0
     # Defaults to the open ACL, world:anyone:cdrwa.
-    acl: list[AclEntryRequest] = Field(default_factory=list, min_length=1, max_length=acl.MOST)
+    acl: list[AclEntryRequest] = Field(default_factory=list, min_length=1, max_length=acl.MAX_ENTRIES)
     # Also create missing parents, without data and with the same ACL.
     parents: bool = False
 
@@ -178,14 +178,14 @@ async def set_acl(request: HttpRequest, path: ZnodePath, body: AclRequest) -> Ht
     if masked_ids := {ace.id for ace in entries if acl.is_masked(ace)}:
         # ZooKeeper removes duplicate entries, which reveals whether a password matches a masked digest.
         await identity_rate_limit.count_acl_attempts(
-            request, path, [ace for ace in entries if acl.masked(ace).id in masked_ids]
+            request, path, [ace for ace in entries if acl.mask_digest(ace).id in masked_ids]
         )
         znode = await read_existing_znode(request, path)
         if znode.acl_problem:
             raise RequestError(znode.acl_problem)
         try:
-            entries = acl.unmasked(entries, _require_readable_acl(znode.acl))
-        except acl.BadAcl as error:
+            entries = acl.restore_digests(entries, _require_readable_acl(znode.acl))
+        except acl.InvalidAclError as error:
             raise RequestError(errors.make_problem("bad-acl", str(error), "Nothing was changed.")) from None
     parameters = {"path": path, "acl": _serialize_acl(entries), "aversion": body.aversion}
     return await execute_command(request, ZnodeChange("znode.acl", path, parameters))
@@ -204,10 +204,10 @@ def parse_acl(entries: list[AclEntryRequest]) -> list[AclEntry]:
     """Validate a requested ACL and hash its passwords, or raise `RequestError`. Masked digests are kept."""
     try:
         return [
-            acl.written(entry.scheme, entry.id, entry.perms, entry.user, entry.password, position)
+            acl.parse_entry(entry.scheme, entry.id, entry.perms, entry.user, entry.password, position)
             for position, entry in enumerate(entries, 1)
         ]
-    except acl.BadAcl as error:
+    except acl.InvalidAclError as error:
         raise RequestError(errors.make_problem("bad-acl", str(error), "Nothing was changed.")) from None
 
 
@@ -296,7 +296,7 @@ async def read_znode(request: HttpRequest, path: str) -> ZnodeContents:
     validate_path(path)
     try:
         return await read_znode_from_hub(actions.get_hub(request), path, request.auth.get_username())
-    except CallFailed as error:
+    except CallError as error:
         raise RequestError(error.problem) from None
 
 
@@ -321,14 +321,14 @@ async def read_unredacted_znode(request: HttpRequest, path: str) -> ZnodeContent
 
 
 async def read_znode_from_hub(hub: Any, path: str, username: str) -> ZnodeContents:
-    """Read a znode for a user whose permission has been checked. Raise `CallFailed` if the call fails."""
+    """Read a znode for a user whose permission has been checked. Raise `CallError` if the call fails."""
     try:
         return msgspec.convert(await hub.call("znode.read", {"path": path}, username), ZnodeContents)
-    except CallFailed as error:
+    except CallError as error:
         if error.problem.code != "unknown":
             raise
         message = "Cannot read the znode because the cluster is unreachable."
-        raise CallFailed(errors.make_problem("bridge-unavailable", message, "Try again in a few seconds.")) from None
+        raise CallError(errors.make_problem("bridge-unavailable", message, "Try again in a few seconds.")) from None
 
 
 # Modifying a znode
@@ -365,13 +365,13 @@ class ZnodeChange(Command):
             async with asyncio.timeout(MARK_TIMEOUT_SECONDS):
                 self.mark = await hub.call("znode.mark", mark_request, username)
         except TimeoutError:
-            raise CallFailed(CLUSTER_UNREACHABLE) from None
-        except CallFailed as error:
-            raise CallFailed(CLUSTER_UNREACHABLE if error.problem.code == "unknown" else error.problem) from None
+            raise CallError(CLUSTER_UNREACHABLE) from None
+        except CallError as error:
+            raise CallError(CLUSTER_UNREACHABLE if error.problem.code == "unknown" else error.problem) from None
         current_stat = self.mark.get("stat") or {}
         for name, zxid in self.expected_zxids.items():
             if zxid and name in current_stat and int(current_stat[name], 16) != int(zxid, 16):
-                raise CallFailed(CONFLICT_PROBLEMS[name])
+                raise CallError(CONFLICT_PROBLEMS[name])
         return await super().execute(hub, username)
 
     async def get_error_details(self, hub: Any, problem: Problem, audit_id: int) -> dict[str, Any]:
@@ -399,7 +399,7 @@ class ZnodeChange(Command):
 
 
 def _mask_entry(entry: dict[str, Any]) -> dict[str, Any]:
-    return {**entry, "id": acl.masked(AclEntry(**entry)).id}
+    return {**entry, "id": acl.mask_digest(AclEntry(**entry)).id}
 
 
 CONFLICT_PROBLEMS = {

@@ -1,7 +1,7 @@
-"""ACLs in the form that people read and write: with schemes in words, hidden digests, and passwords. Pure.
+"""Parse, describe and mask ACL entries for the API.
 
-Nobody sees the digest of a password (CVE-2019-0201). There is a mask instead, and if somebody sends the mask back, the
-existing digest stays.
+Password digests are never shown (CVE-2019-0201). They are replaced with a mask, and an entry that is sent back with the
+mask keeps its existing digest.
 """
 
 import re
@@ -10,56 +10,62 @@ from collections.abc import Iterable, Sequence
 from zkbridge.protocol.editing import AclEntry, make_digest_id
 
 MASK = "•••"
-PERMS = {"c": "create children", "d": "delete children", "r": "read", "w": "write", "a": "administer"}
-"""The letters in their usual order."""
+# In ZooKeeper's usual order.
+PERMISSION_LABELS = {"c": "create children", "d": "delete children", "r": "read", "w": "write", "a": "administer"}
 
-MOST = 1_000
-"""Entries that an ACL can have."""
+MAX_ENTRIES = 1_000
 
-_HALF = re.compile("[\ud800-\udfff]")
-"""Of a character beyond U+FFFF: JSON can have it alone, and no encoding has."""
+# JSON allows unpaired surrogates, but they cannot be encoded as UTF-8.
+_SURROGATE = re.compile("[\ud800-\udfff]")
 
 _DIGEST = re.compile(r"[A-Za-z0-9+/]{27}=")
 
 
-class BadAcl(ValueError):
-    """Raised for an ACL that is not valid. The text says where and why, and has no secrets."""
+class InvalidAclError(ValueError):
+    """An ACL is invalid. The message names the entry, and contains no secrets."""
 
 
-def masked(ace: AclEntry) -> AclEntry:
-    """The same id without the digest of a password. ZooKeeper also accepts 'bob:DIGEST:', so only the first colon
-    counts."""
+def mask_digest(ace: AclEntry) -> AclEntry:
+    """Hide the password digest. ZooKeeper also accepts "bob:DIGEST:", so the ID is cut at the first colon."""
     if ace.scheme != "digest":
         return ace
     user, colon, _ = ace.id.partition(":")
     return AclEntry(ace.scheme, f"{user}:{MASK}" if colon else MASK, ace.perms)
 
 
-def words(ace: AclEntry) -> str:
-    """One entry as a sentence: 'User bob, by password, may read and write.'"""
-    return f"{_who(ace)} {_may(ace.perms)}."
+def describe_entry(ace: AclEntry) -> str:
+    """Return a sentence such as "User bob (digest) can read and write."
+    """
+    return f"{_describe_identity(ace)} {_describe_permissions(ace.perms)}."
 
 
-def written(scheme: str, id: str, perms: str, user: str | None, password: str | None, place: int) -> AclEntry:
-    """An entry from a person, with the digest instead of the password. Raise `BadAcl`. ``place`` counts from 1."""
-    entry = f"ACL entry {place}"
+def parse_entry(scheme: str, id: str, perms: str, user: str | None, password: str | None, position: int) -> AclEntry:
+    """Validate an entry from a request, and replace its password with a digest.
+
+    Args:
+        position: The entry's number in error messages, starting at 1.
+
+    Raises:
+        InvalidAclError: The entry is invalid.
+    """
+    entry = f"ACL entry {position}"
     if not scheme or not scheme.isprintable() or len(scheme) > 60:
-        raise BadAcl(f"{entry} has no scheme. ZooKeeper's own schemes are world, digest, ip, auth, x509 and sasl.")
-    if any(_HALF.search(text) for text in (id, user or "", password or "")):
-        raise BadAcl(f"{entry} has an unpaired surrogate in its id, user or password.")
-    unknown = set(perms) - PERMS.keys()
+        raise InvalidAclError(f"{entry} has no scheme. ZooKeeper's own schemes are world, digest, ip, auth, x509 and sasl.")
+    if any(_SURROGATE.search(text) for text in (id, user or "", password or "")):
+        raise InvalidAclError(f"{entry} has an unpaired surrogate in its id, user or password.")
+    unknown = set(perms) - PERMISSION_LABELS.keys()
     if unknown or not perms:
-        raise BadAcl(f"{entry} needs permissions: letters from 'cdrwa' (create, delete, read, write, admin).")
-    ordered = "".join(letter for letter in PERMS if letter in perms)
+        raise InvalidAclError(f"{entry} needs permissions: letters from 'cdrwa' (create, delete, read, write, admin).")
+    ordered = "".join(letter for letter in PERMISSION_LABELS if letter in perms)
     if user is None and password is None:
         return AclEntry(scheme, id, ordered)
     if scheme != "digest" or id or not user or password is None:
-        raise BadAcl(
+        raise InvalidAclError(
             f"{entry} is not valid: user and password must be given together, with the scheme 'digest' and "
             "without an id."
         )
     if ":" in user:
-        raise BadAcl(f"{entry} has a username that contains ':', which ZooKeeper uses to separate the password.")
+        raise InvalidAclError(f"{entry} has a username that contains ':', which ZooKeeper uses to separate the password.")
     return AclEntry(scheme, make_digest_id(user, password), ordered)
 
 
@@ -67,36 +73,40 @@ def is_masked(ace: AclEntry) -> bool:
     return ace.scheme == "digest" and ace.id.endswith(MASK)
 
 
-def unmasked(acl: Sequence[AclEntry], present: Iterable[AclEntry]) -> list[AclEntry]:
-    """Replace each mask with the digest that the same user has in ``present``. Raise `BadAcl` if there is none."""
+def restore_digests(acl: Sequence[AclEntry], current_acl: Iterable[AclEntry]) -> list[AclEntry]:
+    """Replace each mask with the same user's digest in ``current_acl``.
+
+    Raises:
+        InvalidAclError: The digest is missing or ambiguous.
+    """
     digests: dict[str, set[str]] = {}
-    for ace in present:
+    for ace in current_acl:
         if ace.scheme == "digest":
-            digests.setdefault(masked(ace).id, set()).add(ace.id)
-    return [_unmasked(ace, digests, place) if is_masked(ace) else ace for place, ace in enumerate(acl, 1)]
+            digests.setdefault(mask_digest(ace).id, set()).add(ace.id)
+    return [_restore_digest(ace, digests, position) if is_masked(ace) else ace for position, ace in enumerate(acl, 1)]
 
 
-def _unmasked(ace: AclEntry, digests: dict[str, set[str]], place: int) -> AclEntry:
-    found = digests.get(ace.id, set())
-    entry = f"ACL entry {place} has a masked digest"
-    if len(found) != 1:
-        why = (
+def _restore_digest(ace: AclEntry, digests: dict[str, set[str]], position: int) -> AclEntry:
+    candidates = digests.get(ace.id, set())
+    entry = f"ACL entry {position} has a masked digest"
+    if len(candidates) != 1:
+        reason = (
             "for a user with several digests in the current ACL"
-            if found
+            if candidates
             else "for a user who is not in the current ACL"
         )
-        raise BadAcl(f"{entry} {why}. Provide the password instead.")
-    (known,) = found
-    if not _DIGEST.fullmatch(known.rpartition(":")[2]):
-        raise BadAcl(f"{entry} that ZooKeeper hides from Zooscope. Provide the password instead.")
-    return AclEntry(ace.scheme, known, ace.perms)
+        raise InvalidAclError(f"{entry} {reason}. Provide the password instead.")
+    (digest_id,) = candidates
+    if not _DIGEST.fullmatch(digest_id.rpartition(":")[2]):
+        raise InvalidAclError(f"{entry} that ZooKeeper hides from Zooscope. Provide the password instead.")
+    return AclEntry(ace.scheme, digest_id, ace.perms)
 
 
-def _who(ace: AclEntry) -> str:
+def _describe_identity(ace: AclEntry) -> str:
     if (ace.scheme, ace.id) == ("world", "anyone"):
         return "Anyone"
     if ace.scheme == "digest":
-        user = masked(ace).id.rpartition(":")[0]
+        user = mask_digest(ace).id.rpartition(":")[0]
         return f"User {user} (digest)" if user else "A digest user"
     if ace.scheme == "ip":
         return f"Any client at {ace.id}"
@@ -111,10 +121,10 @@ def _who(ace: AclEntry) -> str:
     return f"{ace.id} ({ace.scheme})"
 
 
-def _may(perms: str) -> str:
-    if set(perms) == PERMS.keys():
+def _describe_permissions(perms: str) -> str:
+    if set(perms) == PERMISSION_LABELS.keys():
         return "has all permissions"
-    can = [PERMS[letter] for letter in PERMS if letter in perms]
-    if not can:
+    labels = [PERMISSION_LABELS[letter] for letter in PERMISSION_LABELS if letter in perms]
+    if not labels:
         return "has no permissions"
-    return f"can {' and '.join(filter(None, (', '.join(can[:-1]), can[-1])))}"
+    return f"can {' and '.join(filter(None, (', '.join(labels[:-1]), labels[-1])))}"

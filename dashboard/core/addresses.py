@@ -1,8 +1,7 @@
-"""Finds the address of the client. Pure.
+"""Determine a client's IP address behind reverse proxies.
 
-Behind a reverse proxy, every connection comes from the proxy. Each proxy adds the address that has asked it to
-X-Forwarded-For. So the last entry that is not a trusted proxy is the client. The client itself may have written the
-entries before it.
+Each proxy appends the address of its peer to X-Forwarded-For. The client is therefore the last entry that is not a
+trusted proxy. Earlier entries may be forged.
 """
 
 from __future__ import annotations
@@ -15,44 +14,48 @@ Network = IPv4Network | IPv6Network
 
 
 def parse_address(text: str) -> Address | None:
-    """The address, or None. Some proxies add a port."""
+    """Parse an address with an optional port, or return None if it is invalid."""
     text = text.strip()
     if text.startswith("["):
         text = text[1:].partition("]")[0]
     elif text.count(":") == 1:
         text = text.partition(":")[0]
     try:
-        found = ip_address(text)
+        address = ip_address(text)
     except ValueError:
         return None
-    return (found.ipv4_mapped or found) if isinstance(found, IPv6Address) else found
+    return (address.ipv4_mapped or address) if isinstance(address, IPv6Address) else address
 
 
 def parse_networks(text: str) -> tuple[Network, ...]:
-    """Addresses and networks, separated by commas. Raise `ValueError`."""
+    """Parse comma-separated addresses and networks, or raise `ValueError`."""
     return tuple(ip_network(part.strip()) for part in text.split(",") if part.strip())
 
 
 def get_client_address(peer: str, forwarded: Iterable[bytes], proxies: Sequence[Network]) -> str:
-    """The address of the client. ``forwarded`` has all headers X-Forwarded-For. They are used only if ``peer`` is one
-    of ``proxies``, or '' for a Unix socket, which only a proxy on this machine opens."""
+    """Return the client's address.
+
+    Args:
+        peer: The address of the connection, or "" for a Unix socket, which only a local proxy can open.
+        forwarded: The values of all X-Forwarded-For headers. They are ignored unless ``peer`` is a trusted proxy.
+    """
     entries = [entry.decode("latin1") for header in forwarded for entry in header.split(b",")]
     while entries and (not peer or is_trusted(peer, proxies)):
-        found = parse_address(entries.pop())
-        if found is None:
+        address = parse_address(entries.pop())
+        if address is None:
             break
-        peer = str(found)
+        peer = str(address)
     return peer
 
 
 def is_trusted(peer: str, proxies: Sequence[Network]) -> bool:
-    found = parse_address(peer)
-    return found is not None and any(found in network for network in proxies)
+    address = parse_address(peer)
+    return address is not None and any(address in network for network in proxies)
 
 
-def get_client_network(address: str, bits: int = 64) -> str:
-    """The address. For IPv6, the network that one customer has: its first ``bits``."""
-    found = parse_address(address)
-    if found is None:
+def get_client_network(address: str, prefix_length: int = 64) -> str:
+    """Return the key for per-address limits: an IPv4 address, or the IPv6 prefix that one subscriber controls."""
+    parsed = parse_address(address)
+    if parsed is None:
         return "unknown"
-    return str(ip_network((found, bits), strict=False) if isinstance(found, IPv6Address) else found)
+    return str(ip_network((parsed, prefix_length), strict=False) if isinstance(parsed, IPv6Address) else parsed)

@@ -1,4 +1,4 @@
-"""The clusters of this web process, and the cluster of a request."""
+"""Load the cluster configuration, and find the cluster of a request."""
 
 import importlib.util
 import json
@@ -23,46 +23,53 @@ from zkbridge.protocol.clusters import (
 )
 
 MAX_CONFIG_FILE_BYTES = 1_048_576
-"""Bytes that a configuration file can have."""
 
 
 def get_cluster(request: HttpRequest) -> Cluster:
-    """The cluster of ``request``: the one in its address, or the first."""
+    """Return the cluster in the request's URL, or the first cluster."""
     return get_scope_cluster(getattr(request, "scope", {}))
 
 
 def get_scope_cluster(scope: Mapping[str, Any]) -> Cluster:
-    """The cluster of a socket, or of something else with a scope."""
-    found: Cluster | None = scope.get("cluster")
-    return found or settings.CLUSTERS[0]
+    cluster: Cluster | None = scope.get("cluster")
+    return cluster or settings.CLUSTERS[0]
 
 
 def get_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Any]]:
-    """All clusters with their hubs. Below ``/c/NAME`` only this one."""
+    """Return all clusters with their hubs, or only the request's cluster if its URL is under ``/c/NAME``."""
     scope = getattr(request, "scope", {})
-    here = [(get_cluster(request), scope.get("hub"))]
-    return here if request.META.get("SCRIPT_NAME", "") != settings.PREFIX else scope.get("hubs") or here
+    own_hub = [(get_cluster(request), scope.get("hub"))]
+    return own_hub if request.META.get("SCRIPT_NAME", "") != settings.PREFIX else scope.get("hubs") or own_hub
 
 
 def get_other_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Any]]:
-    """All clusters but the one of ``request``, with their hubs."""
-    here = get_cluster(request).name
-    return [(cluster, hub) for cluster, hub in getattr(request, "scope", {}).get("hubs", ()) if cluster.name != here]
+    """Return all clusters except the request's, with their hubs."""
+    own_name = get_cluster(request).name
+    hubs = getattr(request, "scope", {}).get("hubs", ())
+    return [(cluster, hub) for cluster, hub in hubs if cluster.name != own_name]
 
 
 def get_url_prefix(name: str) -> str:
-    """Where the addresses of this cluster begin. Those of the first one also begin at the home page."""
+    """Return the path at which a cluster is mounted. The first cluster is also mounted at the root."""
     return f"{settings.PREFIX}/c/{name}"
 
 
 def url_prefixes(request: HttpRequest) -> dict[str, str]:
-    """For all templates. All addresses begin with ``home``, and those of the request's cluster with ``root``."""
+    """Add the URL prefixes of the site (``home``) and of the request's cluster (``root``) to template contexts."""
     return {"home": settings.PREFIX, "root": request.META.get("SCRIPT_NAME", "")}
 
 
-def load(environ: Mapping[str, str], title: str, socket: Path, state_dir: Path) -> tuple[Cluster, ...]:
-    """The clusters in the file ZOOSCOPE_CONFIG, with sockets in ``run`` by default. Without a file, the cluster from
-    the environment, with the name ``title`` and the socket ``socket``. Raise `ConfigError`."""
+def load_clusters(environ: Mapping[str, str], title: str, socket: Path, state_dir: Path) -> tuple[Cluster, ...]:
+    """Load the clusters from the ZOOSCOPE_CONFIG file, or a single cluster from environment variables.
+
+    Args:
+        title: The title of the single cluster.
+        socket: The bridge socket of the single cluster.
+        state_dir: The default directory for the bridge sockets of clusters in the file.
+
+    Raises:
+        ConfigError: The configuration is invalid.
+    """
     file = environ.get("ZOOSCOPE_CONFIG", "").strip()
     if not file:
         return (replace(from_variables(environ, title, str(Path.cwd())), socket=str(socket)),)
@@ -79,8 +86,14 @@ def reject_variables_beside_file(environ: Mapping[str, str]) -> None:
 
 
 def resolve_redis_url(cluster: Cluster, file: str = "") -> Cluster:
-    """``cluster`` with the address of its Redis from where it is kept. Raise `ConfigError`. ``file``: where the settings
-    are, if not where ZOOSCOPE_CONFIG says."""
+    """Return ``cluster`` with ``redis_url`` read from its variable or file.
+
+    Args:
+        file: The configuration file to name in errors. Defaults to ZOOSCOPE_CONFIG.
+
+    Raises:
+        ConfigError: The URL is unreadable or invalid, or the redis package is missing.
+    """
     bridges = cluster.bridges
     key = next((key for key in ("redis_url_env", "redis_url_file", "redis_url") if getattr(bridges, key, "")), "")
     if bridges is None or not key:
@@ -103,7 +116,7 @@ def resolve_redis_url(cluster: Cluster, file: str = "") -> Cluster:
 
 
 def read_config_file(file: Path) -> tuple[Cluster, ...]:
-    """The clusters in a file, which is TOML or, if its name ends so, JSON. Raise `ConfigError`."""
+    """Read a TOML file, or a JSON file if its suffix is ``.json``. Raise `ConfigError` if it is invalid."""
     try:
         content = file.read_bytes()
         if len(content) > MAX_CONFIG_FILE_BYTES:

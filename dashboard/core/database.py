@@ -1,4 +1,4 @@
-"""Whether the database can be used, and what its errors mean: one line for people, with what to do."""
+"""Check that the database is usable, and turn its errors into one-line advice."""
 
 from __future__ import annotations
 
@@ -12,65 +12,63 @@ from django.db.migrations.recorder import MigrationRecorder
 from zkbridge.protocol import CLI_COMMAND
 
 
-class Unusable(Exception):
-    """Raised if the database cannot be used. The text is one line that says why, and what to do."""
+class UnusableDatabaseError(Exception):
+    """The database cannot be used. The message gives the reason and the remedy in one line."""
 
 
-class NotMigrated(Unusable):
-    """Raised if it answers, but lacks tables or columns."""
+class NotMigratedError(UnusableDatabaseError):
+    """The database is reachable, but lacks migrations."""
 
 
 def check() -> None:
-    """Raise `Unusable`. This reads what is in the database now."""
-    if _is_missing():
-        raise Unusable(_nothing())  # to connect would make an empty one
+    """Raise `UnusableDatabaseError` unless the database is reachable and fully migrated."""
+    if _is_sqlite_file_missing():
+        raise UnusableDatabaseError(_format_uninitialized())  # Connecting would create an empty database.
     try:
         applied = MigrationRecorder(connection).applied_migrations()
     except Error as error:
-        raise Unusable(_spell(error)) from None
+        raise UnusableDatabaseError(_format_error(error)) from None
     if not applied:
-        raise NotMigrated(_nothing())
-    if not _newest() <= applied.keys():
-        raise NotMigrated(f"The database schema is out of date. Run '{CLI_COMMAND} migrate'.")
+        raise NotMigratedError(_format_uninitialized())
+    if not _get_latest_migrations() <= applied.keys():
+        raise NotMigratedError(f"The database schema is out of date. Run '{CLI_COMMAND} migrate'.")
 
 
-def explain(error: Error) -> str:
-    """What an error of the database means: one line that says why, and what to do."""
+def explain_error(error: Error) -> str:
+    """Return a one-line explanation of a database error, with its likely cause if `check` finds one."""
     try:
         check()
-    except Unusable as found:
-        return str(found)
-    return _spell(error)
+    except UnusableDatabaseError as diagnosis:
+        return str(diagnosis)
+    return _format_error(error)
 
 
-def _spell(error: Error) -> str:
+def _format_error(error: Error) -> str:
     return f"Database error: {' '.join(str(error).split())[:500]}"
 
 
-def _is_missing() -> bool:
-    """Whether it is a file that does not exist."""
+def _is_sqlite_file_missing() -> bool:
     if connection.vendor == "sqlite" and not connection.is_in_memory_db():
         try:
-            Path(_name()).stat()
+            Path(_get_database_name()).stat()
         except FileNotFoundError:
             return True
         except OSError:
-            pass  # to connect tells why
+            pass  # Connecting will report the reason.
     return False
 
 
-def _name() -> str:
+def _get_database_name() -> str:
     return str(connection.settings_dict["NAME"])
 
 
-def _nothing() -> str:
+def _format_uninitialized() -> str:
     return (
-        f"The database {_name()} has not been initialized. For a new installation, run '{CLI_COMMAND} migrate'. "
+        f"The database {_get_database_name()} has not been initialized. For a new installation, run '{CLI_COMMAND} migrate'. "
         "For an existing one, check ZOOSCOPE_STATE_DIR and DATABASE_URL."
     )
 
 
 @functools.cache
-def _newest() -> frozenset[tuple[str, str]]:
-    """The last migration of each application."""
+def _get_latest_migrations() -> frozenset[tuple[str, str]]:
     return frozenset(MigrationLoader(None).graph.leaf_nodes())

@@ -1,5 +1,8 @@
-"""Remembers in a signed cookie which accounts have logged in with a browser. So `dashboard.accounts.rate_limit` can
-distinguish an owner from somebody who guesses at the same address. The cookie does not log anybody in."""
+"""A signed device cookie that records which accounts have signed in from a browser.
+
+`dashboard.accounts.rate_limit` uses it to tell an account's owner from an attacker at the same IP address. The cookie
+does not authenticate anyone.
+"""
 
 import secrets
 from datetime import timedelta
@@ -9,29 +12,26 @@ from django.core import signing
 from django.http import HttpRequest, HttpResponse
 from django.utils.crypto import salted_hmac
 
-KNOWN = timedelta(days=30)
-"""How long this is remembered after a login."""
-
-MOST = 5
-"""Accounts that are remembered for one browser."""
+COOKIE_MAX_AGE = timedelta(days=30)
+MAX_ACCOUNTS = 5
 
 _SALT = "dashboard.core.devices"
 
 
-def of(request: HttpRequest, name: str) -> str:
-    """This browser's id for ``name``; '' if ``name`` has not logged in with it recently."""
-    return _known(request).get(_mark(name), "")
+def get_device_id(request: HttpRequest, username: str) -> str:
+    """Return this browser's ID for the user, or "" if the user has not signed in from it recently."""
+    return _read_cookie(request).get(_hash_username(username), "")
 
 
-def remember(request: HttpRequest, response: HttpResponse, name: str) -> None:
-    """``name`` has logged in with this browser."""
-    known = _known(request)
-    device = known.pop(_mark(name), "") or secrets.token_urlsafe(12)
-    latest = dict([*known.items(), (_mark(name), device)][-MOST:])
+def remember(request: HttpRequest, response: HttpResponse, username: str) -> None:
+    """Record that the user has signed in from this browser."""
+    device_ids = _read_cookie(request)
+    device_id = device_ids.pop(_hash_username(username), "") or secrets.token_urlsafe(12)
+    latest = dict([*device_ids.items(), (_hash_username(username), device_id)][-MAX_ACCOUNTS:])
     response.set_cookie(
         settings.DEVICE_COOKIE_NAME,
         signing.dumps(latest, salt=_SALT),
-        max_age=KNOWN,
+        max_age=COOKIE_MAX_AGE,
         path=settings.COOKIE_PATH,
         httponly=True,
         samesite="Lax",
@@ -39,16 +39,16 @@ def remember(request: HttpRequest, response: HttpResponse, name: str) -> None:
     )
 
 
-def _known(request: HttpRequest) -> dict[str, str]:
+def _read_cookie(request: HttpRequest) -> dict[str, str]:
     try:
-        found: dict[str, str] = signing.loads(
-            request.COOKIES.get(settings.DEVICE_COOKIE_NAME, ""), salt=_SALT, max_age=KNOWN
+        device_ids: dict[str, str] = signing.loads(
+            request.COOKIES.get(settings.DEVICE_COOKIE_NAME, ""), salt=_SALT, max_age=COOKIE_MAX_AGE
         )
     except signing.BadSignature:
         return {}
-    return found
+    return device_ids
 
 
-def _mark(name: str) -> str:
-    """Stands for a name that others who use the browser need not read."""
-    return salted_hmac(_SALT, name.encode("utf-8", "surrogatepass")).hexdigest()[:16]
+def _hash_username(username: str) -> str:
+    """Hide the username from other users of the browser."""
+    return salted_hmac(_SALT, username.encode("utf-8", "surrogatepass")).hexdigest()[:16]

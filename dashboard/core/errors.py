@@ -1,7 +1,4 @@
-"""Answers for requests that are refused: a page, or below /api/ a problem in JSON.
-
-They never repeat anything from the request.
-"""
+"""Error responses: an HTML page, or a JSON problem under ``/api/``. They never echo request data."""
 
 import logging
 import sys
@@ -14,7 +11,7 @@ from django.http import HttpRequest, HttpResponse, JsonResponse
 from django.shortcuts import render
 
 from dashboard.core import clusters
-from dashboard.core.assets import Assets, NotBuilt, load_assets
+from dashboard.core.assets import Assets, NotBuiltError, load_assets
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import PROBLEM_STATUS
@@ -30,16 +27,12 @@ HTTP_STATUS = {
     "database-unavailable": 503,
     **PROBLEM_STATUS,
 }
-"""The HTTP status of every code."""
 
 _DEFAULT_MESSAGES = {
     "bad-request": ("The request is invalid.", "Open Zooscope at the URL that it printed on startup."),
     "not-authenticated": ("You are not signed in, or your session has expired.", "Sign in or open an invite link."),
     "not-permitted": ("You do not have permission to do this.", "Ask an administrator."),
-    "not-found": (
-        "Page not found.",
-        "Check the URL.",
-    ),
+    "not-found": ("Page not found.", "Check the URL."),
     "method-not-allowed": ("This endpoint does not support the HTTP method.", "See /api/docs."),
     "request-timeout": ("The request timed out while it was being received.", "Retry over a faster connection."),
     "length-required": (
@@ -81,24 +74,24 @@ logger = logging.getLogger(__name__)
 
 
 class RequestError(Exception):
-    """Raised to answer the request with ``problem``. Nothing was done, unless its code is 'unknown'. ``wait``: seconds
-    until the next attempt."""
+    """Abort the request with ``problem``. The request had no effect, unless the problem's code is "unknown"."""
 
     def __init__(self, problem: Problem, retry_after_seconds: int = 0) -> None:
         super().__init__(problem.code)
-        self.problem, self.retry_after_seconds = problem, retry_after_seconds
+        self.problem = problem
+        self.retry_after_seconds = retry_after_seconds
 
 
 def make_problem(code: str, message: str = "", hint: str = "") -> Problem:
-    """The problem for this code, with its usual text unless another is given."""
-    usual_text, usual_hint = _DEFAULT_MESSAGES.get(code, ("", ""))
-    return Problem(code, message or usual_text, hint if message else usual_hint)
+    """Create a problem, with the code's default message and hint unless ``message`` is given."""
+    default_message, default_hint = _DEFAULT_MESSAGES.get(code, ("", ""))
+    return Problem(code, message or default_message, hint if message else default_hint)
 
 
-def json_response(trouble: Problem, **extra: Any) -> JsonResponse:
-    """``more`` is added to the answer."""
-    body = {"code": trouble.code, "message": trouble.message, "hint": trouble.hint}
-    return JsonResponse({"problem": body, **extra}, status=HTTP_STATUS.get(trouble.code, 500))
+def json_response(problem: Problem, **extra: Any) -> JsonResponse:
+    """Return a problem as JSON, with ``extra`` as additional top-level keys."""
+    body = {"code": problem.code, "message": problem.message, "hint": problem.hint}
+    return JsonResponse({"problem": body, **extra}, status=HTTP_STATUS.get(problem.code, 500))
 
 
 def render_public_page(
@@ -109,25 +102,24 @@ def render_public_page(
     status: int,
     page: str = "door",
 ) -> HttpResponse:
-    """A page for people who have not joined. It is simple, and has no script unless ``page`` has one."""
+    """Render a page that needs no sign-in. ``page`` names its front-end bundle."""
     try:
         assets = load_assets(settings.STATIC_ROOT, page)
-    except NotBuilt:
+    except NotBuiltError:
         assets = Assets()
     cluster = clusters.get_cluster(request)
-    title = "" if cluster.private else cluster.title  # anybody can open these pages
-    usual = {"title": title, "assets": assets, "status": status, "command": CLI_COMMAND, "sso_name": settings.OIDC_NAME}
-    shown = {**usual, **(context or {})}
-    return render(request, f"door/{template}", shown, status=status)
+    title = "" if cluster.private else cluster.title
+    defaults = {"title": title, "assets": assets, "status": status, "command": CLI_COMMAND, "sso_name": settings.OIDC_NAME}
+    return render(request, f"door/{template}", defaults | (context or {}), status=status)
 
 
-def error_response(request: HttpRequest, trouble: str | Problem) -> HttpResponse:
-    """Refuse ``request`` with a problem, or with the usual text of a code, as a page or as JSON."""
-    if isinstance(trouble, str):
-        trouble = make_problem(trouble)
+def error_response(request: HttpRequest, problem: str | Problem) -> HttpResponse:
+    """Return a problem, or the default problem of a code, as JSON or HTML depending on the path."""
+    if isinstance(problem, str):
+        problem = make_problem(problem)
     if request.path_info.startswith("/api/"):
-        return json_response(trouble)
-    return render_public_page(request, "error.html", {"problem": trouble}, status=HTTP_STATUS.get(trouble.code, 500))
+        return json_response(problem)
+    return render_public_page(request, "error.html", {"problem": problem}, status=HTTP_STATUS.get(problem.code, 500))
 
 
 def bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:
@@ -149,15 +141,15 @@ def page_not_found(request: HttpRequest, exception: Exception) -> HttpResponse:
 
 
 def server_error(request: HttpRequest) -> HttpResponse:
-    broken = isinstance(sys.exception(), InterfaceError | OperationalError)
-    return error_response(request, "database-unavailable" if broken else "failed")
+    is_database_error = isinstance(sys.exception(), InterfaceError | OperationalError)
+    return error_response(request, "database-unavailable" if is_database_error else "failed")
 
 
 def csrf_failure(request: HttpRequest, reason: str = "") -> HttpResponse:
-    trouble = CSRF_BAD_TOKEN if reason == CSRF_BAD_TOKEN.message else CSRF_BAD_ORIGIN
-    logger.warning("CSRF check failed for a %s request: %.200r %s", request.method, reason, trouble.hint)
-    response = error_response(request, trouble)
+    problem = CSRF_BAD_TOKEN if reason == CSRF_BAD_TOKEN.message else CSRF_BAD_ORIGIN
+    logger.warning("CSRF check failed for a %s request: %.200r %s", request.method, reason, problem.hint)
+    response = error_response(request, problem)
     if reason == CSRF_BAD_TOKEN.message and request.path_info == "/logout":
-        # Who has lost the token leaves this browser at least. The session ends by itself.
+        # A user who has lost the token can still sign out of this browser. The session is left to expire.
         response.delete_cookie(settings.SESSION_COOKIE_NAME, settings.COOKIE_PATH, samesite="Lax")
     return response

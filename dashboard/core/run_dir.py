@@ -1,39 +1,39 @@
-"""The directory for the files of the web process. Only commands write it; see `settings.RUN`."""
+"""The web process's state directory, ``settings.RUN``. Only management commands write to it."""
 
 import os
 import secrets
 from pathlib import Path
 
 
-def prepare(run: Path, secret_key_file: Path) -> None:
-    """Create the directory, which only its owner can open, and a secret key. Existing ones are kept."""
-    run.mkdir(mode=0o700, parents=True, exist_ok=True)
+def prepare(state_dir: Path, secret_key_file: Path) -> None:
+    """Create the directory with mode 0700 and generate a secret key, unless they already exist."""
+    state_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
     if not secret_key_file.exists():
         _write_once(secret_key_file, secrets.token_urlsafe(48) + "\n")
 
 
-def remember_origin(run: Path, origin: str) -> None:
-    """Keep the address at which links begin, for later links."""
-    (run / "origin").write_text(origin)
+def save_origin(state_dir: Path, origin: str) -> None:
+    """Store the base URL of links, as the default for later links."""
+    (state_dir / "origin").write_text(origin)
 
 
-def origin(run: Path) -> str:
-    """The address at which the links of this run begin; '' if there are none yet."""
+def read_origin(state_dir: Path) -> str:
+    """Return the stored base URL, or "" if there is none."""
     try:
-        return (run / "origin").read_text()
+        return (state_dir / "origin").read_text()
     except FileNotFoundError:
         return ""
 
 
 def _write_once(path: Path, text: str) -> None:
-    """Two commands that start together end with one and the same file, never with half of one."""
-    draft = path.with_name(f"{path.name}.{os.getpid()}")
-    descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    """Create a file atomically. If several commands race, the first one wins."""
+    temporary_path = path.with_name(f"{path.name}.{os.getpid()}")
+    descriptor = os.open(temporary_path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
         with open(descriptor, "w") as file:
             file.write(text)
-        os.link(draft, path)
+        os.link(temporary_path, path)
     except FileExistsError:
         pass
     finally:
-        draft.unlink()
+        temporary_path.unlink()

@@ -1,5 +1,7 @@
-"""The files of the page, answered before Django. When a class of 300 joins, most requests are for them, and Django
-would need four times as much of the processor for each."""
+"""Serve static files in front of Django.
+
+When a class of 300 joins, most requests are for these files, and Django would use four times as much CPU for each.
+"""
 
 from __future__ import annotations
 
@@ -10,43 +12,45 @@ from typing import Any
 import ninja
 from whitenoise import WhiteNoise
 
-HEADERS = [(b"x-content-type-options", b"nosniff"), (b"content-security-policy", b"default-src 'none'; sandbox")]
-"""For all files. The policy counts only if somebody opens one as a page."""
+# The policy matters only if a file is opened as a page.
+SECURITY_HEADERS = [
+    (b"x-content-type-options", b"nosniff"),
+    (b"content-security-policy", b"default-src 'none'; sandbox"),
+]
 
-ASKED = {b"if-none-match", b"if-modified-since", b"range", b"accept-encoding"}
-"""Headers of requests that WhiteNoise knows."""
+# The request headers that WhiteNoise uses.
+FORWARDED_HEADERS = {b"if-none-match", b"if-modified-since", b"range", b"accept-encoding"}
 
 SWAGGER_DIRECTORY = Path(ninja.__file__).parent / "static" / "ninja"
 SWAGGER_FILES = ("swagger-ui-bundle.js", "swagger-ui.css")
 
 
 class StaticFiles:
-    """Answers requests for the files in ``folder``, and leaves all others to ``application``. ``prefix``: where their
-    addresses begin. Browsers keep those with a hash in their name for ever."""
+    """ASGI middleware that serves ``directory`` at ``prefix``. Files with a content hash are cached indefinitely."""
 
-    def __init__(self, application: Callable[..., Awaitable[None]], folder: Path, prefix: str) -> None:
+    def __init__(self, application: Callable[..., Awaitable[None]], directory: Path, prefix: str) -> None:
         self._application = application
-        hashed = rf"^{prefix}assets/.+-[\w-]{{8,}}\.\w+$"
-        noise = WhiteNoise(None, folder, prefix, allow_all_origins=False, immutable_file_test=hashed)
+        hashed_name_pattern = rf"^{prefix}assets/.+-[\w-]{{8,}}\.\w+$"
+        front_end = WhiteNoise(None, directory, prefix, allow_all_origins=False, immutable_file_test=hashed_name_pattern)
         # The directory also holds Redoc and several megabytes of source maps, which are not served.
         swagger = WhiteNoise(None, SWAGGER_DIRECTORY, allow_all_origins=False)
-        self._files = noise.files | {f"{prefix}swagger/{name}": swagger.files[f"/{name}"] for name in SWAGGER_FILES}
+        self._files = front_end.files | {f"{prefix}swagger/{name}": swagger.files[f"/{name}"] for name in SWAGGER_FILES}
 
     async def __call__(self, scope: dict[str, Any], receive: Any, send: Any) -> None:
         file = self._files.get(scope["path"])
         if file is None:
             await self._application(scope, receive, send)
             return
-        asked = {
+        request_headers = {
             "HTTP_" + name.decode().upper().replace("-", "_"): value.decode("latin-1")
             for name, value in scope["headers"]
-            if name in ASKED
+            if name in FORWARDED_HEADERS
         }
-        found = file.get_response(scope["method"], asked)
+        response = file.get_response(scope["method"], request_headers)
         content = b""
-        if found.file is not None:
-            with found.file as opened:  # the files are small, so they are read at once
-                content = opened.read()
-        headers = [(name.lower().encode(), value.encode("latin-1")) for name, value in found.headers]
-        await send({"type": "http.response.start", "status": int(found.status), "headers": headers + HEADERS})
+        if response.file is not None:
+            with response.file as stream:  # The files are small enough for a blocking read.
+                content = stream.read()
+        headers = [(name.lower().encode(), value.encode("latin-1")) for name, value in response.headers]
+        await send({"type": "http.response.start", "status": int(response.status), "headers": headers + SECURITY_HEADERS})
         await send({"type": "http.response.body", "body": content})

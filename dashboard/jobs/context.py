@@ -11,7 +11,7 @@ import msgspec
 
 from dashboard.jobs import subtree
 from dashboard.jobs.subtree import ZnodeItem, has_parent
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.base import Message, Problem, Request
 from zkbridge.protocol.editing import (
     ApplyBatch,
@@ -46,7 +46,7 @@ class Hub(Protocol):
 class BridgeClient:
     """Read and modify subtrees through the bridge on behalf of one user.
 
-    Reads are retried after transient errors, and writes are never retried. All methods can raise `CallFailed`.
+    Reads are retried after transient errors, and writes are never retried. All methods can raise `CallError`.
     """
 
     def __init__(self, hub: Hub, username: str) -> None:
@@ -145,7 +145,7 @@ class BridgeClient:
         return await self._read("subtree.page", request, SubtreePage)
 
     async def check_size(self, op: Operation) -> None:
-        """Raise `CallFailed` with the code "too-large" if a server would reject this operation. Nothing is changed."""
+        """Raise `CallError` with the code "too-large" if a server would reject this operation. Nothing is changed."""
         await self._read("subtree.check", ApplyBatch([op]), BatchResult)
 
     async def apply(self, ops: Sequence[Operation], *, atomic: bool, is_cleanup: bool = False) -> BatchResult:
@@ -158,7 +158,7 @@ class BridgeClient:
         hub = self._hub.unchecked if is_cleanup else self._hub
         try:
             value = await hub.call("subtree.apply", _serialize(request), self._username)
-        except CallFailed as error:
+        except CallError as error:
             if error.problem.code != "unknown":
                 raise
             return BatchResult(0, lost=len(ops))
@@ -169,7 +169,7 @@ class BridgeClient:
         while True:
             try:
                 return msgspec.convert(await self._hub.call(method, _serialize(request), self._username), result_type)
-            except CallFailed as error:
+            except CallError as error:
                 if error.problem.code not in _TRANSIENT_CODES or asyncio.get_running_loop().time() > deadline:
                     raise
             await asyncio.sleep(READ_RETRY_DELAY_SECONDS)

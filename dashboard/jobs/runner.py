@@ -13,7 +13,7 @@ from dashboard.accounts.audit_log import Result
 from dashboard.core.sharing import CapacityError, FairQueue, Ticket
 from dashboard.jobs.context import BridgeClient, JobCancelledError, JobContext, JobFailedError, Outcome, ResultLostError
 from dashboard.jobs.store import save_outcome, save_progress, should_stop
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from dashboard.models import AuditEntry, Job
 from zkbridge.protocol.base import Problem
 
@@ -84,7 +84,7 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
         return Outcome("failed", "Nothing was changed.", QUEUE_FULL)
     except JobCancelledError:
         return Outcome("cancelled", f"{work.format_progress()} before the job was canceled.")
-    except (JobFailedError, CallFailed) as error:
+    except (JobFailedError, CallError) as error:
         return Outcome("failed", f"{work.format_progress()}.", error.problem)
     except ResultLostError as error:
         progress = work.format_progress()
@@ -102,7 +102,7 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
 async def _describe_current_state(work: JobWork) -> str:
     try:
         return await work.describe_current_state()
-    except CallFailed:
+    except CallError:
         return "The current state is unknown because the cluster is unreachable."
 
 

@@ -7,7 +7,7 @@ from typing import Literal, TypeVar
 
 import msgspec
 
-from dashboard.core.acl import is_masked, masked
+from dashboard.core.acl import is_masked, mask_digest
 from zkbridge.protocol.editing import HIDDEN_DIGEST_SUFFIX, AclEntry, SubtreeEntry
 from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 
@@ -52,7 +52,7 @@ def from_entry(entry: SubtreeEntry, root: str, *, mask_digests: bool = False) ->
         entry.kind,
         entry.ttl,
         entry.data,
-        [masked(ace) for ace in entry.acl] if mask_digests and entry.acl else entry.acl,
+        [mask_digest(ace) for ace in entry.acl] if mask_digests and entry.acl else entry.acl,
         entry.locked,
         entry.owner,
         entry.version,
@@ -112,7 +112,7 @@ def has_masked_digests(acl: Sequence[AclEntry]) -> bool:
 
 
 def _normalize_acl(acl: Sequence[AclEntry], ignore_digests: bool) -> set[tuple[str, str, frozenset[str]]]:
-    return {(ace.scheme, masked(ace).id if ignore_digests else ace.id, frozenset(ace.perms)) for ace in acl}
+    return {(ace.scheme, mask_digest(ace).id if ignore_digests else ace.id, frozenset(ace.perms)) for ace in acl}
 
 
 T = TypeVar("Each")

@@ -41,7 +41,7 @@ from dashboard.jobs.subtree import (
     parent_of,
     with_next,
 )
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import AclEntry, Operation
@@ -388,12 +388,12 @@ class Transfer:
                 self._context.message = self.format_progress()
             await self._queue_acls(deferred_acls.pop_finished(None))
             await self._writer.flush()
-        except (JobCancelledError, JobFailedError, CallFailed):
+        except (JobCancelledError, JobFailedError, CallError):
             await self._remove_temporary_acls(deferred_acls)
             raise
         except ResultLostError:
             # The connection may be back already. If not, `describe_current_state` reports the leftover entries.
-            with contextlib.suppress(ResultLostError, CallFailed):
+            with contextlib.suppress(ResultLostError, CallError):
                 await self._remove_temporary_acls(deferred_acls)
             raise
         self._context.message = self.format_progress()
@@ -499,7 +499,7 @@ class Transfer:
     async def _check_operation_size(self, op: Operation) -> None:
         try:
             await self._context.client.check_size(op)
-        except CallFailed as error:
+        except CallError as error:
             if error.problem.code != "too-large":
                 raise
             message = f"{op.path} is too large for this cluster. {error.problem.message} Nothing was changed."

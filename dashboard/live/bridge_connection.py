@@ -1,4 +1,4 @@
-"""The connections of a web process to the bridges of a cluster. They reconnect, subscribe again, and send calls."""
+"""A web process's connections to the bridges of one cluster, with failover, reconnection and calls."""
 
 from __future__ import annotations
 
@@ -41,38 +41,36 @@ from zkbridge.protocol.frames import (
 )
 
 if TYPE_CHECKING:
-    from dashboard.live.channel import Channel
+    from dashboard.live.channel import RedisSubscriber
 
-STEPS = 5
-"""`HEARTBEAT_TIMEOUT_SECONDS` is counted in so many steps, of which a pause of this process itself takes only one."""
+# The heartbeat timeout is split into slices, so that a pause of this process uses up only one of them.
+RECEIVE_TIMEOUT_SLICES = 5
 
-DEADLINE = 10.0
-"""Seconds for a call. Afterwards its result is 'unknown'. Some calls have more time (`PATIENCE`)."""
+DEFAULT_CALL_TIMEOUT_SECONDS = 10.0
+HANDSHAKE_TIMEOUT_SECONDS = 3.0
 
-FIRST_RETRY, LAST_RETRY = 0.2, 2.0
-LASTING = 1.0
-"""Seconds after which a connection has lasted, so that it is soon tried again."""
+MIN_RECONNECT_DELAY_SECONDS = 0.2
+MAX_RECONNECT_DELAY_SECONDS = 2.0
+# A connection that lasts this long resets the backoff.
+STABLE_CONNECTION_SECONDS = 1.0
 
-HANDSHAKE = 3.0
+# A bridge that started more recently is used only if no older one responds. A bridge whose clock is behind appears to
+# be the oldest, and would otherwise take over after each restart of a crash loop.
+PROBATION_MS: Ms = 60_000.0
 
-YOUNG: Ms = 60_000.0
-"""ms after its start in which a bridge is used only if no older one answers. If the clock of its host is late, it seems
-to be the oldest. So one that ends again and again would take over each time."""
-
-REMIND = 600.0
-"""Seconds after which the log says again why a bridge cannot be reached."""
+LOG_REPEAT_INTERVAL_SECONDS = 600.0
 
 logger = logging.getLogger(__name__)
 
-State = Literal["up", "unresponsive", "down"]
+BridgeState = Literal["up", "unresponsive", "down"]
 BridgeFrame = Hello | Heartbeat | Limits | Snapshot | Delta | ErrorFrame | Result
 
 _decoder: msgspec.json.Decoder[BridgeFrame] = msgspec.json.Decoder(BridgeFrame)
 _encoder = msgspec.json.Encoder()
 
 
-class CallFailed(Exception):
-    """Raised if a call failed. With ``problem.code`` 'unknown' it may have taken effect."""
+class CallError(Exception):
+    """A call failed. If ``problem.code`` is "unknown", it may still have taken effect."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(problem.message)
@@ -80,155 +78,163 @@ class CallFailed(Exception):
 
 
 class BridgeConnection:
-    """Connections to all bridges of ``cluster``, which `run` keeps open. Topics and calls use one of them: the bridge
-    that has answered for the longest time. So all web processes use the same one, also those that began later, and all
-    pages see what only a bridge knows, such as its scenario and its story.
+    """Connect to all bridges of a cluster, and use the one that has been up the longest.
 
-    ``on_frame(frame, text)`` gets every frame except results, as a value and as text. ``on_state(state)`` gets each
-    change of 'up', 'unresponsive' and 'down'. Both are called in the event loop of `run`, and must not wait."""
+    All web processes therefore use the same bridge, and all browsers see the same in-memory state, such as the running
+    scenario and the event summary.
+
+    Args:
+        on_frame: Called with each frame other than call results, both decoded and as text. Must not block.
+        on_state: Called when `state` changes. Must not block.
+    """
 
     def __init__(
         self, cluster: Cluster, on_frame: Callable[[BridgeFrame, str], None], on_state: Callable[[str], None]
     ) -> None:
-        self.state: State = "down"
-        self._known = asyncio.Event()
+        self.state: BridgeState = "down"
+        self._state_known = asyncio.Event()
         bridges = cluster.bridges if cluster.bridges is not None and cluster.bridges.addresses else None
         addresses = bridges.addresses if bridges is not None else [cluster.socket]
-        self._lines = [
-            _Line(address, bridges, len(addresses) == 1, self._take, self._choose, cluster) for address in addresses
+        self._links = [
+            _BridgeLink(address, bridges, len(addresses) == 1, self._on_link_frame, self._select_link, cluster) for address in addresses
         ]
-        self._used: _Line | None = None
+        self._active_link: _BridgeLink | None = None
         self._on_frame = on_frame
         self._on_state = on_state
         self._topics: dict[str, int] = {}
-        self._redis = cluster.bridges.redis_url if cluster.bridges is not None else ""
-        self._channel: Channel | None = None
-        """Hears what the bridge publishes for all web processes."""
-        self._hearing: asyncio.Task[None] | None = None
-        self._viewers = 0
-        self._people: dict[str, QuotaUsage] = {}
+        self._redis_url = cluster.bridges.redis_url if cluster.bridges is not None else ""
+        self._redis_subscriber: RedisSubscriber | None = None
+        self._redis_task: asyncio.Task[None] | None = None
+        self._browser_count = 0
+        self._usage: dict[str, QuotaUsage] = {}
 
     async def run(self) -> None:
-        """Ends only when it is cancelled."""
+        """Keep the connections open until cancelled."""
         try:
-            await asyncio.gather(*(line.run() for line in self._lines))
+            await asyncio.gather(*(link.run() for link in self._links))
         finally:
-            self._use(None)
+            self._activate(None)
 
     @property
-    def known(self) -> bool:
-        """Whether ``state`` means something: each bridge has answered, or could not be reached."""
-        return self._known.is_set()
+    def is_state_known(self) -> bool:
+        """Whether the first connection attempt to each bridge has finished, so that `state` is meaningful."""
+        return self._state_known.is_set()
 
-    async def until_known(self) -> None:
-        """Wait until ``state`` is `known`."""
-        await self._known.wait()
+    async def wait_until_state_known(self) -> None:
+        await self._state_known.wait()
 
     @property
     def addresses(self) -> dict[str, str]:
-        """The state of the bridge at each address, or 'unknown' until it has answered or could not be reached."""
-        return {line.address: line.state if line.tried else "unknown" for line in self._lines}
+        """The state of the bridge at each address, which is "unknown" during the first connection attempt."""
+        return {link.address: link.state if link.has_been_tried else "unknown" for link in self._links}
 
-    def subscribe(self, topic: str, turn: int = 0) -> None:
-        """Subscribe to a topic, also after every new connection. A second call asks for a new snapshot."""
-        self._topics[topic] = turn
-        # Searches are private.
-        if self._channel is not None and self._channel.heard and not topic.startswith("search?"):
-            self._channel.join(topic)
+    def subscribe(self, topic: str, priority: int = 0) -> None:
+        """Subscribe to a topic, now and after each reconnection. Subscribing again requests a new snapshot."""
+        self._topics[topic] = priority
+        # Searches are private, so they never go through Redis.
+        if self._redis_subscriber is not None and self._redis_subscriber.is_healthy and not topic.startswith("search?"):
+            self._redis_subscriber.subscribe(topic)
         else:
-            self._put(HubSubscribe(topic, priority=turn))
+            self._send(HubSubscribe(topic, priority=priority))
 
     def unsubscribe(self, topic: str) -> None:
         if self._topics.pop(topic, None) is not None:
-            self._put(Unsubscribe(topic))
-            if self._channel is not None:
-                self._channel.leave(topic)
+            self._send(Unsubscribe(topic))
+            if self._redis_subscriber is not None:
+                self._redis_subscriber.unsubscribe(topic)
 
-    def present(self, viewers: int, people: dict[str, QuotaUsage]) -> None:
-        """Tell other web processes how many pages this one has, and what people have open here."""
-        changed = {name: places for name, places in people.items() if self._people.get(name) != places}
-        changed |= dict.fromkeys(self._people.keys() - people.keys(), NO_QUOTA_USAGE)
-        if viewers != self._viewers or changed:
-            self._viewers, self._people = viewers, people
-            for line in self._lines:  # a bridge that takes over knows it already
-                line.put(Presence(viewers, changed))
+    def report_presence(self, browser_count: int, usage: dict[str, QuotaUsage]) -> None:
+        """Report this process's browser count and quota usage, which the bridge shares with other web processes."""
+        changed = {name: counts for name, counts in usage.items() if self._usage.get(name) != counts}
+        changed |= dict.fromkeys(self._usage.keys() - usage.keys(), NO_QUOTA_USAGE)
+        if browser_count != self._browser_count or changed:
+            self._browser_count = browser_count
+            self._usage = usage
+            for link in self._links:  # Standby bridges need the numbers when they take over.
+                link.send(Presence(browser_count, changed))
 
     async def call(self, method: str, params: dict[str, Any], by: str) -> dict[str, Any]:
-        """Send an action to the bridge, once. Raise `CallFailed` if it did not succeed."""
-        if self._used is None:
-            raise CallFailed(
+        """Send a call to the active bridge, without retrying.
+
+        Raises:
+            CallError: The call failed, or its outcome is unknown.
+        """
+        if self._active_link is None:
+            raise CallError(
                 Problem(
                     "bridge-unavailable",
                     "The cluster's bridge is unreachable, so nothing was done.",
                     "Try again shortly.",
                 )
             )
-        return await self._used.call(method, params, by)
+        return await self._active_link.call(method, params, by)
 
-    def _take(self, line: _Line, frame: BridgeFrame, text: str) -> None:
+    def _on_link_frame(self, link: _BridgeLink, frame: BridgeFrame, text: str) -> None:
         if isinstance(frame, Hello):
-            line.put(Presence(self._viewers, self._people))
-        if line is self._used and not (
-            isinstance(frame, Snapshot | Delta) and self._channel is not None and self._channel.has(frame.topic)
+            link.send(Presence(self._browser_count, self._usage))
+        if link is self._active_link and not (
+            isinstance(frame, Snapshot | Delta) and self._redis_subscriber is not None and self._redis_subscriber.has_snapshot(frame.topic)
         ):
             self._on_frame(frame, text)
 
-    def _choose(self) -> None:
-        """A bridge answers, or no longer does."""
-        all_tried = all(line.tried for line in self._lines)
-        if not all_tried and not self.known:
-            return  # an older bridge may answer in a moment
-        self._known.set()
-        answering = [line for line in self._lines if line.state != "down"]
-        if answering:
-            line = min(answering, key=lambda line: line.rank)
-            self._use(line)
-            self._set_state(line.state)
-        elif self._used is not None:
-            self._use(None)
-            for line in self._lines:  # one may have begun since the last attempt; then pages need not know
-                line.hurry()
+    def _select_link(self) -> None:
+        """Choose the active bridge after a link has changed its state."""
+        all_tried = all(link.has_been_tried for link in self._links)
+        if not all_tried and not self.is_state_known:
+            return  # An older bridge may still respond.
+        self._state_known.set()
+        reachable = [link for link in self._links if link.state != "down"]
+        if reachable:
+            link = min(reachable, key=lambda link: link.rank)
+            self._activate(link)
+            self._set_state(link.state)
+        elif self._active_link is not None:
+            self._activate(None)
+            # Another bridge may have started since the last attempt, in which case browsers see no outage.
+            for link in self._links:
+                link.retry_now()
         elif all_tried:
             self._set_state("down")
 
-    def _use(self, line: _Line | None) -> None:
-        if line is self._used:
+    def _activate(self, link: _BridgeLink | None) -> None:
+        if link is self._active_link:
             return
         for topic in self._topics:
-            self._put(Unsubscribe(topic))
-        if self._hearing is not None:
-            self._hearing.cancel()
-        self._used, self._channel = line, None
-        if line is None:
+            self._send(Unsubscribe(topic))
+        if self._redis_task is not None:
+            self._redis_task.cancel()
+        self._active_link = link
+        self._redis_subscriber = None
+        if link is None:
             return
-        for frame, text in line.said.values():
+        for frame, text in link.last_frames.values():
             self._on_frame(frame, text)
-            if isinstance(frame, Hello) and self._redis:
-                self._hear(frame.run)
+            if isinstance(frame, Hello) and self._redis_url:
+                self._start_redis(frame.run)
         self._subscribe_all()
 
     def _subscribe_all(self) -> None:
-        for topic, turn in self._topics.items():
-            self.subscribe(topic, turn)
+        for topic, priority in self._topics.items():
+            self.subscribe(topic, priority)
 
-    def _set_state(self, state: State) -> None:
+    def _set_state(self, state: BridgeState) -> None:
         if state != self.state:
             self.state = state
             self._on_state(state)
 
-    def _hear(self, run: str) -> None:
-        """Let topics come through Redis as soon as it works, and on this connection whenever it does not."""
-        from dashboard.live.channel import Channel  # its library is installed only where it is used
+    def _start_redis(self, run_id: str) -> None:
+        """Receive topics through Redis while it works, and directly from the bridge otherwise."""
+        from dashboard.live.channel import RedisSubscriber  # redis is an optional dependency.
 
-        def ask(topic: str) -> None:
-            self._put(HubSubscribe(topic, priority=self._topics[topic], published=True))
+        def request_publication(topic: str) -> None:
+            self._send(HubSubscribe(topic, priority=self._topics[topic], published=True))
 
-        self._channel = Channel(self._redis, run, self._on_frame, ask, self._subscribe_all)
-        self._hearing = asyncio.create_task(self._channel.run())
+        self._redis_subscriber = RedisSubscriber(self._redis_url, run_id, self._on_frame, request_publication, self._subscribe_all)
+        self._redis_task = asyncio.create_task(self._redis_subscriber.run())
 
-    def _put(self, frame: Request) -> None:
-        if self._used is not None:
-            self._used.put(frame)
+    def _send(self, frame: Request) -> None:
+        if self._active_link is not None:
+            self._active_link.send(frame)
 
 
 def _enforces_visibility(hello: Hello, cluster: Cluster) -> bool:
@@ -238,135 +244,139 @@ def _enforces_visibility(hello: Hello, cluster: Cluster) -> bool:
     )
 
 
-class _Line:
-    """Connects to the bridge at ``address``, again and again: ``HOST:PORT`` with the certificates of ``bridges``, or
-    without them a Unix socket. It is ``alone`` if the cluster has no other bridge.
+class _BridgeLink:
+    """A connection to one bridge, which reconnects automatically.
 
-    ``on_frame(line, frame, text)`` gets every frame except results. ``on_change`` is called when ``tried``, ``state``
-    or ``rank`` has changed."""
+    Args:
+        address: ``HOST:PORT``, or the path of a Unix socket if ``bridges`` is None.
+        bridges: The TLS settings.
+        is_only_bridge: Keep an unresponsive connection open, because there is no bridge to fail over to.
+        on_frame: Called with each frame other than call results.
+        on_change: Called when `has_been_tried`, `state` or `rank` changes.
+    """
 
     def __init__(
         self,
         address: str,
         bridges: Bridges | None,
-        alone: bool,
-        on_frame: Callable[[_Line, BridgeFrame, str], None],
+        is_only_bridge: bool,
+        on_frame: Callable[[_BridgeLink, BridgeFrame, str], None],
         on_change: Callable[[], None],
         cluster: Cluster,
     ) -> None:
         self._cluster = cluster
-        self.tried = False
-        """Whether the bridge has answered, or could not be reached."""
-        self.state: State = "down"
+        self.has_been_tried = False
+        self.state: BridgeState = "down"
+        # Whether the bridge is on probation, and since when it has been up, by its own clock. The lowest rank wins.
         self.rank: tuple[bool, Ms] = False, 0
-        """Whether the bridge is `YOUNG`, and since when it has answered without a pause, both by its own clock. All web
-        processes know the same, and use the bridge with the lowest."""
-        self.said: dict[type, tuple[BridgeFrame, str]] = {}
-        """The last frame of each kind that has no topic. The first one is `Hello`."""
-        self.address, self._bridges, self._alone = address, bridges, alone
-        self._on_frame, self._on_change = on_frame, on_change
-        self._hurried = asyncio.Event()
+        # The last frame of each type that has no topic, starting with Hello. They are replayed on failover.
+        self.last_frames: dict[type, tuple[BridgeFrame, str]] = {}
+        self.address = address
+        self._bridges = bridges
+        self._is_only_bridge = is_only_bridge
+        self._on_frame = on_frame
+        self._on_change = on_change
+        self._retry_requested = asyncio.Event()
         self._socket: ClientConnection | None = None
         self._outgoing: asyncio.Queue[bytes] = asyncio.Queue()
         self._calls: dict[int, asyncio.Future[Result]] = {}
-        self._last_call = 0
-        self._logged: dict[str, float] = {}
-        """When the log had each reason, since the bridge has answered last."""
+        self._last_call_id = 0
+        self._logged_at: dict[str, float] = {}
 
     async def run(self) -> None:
-        """Connect again and again, after random pauses. Ends only when it is cancelled."""
-        retry = FIRST_RETRY
+        """Connect and reconnect with exponential backoff, until cancelled."""
+        delay_seconds = MIN_RECONNECT_DELAY_SECONDS
         while True:
-            began = time.monotonic()
+            started_at = time.monotonic()
             try:
-                await self._step()
+                await self._connect_once()
             except Exception:
                 logger.exception("Unexpected error on the connection to the bridge at %s", self.address)
-            self._become("down")
-            if time.monotonic() - began > LASTING:
-                retry = FIRST_RETRY
-            self._hurried.clear()
-            pause = retry * random.uniform(0.5, 1.0)  # noqa: S311 - spreads hubs, guards nothing
+            self._update_state("down")
+            if time.monotonic() - started_at > STABLE_CONNECTION_SECONDS:
+                delay_seconds = MIN_RECONNECT_DELAY_SECONDS
+            self._retry_requested.clear()
+            jittered_seconds = delay_seconds * random.uniform(0.5, 1.0)  # noqa: S311 - Not used for security.
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(pause):
-                    await self._hurried.wait()
-            retry = min(retry * 2, LAST_RETRY)
+                async with asyncio.timeout(jittered_seconds):
+                    await self._retry_requested.wait()
+            delay_seconds = min(delay_seconds * 2, MAX_RECONNECT_DELAY_SECONDS)
 
-    def hurry(self) -> None:
-        """Try again at once, instead of after a pause."""
-        self.tried = False
-        self._hurried.set()
+    def retry_now(self) -> None:
+        """Skip the current backoff delay."""
+        self.has_been_tried = False
+        self._retry_requested.set()
 
-    def put(self, frame: Request) -> None:
+    def send(self, frame: Request) -> None:
         if self._socket is not None:
             self._outgoing.put_nowait(_encoder.encode(frame))
 
     async def call(self, method: str, params: dict[str, Any], by: str) -> dict[str, Any]:
-        """As `BridgeConnection.call`."""
-        self._last_call += 1
-        number = self._last_call
-        frame = _encoder.encode(Call(number, method, params, by))
-        if len(frame) > MAX_HUB_FRAME_BYTES:  # the bridge would close the connection, which all pages share
-            words = (
+        self._last_call_id += 1
+        call_id = self._last_call_id
+        frame = _encoder.encode(Call(call_id, method, params, by))
+        if len(frame) > MAX_HUB_FRAME_BYTES:  # The bridge would close the connection, which all users share.
+            message = (
                 f"The request has {len(frame):,} bytes, but the limit is {MAX_HUB_FRAME_BYTES:,}, so nothing was done."
             )
-            raise CallFailed(Problem("too-large", words, "Send a smaller request."))
+            raise CallError(Problem("too-large", message, "Send a smaller request."))
         future: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
-        self._calls[number] = future
-        patience = PATIENCE.get(method, DEADLINE)
+        self._calls[call_id] = future
+        timeout_seconds = PATIENCE.get(method, DEFAULT_CALL_TIMEOUT_SECONDS)
         self._outgoing.put_nowait(frame)
         try:
-            result = await asyncio.wait_for(future, patience)
+            result = await asyncio.wait_for(future, timeout_seconds)
         except TimeoutError:
-            raise CallFailed(_unknown(f"The bridge did not respond within {patience:g} s")) from None
+            raise CallError(_unknown_outcome(f"The bridge did not respond within {timeout_seconds:g} s")) from None
         finally:
-            self._calls.pop(number, None)
+            self._calls.pop(call_id, None)
         if result.problem is not None:
-            raise CallFailed(result.problem)
+            raise CallError(result.problem)
         return result.value or {}
 
-    async def _step(self) -> None:
+    async def _connect_once(self) -> None:
         """Connect once, and return when the connection has ended."""
         try:
             socket = await self._open()
         except (OSError, InvalidHandshake, EOFError) as error:
-            self._log(_words(error))
+            self._log_failure(_describe_error(error))
             return
-        self._outgoing, self.said = asyncio.Queue(), {}
+        self._outgoing = asyncio.Queue()
+        self.last_frames = {}
         self._socket = socket
         async with socket:
             writer = asyncio.create_task(self._write(socket))
             try:
-                self._log(await self._read(socket))
+                self._log_failure(await self._read(socket))
             finally:
                 self._socket = None
                 writer.cancel()
-                for number in self._calls:
-                    self._answer(Result(number, problem=_unknown("The connection to the bridge was lost")))
-            self._become("down")  # before the connection is closed, which can take long
+                for call_id in self._calls:
+                    self._resolve_call(Result(call_id, problem=_unknown_outcome("The connection to the bridge was lost")))
+            self._update_state("down")  # Fail over first, because the closing handshake can be slow.
 
     async def _open(self) -> ClientConnection:
-        usual: dict[str, Any] = {
+        options: dict[str, Any] = {
             "compression": None,
             "max_size": MAX_BRIDGE_FRAME_BYTES,
-            "open_timeout": HANDSHAKE,
+            "open_timeout": HANDSHAKE_TIMEOUT_SECONDS,
             "close_timeout": 0.5,
             "user_agent_header": None,
         }
         if self._bridges is None:
-            return await unix_connect(self.address, uri="ws://bridge/", **usual)
-        return await connect(f"wss://{self.address}/", ssl=_certified(self._bridges), proxy=None, **usual)
+            return await unix_connect(self.address, uri="ws://bridge/", **options)
+        return await connect(f"wss://{self.address}/", ssl=_create_ssl_context(self._bridges), proxy=None, **options)
 
     async def _read(self, socket: ClientConnection) -> str:
-        """Take in frames until the connection ends, and return why it did."""
+        """Process frames until the connection ends, and return the reason."""
         while True:
             try:
-                message = await _next(socket)
+                message = await _receive(socket)
                 frame = _decoder.decode(message)
             except TimeoutError:
-                if not self._alone or self.state == "down":
+                if not self._is_only_bridge or self.state == "down":
                     return "no response"
-                self._become("unresponsive")
+                self._update_state("unresponsive")
                 continue
             except ConnectionClosed:
                 return "connection closed"
@@ -380,16 +390,16 @@ class _Line:
                 frame = msgspec.structs.replace(frame, hidden=[], redacted=[])
                 message = _encoder.encode(frame).decode()
             if isinstance(frame, Result):
-                self._answer(frame)
+                self._resolve_call(frame)
                 continue
             if isinstance(frame, Hello | Heartbeat | Limits):
-                self.said[type(frame)] = frame, str(message)
+                self.last_frames[type(frame)] = frame, str(message)
             self._on_frame(self, frame, str(message))
             if isinstance(frame, Heartbeat):
                 since = frame.since or 0
-                self._become("up", (frame.at - since < YOUNG, since))
+                self._update_state("up", (frame.at - since < PROBATION_MS, since))
 
-    def _answer(self, result: Result) -> None:
+    def _resolve_call(self, result: Result) -> None:
         call = self._calls.get(result.id)
         if call is not None and not call.done():
             call.set_result(result)
@@ -399,37 +409,42 @@ class _Line:
             while True:
                 await socket.send(await self._outgoing.get(), text=True)
 
-    def _become(self, state: State, rank: tuple[bool, Ms] = (False, 0)) -> None:
-        if (True, state, rank) != (self.tried, self.state, self.rank):
-            self.tried, self.state, self.rank = True, state, rank
-            if state == "up" and self._logged:
-                self._logged.clear()
+    def _update_state(self, state: BridgeState, rank: tuple[bool, Ms] = (False, 0)) -> None:
+        if (True, state, rank) != (self.has_been_tried, self.state, self.rank):
+            self.has_been_tried = True
+            self.state = state
+            self.rank = rank
+            if state == "up" and self._logged_at:
+                self._logged_at.clear()
                 logger.info("Reconnected to the bridge at %s", self.address)
             self._on_change()
 
-    def _log(self, why: str) -> None:
-        """Log a reason when it is new, and then seldom."""
+    def _log_failure(self, reason: str) -> None:
+        """Log a connection failure, unless the same reason was logged recently."""
         now = time.monotonic()
-        if now - self._logged.get(why, -REMIND) >= REMIND:
-            self._logged[why] = now
-            logger.warning("Cannot use the bridge at %s: %s. Retrying.", self.address, why)
+        if now - self._logged_at.get(reason, -LOG_REPEAT_INTERVAL_SECONDS) >= LOG_REPEAT_INTERVAL_SECONDS:
+            self._logged_at[reason] = now
+            logger.warning("Cannot use the bridge at %s: %s. Retrying.", self.address, reason)
 
 
-async def _next(socket: ClientConnection) -> str:
-    """The next frame. Raise TimeoutError if none comes."""
-    for _ in range(STEPS):
+async def _receive(socket: ClientConnection) -> str:
+    """Return the next frame, or raise `TimeoutError` after the heartbeat timeout."""
+    for _ in range(RECEIVE_TIMEOUT_SLICES):
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(HEARTBEAT_TIMEOUT_SECONDS / STEPS):
+            async with asyncio.timeout(HEARTBEAT_TIMEOUT_SECONDS / RECEIVE_TIMEOUT_SLICES):
                 return await socket.recv(decode=True)
     raise TimeoutError
 
 
-def _certified(bridges: Bridges) -> ssl.SSLContext:
-    """Made for each connection, because certificates are renewed. Raise OSError, which names the file that cannot be
-    used."""
+def _create_ssl_context(bridges: Bridges) -> ssl.SSLContext:
+    """Load the certificates. This runs for each connection, so that renewed certificates take effect.
+
+    Raises:
+        OSError: A file cannot be used. The message names it.
+    """
     try:
         for file in (bridges.ca, bridges.certificate, bridges.key):
-            Path(file).read_bytes()  # its error names the file
+            Path(file).read_bytes()  # Unlike the ssl module, this names the file in its errors.
         context = ssl.create_default_context(cafile=bridges.ca)
         context.load_cert_chain(bridges.certificate, bridges.key, "")
     except OSError as error:
@@ -438,19 +453,18 @@ def _certified(bridges: Bridges) -> ssl.SSLContext:
     return context
 
 
-def _words(error: Exception) -> str:
-    """What is wrong, for whoever reads the log."""
+def _describe_error(error: Exception) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"certificate verification failed ({error.verify_message})"
     if isinstance(error, InvalidMessage):
-        # With TLS 1.3, whoever refuses a certificate does so after the handshake, and only ends the connection.
+        # In TLS 1.3, a server rejects a client certificate after the handshake, by closing the connection.
         return "connection closed after the TLS handshake. This host's certificate may be untrusted or expired"
     return str(error) or "no response"
 
 
-def _unknown(why: str) -> Problem:
+def _unknown_outcome(reason: str) -> Problem:
     return Problem(
         "unknown",
-        f"{why}, so the action may or may not have happened.",
+        f"{reason}, so the action may or may not have happened.",
         "Check the current state before you try again.",
     )

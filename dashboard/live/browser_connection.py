@@ -11,7 +11,7 @@ from typing import Literal
 
 from dashboard.accounts import permissions, viewers
 from dashboard.core.sharing import Claimant
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 
 # Beyond either limit, a browser is behind, and gets no topic updates until it has caught up.
 MAX_UNACKED_FRAMES = 64
@@ -36,7 +36,7 @@ class HubCounters:
         try:
             yield
             outcome = "ok"
-        except CallFailed as error:
+        except CallError as error:
             outcome = error.problem.code
             raise
         finally:

@@ -1,4 +1,4 @@
-"""Hears the topics that a bridge publishes through Redis for all web processes (`zkbridge.runtime.channel_layer`)."""
+"""The optional Redis fan-out: receive the topics that a bridge publishes once for all web processes."""
 
 from __future__ import annotations
 
@@ -15,131 +15,134 @@ from redis.exceptions import RedisError
 
 from zkbridge.protocol.frames import HEARTBEAT_TIMEOUT_SECONDS, Delta, Published, Snapshot, get_redis_channel
 
-PATIENCE = 2.0
-"""Seconds that Redis may take for an answer."""
-
-RETRY = 2.0
+REDIS_TIMEOUT_SECONDS = 2.0
+RECONNECT_DELAY_SECONDS = 2.0
 
 logger = logging.getLogger(__name__)
 
 _decoder = msgspec.json.Decoder(Published | Snapshot | Delta)
 
 
-class Interrupted(Exception):
-    """Raised if nothing comes, or if a beat is missing."""
+class StreamInterruptedError(Exception):
+    """A heartbeat is late or was lost."""
 
 
-class Channel:
-    """Hears what a bridge publishes. ``run_id`` is that of its `Hello`, and ``address`` that of Redis.
+class RedisSubscriber:
+    """Subscribe to the topics that one run of a bridge publishes.
 
-    ``on_frame(frame, text)`` gets the frames of the topics of `join`. ``ask(topic)`` must ask the bridge to publish a
-    topic, or to send its whole value again. ``on_turn`` is called when ``heard`` has changed. Then no topic is joined.
+    Args:
+        on_frame: Called with each frame of a subscribed topic, both decoded and as text.
+        request_publication: Called to ask the bridge to publish a topic, starting with a snapshot.
+        on_health_change: Called when `is_healthy` changes. The caller must then subscribe to its topics again.
     """
 
     def __init__(
         self,
-        address: str,
+        url: str,
         run_id: str,
         on_frame: Callable[[Snapshot | Delta, str], None],
-        ask: Callable[[str], None],
-        on_turn: Callable[[], None],
+        request_publication: Callable[[str], None],
+        on_health_change: Callable[[], None],
     ) -> None:
-        self.heard = False
-        """Whether beats come."""
-        self._address, self._run_id = address, run_id
-        self._on_frame, self._ask, self._on_turn = on_frame, ask, on_turn
+        self.is_healthy = False
+        self._url = url
+        self._run_id = run_id
+        self._on_frame = on_frame
+        self._request_publication = request_publication
+        self._on_health_change = on_health_change
         self._topics: set[str] = set()
-        self._places: dict[str, tuple[int, int]] = {}
-        """The epoch and seq of each topic whose whole value has come."""
-        self._orders: asyncio.Queue[tuple[str, bool]] = asyncio.Queue()
-        """Topics to begin or to end at Redis."""
+        # The epoch and seq of each topic whose snapshot has arrived.
+        self._positions: dict[str, tuple[int, int]] = {}
+        # Pairs of a topic and whether to subscribe or unsubscribe.
+        self._subscription_changes: asyncio.Queue[tuple[str, bool]] = asyncio.Queue()
 
-    def has(self, topic: str) -> bool:
-        """Whether the value of this topic came through Redis."""
-        return topic in self._places
+    def has_snapshot(self, topic: str) -> bool:
+        return topic in self._positions
 
-    def join(self, topic: str) -> None:
-        """Begin a topic, or ask for its whole value again."""
+    def subscribe(self, topic: str) -> None:
+        """Subscribe to a topic. Subscribing again requests a new snapshot."""
         self._topics.add(topic)
-        self._places.pop(topic, None)
-        self._orders.put_nowait((topic, True))
+        self._positions.pop(topic, None)
+        self._subscription_changes.put_nowait((topic, True))
 
-    def leave(self, topic: str) -> None:
+    def unsubscribe(self, topic: str) -> None:
         if topic in self._topics:
             self._topics.remove(topic)
-            self._places.pop(topic, None)
-            self._orders.put_nowait((topic, False))
+            self._positions.pop(topic, None)
+            self._subscription_changes.put_nowait((topic, False))
 
     async def run(self) -> None:
-        """Ends only when it is cancelled."""
-        said = ""
+        """Connect and reconnect until cancelled."""
+        last_reason = ""
         while True:
             redis = Redis.from_url(
-                self._address, socket_timeout=PATIENCE, socket_connect_timeout=PATIENCE, retry=Retry(NoBackoff(), 0)
+                self._url, socket_timeout=REDIS_TIMEOUT_SECONDS, socket_connect_timeout=REDIS_TIMEOUT_SECONDS, retry=Retry(NoBackoff(), 0)
             )
-            why = "unexpected error"
+            reason = "unexpected error"
             try:
                 async with redis, redis.pubsub() as pubsub:
-                    await self._hear(pubsub)
-            except (RedisError, OSError, Interrupted, msgspec.DecodeError) as error:
-                why = str(error)
+                    await self._listen(pubsub)
+            except (RedisError, OSError, StreamInterruptedError, msgspec.DecodeError) as error:
+                reason = str(error)
             except Exception:
                 logger.exception("Unexpected error in the Redis subscription")
-            if self.heard or why != said:
-                logger.warning("Redis is unavailable; receiving updates directly from the bridge: %s", why)
-            said = why
-            if self.heard:
-                self._turn(False)
-            await asyncio.sleep(RETRY)
+            if self.is_healthy or reason != last_reason:
+                logger.warning("Redis is unavailable; receiving updates directly from the bridge: %s", reason)
+            last_reason = reason
+            if self.is_healthy:
+                self._set_healthy(False)
+            await asyncio.sleep(RECONNECT_DELAY_SECONDS)
 
-    def _turn(self, heard: bool) -> None:
-        self.heard = heard
-        if not heard:
+    def _set_healthy(self, is_healthy: bool) -> None:
+        self.is_healthy = is_healthy
+        if not is_healthy:
             self._topics.clear()
-            self._places.clear()
-            self._orders = asyncio.Queue()
-        self._on_turn()
+            self._positions.clear()
+            self._subscription_changes = asyncio.Queue()
+        self._on_health_change()
 
-    async def _hear(self, pubsub: PubSub) -> None:
+    async def _listen(self, pubsub: PubSub) -> None:
         await pubsub.subscribe(get_redis_channel(self._run_id))
-        ordering, beats = asyncio.create_task(self._order(pubsub)), 0
+        sender = asyncio.create_task(self._send_subscription_changes(pubsub))
+        last_heartbeat_number = 0
         try:
             while True:
                 message = await pubsub.get_message(timeout=HEARTBEAT_TIMEOUT_SECONDS)
                 if message is None:
-                    raise Interrupted(f"no messages for {HEARTBEAT_TIMEOUT_SECONDS:g} s")
+                    raise StreamInterruptedError(f"no messages for {HEARTBEAT_TIMEOUT_SECONDS:g} s")
                 topic = message["channel"].decode().removeprefix(get_redis_channel(self._run_id))
                 if message["type"] == "subscribe" and topic in self._topics:
-                    self._ask(topic)  # only now would its value come here
+                    self._request_publication(topic)  # A snapshot published before the confirmation would be lost.
                 elif message["type"] == "message":
                     frame = _decoder.decode(message["data"])
                     if isinstance(frame, Published):
-                        if beats and frame.number != beats + 1:
-                            raise Interrupted("messages were lost")
-                        beats = frame.number
-                        self._take_beat(frame)
+                        if last_heartbeat_number and frame.number != last_heartbeat_number + 1:
+                            raise StreamInterruptedError("messages were lost")
+                        last_heartbeat_number = frame.number
+                        self._on_heartbeat(frame)
                     elif topic in self._topics:
-                        self._take(frame, message["data"].decode())
+                        self._on_topic_frame(frame, message["data"].decode())
         finally:
-            ordering.cancel()
+            sender.cancel()
 
-    async def _order(self, pubsub: PubSub) -> None:
-        """If this fails, reading does too."""
+    async def _send_subscription_changes(self, pubsub: PubSub) -> None:
+        """Forward changes to Redis. Errors need no handling here, because `_listen` fails on the same connection."""
         while True:
-            topic, begins = await self._orders.get()
-            await (pubsub.subscribe if begins else pubsub.unsubscribe)(get_redis_channel(self._run_id, topic))
+            topic, is_subscribe = await self._subscription_changes.get()
+            await (pubsub.subscribe if is_subscribe else pubsub.unsubscribe)(get_redis_channel(self._run_id, topic))
 
-    def _take_beat(self, beat: Published) -> None:
-        if not self.heard:
+    def _on_heartbeat(self, heartbeat: Published) -> None:
+        if not self.is_healthy:
             logger.info("Receiving updates through Redis")
-            self._turn(True)
-        for topic, place in beat.last.items():
-            if topic in self._topics and self._places.get(topic) != place:
-                self.join(topic)
+            self._set_healthy(True)
+        for topic, position in heartbeat.last.items():
+            if topic in self._topics and self._positions.get(topic) != position:
+                self.subscribe(topic)
 
-    def _take(self, frame: Snapshot | Delta, text: str) -> None:
-        place, known = (frame.epoch, frame.seq), self._places.get(frame.topic)
-        # A whole value may be meant for another web process, and changes may come before the whole value.
-        if known != place and (known is not None or isinstance(frame, Snapshot)):
-            self._places[frame.topic] = place
+    def _on_topic_frame(self, frame: Snapshot | Delta, text: str) -> None:
+        position = (frame.epoch, frame.seq)
+        current = self._positions.get(frame.topic)
+        # Skip duplicate snapshots, which other web processes requested, and deltas that precede the first snapshot.
+        if current != position and (current is not None or isinstance(frame, Snapshot)):
+            self._positions[frame.topic] = position
             self._on_frame(frame, text)

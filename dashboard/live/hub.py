@@ -13,7 +13,7 @@ import msgspec
 
 from dashboard.accounts import viewers
 from dashboard.core.sharing import CapacityError, Claimant, FairPool, FairQueue
-from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, CallFailed
+from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, CallError
 from dashboard.live.browser_connection import BrowserConnection, HubCounters
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Message, Ms, Problem
@@ -176,10 +176,10 @@ class Hub:
         by: str,
         before_send: Callable[[], Awaitable[None]] | None = None,
     ) -> dict[str, Any]:
-        """Send an action to the bridge, once. Raise `CallFailed` if it did not succeed. ``before`` is awaited when it
+        """Send an action to the bridge, once. Raise `CallError` if it did not succeed. ``before`` is awaited when it
         is the call's turn. If it raises, the call is not sent."""
         self.start()
-        await self._bridge.until_known()
+        await self._bridge.wait_until_state_known()
         with self.counters.count_call(method):
             try:
                 async with self._call_queue.enqueue(
@@ -189,7 +189,7 @@ class Hub:
                         await before_send()
                     return await self._bridge.call(method, params, by)
             except CapacityError:
-                raise CallFailed(_TOO_MANY_CALLS) from None
+                raise CallError(_TOO_MANY_CALLS) from None
 
     @property
     def run_id(self) -> str:
@@ -207,7 +207,7 @@ class Hub:
         self.start()
         try:
             async with asyncio.timeout(timeout_seconds):
-                await self._bridge.until_known()
+                await self._bridge.wait_until_state_known()
         except TimeoutError:
             return "unresponsive"
         return self._bridge.state
@@ -236,19 +236,19 @@ class Hub:
             late = time.monotonic() >= end
             if self._bridge.state == "up" and (late or len(known) == len(keys)):
                 return known
-            if late or (self._bridge.known and self._bridge.state != "up"):
+            if late or (self._bridge.is_state_known and self._bridge.state != "up"):
                 return {}
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
     def get_condition(self) -> ClusterCondition:
         """The state of the cluster in one word."""
-        if self._bridge.state == "down" and self._bridge.known:
+        if self._bridge.state == "down" and self._bridge.is_state_known:
             return "down"
         if self._bridge.state == "unresponsive":
             return "stale"
         topic = self._cache.get(STATUS_TOPIC)
         value = topic.value if topic is not None else None
-        return value["state"] if isinstance(value, dict) and self._bridge.known else "connecting"
+        return value["state"] if isinstance(value, dict) and self._bridge.is_state_known else "connecting"
 
     # pages
 
@@ -261,7 +261,7 @@ class Hub:
         self._browsers.add(browser)
         browser.counters = self.counters
         self.send_hello(browser)
-        if self._bridge.known:
+        if self._bridge.is_state_known:
             browser.push(self._encode_heartbeat(browser.clusters, browser.role), time.monotonic())
 
     def _evict(self, browser: BrowserConnection) -> None:
@@ -487,7 +487,7 @@ class Hub:
                         if browser.seconds_without_ack(now) < PHONE_ASLEEP_SECONDS
                     }
                 )
-                with contextlib.suppress(CallFailed):  # it is said again soon
+                with contextlib.suppress(CallError):  # it is said again soon
                     await self._bridge.call("phone.heard", {"logins": logins}, "")
 
     def tick(self, now: float) -> None:
@@ -527,8 +527,8 @@ class Hub:
         return _encode(beat)
 
     def _send_heartbeats(self, now: float) -> None:
-        self._bridge.present(len(self._browsers), self._get_usage())
-        if not self._bridge.known:
+        self._bridge.report_presence(len(self._browsers), self._get_usage())
+        if not self._bridge.is_state_known:
             return
         texts = {
             kind: self._encode_heartbeat(*kind)

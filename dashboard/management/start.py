@@ -70,7 +70,7 @@ class SiteCommand(ZooscopeCommand):
             if settings.PREFIX:
                 from dashboard import urls  # it loads the whole API, which takes a while
 
-                urls.check(settings.PREFIX)
+                urls.validate_prefix(settings.PREFIX)
             make = self.prepare(**arguments)
             requested_port = read_port(port)
             # Users and tokens are stored per port, so falling back from a chosen port would appear to lose them.

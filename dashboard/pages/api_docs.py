@@ -11,7 +11,7 @@ from django.views.decorators.http import require_safe
 
 from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.core import errors
-from dashboard.core.assets import NotBuilt, load_assets
+from dashboard.core.assets import NotBuiltError, load_assets
 from dashboard.pages.views import sign_in_required
 
 
@@ -20,6 +20,6 @@ from dashboard.pages.views import sign_in_required
 async def api_docs_view(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
     try:
         assets = load_assets(settings.STATIC_ROOT, "api_docs")
-    except NotBuilt as error:
+    except NotBuiltError as error:
         return errors.render_public_page(request, "unbuilt.html", {"why": str(error)}, status=503)
     return render(request, "api_docs.html", {"assets": assets})

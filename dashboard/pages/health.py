@@ -80,9 +80,9 @@ class DatabaseCheck:
 def _check_database() -> str:
     try:
         database.check()
-    except database.NotMigrated:
+    except database.NotMigratedError:
         return "not migrated"
-    except database.Unusable:
+    except database.UnusableDatabaseError:
         return "down"
     finally:
         connection.close()  # The next check must verify that a new connection can be opened.

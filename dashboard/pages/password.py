@@ -76,7 +76,7 @@ async def _verify_current_password(request: HttpRequest, user: AbstractUser) -> 
     """Check the current password, with the same rate limits as the login form."""
     name = user.get_username()
     address = request.META.get("REMOTE_ADDR") or ""
-    buckets = rate_limit.password_buckets(name, address, devices.of(request, name))
+    buckets = rate_limit.password_buckets(name, address, devices.get_device_id(request, name))
     retry_after_seconds = math.ceil(await rate_limit.count_attempt(buckets))
     if retry_after_seconds:
         logger.warning("Rate limiting password attempts from %s", address)

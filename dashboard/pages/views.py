@@ -14,7 +14,7 @@ from django.views.decorators.http import require_safe
 from dashboard.accounts import access_links, login, permissions
 from dashboard.accounts.permissions import ClusterPermissions, User
 from dashboard.core import clusters, csrf, errors
-from dashboard.core.assets import Assets, NotBuilt, load_assets
+from dashboard.core.assets import Assets, NotBuiltError, load_assets
 from dashboard.models import AccessLink
 
 # How long a page waits for the status topic, which says whether the cluster has a lab.
@@ -38,7 +38,7 @@ async def shell_view(request: HttpRequest) -> HttpResponse:
         return errors.error_response(request, permissions.no_access_problem(cluster))
     try:
         assets = load_assets(settings.STATIC_ROOT, "main")
-    except NotBuilt as error:
+    except NotBuiltError as error:
         return errors.render_public_page(request, "unbuilt.html", {"why": str(error)}, status=503)
     role = permissions.get_role(user, cluster_permissions)
     page_context = {"has_password": user.has_usable_password(), "cluster": cluster, "role": role}
@@ -69,7 +69,7 @@ def _render_phone(request: HttpRequest, csrf_token: str = "") -> HttpResponse:
     """Render the participant's page. ``csrf_token`` is set only for a new session."""
     try:
         assets = load_assets(settings.STATIC_ROOT, "phone")
-    except NotBuilt as error:
+    except NotBuiltError as error:
         return errors.render_public_page(request, "unbuilt.html", {"why": str(error)}, status=503)
     return render(request, "phone.html", {"assets": assets, "token": csrf_token})
 
@@ -116,7 +116,7 @@ async def render_page(
     """Render a page with the navigation bar. It is unstyled if the front end has not been built."""
     try:
         assets = load_assets(settings.STATIC_ROOT, "pages")
-    except NotBuilt:
+    except NotBuiltError:
         assets = Assets()
     cluster = clusters.get_cluster(request)
     hub = getattr(request, "scope", {}).get("hub")

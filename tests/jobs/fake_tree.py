@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import (
     OPEN_ACL,
@@ -174,7 +174,7 @@ class FakeTree:
 
     def _check(self, ops: Sequence[Operation]) -> BatchResult:
         if any(len(op.data or b"") > self.max_data_bytes for op in ops):
-            raise CallFailed(Problem("too-large", "host:2181 would reject it."))
+            raise CallError(Problem("too-large", "host:2181 would reject it."))
         return BatchResult(0)
 
     def _apply(self, request: ApplyBatch) -> BatchResult:
@@ -191,7 +191,7 @@ class FakeTree:
             self.nodes = snapshot
             return BatchResult(0, failed=failed[:1])
         if self.loses_result(list(ops)):
-            raise CallFailed(Problem("unknown", "The connection to the cluster was lost."))
+            raise CallError(Problem("unknown", "The connection to the cluster was lost."))
         return BatchResult(len(ops) - len(failed), failed=failed, zxid=hex(self.zxid))
 
     def _apply_operation(self, op: Operation) -> Problem | None:

@@ -8,9 +8,10 @@ from typing import Any
 import pytest
 
 from dashboard.jobs.delete import Deletion
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from tests.jobs.fake_tree import FakeTree
-from tests.jobs.support import SMALL_TREE, make_context
+from tests.jobs.support import SMALL_TREE
+from tests.jobs.support import make_context
 from zkbridge.protocol.base import Problem
 
 
@@ -23,7 +24,7 @@ async def test_reads_are_retried_after_transient_errors(monkeypatch: pytest.Monk
     async def flaky_call(method: str, params: dict[str, Any], username: str) -> dict[str, Any]:
         code = next(error_codes, "") if method != "subtree.apply" else ""
         if code:
-            raise CallFailed(Problem(code, "The bridge is unavailable."))
+            raise CallError(Problem(code, "The bridge is unavailable."))
         result: dict[str, Any] = await call(method, params, username)
         return result
 

@@ -141,7 +141,7 @@ async def test_a_bridge_that_has_just_begun_takes_nothing_over_whatever_its_cloc
     """It may end again in a moment."""
     ports, bridges = free_ports(2), certified(authority)
     first = await start(folder, "first", bridges, ports[0])
-    first._since -= bridge_connection.YOUNG  # as if it had begun a minute ago
+    first._since -= bridge_connection.PROBATION_MS  # as if it had begun a minute ago
     second = await start(folder, "second", bridges, ports[1], late=3_600)
     hub = Hub(on(bridges, *ports))
     hub.start()
@@ -179,7 +179,7 @@ async def test_the_end_of_a_bridge_that_is_not_in_use_is_told(
     await until("the admin is told", lambda: admin.of("heartbeat")[-1].get("bridges_down") == [address])
     assert not any("bridges_down" in beat for beat in viewer.of("heartbeat")) and hub.get_bridge_state() == "up"
     await until("it was tried again", lambda: "Connect call failed" in caplog.text)
-    await asyncio.sleep(2 * bridge_connection.LAST_RETRY)
+    await asyncio.sleep(2 * bridge_connection.MAX_RECONNECT_DELAY_SECONDS)
     assert caplog.text.count("Connect call failed") == 1
 
 

@@ -23,7 +23,7 @@ from dashboard.decoding.decoders import DecodingService
 from dashboard.live.consumer import CLOSE_FORBIDDEN
 from dashboard.live.hub import TOPIC_GRACE_SECONDS, ClusterBoard, Hub
 from dashboard.models import Grant
-from dashboard.urls import check
+from dashboard.urls import validate_prefix
 from tests.live.support import FakeBridge, Page, until
 from tests.live.test_consumer import ORIGIN, Socket, join
 from zkbridge.protocol.calls import VIEW
@@ -182,9 +182,9 @@ async def test_a_proxy_may_remove_the_path_of_all_addresses_or_pass_it_on(both: 
 
 @pytest.mark.parametrize("prefix", ["/lab", "/api/zoo", "/c", "/static", "/livez"])
 def test_a_path_like_those_of_its_own_pages_is_refused(prefix: str) -> None:
-    check("/zooscope")
+    validate_prefix("/zooscope")
     with pytest.raises(ImproperlyConfigured, match="ZOOSCOPE_URL"):
-        check(prefix)
+        validate_prefix(prefix)
 
 
 @pytest.mark.usefixtures("database")

@@ -11,7 +11,7 @@ import pytest
 from dashboard.core.sharing import FairPool
 from dashboard.live import bridge_connection as line
 from dashboard.live import hub as hubs
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from dashboard.live.browser_connection import MAX_UNACKED_BYTES, MAX_UNACKED_FRAMES
 from dashboard.live.hub import ACK_TIMEOUT_SECONDS, CLOSE_TOO_SLOW, MAX_USER_SEARCHES, Hub
 from tests.live.support import FakeBridge, Page, until
@@ -314,13 +314,13 @@ async def test_calls(bridge: FakeBridge, hub: Hub) -> None:
     assert await hub.call("node.add", {}, "ann") == {"id": "node-6"}
     assert bridge.calls[-1] == Call(1, "node.add", {}, "ann")
     bridge.answer = lambda call: Result(call.id, problem=Problem("no-such-node", "There is no node-9."))
-    with pytest.raises(CallFailed) as failed:
+    with pytest.raises(CallError) as failed:
         await hub.call("node.kill", {"id": "node-9"}, "ann")
     assert failed.value.problem.code == "no-such-node"
 
 
 async def test_a_call_without_a_bridge_did_nothing(hub: Hub) -> None:
-    with pytest.raises(CallFailed) as failed:
+    with pytest.raises(CallError) as failed:
         await hub.call("node.add", {}, "ann")
     assert failed.value.problem.code == "bridge-unavailable"
 
@@ -328,7 +328,7 @@ async def test_a_call_without_a_bridge_did_nothing(hub: Hub) -> None:
 async def test_a_call_too_large_for_the_bridge_is_refused_and_costs_nobody_the_line(
     bridge: FakeBridge, hub: Hub
 ) -> None:
-    with pytest.raises(CallFailed) as failed:
+    with pytest.raises(CallError) as failed:
         await hub.call("subtree.apply", {"data": "x" * MAX_HUB_FRAME_BYTES}, "ann")
     assert failed.value.problem.code == "too-large" and "nothing was done" in failed.value.problem.message
     assert await hub.call("node.add", {}, "ann") == {} and len(bridge.calls) == 1
@@ -337,16 +337,16 @@ async def test_a_call_too_large_for_the_bridge_is_refused_and_costs_nobody_the_l
 async def test_a_call_that_the_bridge_does_not_answer_is_unknown_and_not_repeated(
     bridge: FakeBridge, hub: Hub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(line, "DEADLINE", 0.2)
+    monkeypatch.setattr(line, "DEFAULT_CALL_TIMEOUT_SECONDS", 0.2)
     bridge.answer = lambda call: None
-    with pytest.raises(CallFailed) as failed:
+    with pytest.raises(CallError) as failed:
         await hub.call("node.kill", {"id": "node-1"}, "ann")
     assert failed.value.problem.code == "unknown"
-    monkeypatch.setattr(line, "DEADLINE", 10)
+    monkeypatch.setattr(line, "DEFAULT_CALL_TIMEOUT_SECONDS", 10)
     cut = asyncio.create_task(hub.call("node.kill", {"id": "node-2"}, "ann"))
     await until("the call came", lambda: len(bridge.calls) == 2)
     await bridge.stop()
-    with pytest.raises(CallFailed) as failed:
+    with pytest.raises(CallError) as failed:
         await cut
     assert failed.value.problem.code == "unknown"
     await bridge.start()
@@ -425,7 +425,7 @@ async def test_frames_and_calls_are_counted(bridge: FakeBridge, hub: Hub) -> Non
     await until("it is sent on", lambda: any("Zoë" in text for text in page.texts))
     await hub.call("node.add", {}, "ann")
     bridge.answer = lambda call: Result(call.id, problem=Problem("no-lab", "There is none."))
-    with pytest.raises(CallFailed):
+    with pytest.raises(CallError):
         await hub.call("node.add", {}, "ann")
     assert hub.counters.calls == {("node.add", "ok"): 1, ("node.add", "no-lab"): 1}
     await until("all frames are sent", lambda: hub.counters.frames == len(page.texts))

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from dashboard.accounts import access_links
 from dashboard.decoding.decoders import DecodingService
-from dashboard.live.bridge_connection import CallFailed
+from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
 
@@ -65,7 +65,7 @@ class FakeHub:
         return {key: self.topics[key] for key in keys if key in self.topics} if self.state == "up" else {}
 
     def fail_with(self, code: str, method: str = "") -> None:
-        failure = CallFailed(Problem(code, "It did not work.", "Try something else."))
+        failure = CallError(Problem(code, "It did not work.", "Try something else."))
         if method:
             self.outcomes[method] = failure
         else:

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dashboard.api.schemas import Data
-from dashboard.core.acl import MASK, BadAcl, is_masked, masked, unmasked, words, written
+from dashboard.core.acl import MASK, InvalidAclError, is_masked, mask_digest, restore_digests, describe_entry, parse_entry
 from zkbridge.protocol.editing import AclEntry, make_digest_id
 
 names = st.text(st.characters(exclude_categories=["Cs"], exclude_characters=":"), min_size=1, max_size=8)
@@ -38,27 +38,27 @@ others = st.builds(AclEntry, st.sampled_from(["world", "ip", "auth", "sasl", "x5
     ],
 )
 def test_schemes_in_words(scheme: str, id: str, perms: str, sentence: str) -> None:
-    assert words(AclEntry(scheme, id, perms)) == sentence
+    assert describe_entry(AclEntry(scheme, id, perms)) == sentence
 
 
 def test_a_digest_is_zookeepers() -> None:
     # As DigestAuthenticationProvider.generateDigest("super:test") has it in ZooKeeper's own tests.
     assert make_digest_id("super", "test") == "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
-    assert written("digest", "", "wr", "super", "test", 1) == AclEntry("digest", make_digest_id("super", "test"), "rw")
+    assert parse_entry("digest", "", "wr", "super", "test", 1) == AclEntry("digest", make_digest_id("super", "test"), "rw")
 
 
 @given(digests)
 def test_no_mask_and_no_sentence_has_the_digest(ace: AclEntry) -> None:
     secret = ace.id.rpartition(":")[2]
     for spelled in (ace, AclEntry(ace.scheme, f"{ace.id}:", ace.perms)):  # ZooKeeper keeps both
-        shown = masked(spelled)
+        shown = mask_digest(spelled)
         assert is_masked(shown)
-        assert not [text for text in (shown.id, words(spelled), words(shown)) if secret in text]
+        assert not [text for text in (shown.id, describe_entry(spelled), describe_entry(shown)) if secret in text]
 
 
-@given(st.lists(others | digests, max_size=6, unique_by=lambda ace: (ace.scheme, masked(ace).id)))
+@given(st.lists(others | digests, max_size=6, unique_by=lambda ace: (ace.scheme, mask_digest(ace).id)))
 def test_what_is_sent_back_masked_stays_as_it_is(acl: list[AclEntry]) -> None:
-    assert unmasked([masked(ace) for ace in acl], acl) == acl
+    assert restore_digests([mask_digest(ace) for ace in acl], acl) == acl
 
 
 @given(digests, secrets)
@@ -66,10 +66,10 @@ def test_a_mask_that_can_mean_two_digests_or_none_is_refused(ace: AclEntry, secr
     user = ace.id.rpartition(":")[0]
     other = AclEntry("digest", f"{user}:{secret}", "r")
     present = [ace, other] if other.id != ace.id else []
-    with pytest.raises(BadAcl, match="ACL entry 1"):
-        unmasked([masked(ace)], present)
-    with pytest.raises(BadAcl, match="password"):
-        unmasked([masked(ace)], [AclEntry("digest", f"{user}:x", "r")])  # as a server tells it that hides it itself
+    with pytest.raises(InvalidAclError, match="ACL entry 1"):
+        restore_digests([mask_digest(ace)], present)
+    with pytest.raises(InvalidAclError, match="password"):
+        restore_digests([mask_digest(ace)], [AclEntry("digest", f"{user}:x", "r")])  # as a server tells it that hides it itself
     assert MASK not in secret
 
 

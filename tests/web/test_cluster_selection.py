@@ -175,7 +175,7 @@ def test_variable_is_rejected_where_it_would_be_ignored(monkeypatch: pytest.Monk
     monkeypatch.setenv(name, value)
     assert get_error(config="z.toml").startswith(f"{name} would have no effect with a configuration file.")
     with pytest.raises(ConfigError, match=name):
-        clusters.load({"ZOOSCOPE_CONFIG": "z.toml", name: value}, "", Path("/bridge.sock"), Path("/run"))
+        clusters.load_clusters({"ZOOSCOPE_CONFIG": "z.toml", name: value}, "", Path("/bridge.sock"), Path("/run"))
     with pytest.raises(ConfigError, match=f"{name} would have no effect in the demo"):
         demo.Command().prepare()
 

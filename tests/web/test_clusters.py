@@ -15,7 +15,7 @@ from zkbridge.protocol.clusters import Cluster, ConfigError
 def test_a_file_of_clusters_and_where_their_sockets_are(tmp_path: Path) -> None:
     file = tmp_path / "z.toml"
     file.write_text("[clusters.a]\nzookeeper='zk'\n[clusters.b]\nzookeeper='zk'\nsocket='b.socket'")
-    found = clusters.load({"ZOOSCOPE_CONFIG": str(file)}, "", Path("/no"), Path("/run"))
+    found = clusters.load_clusters({"ZOOSCOPE_CONFIG": str(file)}, "", Path("/no"), Path("/run"))
     assert [cluster.socket for cluster in found] == ["/run/a.sock", f"{tmp_path}/b.socket"]
     as_json = tmp_path / "z.json"
     as_json.write_text('{"clusters": {"a": {"zookeeper": "zk"}}}')
@@ -23,7 +23,7 @@ def test_a_file_of_clusters_and_where_their_sockets_are(tmp_path: Path) -> None:
 
 
 def test_without_a_file_there_is_the_one_of_the_environment() -> None:
-    (found,) = clusters.load({"ZOOSCOPE_PROTECTED": "/a"}, "my zoo", Path("/run/b.sock"), Path("/run"))
+    (found,) = clusters.load_clusters({"ZOOSCOPE_PROTECTED": "/a"}, "my zoo", Path("/run/b.sock"), Path("/run"))
     assert found == Cluster("my-zoo", "", "my zoo", socket="/run/b.sock", protected=("/a",))
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from dashboard.core.assets import Assets, NotBuilt, load_assets
+from dashboard.core.assets import Assets, NotBuiltError, load_assets
 
 
 def test_a_page_has_one_script_and_one_style_sheet(tmp_path: Path) -> None:
@@ -27,5 +27,5 @@ def test_a_style_sheet_can_be_all(tmp_path: Path) -> None:
 def test_a_build_that_is_none(tmp_path: Path, text: str | None) -> None:
     if text is not None:
         (tmp_path / "main.json").write_text(text)
-    with pytest.raises(NotBuilt):
+    with pytest.raises(NotBuiltError):
         load_assets(tmp_path, "main")

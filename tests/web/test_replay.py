@@ -17,7 +17,7 @@ MARKUP = "</SCRIPT><h1>hostile</h1>"
 
 
 def record(value: Any) -> str:
-    return recording_file.line(gzip.compress(msgspec.json.encode(value))).strip()
+    return recording_file.encode_line(gzip.compress(msgspec.json.encode(value))).strip()
 
 
 HEADER = record({"version": recording_file.VERSION})
@@ -52,8 +52,8 @@ def test_only_the_data_is_read(tmp_path: Path) -> None:
         ["e30=", FRAMES, "end"],
         [HEADER, FRAMES[:-8], "end"],
         [HEADER, record([]), "end"],
-        [HEADER, recording_file.line(gzip.compress(b'{"frames":[]}') + gzip.compress(b"more")), "end"],
-        [HEADER, recording_file.line(gzip.compress(b'{"frames":' + b"[" * 100_000)), "end"],
+        [HEADER, recording_file.encode_line(gzip.compress(b'{"frames":[]}') + gzip.compress(b"more")), "end"],
+        [HEADER, recording_file.encode_line(gzip.compress(b'{"frames":' + b"[" * 100_000)), "end"],
     ],
 )
 def test_malformed_data_is_rejected(tmp_path: Path, lines: list[str]) -> None:

@@ -10,7 +10,7 @@ from msgspec.structs import asdict
 
 from dashboard.accounts import audit_log
 from dashboard.core import clusters
-from dashboard.live.bridge_connection import BridgeConnection, CallFailed
+from dashboard.live.bridge_connection import BridgeConnection, CallError
 from dashboard.management.base import get_audit_actor
 from dashboard.management.find_run import RunCommand
 from dashboard.models import AuditEntry
@@ -39,7 +39,7 @@ class Command(RunCommand):
         chosen = known[cluster] if cluster else next(iter(known.values()))
         try:
             asyncio.run(_accept(chosen, get_audit_actor()))
-        except CallFailed as failed:
+        except CallError as failed:
             raise CommandError(f"{failed.problem.message} {failed.problem.hint}".rstrip()) from None
         self.stdout.write(
             f"Accepted the current state of {chosen.title or chosen.name}. Zooscope is reloading its tree."
@@ -50,12 +50,12 @@ async def _accept(cluster: Cluster, who: str) -> None:
     connection = BridgeConnection(cluster, lambda frame, text: None, lambda state: None)
     keeping = asyncio.create_task(connection.run())
     try:
-        await connection.until_known()
+        await connection.wait_until_state_known()
         row = AuditEntry(user=who, action=ACCEPT, cluster=cluster.name, parameters="{}")
         await sync_to_async(audit_log.open_entry)(row)
         try:
             await connection.call(ACCEPT, {}, who)
-        except CallFailed as failed:
+        except CallError as failed:
             result = audit_log.Result.UNKNOWN if failed.problem.code == "unknown" else audit_log.Result.FAILED
             await audit_log.close_entry(row, result, {"problem": asdict(failed.problem)}, failed.problem.code)
             raise

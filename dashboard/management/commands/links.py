@@ -56,7 +56,7 @@ class Command(RunCommand):
                 raise CommandError(f"--base must be an origin such as http://127.0.0.1:8000, not {base!r}.")
             base = base.rstrip("/") + settings.PREFIX
         else:
-            base = settings.URL or run_dir.origin(settings.RUN) or settings.ORIGINS[0]
+            base = settings.URL or run_dir.read_origin(settings.RUN) or settings.ORIGINS[0]
         if migrate:
             call_command("migrate", interactive=False, verbosity=0)
         run_dir.prepare(settings.RUN, settings.SECRET_KEY_FILE)
@@ -74,6 +74,6 @@ class Command(RunCommand):
                 }
         except users.UserChangeError as refused:
             raise CommandError(str(refused)) from None
-        run_dir.remember_origin(settings.RUN, base)
+        run_dir.save_origin(settings.RUN, base)
         for role, token in found.items():
             self.stdout.write(json.dumps({str(role): f"{base}/{access_links.URL_PREFIXES[role]}/{token}"}))

@@ -9,7 +9,7 @@ from django.conf import settings
 from django.core.management.base import CommandError, CommandParser
 
 from dashboard import recording_file, replay
-from dashboard.core.assets import NotBuilt
+from dashboard.core.assets import NotBuiltError
 from dashboard.management.base import ZooscopeCommand
 from zkbridge.launcher import options
 
@@ -28,11 +28,11 @@ class Command(ZooscopeCommand):
     def handle(self, *, file: Path, port: str, **_: Any) -> None:
         try:
             listen_port = options.parse_integer("--port", port, options.PORT_RANGE) if port else 0
-            page_start, page_end = recording_file.page(settings.STATIC_ROOT)
+            page_start, page_end = recording_file.read_viewer_html(settings.STATIC_ROOT)
             server = replay.create_server((page_start + replay.read_data(file) + page_end).encode(), listen_port)
         except replay.InvalidRecording as error:
             raise CommandError(f"{file}: {error}") from None
-        except (NotBuilt, options.OptionError) as error:
+        except (NotBuiltError, options.OptionError) as error:
             raise CommandError(str(error)) from None
         except OSError as error:
             raise CommandError(f"{error.filename or f'Port {port}'}: {error.strerror}.") from None

@@ -38,7 +38,7 @@ class Command(ZooscopeCommand):
             for cluster in settings.CLUSTERS:
                 clusters.resolve_redis_url(cluster)
             database.check()
-        except (OptionError, clusters.ConfigError, database.Unusable) as error:
+        except (OptionError, clusters.ConfigError, database.UnusableDatabaseError) as error:
             raise CommandError(str(error)) from None
         command = build_web_command(*server_arguments)
         os.chdir(IMPORT_ROOT)
