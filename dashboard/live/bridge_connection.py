@@ -41,7 +41,7 @@ from zkbridge.protocol.frames import (
 )
 
 if TYPE_CHECKING:
-    from dashboard.live.channel import RedisSubscriber
+    from dashboard.live.redis_subscriber import RedisSubscriber
 
 # The heartbeat timeout is split into slices, so that a pause of this process uses up only one of them.
 RECEIVE_TIMEOUT_SLICES = 5
@@ -96,7 +96,8 @@ class BridgeConnection:
         bridges = cluster.bridges if cluster.bridges is not None and cluster.bridges.addresses else None
         addresses = bridges.addresses if bridges is not None else [cluster.socket]
         self._links = [
-            _BridgeLink(address, bridges, len(addresses) == 1, self._on_link_frame, self._select_link, cluster) for address in addresses
+            _BridgeLink(address, bridges, len(addresses) == 1, self._on_link_frame, self._select_link, cluster)
+            for address in addresses
         ]
         self._active_link: _BridgeLink | None = None
         self._on_frame = on_frame
@@ -173,7 +174,9 @@ class BridgeConnection:
         if isinstance(frame, Hello):
             link.send(Presence(self._browser_count, self._usage))
         if link is self._active_link and not (
-            isinstance(frame, Snapshot | Delta) and self._redis_subscriber is not None and self._redis_subscriber.has_snapshot(frame.topic)
+            isinstance(frame, Snapshot | Delta)
+            and self._redis_subscriber is not None
+            and self._redis_subscriber.has_snapshot(frame.topic)
         ):
             self._on_frame(frame, text)
 
@@ -224,12 +227,14 @@ class BridgeConnection:
 
     def _start_redis(self, run_id: str) -> None:
         """Receive topics through Redis while it works, and directly from the bridge otherwise."""
-        from dashboard.live.channel import RedisSubscriber  # redis is an optional dependency.
+        from dashboard.live.redis_subscriber import RedisSubscriber  # redis is an optional dependency.
 
         def request_publication(topic: str) -> None:
             self._send(HubSubscribe(topic, priority=self._topics[topic], published=True))
 
-        self._redis_subscriber = RedisSubscriber(self._redis_url, run_id, self._on_frame, request_publication, self._subscribe_all)
+        self._redis_subscriber = RedisSubscriber(
+            self._redis_url, run_id, self._on_frame, request_publication, self._subscribe_all
+        )
         self._redis_task = asyncio.create_task(self._redis_subscriber.run())
 
     def _send(self, frame: Request) -> None:
@@ -352,7 +357,9 @@ class _BridgeLink:
                 self._socket = None
                 writer.cancel()
                 for call_id in self._calls:
-                    self._resolve_call(Result(call_id, problem=_unknown_outcome("The connection to the bridge was lost")))
+                    self._resolve_call(
+                        Result(call_id, problem=_unknown_outcome("The connection to the bridge was lost"))
+                    )
             self._update_state("down")  # Fail over first, because the closing handshake can be slow.
 
     async def _open(self) -> ClientConnection:

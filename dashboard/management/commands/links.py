@@ -12,7 +12,7 @@ from django.db import transaction
 from dashboard.accounts import access_links, users
 from dashboard.accounts.access_links import Role
 from dashboard.accounts.permissions import OPERATORS
-from dashboard.core import run_dir
+from dashboard.core import state_dir
 from dashboard.management.base import get_audit_actor
 from dashboard.management.find_run import RunCommand
 
@@ -56,10 +56,10 @@ class Command(RunCommand):
                 raise CommandError(f"--base must be an origin such as http://127.0.0.1:8000, not {base!r}.")
             base = base.rstrip("/") + settings.PREFIX
         else:
-            base = settings.URL or run_dir.read_origin(settings.RUN) or settings.ORIGINS[0]
+            base = settings.URL or state_dir.read_origin(settings.RUN) or settings.ORIGINS[0]
         if migrate:
             call_command("migrate", interactive=False, verbosity=0)
-        run_dir.prepare(settings.RUN, settings.SECRET_KEY_FILE)
+        state_dir.prepare(settings.RUN, settings.SECRET_KEY_FILE)
         settings.SECRET_KEY = settings.SECRET_KEY_FILE.read_text().strip()  # it may just have been made
         try:
             with transaction.atomic():
@@ -74,6 +74,6 @@ class Command(RunCommand):
                 }
         except users.UserChangeError as refused:
             raise CommandError(str(refused)) from None
-        run_dir.save_origin(settings.RUN, base)
+        state_dir.save_origin(settings.RUN, base)
         for role, token in found.items():
             self.stdout.write(json.dumps({str(role): f"{base}/{access_links.URL_PREFIXES[role]}/{token}"}))

@@ -16,7 +16,7 @@ from django.core.management.commands import migrate
 from django.db import connection
 
 from dashboard.accounts import audit_triggers, revision
-from dashboard.core import run_dir
+from dashboard.core import state_dir
 from dashboard.management.base import ZooscopeCommand
 
 TURN = 0x7A6F6F73636F7065
@@ -28,7 +28,7 @@ class Command(ZooscopeCommand, migrate.Command):
     examples = ("zooscope migrate", "zooscope migrate --check")
 
     def handle(self, *arguments: Any, **options: Any) -> None:
-        run_dir.prepare(settings.RUN, settings.SECRET_KEY_FILE)
+        state_dir.prepare(settings.RUN, settings.SECRET_KEY_FILE)
         with _turn():
             super().handle(*arguments, **options)
             if {audit_triggers.TABLE, revision.TABLE, *revision.TRIGGER_EVENTS}.issubset(
