@@ -133,7 +133,9 @@ def serialize_acl(acl_entries: list[AclEntry]) -> list[dict[str, str]]:
     entries = []
     for ace in acl_entries:
         masked = acl.mask_digest(ace)
-        entries.append({"scheme": ace.scheme, "id": masked.id, "perms": ace.perms, "description": acl.describe_entry(masked)})
+        entries.append(
+            {"scheme": ace.scheme, "id": masked.id, "perms": ace.perms, "description": acl.describe_entry(masked)}
+        )
     return entries
 
 

@@ -34,8 +34,7 @@ def mask_digest(ace: AclEntry) -> AclEntry:
 
 
 def describe_entry(ace: AclEntry) -> str:
-    """Return a sentence such as "User bob (digest) can read and write."
-    """
+    """Return a sentence such as "User bob (digest) can read and write." """
     return f"{_describe_identity(ace)} {_describe_permissions(ace.perms)}."
 
 
@@ -50,7 +49,9 @@ def parse_entry(scheme: str, id: str, perms: str, user: str | None, password: st
     """
     entry = f"ACL entry {position}"
     if not scheme or not scheme.isprintable() or len(scheme) > 60:
-        raise InvalidAclError(f"{entry} has no scheme. ZooKeeper's own schemes are world, digest, ip, auth, x509 and sasl.")
+        raise InvalidAclError(
+            f"{entry} has no scheme. ZooKeeper's own schemes are world, digest, ip, auth, x509 and sasl."
+        )
     if any(_SURROGATE.search(text) for text in (id, user or "", password or "")):
         raise InvalidAclError(f"{entry} has an unpaired surrogate in its id, user or password.")
     unknown = set(perms) - PERMISSION_LABELS.keys()
@@ -65,7 +66,9 @@ def parse_entry(scheme: str, id: str, perms: str, user: str | None, password: st
             "without an id."
         )
     if ":" in user:
-        raise InvalidAclError(f"{entry} has a username that contains ':', which ZooKeeper uses to separate the password.")
+        raise InvalidAclError(
+            f"{entry} has a username that contains ':', which ZooKeeper uses to separate the password."
+        )
     return AclEntry(scheme, make_digest_id(user, password), ordered)
 
 

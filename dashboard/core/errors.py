@@ -109,7 +109,13 @@ def render_public_page(
         assets = Assets()
     cluster = clusters.get_cluster(request)
     title = "" if cluster.private else cluster.title
-    defaults = {"title": title, "assets": assets, "status": status, "command": CLI_COMMAND, "sso_name": settings.OIDC_NAME}
+    defaults = {
+        "title": title,
+        "assets": assets,
+        "status": status,
+        "command": CLI_COMMAND,
+        "sso_name": settings.OIDC_NAME,
+    }
     return render(request, f"door/{template}", defaults | (context or {}), status=status)
 
 

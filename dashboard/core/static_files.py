@@ -31,7 +31,9 @@ class StaticFiles:
     def __init__(self, application: Callable[..., Awaitable[None]], directory: Path, prefix: str) -> None:
         self._application = application
         hashed_name_pattern = rf"^{prefix}assets/.+-[\w-]{{8,}}\.\w+$"
-        front_end = WhiteNoise(None, directory, prefix, allow_all_origins=False, immutable_file_test=hashed_name_pattern)
+        front_end = WhiteNoise(
+            None, directory, prefix, allow_all_origins=False, immutable_file_test=hashed_name_pattern
+        )
         # The directory also holds Redoc and several megabytes of source maps, which are not served.
         swagger = WhiteNoise(None, SWAGGER_DIRECTORY, allow_all_origins=False)
         self._files = front_end.files | {f"{prefix}swagger/{name}": swagger.files[f"/{name}"] for name in SWAGGER_FILES}
@@ -52,5 +54,7 @@ class StaticFiles:
             with response.file as stream:  # The files are small enough for a blocking read.
                 content = stream.read()
         headers = [(name.lower().encode(), value.encode("latin-1")) for name, value in response.headers]
-        await send({"type": "http.response.start", "status": int(response.status), "headers": headers + SECURITY_HEADERS})
+        await send(
+            {"type": "http.response.start", "status": int(response.status), "headers": headers + SECURITY_HEADERS}
+        )
         await send({"type": "http.response.body", "body": content})

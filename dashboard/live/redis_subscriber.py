@@ -76,7 +76,10 @@ class RedisSubscriber:
         last_reason = ""
         while True:
             redis = Redis.from_url(
-                self._url, socket_timeout=REDIS_TIMEOUT_SECONDS, socket_connect_timeout=REDIS_TIMEOUT_SECONDS, retry=Retry(NoBackoff(), 0)
+                self._url,
+                socket_timeout=REDIS_TIMEOUT_SECONDS,
+                socket_connect_timeout=REDIS_TIMEOUT_SECONDS,
+                retry=Retry(NoBackoff(), 0),
             )
             reason = "unexpected error"
             try:

@@ -121,7 +121,9 @@ async def follow(socket: str, redis: str) -> None:
 
 def gets(connection: BridgeConnection, published: bool) -> bool:
     channel = connection._redis_subscriber
-    return connection.state == "up" and (not published or (channel is not None and all(map(channel.has_snapshot, TOPICS))))
+    return connection.state == "up" and (
+        not published or (channel is not None and all(map(channel.has_snapshot, TOPICS)))
+    )
 
 
 if __name__ == "__main__":

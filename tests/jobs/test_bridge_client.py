@@ -10,8 +10,7 @@ import pytest
 from dashboard.jobs.delete import Deletion
 from dashboard.live.bridge_connection import CallError
 from tests.jobs.fake_tree import FakeTree
-from tests.jobs.support import SMALL_TREE
-from tests.jobs.support import make_context
+from tests.jobs.support import SMALL_TREE, make_context
 from zkbridge.protocol.base import Problem
 
 

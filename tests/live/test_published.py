@@ -65,7 +65,10 @@ class Published:
     @property
     def published(self) -> int:
         """How many web processes get the topic through Redis."""
-        return sum(hub._bridge._redis_subscriber is not None and hub._bridge._redis_subscriber.has_snapshot("status") for hub in self.hubs)
+        return sum(
+            hub._bridge._redis_subscriber is not None and hub._bridge._redis_subscriber.has_snapshot("status")
+            for hub in self.hubs
+        )
 
 
 @pytest.fixture

@@ -11,7 +11,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dashboard.api.schemas import Data
-from dashboard.core.acl import MASK, InvalidAclError, is_masked, mask_digest, restore_digests, describe_entry, parse_entry
+from dashboard.core.acl import (
+    MASK,
+    InvalidAclError,
+    describe_entry,
+    is_masked,
+    mask_digest,
+    parse_entry,
+    restore_digests,
+)
 from zkbridge.protocol.editing import AclEntry, make_digest_id
 
 names = st.text(st.characters(exclude_categories=["Cs"], exclude_characters=":"), min_size=1, max_size=8)
@@ -44,7 +52,9 @@ def test_schemes_in_words(scheme: str, id: str, perms: str, sentence: str) -> No
 def test_a_digest_is_zookeepers() -> None:
     # As DigestAuthenticationProvider.generateDigest("super:test") has it in ZooKeeper's own tests.
     assert make_digest_id("super", "test") == "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
-    assert parse_entry("digest", "", "wr", "super", "test", 1) == AclEntry("digest", make_digest_id("super", "test"), "rw")
+    assert parse_entry("digest", "", "wr", "super", "test", 1) == AclEntry(
+        "digest", make_digest_id("super", "test"), "rw"
+    )
 
 
 @given(digests)
@@ -69,7 +79,9 @@ def test_a_mask_that_can_mean_two_digests_or_none_is_refused(ace: AclEntry, secr
     with pytest.raises(InvalidAclError, match="ACL entry 1"):
         restore_digests([mask_digest(ace)], present)
     with pytest.raises(InvalidAclError, match="password"):
-        restore_digests([mask_digest(ace)], [AclEntry("digest", f"{user}:x", "r")])  # as a server tells it that hides it itself
+        restore_digests(
+            [mask_digest(ace)], [AclEntry("digest", f"{user}:x", "r")]
+        )  # as a server tells it that hides it itself
     assert MASK not in secret
 
 

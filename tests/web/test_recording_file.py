@@ -75,7 +75,11 @@ async def test_file_contains_only_allowed_topics_fields_and_records(recorded: Fa
     assert isinstance(answer.streaming_content, AsyncIterator)
     text = b"".join([part async for part in answer.streaming_content]).decode()
     head, tree, stretch, end = text.partition(">")[2].removesuffix("</script>").split()
-    assert answer["Zooscope-Omitted-Count"] == "1" and end == recording_file.END_MARKER and unpacked(tree) == {"frames": []}
+    assert (
+        answer["Zooscope-Omitted-Count"] == "1"
+        and end == recording_file.END_MARKER
+        and unpacked(tree) == {"frames": []}
+    )
     assert [mark["group"] for mark in unpacked(head)["overview"]["marks"]] == ["/app"]
     snapshot, patch = unpacked(stretch)["frames"]
     assert stretch.startswith("13,20,") and (snapshot["at"], snapshot["topic"]) == (13, "diagram")

@@ -105,7 +105,7 @@ def test_without_its_database_pages_say_so(stack: Stack) -> None:
         with pytest.raises(HTTPError) as refused:
             person._opener.open(f"{stack.origin}/", timeout=60 * TIMEOUT_SCALE)
         with refused.value as page:
-            assert page.code == 503 and b"The database does not answer." in page.read()
+            assert page.code == 503 and b"The Zooscope database is unavailable." in page.read()
     finally:
         away.rename(socket)
     wait_for("it answers again", lambda: person.send("GET", "/api/me")[0] == 200, 30)
