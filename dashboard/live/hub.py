@@ -1,4 +1,4 @@
-"""Keeps the topics that the pages of this web process show, and sends the same encoded frame to all of them."""
+"""The per-process hub: cache the subscribed topics, and send each encoded frame to all browsers that need it."""
 
 from __future__ import annotations
 
@@ -36,15 +36,14 @@ from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 
 
 class MonitoredHub(Protocol):
-    """What the board needs from a cluster's hub."""
+    """The part of a hub that `ClusterBoard` uses."""
 
     def start(self) -> None: ...
     def get_condition(self) -> ClusterCondition: ...
 
 
 class ClusterBoard:
-    """Shows the state of all clusters to all pages. There is one in each web process. If there is only one cluster, it
-    does nothing."""
+    """The status of all clusters in this process, for the cluster switcher."""
 
     def __init__(self) -> None:
         self._hubs: dict[str, MonitoredHub] = {}
@@ -59,12 +58,12 @@ class ClusterBoard:
         return len(self._hubs) > 1
 
     def get_titles(self, visible: Collection[str]) -> list[ClusterTitle]:
-        """The ``visible`` clusters by name; empty if there is only one."""
+        """Return the titles of the visible clusters, or an empty list if there is only one."""
         found = [title for title in self._titles if title.name in visible]
         return found if len(found) > 1 else []
 
     def get_states(self, visible: Collection[str]) -> dict[str, ClusterCondition]:
-        """The states of these clusters, whether or not a page shows them."""
+        """Return the status of the visible clusters, and start their hubs if necessary."""
         found = {title.name: self._hubs[title.name] for title in self.get_titles(visible)}
         for hub in found.values():
             hub.start()
@@ -72,10 +71,9 @@ class ClusterBoard:
 
 
 class CachedTopic:
-    """A topic that pages show, or that was requested a short time ago.
+    """The latest value of a topic that is, or recently was, subscribed to.
 
-    ``turn``: how many topics the person had who requested it. If the bridge has much to do, it computes topics with a
-    low turn first.
+    ``priority`` is the number of topics that its subscriber had open. A busy bridge computes low numbers first.
     """
 
     def __init__(self, priority: int = 0) -> None:
@@ -84,46 +82,37 @@ class CachedTopic:
         self.value: Json | None = None
         self.epoch = 0
         self.seq = 0
-        self.snapshot = ""
-        """The latest value encoded, '' until a page needs it."""
+        self.snapshot = ""  # The encoded value, created on demand.
         self.unused_since: float | None = None
 
 
+STATUS_TOPIC = "status"
 CLASSROOM_TOPIC = "classroom"
-"""The topic that phones of a class follow."""
-
-PHONE_ASLEEP_SECONDS = 2.5
-"""Seconds within which the page of a phone must have acknowledged something. Otherwise the phone is asleep."""
 
 HEARTBEAT_INTERVAL_SECONDS = 1.0
-TOPIC_GRACE_SECONDS = 5.0
-"""Seconds for which a topic is kept after its last page has left, because people often come back."""
-
-CHILDREN_GRACE_SECONDS = 1.0
-"""The same for lists of children. Fast scrolling leaves dozens of them behind in a second, and the bridge would compute
-each of them twenty times a second."""
-
 ACK_TIMEOUT_SECONDS = 30.0
-"""Seconds without an acknowledgement after which a page's socket is closed. Each beat asks for one."""
-
+# A classroom participant's phone counts as asleep after this long without an acknowledgement.
+PHONE_ASLEEP_SECONDS = 2.5
 POLL_INTERVAL_SECONDS = 0.01
-"""Seconds between two checks whether a value has come."""
 
-MAX_CONNECTIONS, MAX_TOPICS, MAX_SEARCHES = 4_000, 4_000, 800
+# A topic stays cached after its last subscriber leaves, because users often return to it.
+TOPIC_GRACE_SECONDS = 5.0
+# Fast scrolling abandons dozens of child lists per second, and the bridge would recompute each 20 times per second.
+CHILDREN_GRACE_SECONDS = 1.0
+
+# Limits per process. A shared topic counts once. Topics without parameters are few, and do not count.
+MAX_CONNECTIONS = 4_000
+MAX_TOPICS = 4_000
+MAX_SEARCHES = 800
+# Limits per user, across all web processes.
 MAX_USER_CONNECTIONS, MAX_USER_TOPICS, MAX_USER_SEARCHES = USER_QUOTA
-"""Limits for all users of this process, and for one user in all processes together (`dashboard.core.sharing`).
-A topic that
-several people look at counts once. Topics without parameters do not count, because there are few of them and every page
-needs them."""
 
-MAX_RUNNING_CALLS, MAX_WAITING_CALLS = 24, 1_000
-"""Calls that can run at a time, and that can wait. The bridge accepts 32 from a hub, because some continue after the
-hub has given them up."""
+# The bridge accepts 32 calls per hub, because some keep running after they have timed out here.
+MAX_RUNNING_CALLS = 24
+MAX_WAITING_CALLS = 1_000
 
-CLOSE_TOO_SLOW, CLOSE_CONNECTION_LIMIT = 4008, 4013
-
-STATUS_TOPIC = "status"
-"""The topic with the state of a cluster. If there are several clusters, it is always followed."""
+CLOSE_TOO_SLOW = 4008
+CLOSE_CONNECTION_LIMIT = 4013
 
 logger = logging.getLogger(__name__)
 
@@ -131,8 +120,7 @@ _encoder = msgspec.json.Encoder()
 
 
 class Hub:
-    """The topics, pages and calls of one cluster. Pages use `join`, `subscribe` and `leave`. HTTP views use `call`.
-    Everything runs in the event loop that used it first."""
+    """The topics, browser connections and bridge calls of one cluster, bound to the first event loop that uses it."""
 
     def __init__(self, cluster: Cluster, board: ClusterBoard | None = None) -> None:
         self._name, self._board, self.counters = cluster.name, board or ClusterBoard(), HubCounters()
@@ -146,16 +134,15 @@ class Hub:
         self._cache: dict[str, CachedTopic] = {}
         self._bridge_hello = Hello("", cluster.title, 0)
         self._clock_offset_ms: Ms = 0
-        self._remote_browser_count = 0
-        """Pages of this cluster on other web processes."""
+        self._remote_browser_count = 0  # Browsers on other web processes.
         self._bridge_state_since_ms = self.now_ms()
 
     def now_ms(self) -> Ms:
-        """The bridge's clock, according to its last beat."""
+        """Return the time on the bridge's clock, estimated from its last heartbeat."""
         return time.time() * 1000 + self._clock_offset_ms
 
     def start(self) -> None:
-        """Start in the running event loop, on first use."""
+        """Start the background tasks, unless they are running."""
         if not self._tasks:
             if self._board.has_multiple_clusters:
                 self._cache.setdefault(STATUS_TOPIC, CachedTopic())
@@ -176,8 +163,10 @@ class Hub:
         by: str,
         before_send: Callable[[], Awaitable[None]] | None = None,
     ) -> dict[str, Any]:
-        """Send an action to the bridge, once. Raise `CallError` if it did not succeed. ``before`` is awaited when it
-        is the call's turn. If it raises, the call is not sent."""
+        """Send a call to the bridge, without retrying. Raise `CallError` if it fails.
+
+        ``before_send`` is awaited when the call leaves the queue. If it raises, the call is not sent.
+        """
         self.start()
         await self._bridge.wait_until_state_known()
         with self.counters.count_call(method):
@@ -193,17 +182,16 @@ class Hub:
 
     @property
     def run_id(self) -> str:
-        """The id of the bridge's run; '' until it is known."""
+        """The ID of the bridge's current run, which is empty until the first connection."""
         return self._bridge_hello.run
 
     def get_bridge_state(self) -> str:
-        """The state of the bridge: 'up', 'unresponsive' or 'down'."""
+        """Return 'up', 'unresponsive' or 'down'."""
         self.start()
         return self._bridge.state
 
     async def wait_for_bridge_state(self, timeout_seconds: float) -> str:
-        """Wait until the state is known. After
-        the timeout it is unresponsive."""
+        """Return the state after the first connection attempt, or 'unresponsive' on timeout."""
         self.start()
         try:
             async with asyncio.timeout(timeout_seconds):
@@ -213,7 +201,7 @@ class Hub:
         return self._bridge.state
 
     def get_bridge_addresses(self) -> dict[str, str]:
-        """If there are several bridges: the state of each, by its address: 'up', 'down' or 'unknown'."""
+        """Return the state of each bridge by address, or nothing if there is only one bridge."""
         found = self._bridge.addresses
         return found if len(found) > 1 else {}
 
@@ -222,8 +210,7 @@ class Hub:
         return len(self._browsers)
 
     async def fetch_topics(self, keys: Sequence[str], timeout_seconds: float) -> dict[str, Json]:
-        """The current values of these topics. Those that do not come within ``patience`` seconds are left out, and all
-        if the bridge is not up. The topics end after `TOPIC_GRACE_SECONDS`."""
+        """Return the topic values that arrive within the timeout, or none if the bridge is not up."""
         end = time.monotonic() + timeout_seconds
         self.start()
         for key in keys:
@@ -241,7 +228,7 @@ class Hub:
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
     def get_condition(self) -> ClusterCondition:
-        """The state of the cluster in one word."""
+        """Summarize the status of the cluster and its bridge."""
         if self._bridge.state == "down" and self._bridge.is_state_known:
             return "down"
         if self._bridge.state == "unresponsive":
@@ -250,10 +237,10 @@ class Hub:
         value = topic.value if topic is not None else None
         return value["state"] if isinstance(value, dict) and self._bridge.is_state_known else "connecting"
 
-    # pages
+    # Browsers
 
     def join(self, browser: BrowserConnection) -> None:
-        """Add a page. It gets `Hello` and the state of the bridge. Call `leave` at the end. Raise `CapacityError`."""
+        """Add a browser and send it `Hello`, or raise `CapacityError`. The caller must call `leave` later."""
         evicted = self._browser_slots.acquire(browser, browser.claimant)
         if evicted is not None:
             self._evict(evicted)
@@ -269,7 +256,7 @@ class Hub:
         browser.close(CLOSE_CONNECTION_LIMIT, "connection limit reached, and this user has the most connections")
 
     def send_hello(self, browser: BrowserConnection) -> None:
-        """Tell the page its user and its bridge. This is called at first, and when one of them has changed."""
+        """Send the user's permissions and the bridge's identity, initially and whenever they change."""
         hello = msgspec.structs.replace(
             self._bridge_hello,
             at=self.now_ms(),
@@ -289,12 +276,11 @@ class Hub:
             self.unsubscribe(browser, key)
 
     def subscribe(self, browser: BrowserConnection, key: str) -> None:
-        """Start a topic for a page, or start it again. Raise `InvalidTopicError`."""
+        """Subscribe a browser to a topic and send it a snapshot, or raise `InvalidTopicError`."""
         claimant = browser.claimant
         topic = self._cache.get(key) or self._open_topic(key, self._reserve_slot(key, claimant))
         if self._get_slots(key).count_held(claimant) + 1 < topic.priority:
-            # The topic counts for a person who has many topics open. Count it for this person instead: then it is
-            # computed earlier, and does not end when the other person needs room.
+            # Count the topic against this user, who has fewer. It is then computed sooner and evicted later.
             self._get_slots(key).assign(key, claimant)
             topic.priority = self._get_slots(key).count_held(claimant)
             self._bridge.subscribe(key, topic.priority)
@@ -304,13 +290,12 @@ class Hub:
         self._send_snapshot(browser, key)
 
     def _reserve_slot(self, key: str, claimant: Claimant) -> int:
-        """Find a place for a topic that nobody shows yet. This may end another topic. Returns its turn at the
-        bridge."""
+        """Reserve a slot for a new topic, evicting another topic if necessary. Return its priority."""
         if not parse_topic(key).parameters:
             return 0
         pool = self._get_slots(key)
         if pool.count_held(claimant) and not pool.has_capacity(claimant):
-            # Topics that this person closed a short time ago are still kept. End the oldest of them first.
+            # First evict the user's oldest topic that is only cached.
             closed = (
                 one for one in pool if pool.get_holder(one) == claimant and self._cache[one].unused_since is not None
             )
@@ -345,12 +330,12 @@ class Hub:
         if topic.subscribers and pool.get_holder(key) == browser.claimant:
             pool.assign(key, min((other.claimant for other in topic.subscribers), key=pool.count_held))
         elif not topic.subscribers and is_search(key):
-            self._close_topic(key)  # it costs the bridge more than other topics
+            self._close_topic(key)  # Searches are too expensive to keep.
         elif not topic.subscribers and topic.unused_since is None and not self._is_pinned(key):
             topic.unused_since = time.monotonic()
 
     def ack(self, browser: BrowserConnection, frame_count: int) -> None:
-        """Store a page's acknowledgement. Raise ValueError if it is not possible."""
+        """Record an acknowledgement and resend missed topics. Raise `ValueError` if the count is invalid."""
         if browser.ack(frame_count, time.monotonic()):
             for key in list(browser.missed_topics):
                 browser.missed_topics.discard(key)
@@ -360,8 +345,7 @@ class Hub:
         browser.push(_encode(ErrorFrame(problem, topic)), time.monotonic())
 
     def _send_snapshot(self, browser: BrowserConnection, key: str) -> None:
-        """Send the whole value to a page. If there is no value yet, it is sent when it comes. If the page is behind, it
-        is sent when the page has caught up."""
+        """Send the cached value, if there is one. A browser that is behind gets it after catching up."""
         topic = self._cache[key]
         if browser.is_behind:
             browser.missed_topics.add(key)
@@ -370,7 +354,7 @@ class Hub:
                 topic.snapshot = _encode(Snapshot(key, topic.epoch, topic.seq, topic.value))
             browser.push(topic.snapshot, time.monotonic())
 
-    # the bridge
+    # Frames from the bridge
 
     def _on_frame(self, frame: BridgeFrame, text: str) -> None:
         if isinstance(frame, Delta):
@@ -389,7 +373,7 @@ class Hub:
             self._apply_user_limits({})
             self._clock_offset_ms = frame.at - time.time() * 1000
             known, self._bridge_hello = self._bridge_hello, frame
-            # The old values belong to the old connection. The bridge sends a new snapshot of each topic by itself.
+            # The cached values are from the previous connection. The bridge sends new snapshots.
             for topic in self._cache.values():
                 topic.value, topic.snapshot = None, ""
             if known.run != frame.run:
@@ -399,8 +383,7 @@ class Hub:
             self._on_topic_error(frame, text)
 
     def _apply_user_limits(self, people: dict[str, QuotaUsage]) -> None:
-        """These people have as many places as one person may, in all web processes together. Take back what they may no
-        longer have in this one."""
+        """Apply the limits of users who have reached their quota across all web processes."""
         for at, pool in enumerate((self._browser_slots, self._topic_slots, self._search_slots)):
             pool.user_limits = {name: places[at] for name, places in people.items()}
         for browser in self._browser_slots.trim():
@@ -409,7 +392,7 @@ class Hub:
             self._fail_topic(key, _encode(ErrorFrame(_SUBSCRIPTION_EVICTED, key)))
 
     def _get_usage(self) -> dict[str, QuotaUsage]:
-        """What people have open in this process."""
+        """Return each user's connections, topics and searches in this process."""
         found: dict[str, list[int]] = {}
         for at, pool in enumerate((self._browser_slots, self._topic_slots, self._search_slots)):
             for claimant, places in pool.counts.items():
@@ -430,7 +413,7 @@ class Hub:
         self._broadcast(frame.topic, topic, text)
 
     def _on_topic_error(self, frame: ErrorFrame, text: str) -> None:
-        if not is_search(frame.topic):  # searches are private, so they are not logged
+        if not is_search(frame.topic):  # Searches are private.
             logger.warning("The bridge reported a problem with topic %r: %s", frame.topic[:200], frame.problem.message)
         topic = self._cache.get(frame.topic)
         if topic is None:
@@ -442,7 +425,7 @@ class Hub:
                 browser.push(text, time.monotonic())
 
     def _fail_topic(self, key: str, text: str) -> None:
-        """End a topic on all pages. The frame ``text`` says why."""
+        """Send the error frame ``text`` to a topic's subscribers, and close the topic."""
         for browser in self._cache[key].subscribers:
             browser.push(text, time.monotonic())
             browser.topics.discard(key)
@@ -458,14 +441,14 @@ class Hub:
                 browser.missed_topics.add(key)
 
     def _on_bridge_state(self, state: str) -> None:
-        """The connection is 'up', 'unresponsive' or 'down' from now on."""
+        """Notify browsers immediately of a new bridge state."""
         logger.info("Bridge state: %s", state)
         if state == "down":
-            self._apply_user_limits({})  # nobody says now what people have open elsewhere
+            self._apply_user_limits({})  # Usage in other web processes is now unknown.
         self._bridge_state_since_ms = self.now_ms()
         self._send_heartbeats(time.monotonic())
 
-    # time
+    # Periodic work
 
     async def _tick_forever(self) -> None:
         while True:
@@ -473,8 +456,7 @@ class Hub:
             self.tick(time.monotonic())
 
     async def _report_awake_phones(self) -> None:
-        """Say once a second whose pages answer, while somebody shows the class. The lab lets other phones fall
-        asleep."""
+        """Report which classroom participants are responsive. The lab treats the others as asleep."""
         while True:
             await asyncio.sleep(HEARTBEAT_INTERVAL_SECONDS)
             topic = self._cache.get(CLASSROOM_TOPIC)
@@ -487,11 +469,11 @@ class Hub:
                         if browser.seconds_without_ack(now) < PHONE_ASLEEP_SECONDS
                     }
                 )
-                with contextlib.suppress(CallError):  # it is said again soon
+                with contextlib.suppress(CallError):  # The next report follows in a second.
                     await self._bridge.call("phone.heard", {"logins": logins}, "")
 
     def tick(self, now: float) -> None:
-        """Send a beat, end topics that nobody shows, and close silent pages."""
+        """Send heartbeats, expire unused topics, and close browsers that stopped acknowledging."""
         self._send_heartbeats(now)
         for key, topic in list(self._cache.items()):
             grace = CHILDREN_GRACE_SECONDS if key.startswith("children?") else TOPIC_GRACE_SECONDS
@@ -509,7 +491,7 @@ class Hub:
         self._bridge.unsubscribe(key)
 
     def _is_pinned(self, key: str) -> bool:
-        """Whether a topic is followed even if no page shows it."""
+        """Return whether a topic stays subscribed without any browser."""
         return key == STATUS_TOPIC and self._board.has_multiple_clusters
 
     def _encode_heartbeat(self, visible: Collection[str], role: str) -> str:
