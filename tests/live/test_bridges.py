@@ -231,7 +231,7 @@ async def test_nobody_without_a_valid_certificate_gets_a_byte(
     else:
         own = {
             "a stranger": Bridges(str(authority.ca), stranger.certificate, stranger.key),
-            "old": certified(authority, "old", lasting=timedelta(days=-1)),
+            "old": certified(authority, "old", lifetime=timedelta(days=-1)),
             "distrustful": stranger,
         }[whose]
         hub = Hub(on(own, port))
@@ -278,7 +278,7 @@ async def test_strangers_who_show_no_certificate_do_not_keep_a_web_process_out(
 
 async def test_certificates_are_renewed_while_a_bridge_runs(folder: Path, authority: CertificateAuthority) -> None:
     (port,) = free_ports(1)
-    server = await start(folder, "run", certified(authority, lasting=timedelta(days=-1)), port)
+    server = await start(folder, "run", certified(authority, lifetime=timedelta(days=-1)), port)
     hub = Hub(on(certified(authority), port))  # the same file, now with another certificate
     hub.start()
     await until("it is connected", lambda: hub.get_bridge_state() == "up")
