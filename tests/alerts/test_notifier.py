@@ -1,4 +1,4 @@
-"""From the cluster state to disk and webhook: written down before it is posted, and gone on with after an end."""
+"""`MonitoringService`: alert state is saved before delivery, and survives a restart."""
 
 from __future__ import annotations
 
@@ -26,20 +26,20 @@ from zkbridge.protocol.topics import parse_topic
 RULES = {"stale": Rule("stale", for_seconds=0, clear_for=0)}
 
 
-class Life:
-    """One life of a bridge's monitoring; nobody runs its webhook, so that what is posted waits."""
+class BridgeRun:
+    """One run of a bridge's monitoring. Its webhook is never started, so messages stay queued."""
 
     def __init__(
-        self, folder: Path, hidden: PathFilter = NO_FILTER, now: float = 1_000_000.0, history: bool = True
+        self, directory: Path, hidden: PathFilter = NO_FILTER, now: float = 1_000_000.0, has_history: bool = True
     ) -> None:
         self.now = now
         self.cluster_state = ClusterState(Tree(), ChangeLog(), "x", None, self.now, RULES)
-        kept = {"history": str(folder)} if history else {"book": str(folder / "book")}
-        monitoring = MonitoringConfig("zoo", RULES, webhook="http://127.0.0.1:1/", **kept)
-        self.service = MonitoringService(monitoring, self.cluster_state, hidden, lambda: self.now)
+        storage = {"history": str(directory)} if has_history else {"book": str(directory / "book")}
+        config = MonitoringConfig("zoo", RULES, webhook="http://127.0.0.1:1/", **storage)
+        self.service = MonitoringService(config, self.cluster_state, hidden, lambda: self.now)
         self.service.open()
 
-    async def session(self, state: Any) -> None:
+    async def set_session_state(self, state: Any) -> None:
         self.cluster_state.on_session(SessionStatus(state, self.now, 1), self.now)
         self.now += 1_500
         self.cluster_state.tick(self.now)
@@ -52,58 +52,57 @@ class Life:
         return webhook.queued
 
     @property
-    def waiting(self) -> list[str]:
-        assert len({one["id"] for one in self.messages}) == len(self.messages)
-        return [one["state"] for one in self.messages]
+    def queued_states(self) -> list[str]:
+        assert len({message["id"] for message in self.messages}) == len(self.messages)
+        return [message["state"] for message in self.messages]
 
-    def end(self) -> None:
+    def stop(self) -> None:
         self.service.close()
 
 
-@pytest.mark.parametrize("history", [True, False])
-async def test_a_message_is_on_disk_before_it_is_posted_and_survives_the_bridge(tmp_path: Path, history: bool) -> None:
-    """Where plots are kept, and where they are not."""
-    first = Life(tmp_path, history=history)
-    await first.session("live")
-    await first.session("stale")
-    assert first.waiting == ["firing"]
-    first.end()
-    second = Life(tmp_path, history=history)
+@pytest.mark.parametrize("has_history", [True, False])
+async def test_queued_messages_survive_a_restart(tmp_path: Path, has_history: bool) -> None:
+    first = BridgeRun(tmp_path, has_history=has_history)
+    await first.set_session_state("live")
+    await first.set_session_state("stale")
+    assert first.queued_states == ["firing"]
+    first.stop()
+    second = BridgeRun(tmp_path, has_history=has_history)
     assert second.messages == first.messages
     value = msgspec.to_builtins(second.cluster_state.value(parse_topic("alerts"), second.now))
     assert value["firing"]["stale:"]["unknown"]
-    await second.session("live")
-    assert second.waiting == ["firing", "resolved"]
-    second.end()
-    third = Life(tmp_path, history=history)
+    await second.set_session_state("live")
+    assert second.queued_states == ["firing", "resolved"]
+    second.stop()
+    third = BridgeRun(tmp_path, has_history=has_history)
     assert not msgspec.to_builtins(third.cluster_state.value(parse_topic("alerts"), third.now)).get("firing")
     assert third.messages == second.messages
-    third.end()
+    third.stop()
 
 
-async def test_an_alert_of_a_bridge_that_had_not_ended_yet_is_gone_on_with_once_it_has(tmp_path: Path) -> None:
-    first = Life(tmp_path, history=False)
-    await first.session("stale")
-    second = Life(tmp_path, history=False)
-    await second.session("connecting")
-    assert second.waiting == []
-    first.end()
-    await second.session("connecting")
+async def test_state_is_restored_once_the_previous_bridge_releases_the_lock(tmp_path: Path) -> None:
+    first = BridgeRun(tmp_path, has_history=False)
+    await first.set_session_state("stale")
+    second = BridgeRun(tmp_path, has_history=False)
+    await second.set_session_state("connecting")
+    assert second.queued_states == []
+    first.stop()
+    await second.set_session_state("connecting")
     assert second.messages == first.messages
-    await second.session("stale")
-    assert second.messages == first.messages, "it is told but once"
-    await second.session("live")
-    assert second.waiting == ["firing", "resolved"]
-    second.end()
+    await second.set_session_state("stale")
+    assert second.messages == first.messages, "the alert must not be sent twice"
+    await second.set_session_state("live")
+    assert second.queued_states == ["firing", "resolved"]
+    second.stop()
 
 
-def test_the_alerts_of_another_cluster_are_not_taken_for_ones_own() -> None:
-    one = get_alert_directory("/f", "a/b", "zk1:2181, zk2:2181/app")
-    assert one == get_alert_directory("/f", "a/b", "zk2:2181,zk1:2181/app") and one.parent == Path("/f")
+def test_each_cluster_has_its_own_alert_directory() -> None:
+    directory = get_alert_directory("/f", "a/b", "zk1:2181, zk2:2181/app")
+    assert directory == get_alert_directory("/f", "a/b", "zk2:2181,zk1:2181/app") and directory.parent == Path("/f")
     assert (
         len(
             {
-                one,
+                directory,
                 get_alert_directory("/f", "c", "zk1:2181,zk2:2181/app"),
                 get_alert_directory("/f", "a/b", "zk1:2181,zk2:2181"),
             }
@@ -112,129 +111,130 @@ def test_the_alerts_of_another_cluster_are_not_taken_for_ones_own() -> None:
     )
 
 
-async def test_plots_of_a_time_in_which_nothing_was_hidden_are_not_shown(tmp_path: Path) -> None:
+async def test_charts_recorded_without_hidden_paths_are_not_shown(tmp_path: Path) -> None:
     now = 1_000_000.0
     for hidden in (NO_FILTER, PathFilter(["/secret"]), NO_FILTER):
-        life = Life(tmp_path, hidden, now)
-        assert bool(life.cluster_state.alert_monitor.charts.value("10m").rows) == (now > 1_000_000.0 and not hidden)
+        run = BridgeRun(tmp_path, hidden, now)
+        assert bool(run.cluster_state.alert_monitor.charts.value("10m").rows) == (now > 1_000_000.0 and not hidden)
         for _ in range(5):
-            await life.session("live")
-        assert life.service._time_series_store is not None
-        await life.service._time_series_store.flush()
-        life.end()
-        now = life.now
+            await run.set_session_state("live")
+        assert run.service._time_series_store is not None
+        await run.service._time_series_store.flush()
+        run.stop()
+        now = run.now
 
 
-async def test_a_bridge_that_ends_in_order_leaves_neither_what_was_taken_nor_less_than_what_was_not(
+async def test_shutdown_saves_exactly_the_undelivered_messages(
     tmp_path: Path,
 ) -> None:
-    first = Life(tmp_path, history=False)
-    await first.session("live")
-    await first.session("stale")
+    first = BridgeRun(tmp_path, has_history=False)
+    await first.set_session_state("live")
+    await first.set_session_state("stale")
     assert first.service._webhook is not None
-    first.service._webhook._queue.clear()  # as when it was taken since the last look
+    first.service._webhook._queue.clear()  # As if it had been delivered since the last save.
     first.cluster_state.on_session(SessionStatus("live", first.now, 1), first.now)
     first.now += 1_500
     first.cluster_state.tick(first.now)
-    first.end()
-    second = Life(tmp_path, history=False)
-    assert second.waiting == ["resolved"]
-    second.end()
+    first.stop()
+    second = BridgeRun(tmp_path, has_history=False)
+    assert second.queued_states == ["resolved"]
+    second.stop()
 
 
-async def test_names_that_are_looked_up_for_long_keep_nothing_from_the_disk(tmp_path: Path) -> None:
-    """Lookups have the threads that asyncio uses by itself; each may hang for many seconds."""
-    over, threads = threading.Event(), ThreadPoolExecutor(1)
+async def test_blocked_default_executor_does_not_delay_saving(tmp_path: Path) -> None:
+    """DNS lookups run in asyncio's default executor, and can block it for many seconds."""
+    release = threading.Event()
+    threads = ThreadPoolExecutor(1)
     loop = asyncio.get_running_loop()
     loop.set_default_executor(threads)
-    hanging = loop.run_in_executor(None, over.wait)
+    hanging = loop.run_in_executor(None, release.wait)
     try:
-        life = Life(tmp_path)
+        run = BridgeRun(tmp_path)
         async with asyncio.timeout(10):
-            await life.session("live")
-            await life.session("stale")
-            assert life.service._time_series_store is not None
-            await life.service._time_series_store.flush()
-        assert life.waiting == ["firing"] and (tmp_path / "zoo" / "all" / "10m.0").exists()
-        life.end()
+            await run.set_session_state("live")
+            await run.set_session_state("stale")
+            assert run.service._time_series_store is not None
+            await run.service._time_series_store.flush()
+        assert run.queued_states == ["firing"] and (tmp_path / "zoo" / "all" / "10m.0").exists()
+        run.stop()
     finally:
-        over.set()
+        release.set()
         await hanging
 
 
 @pytest.mark.parametrize("content", [b"", b"{", b"[]", b'{"firing": 1}', b"\xff" * 100])
-def test_a_spoilt_book_is_an_empty_one(tmp_path: Path, content: bytes) -> None:
+def test_corrupt_state_file_is_treated_as_empty(tmp_path: Path, content: bytes) -> None:
     (tmp_path / "alerts.json").write_bytes(content)
-    book = AlertStore(tmp_path)
-    assert book.open() == AlertSnapshot()
-    told = AlertSnapshot([Alert("a", "info", 1, 2, "w")], [{"id": "1"}])
-    book.write(told)
-    book.close()
-    assert AlertStore(tmp_path).open() == told
+    store = AlertStore(tmp_path)
+    assert store.open() == AlertSnapshot()
+    snapshot = AlertSnapshot([Alert("a", "info", 1, 2, "w")], [{"id": "1"}])
+    store.write(snapshot)
+    store.close()
+    assert AlertStore(tmp_path).open() == snapshot
     assert {path.name for path in tmp_path.iterdir()} == {"alerts.json", "alerts.lock"}
 
 
-def test_a_book_that_cannot_be_written_harms_nobody(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_unwritable_state_directory_is_logged_once(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     (tmp_path / "none").write_text("a file")
-    book = AlertStore(tmp_path / "none")
+    store = AlertStore(tmp_path / "none")
     for number in range(3):
-        assert book.open() is None
-        book.write(AlertSnapshot(waiting=[{"id": number}]))
+        assert store.open() is None
+        store.write(AlertSnapshot(waiting=[{"id": number}]))
     assert len(caplog.records) == 1 and "in memory" in caplog.text
 
 
-async def test_rules_that_somebody_changed_go_on_after_a_restart_until_the_configuration_counts_again(
+async def test_edited_rules_survive_a_restart_until_reset(
     tmp_path: Path,
 ) -> None:
-    """What fired by a rule that is gone is over, and each message says the rule's own text."""
-    first = Life(tmp_path)
-    await first.session("stale")
+    """An alert whose rule was deleted resolves, and messages include the rule's custom text."""
+    first = BridgeRun(tmp_path)
+    await first.set_session_state("stale")
     await first.service.change_rules({"lost": Rule("stale", for_seconds=0, clear_for=0, text="Call Ann.")}, "bob")
-    await first.session("stale")
-    assert [(one["alert"], one["state"]) for one in first.messages] == [
+    await first.set_session_state("stale")
+    assert [(message["alert"], message["state"]) for message in first.messages] == [
         ("stale", "firing"),
         ("stale", "resolved"),
         ("lost", "firing"),
     ]
     assert first.messages[-1]["message"].endswith("Call Ann.")
-    first.end()
-    second = Life(tmp_path)
+    first.stop()
+    second = BridgeRun(tmp_path)
     assert second.service.edited_rules is not None and second.service.edited_rules.by == "bob"
     assert list(second.cluster_state.alert_monitor.alerts.rules) == ["lost"]
     assert second.messages == first.messages
     await second.service.change_rules(None, "bob")
     assert list(second.cluster_state.alert_monitor.alerts.rules) == ["stale"]
-    second.end()
+    second.stop()
 
 
-async def test_changed_rules_are_on_disk_before_anybody_is_told_so(tmp_path: Path) -> None:
-    life = Life(tmp_path)
-    await life.service.change_rules({"lost": Rule("stale")}, "bob")
-    [book] = [file.read_bytes() for file in await asyncio.to_thread(lambda: list(tmp_path.rglob("alerts.json")))]
-    kept = msgspec.json.decode(book, type=AlertSnapshot).changed
-    assert kept is not None and list(kept.rules) == ["lost"]
-    life.end()
+async def test_edited_rules_are_saved_before_the_call_returns(tmp_path: Path) -> None:
+    run = BridgeRun(tmp_path)
+    await run.service.change_rules({"lost": Rule("stale")}, "bob")
+    [content] = [file.read_bytes() for file in await asyncio.to_thread(lambda: list(tmp_path.rglob("alerts.json")))]
+    edited = msgspec.json.decode(content, type=AlertSnapshot).changed
+    assert edited is not None and list(edited.rules) == ["lost"]
+    run.stop()
 
 
-async def test_alerts_go_to_the_receivers_of_their_rule_alone(tmp_path: Path) -> None:
-    life = Life(tmp_path)
-    await life.service.change_rules({"stale": Rule("stale", for_seconds=0, to=("oncall",))}, "bob")
-    await life.session("stale")
-    assert life.service.receivers == ["webhook"] and not life.messages
-    life.end()
+async def test_alerts_go_only_to_the_receivers_of_their_rule(tmp_path: Path) -> None:
+    run = BridgeRun(tmp_path)
+    await run.service.change_rules({"stale": Rule("stale", for_seconds=0, to=("oncall",))}, "bob")
+    await run.set_session_state("stale")
+    assert run.service.receivers == ["webhook"] and not run.messages
+    run.stop()
 
 
 async def test_stored_alerts_about_a_newly_hidden_path_are_dropped(tmp_path: Path) -> None:
-    first = Life(tmp_path)
+    first = BridgeRun(tmp_path)
     await first.service.change_rules({"few": Rule("members", path="/secret/workers", below=1, for_seconds=0)}, "ann")
     for _ in range(2):
-        await first.session("live")
-    first.end()
+        await first.set_session_state("live")
+    first.stop()
     file = tmp_path / "zoo" / "all" / "alerts.json"
-    assert first.waiting == ["firing"]
+    assert first.queued_states == ["firing"]
     assert "/secret" in file.read_text()
 
-    second = Life(tmp_path, PathFilter(["/secret"]))
-    await second.session("live")
-    second.end()
+    second = BridgeRun(tmp_path, PathFilter(["/secret"]))
+    await second.set_session_state("live")
+    second.stop()
     assert "/secret" not in file.read_text()

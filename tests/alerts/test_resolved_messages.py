@@ -1,4 +1,4 @@
-"""An alert that is over says so, and how long it was; never that it is so still."""
+"""The messages of resolved alerts."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ LAG = Rule("lag", above=10)
 
 
 @pytest.mark.parametrize(
-    ("rule", "subject", "value", "gone", "words"),
+    ("rule", "subject", "value", "is_subject_gone", "expected"),
     [
         (Rule("no-quorum"), "", None, False, "The ensemble has a quorum and a leader again, after 12.0 s."),
         (Rule("server-down"), "3", None, False, "Server 3 is up again, after 12.0 s."),
@@ -25,7 +25,7 @@ LAG = Rule("lag", above=10)
         (None, "x", None, False, "The alert's rule was deleted after 12.0 s, so it is no longer evaluated."),
     ],
 )
-def test_each_kind_ends_in_words_of_its_own(
-    rule: Rule | None, subject: str, value: float | None, gone: bool, words: str
+def test_each_rule_kind_describes_its_recovery(
+    rule: Rule | None, subject: str, value: float | None, is_subject_gone: bool, expected: str
 ) -> None:
-    assert describe_resolution(rule, subject, value, 12_000.0, gone) == words
+    assert describe_resolution(rule, subject, value, 12_000.0, is_subject_gone) == expected

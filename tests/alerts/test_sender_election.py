@@ -1,4 +1,4 @@
-"""Two bridges for one cluster: which one sends, and what the next one says when it takes over."""
+"""Two bridges for one cluster: which one sends alerts, and how the other takes over."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.alert_rules import Rule
-from zkbridge.protocol.topics import parse_topic as parse_topic
+from zkbridge.protocol.topics import parse_topic
 from zkbridge.zookeeper.connection import ReplyCallback
 from zkbridge.zookeeper.requests import ZooKeeperRequest
 from zkbridge.zookeeper.session import Session
@@ -26,26 +26,27 @@ from zkbridge.zookeeper.session import Session
 RULES = {"stale": Rule("stale", for_seconds=0, clear_for=0)}
 
 
-class Ensemble:
-    """What the bridges have in common."""
+class FakeEnsemble:
+    """The state that the bridges share."""
 
     def __init__(self) -> None:
-        self.book = AlertSnapshot()
+        self.snapshot = AlertSnapshot()
         self.elected: Bridge | None = None
-        self.quorum = True
+        self.has_quorum = True
 
 
-class Elected(SenderElection):
+class FakeElection(SenderElection):
     """An election in which the test decides who leads."""
 
-    def __init__(self, ensemble: Ensemble, bridge: Bridge) -> None:
-        self._ensemble, self._bridge = ensemble, bridge
+    def __init__(self, ensemble: FakeEnsemble, bridge: Bridge) -> None:
+        self._ensemble = ensemble
+        self._bridge = bridge
         self.elected_znode = f"/zooscope/{id(bridge)}"
-        self.seen = ensemble.book
+        self.last_read = ensemble.snapshot
 
     @property
     def is_writable(self) -> bool:
-        return self._ensemble.quorum
+        return self._ensemble.has_quorum
 
     is_current = is_writable
 
@@ -58,28 +59,30 @@ class Elected(SenderElection):
         return "this" if self.is_sender else "another"
 
     async def read_if_changed(self) -> AlertSnapshot | None:
-        return await self.read() if self._ensemble.quorum and self.seen is not self._ensemble.book else None
+        return (
+            await self.read() if self._ensemble.has_quorum and self.last_read is not self._ensemble.snapshot else None
+        )
 
     async def read(self) -> AlertSnapshot | None:
-        self.seen = self._ensemble.book
-        return self.seen
+        self.last_read = self._ensemble.snapshot
+        return self.last_read
 
-    async def write(self, book: AlertSnapshot) -> bool:
-        self._ensemble.book = msgspec.json.decode(msgspec.json.encode(book), type=AlertSnapshot)
+    async def write(self, snapshot: AlertSnapshot) -> bool:
+        self._ensemble.snapshot = msgspec.json.decode(msgspec.json.encode(snapshot), type=AlertSnapshot)
         return True
 
 
 class Bridge:
-    """The monitoring of one bridge. Nobody runs its webhook, so what is to be posted waits."""
+    """The monitoring of one bridge. Its webhook is never started, so messages stay queued."""
 
-    def __init__(self, ensemble: Ensemble, now: float = 1_000_000.0) -> None:
+    def __init__(self, ensemble: FakeEnsemble, now: float = 1_000_000.0) -> None:
         self.now = now
         self.cluster_state = ClusterState(Tree(), ChangeLog(), "x", None, now, RULES)
-        monitoring = MonitoringConfig("zoo", RULES, webhook="http://127.0.0.1:1/")
-        self.election = Elected(ensemble, self)
-        self.service = MonitoringService(monitoring, self.cluster_state, NO_FILTER, lambda: self.now, self.election)
+        config = MonitoringConfig("zoo", RULES, webhook="http://127.0.0.1:1/")
+        self.election = FakeElection(ensemble, self)
+        self.service = MonitoringService(config, self.cluster_state, NO_FILTER, lambda: self.now, self.election)
 
-    async def sees(self, *states: Any) -> None:
+    async def observe(self, *states: Any) -> None:
         for state in states:
             self.cluster_state.on_session(SessionStatus(state, self.now, 1), self.now)
             self.now += 1_500
@@ -89,114 +92,122 @@ class Bridge:
     @property
     def messages(self) -> list[tuple[str, str]]:
         assert self.service._webhook is not None
-        return [(one["id"], one["state"]) for one in self.service._webhook.queued]
+        return [(message["id"], message["state"]) for message in self.service._webhook.queued]
 
     @property
     def states(self) -> list[str]:
         return [state for _, state in self.messages]
 
 
-async def two(ensemble: Ensemble) -> tuple[Bridge, Bridge]:
-    """The first one is elected, and both have seen a cluster that is well."""
-    first, second = Bridge(ensemble), Bridge(ensemble)
+async def start_bridges(ensemble: FakeEnsemble) -> tuple[Bridge, Bridge]:
+    """Return two bridges that have seen a healthy cluster. The first one is elected."""
+    first = Bridge(ensemble)
+    second = Bridge(ensemble)
     ensemble.elected = first
-    for one in (first, second):
-        await one.sees("live")
+    for bridge in (first, second):
+        await bridge.observe("live")
     return first, second
 
 
-async def test_only_the_elected_one_sends_and_the_next_one_sends_what_it_may_not_have_sent() -> None:
-    ensemble = Ensemble()
-    first, second = await two(ensemble)
-    await first.sees("stale")
-    await second.sees("stale")
+async def test_only_the_sender_sends_and_its_successor_resends_the_queue() -> None:
+    ensemble = FakeEnsemble()
+    first, second = await start_bridges(ensemble)
+    await first.observe("stale")
+    await second.observe("stale")
     assert first.states == ["firing"] and second.states == []
     ensemble.elected = second
-    await second.sees("stale", "live")
+    await second.observe("stale", "live")
     assert second.messages[:1] == first.messages and second.states == ["firing", "resolved"]
 
 
-async def test_what_came_and_went_without_a_quorum_has_the_same_ids_from_both() -> None:
-    ensemble = Ensemble()
-    first, second = await two(ensemble)
-    ensemble.quorum = False
-    for one in (first, second):
-        await one.sees("stale", "live", "stale", "live")
+async def test_transitions_without_a_quorum_get_the_same_ids_on_both_bridges() -> None:
+    ensemble = FakeEnsemble()
+    first, second = await start_bridges(ensemble)
+    ensemble.has_quorum = False
+    for bridge in (first, second):
+        await bridge.observe("stale", "live", "stale", "live")
     assert first.states == ["firing", "resolved"] * 2 and second.states == []
-    ensemble.quorum, ensemble.elected = True, second
-    await second.sees("live")
+    ensemble.has_quorum = True
+    ensemble.elected = second
+    await second.observe("live")
     assert second.messages == first.messages and len(dict(first.messages)) == 4
 
 
-async def test_what_the_one_before_did_not_see_is_said_and_what_it_saw_alone_ends() -> None:
-    for sees_first, sees_second, said in (("live", "stale", ["firing"]), ("stale", "live", ["firing", "resolved"])):
-        ensemble = Ensemble()
-        first, second = await two(ensemble)
-        await first.sees(sees_first)
-        await second.sees(sees_second)
-        second.now += 120_000  # nobody remembers single events for so long
-        await second.sees(sees_second)
+async def test_successor_reconciles_its_state_with_the_previous_sender() -> None:
+    for first_state, second_state, expected in (
+        ("live", "stale", ["firing"]),
+        ("stale", "live", ["firing", "resolved"]),
+    ):
+        ensemble = FakeEnsemble()
+        first, second = await start_bridges(ensemble)
+        await first.observe(first_state)
+        await second.observe(second_state)
+        second.now += 120_000  # Longer than a standby retains transitions.
+        await second.observe(second_state)
         ensemble.elected = second
-        await second.sees(sees_second, sees_second)
-        assert second.states == said
+        await second.observe(second_state, second_state)
+        assert second.states == expected
 
 
-async def test_one_that_comes_back_drops_what_it_had_to_send_and_reuses_no_id() -> None:
-    ensemble = Ensemble()
-    first, second = await two(ensemble)
-    ensemble.quorum = False
-    await first.sees("stale", "live")  # which it sees alone
-    alone = first.messages
-    ensemble.quorum, ensemble.elected = True, second
-    await second.sees("live")
-    await first.sees("live")
-    assert first.states == []
-    await second.sees("stale", "live")
-    assert second.states == ["firing", "resolved"] and not dict(alone).keys() & dict(second.messages).keys()
-
-
-async def test_the_end_of_an_alert_is_sent_though_the_book_was_lost() -> None:
-    ensemble = Ensemble()
-    first, second = await two(ensemble)
-    await first.sees("stale")
-    await second.sees("stale")
-    ensemble.book = AlertSnapshot()
-    await second.sees("stale", "live")
+async def test_deposed_sender_drops_its_queue_and_no_id_is_reused() -> None:
+    ensemble = FakeEnsemble()
+    first, second = await start_bridges(ensemble)
+    ensemble.has_quorum = False
+    await first.observe("stale", "live")  # The second bridge does not see this.
+    isolated_messages = first.messages
+    ensemble.has_quorum = True
     ensemble.elected = second
-    await second.sees("live")
+    await second.observe("live")
+    await first.observe("live")
+    assert first.states == []
+    await second.observe("stale", "live")
+    assert second.states == ["firing", "resolved"] and not dict(isolated_messages).keys() & dict(second.messages).keys()
+
+
+async def test_resolution_is_sent_even_if_the_snapshot_was_lost() -> None:
+    ensemble = FakeEnsemble()
+    first, second = await start_bridges(ensemble)
+    await first.observe("stale")
+    await second.observe("stale")
+    ensemble.snapshot = AlertSnapshot()
+    await second.observe("stale", "live")
+    ensemble.elected = second
+    await second.observe("live")
     assert second.states == ["resolved"]
 
 
-async def test_the_page_says_who_sends() -> None:
-    ensemble = Ensemble()
-    first, second = await two(ensemble)
-    await first.sees("stale")  # something to send
-    for one, sender in ((first, "this"), (second, "another")):
-        value = msgspec.to_builtins(one.cluster_state.value(parse_topic("alerts"), one.now))
+async def test_topic_reports_which_instance_sends() -> None:
+    ensemble = FakeEnsemble()
+    first, second = await start_bridges(ensemble)
+    await first.observe("stale")
+    for bridge, sender in ((first, "this"), (second, "another")):
+        value = msgspec.to_builtins(bridge.cluster_state.value(parse_topic("alerts"), bridge.now))
         assert value["sender"] == sender and ("webhook" in value) == (sender == "this")
 
 
-class Clocked(Session):
+class FakeSession(Session):
     """A session without servers."""
 
     def __init__(self) -> None:
         self.now = 1_000_000.0
         super().__init__(parse_connect_string("host"), lambda: self.now)
-        self.id, self.up, self.last = 7, True, self.now
+        self.id = 7
+        self.is_up = True
+        self.received_at = self.now
 
     @property
     def connected(self) -> bool:
-        return self.up
+        return self.is_up
 
     @property
     def last_received_at(self) -> float:
-        return self.last
+        return self.received_at
 
     def send(self, request: ZooKeeperRequest, done: ReplyCallback) -> None:
         done(None, 0)
 
 
-class Caught:
+class FakeMirror:
     """A mirror that has always caught up."""
 
     live = True
@@ -206,8 +217,8 @@ class Caught:
 
 
 @pytest.fixture
-def session() -> Clocked:
-    return Clocked()
+def session() -> FakeSession:
+    return FakeSession()
 
 
 @pytest.fixture
@@ -224,59 +235,64 @@ def tree() -> Tree:
     return tree
 
 
-async def elected(session: Clocked, tree: Tree) -> SenderElection:
-    election = SenderElection("/z", session, Caught(), tree, lambda: session.now)  # type: ignore[arg-type]
+async def start_election(session: FakeSession, tree: Tree) -> SenderElection:
+    election = SenderElection("/z", session, FakeMirror(), tree, lambda: session.now)  # type: ignore[arg-type]
     session.now += 200
-    await look(election)
+    await poll(election)
     return election
 
 
-async def look(election: SenderElection) -> None:
+async def poll(election: SenderElection) -> None:
     election.poll()
     if election._task is not None:
         await election._task
 
 
-async def test_the_lowest_number_is_elected(session: Clocked, tree: Tree) -> None:
-    election = await elected(session, tree)
+async def test_lowest_sequence_number_is_elected(session: FakeSession, tree: Tree) -> None:
+    election = await start_election(session, tree)
     assert election.is_sender and election.sender == "this"
     session.id = 8
     assert not election.is_sender
-    await look(election)
+    await poll(election)
     assert not election.is_sender and election.sender == "another"
     tree.apply({"/z/zooscope-0000000009": None})
-    await look(election)
+    await poll(election)
     assert election.is_sender
 
 
-async def test_without_a_quorum_the_last_one_goes_on(session: Clocked, tree: Tree) -> None:
-    election = await elected(session, tree)
-    session.up = False
-    assert not election.is_sender, "another server may still take this session"
+async def test_last_sender_continues_without_a_quorum(session: FakeSession, tree: Tree) -> None:
+    election = await start_election(session, tree)
+    session.is_up = False
+    assert not election.is_sender, "another server may still accept this session"
     session.failed_round_started_at = session.now
     assert election.is_sender
-    session.id, session.up, session.failed_round_started_at, session.last = 9, True, 0, session.now
+    session.id = 9
+    session.is_up = True
+    session.failed_round_started_at = 0
+    session.received_at = session.now
     assert not election.is_sender, "its session has expired, so another one may be elected"
     election._mirror.live = False  # type: ignore[misc]
     election.poll()
-    session.up, session.failed_round_started_at = False, session.now
-    assert not election.is_sender, "nor after the quorum was lost again before the tree was read"
+    session.is_up = False
+    session.failed_round_started_at = session.now
+    assert not election.is_sender, "it must not resume sending without a new election"
 
 
 @pytest.mark.parametrize("connected", [True, False])
-async def test_after_a_pause_it_sends_nothing_before_it_has_asked(
-    session: Clocked, tree: Tree, connected: bool
+async def test_suspended_sender_confirms_its_session_before_sending(
+    session: FakeSession, tree: Tree, connected: bool
 ) -> None:
-    election = await elected(session, tree)
+    election = await start_election(session, tree)
     if not connected:
-        session.up, session.failed_round_started_at = False, session.now
+        session.is_up = False
+        session.failed_round_started_at = session.now
     assert election.is_sender
     session.now += 20_000
-    session.last = session.now  # what had arrived before the pause is read only now
+    session.received_at = session.now  # Data from before the pause is read only now.
     assert not election.is_sender
     election.poll()
     assert not election.is_sender
     session.now += 200
     session.failed_round_started_at = session.now * (not connected)
-    await look(election)
+    await poll(election)
     assert election.is_sender

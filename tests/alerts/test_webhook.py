@@ -1,4 +1,4 @@
-"""Posting alerts: each at least once and in order, whatever the receiver does; and nobody waits for it."""
+"""Webhook delivery: at least once, in order, and without blocking."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ from aiohttp import web
 
 from tests.live.support import until
 from tests.zookeeper.certificates import CertificateAuthority
-from zkbridge.alerts import webhook as hooks
 from zkbridge.alerts.webhook import MAX_QUEUED_MESSAGES, Webhook
 from zkbridge.protocol.alerts import Delivery
 
@@ -21,16 +20,16 @@ SECRET = "hunter2-token"  # noqa: S105
 
 
 class Receiver:
-    """Answers as ``answers`` say, one each, then 200."""
+    """An HTTP server that plays the scripted ``responses`` in order, and then responds with 200."""
 
     def __init__(self) -> None:
-        self.taken: list[dict[str, Any]] = []
+        self.received: list[dict[str, Any]] = []
         self.paths: list[str] = []
-        self.answers: list[Any] = []
+        self.responses: list[Any] = []
 
     async def start(self) -> None:
         application = web.Application()
-        application.router.add_route("*", "/{path:.*}", self.take)
+        application.router.add_route("*", "/{path:.*}", self.handle)
         self.runner = web.AppRunner(application, shutdown_timeout=0.1)
         await self.runner.setup()
         site = web.TCPSite(self.runner, "127.0.0.1", 0)
@@ -41,21 +40,21 @@ class Receiver:
     def url(self) -> str:
         return f"http://127.0.0.1:{self.port}/{SECRET}"
 
-    async def take(self, request: web.Request) -> web.StreamResponse:
+    async def handle(self, request: web.Request) -> web.StreamResponse:
         self.paths.append(request.path)
-        answer = self.answers.pop(0) if self.answers else 200
-        if answer == "hang":
+        response = self.responses.pop(0) if self.responses else 200
+        if response == "hang":
             await asyncio.sleep(30)
-        if answer == "break":
+        if response == "break":
             assert request.transport is not None
             request.transport.abort()
             return web.Response()
-        if isinstance(answer, str):
-            return web.Response(status=307, headers={"Location": answer})
-        if answer < 300:
+        if isinstance(response, str):
+            return web.Response(status=307, headers={"Location": response})
+        if response < 300:
             assert request.method == "POST" and request.content_type == "application/json"
-            self.taken.append(await request.json())
-        return web.Response(status=answer)
+            self.received.append(await request.json())
+        return web.Response(status=response)
 
 
 @pytest_asyncio.fixture
@@ -67,62 +66,66 @@ async def receiver() -> AsyncIterator[Receiver]:
 
 
 @pytest_asyncio.fixture
-async def begin(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Callable[[str], tuple[Webhook, list[Delivery]]]]:
-    monkeypatch.setattr(hooks, "INITIAL_BACKOFF_SECONDS", 0.01)
+async def start_webhook(
+    monkeypatch: pytest.MonkeyPatch,
+) -> AsyncIterator[Callable[[str], tuple[Webhook, list[Delivery]]]]:
+    monkeypatch.setattr("zkbridge.alerts.webhook.INITIAL_BACKOFF_SECONDS", 0.01)
     tasks = []
 
-    def begun(url: str) -> tuple[Webhook, list[Delivery]]:
-        told: list[Delivery] = []
-        hook = Webhook(url, told.append, lambda: 5.0)
-        tasks.append(asyncio.create_task(hook.run()))
-        return hook, told
+    def start(url: str) -> tuple[Webhook, list[Delivery]]:
+        statuses: list[Delivery] = []
+        webhook = Webhook(url, statuses.append, lambda: 5.0)
+        tasks.append(asyncio.create_task(webhook.run()))
+        return webhook, statuses
 
-    yield begun
+    yield start
     for task in tasks:
         task.cancel()
     await asyncio.gather(*tasks, return_exceptions=True)
 
 
-async def test_in_order_and_again_until_taken(receiver: Receiver, begin: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(hooks, "REQUEST_TIMEOUT_SECONDS", 0.3)
-    receiver.answers = [500, "break", 404, "hang", 200]
-    hook, told = begin(receiver.url)
+async def test_messages_are_retried_in_order_until_delivered(
+    receiver: Receiver, start_webhook: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("zkbridge.alerts.webhook.REQUEST_TIMEOUT_SECONDS", 0.3)
+    receiver.responses = [500, "break", 404, "hang", 200]
+    webhook, statuses = start_webhook(receiver.url)
     for number in range(3):
-        hook.enqueue({"id": f"a-{number}"})
-    await until("all were taken", lambda: len(receiver.taken) == 3)
-    await until("that is told", lambda: told[-1] == Delivery("ok"))
-    assert [one["id"] for one in receiver.taken] == ["a-0", "a-1", "a-2"] and len(receiver.paths) == 7
-    assert {one.reason for one in told if one.state == "failing"} >= {"HTTP 500", "HTTP 404"}
-    assert any("timed out after" in one.reason for one in told)
+        webhook.enqueue({"id": f"a-{number}"})
+    await until("all messages are delivered", lambda: len(receiver.received) == 3)
+    await until("the status is ok", lambda: statuses[-1] == Delivery("ok"))
+    assert [item["id"] for item in receiver.received] == ["a-0", "a-1", "a-2"] and len(receiver.paths) == 7
+    assert {item.reason for item in statuses if item.state == "failing"} >= {"HTTP 500", "HTTP 404"}
+    assert any("timed out after" in item.reason for item in statuses)
 
 
-async def test_redirects_are_not_followed(receiver: Receiver, begin: Any) -> None:
+async def test_redirects_are_not_followed(receiver: Receiver, start_webhook: Any) -> None:
     other = Receiver()
     await other.start()
-    receiver.answers = [other.url, other.url]
-    hook, told = begin(receiver.url)
-    hook.enqueue({"id": "1"})
-    await until("it was taken", lambda: receiver.taken)
-    assert other.paths == [] and any("redirects are not followed" in one.reason for one in told)
+    receiver.responses = [other.url, other.url]
+    webhook, statuses = start_webhook(receiver.url)
+    webhook.enqueue({"id": "1"})
+    await until("the message is delivered", lambda: receiver.received)
+    assert other.paths == [] and any("redirects are not followed" in item.reason for item in statuses)
     await other.runner.cleanup()
 
 
-async def test_nobody_waits_and_what_waits_is_bounded(begin: Any, caplog: pytest.LogCaptureFixture) -> None:
+async def test_queue_is_bounded_and_errors_omit_the_url(start_webhook: Any, caplog: pytest.LogCaptureFixture) -> None:
     with caplog.at_level(logging.INFO):
-        hook, told = begin(f"http://127.0.0.1:1/{SECRET}")
+        webhook, statuses = start_webhook(f"http://127.0.0.1:1/{SECRET}")
         for number in range(MAX_QUEUED_MESSAGES + 5):
-            hook.enqueue({"id": str(number)})
-        await until("it failed", lambda: told[-1].state == "failing")
-    assert told[-1].queued == MAX_QUEUED_MESSAGES and told[-1].dropped == 5 and told[-1].since is not None
-    assert told[-1].reason == "connection refused"
+            webhook.enqueue({"id": str(number)})
+        await until("delivery fails", lambda: statuses[-1].state == "failing")
+    assert statuses[-1].queued == MAX_QUEUED_MESSAGES and statuses[-1].dropped == 5 and statuses[-1].since is not None
+    assert statuses[-1].reason == "connection refused"
     assert SECRET not in caplog.text and "127.0.0.1:1" not in caplog.text
 
 
-async def test_a_certificate_that_nobody_vouches_for_is_refused(begin: Any, tmp_path: Any) -> None:
+async def test_untrusted_certificate_is_rejected(start_webhook: Any, tmp_path: Any) -> None:
     context = CertificateAuthority(tmp_path).server_context("127.0.0.1")
     server = await asyncio.start_server(lambda reader, writer: writer.close(), "127.0.0.1", 0, ssl=context)
-    hook, told = begin(f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}/{SECRET}")
-    hook.enqueue({"id": "1"})
-    await until("it is refused", lambda: told[-1].state == "failing")
-    assert told[-1].reason == "certificate verification failed"
+    webhook, statuses = start_webhook(f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}/{SECRET}")
+    webhook.enqueue({"id": "1"})
+    await until("delivery fails", lambda: statuses[-1].state == "failing")
+    assert statuses[-1].reason == "certificate verification failed"
     server.close()

@@ -1,4 +1,4 @@
-"""Text in other encodings than UTF-8: read as chosen, written back byte for byte, and never taken for granted."""
+"""Text encodings other than UTF-8."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from dashboard.decoding.builtin import BUILTIN_DECODERS
 from dashboard.decoding.encodings import ENCODINGS, Encoding
 from dashboard.decoding.layers import Decoded, LayeredDecoder
 
-WORDS = {
+TEXTS = {
     "text-utf-16le": "hello, Größe",
     "text-utf-16be": "hello, Größe",
     "text-gbk": "服务器: 北京",
@@ -27,43 +27,43 @@ WORDS = {
 }
 
 
-def read(data: bytes, wanted: str = "auto") -> Decoded:
-    return LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode(wanted)
+def decode(data: bytes, decoder_name: str = "auto") -> Decoded:
+    return LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode(decoder_name)
 
 
-@pytest.mark.parametrize("encoding", ENCODINGS, ids=lambda one: one.name)
-def test_text_is_read_as_chosen_whatever_is_around_and_in_it(encoding: Encoding) -> None:
-    words = WORDS[encoding.name]
-    data = encoding.encode(words)
-    assert read(data, encoding.name).text == words
-    found = read(gzip.compress(encoding.encode(f'{{"a":"{words}"}}')), encoding.name)
-    assert [layer.name for layer in found.layers] == ["gzip", encoding.name, "json"]
-    assert found.text == f'{{\n  "a": "{words}"\n}}'
+@pytest.mark.parametrize("encoding", ENCODINGS, ids=lambda item: item.name)
+def test_chosen_encoding_combines_with_other_layers(encoding: Encoding) -> None:
+    text = TEXTS[encoding.name]
+    data = encoding.encode(text)
+    assert decode(data, encoding.name).text == text
+    result = decode(gzip.compress(encoding.encode(f'{{"a":"{text}"}}')), encoding.name)
+    assert [layer.name for layer in result.layers] == ["gzip", encoding.name, "json"]
+    assert result.text == f'{{\n  "a": "{text}"\n}}'
 
 
-@pytest.mark.parametrize("encoding", ENCODINGS, ids=lambda one: one.name)
-def test_a_guess_is_told_and_not_followed(encoding: Encoding) -> None:
-    found = read(encoding.encode(WORDS[encoding.name]))
-    assert found.decoder == "raw" and found.text is None
-    assert found.guess is None or found.guess.name in WORDS
+@pytest.mark.parametrize("encoding", ENCODINGS, ids=lambda item: item.name)
+def test_guess_is_suggested_but_not_applied(encoding: Encoding) -> None:
+    result = decode(encoding.encode(TEXTS[encoding.name]))
+    assert result.decoder == "raw" and result.text is None
+    assert result.guess is None or result.guess.name in TEXTS
 
 
-def test_what_is_plain_is_guessed_rightly() -> None:
+def test_unambiguous_encodings_are_guessed_correctly() -> None:
     for name in ("text-utf-16le", "text-utf-16be", "text-big5", "text-shift_jis", "text-euc-kr"):
-        encoding = next(one for one in ENCODINGS if one.name == name)
-        guess = read(encoding.encode(WORDS[name])).guess
+        encoding = next(item for item in ENCODINGS if item.name == name)
+        guess = decode(encoding.encode(TEXTS[name])).guess
         assert guess is not None and guess.name == name
 
 
-def test_bytes_that_are_no_text_are_none_in_any_encoding() -> None:
+def test_binary_data_is_rejected_by_every_encoding() -> None:
     for data in (b"\x00\xff\x13", bytes(range(256)), b"\x08\x96\x01\x12\x07testing"):
-        assert read(data).guess is None
+        assert decode(data).guess is None
         for encoding in ENCODINGS[2:]:
-            found = read(data, encoding.name)
-            assert found.hex == data.hex() and encoding.label in found.warning
+            result = decode(data, encoding.name)
+            assert result.hex == data.hex() and encoding.label in result.warning
 
 
-def test_text_in_utf_8_that_is_read_otherwise_says_so() -> None:
-    found = read("é".encode(), "text-latin1")
-    assert found.text == "Ã©" and "also valid UTF-8" in found.warning
-    assert read(b"ascii", "text-latin1").warning == ""
+def test_decoding_valid_utf8_as_another_encoding_warns() -> None:
+    result = decode("é".encode(), "text-latin1")
+    assert result.text == "Ã©" and "also valid UTF-8" in result.warning
+    assert decode(b"ascii", "text-latin1").warning == ""

@@ -1,4 +1,4 @@
-"""What each sort of data becomes: by itself, as asked, and layer by layer."""
+"""`LayeredDecoder`: format detection, explicit decoders, and misbehaving decoders."""
 
 from __future__ import annotations
 
@@ -15,178 +15,181 @@ from dashboard.decoding.layers import Decoded, LayeredDecoder, WorkerRequiredErr
 from tests.decoding.samples import GZIP, PLAIN, SAMPLES, VALUE
 
 
-def read(data: bytes, wanted: str = "auto") -> Decoded:
-    return LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode(wanted)
+def decode(data: bytes, decoder_name: str = "auto") -> Decoded:
+    return LayeredDecoder(BUILTIN_DECODERS, data, "/a").decode(decoder_name)
 
 
-def names(found: Decoded) -> list[str]:
-    return [layer.name for layer in found.layers]
+def layer_names(result: Decoded) -> list[str]:
+    return [layer.name for layer in result.layers]
 
 
 @pytest.mark.parametrize("sample", SAMPLES)
-def test_data_is_known_by_itself(sample: str) -> None:
-    data, layers, part = SAMPLES[sample]
-    found = read(data)
-    assert names(found) == layers and found.decoder == layers[-1]
-    assert found.text is not None and part in found.text
-    assert found.hex is None and not found.truncated
+def test_format_is_detected(sample: str) -> None:
+    data, layers, excerpt = SAMPLES[sample]
+    result = decode(data)
+    assert layer_names(result) == layers and result.decoder == layers[-1]
+    assert result.text is not None and excerpt in result.text
+    assert result.hex is None and not result.truncated
 
 
 @pytest.mark.parametrize("sample", [name for name, (_, layers, _) in SAMPLES.items() if layers == ["json"]])
 def test_json_keeps_its_tokens(sample: str) -> None:
     data = SAMPLES[sample][0]
-    text = read(data).text or ""
+    text = decode(data).text or ""
     assert "".join(text.split()) == "".join(data.decode().split()) and json.loads(text) == json.loads(data)
 
 
-def test_values_of_binary_formats_are_json_where_they_can_be() -> None:
-    assert json.loads(read(msgpack.packb(VALUE)).text or "") == VALUE
+def test_msgpack_is_displayed_as_json_if_possible() -> None:
+    assert json.loads(decode(msgpack.packb(VALUE)).text or "") == VALUE
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
-def test_a_byte_order_mark_is_not_text(encoding: str) -> None:
+def test_byte_order_mark_is_stripped(encoding: str) -> None:
     for data, decoder in (("hello", "text"), ("[1]", "json"), ("a: 1\nb: 2\n", "yaml"), ("a=1\nb=2\n", "properties")):
-        found = read(("\ufeff" + data).encode(encoding))
-        assert found.decoder == decoder and "".join((found.text or "").split()) == "".join(data.split())
+        result = decode(("\ufeff" + data).encode(encoding))
+        assert result.decoder == decoder and "".join((result.text or "").split()) == "".join(data.split())
 
 
-def test_what_is_nothing_stays_bytes() -> None:
-    found = read(b"\x00\xff\x13")
-    assert (found.decoder, found.hex, found.text, found.warning) == ("raw", "00ff13", None, "")
+def test_unknown_format_falls_back_to_raw() -> None:
+    result = decode(b"\x00\xff\x13")
+    assert (result.decoder, result.hex, result.text, result.warning) == ("raw", "00ff13", None, "")
 
 
-def test_bytes_can_always_be_had() -> None:
+def test_raw_decoder_is_always_available() -> None:
     for data, _, _ in SAMPLES.values():
-        found = read(data, "raw")
-        assert found.hex == data.hex() and names(found) == ["raw"]
-        assert "raw" in [choice.name for choice in found.choices]
+        result = decode(data, "raw")
+        assert result.hex == data.hex() and layer_names(result) == ["raw"]
+        assert "raw" in [choice.name for choice in result.choices]
 
 
-def test_a_decoder_is_tried_within_what_wraps_it() -> None:
-    found = read(gzip.compress(gzip.compress(msgpack.packb({"a": 1}))), "msgpack")
-    assert names(found) == ["gzip", "gzip", "msgpack"] and found.text == '{\n  "a": 1\n}'
+def test_explicit_decoder_applies_inside_compression() -> None:
+    result = decode(gzip.compress(gzip.compress(msgpack.packb({"a": 1}))), "msgpack")
+    assert layer_names(result) == ["gzip", "gzip", "msgpack"] and result.text == '{\n  "a": 1\n}'
 
 
-def test_a_wrapper_that_is_asked_for_is_followed_by_what_is_in_it() -> None:
-    assert names(read(base64.b64encode(GZIP), "base64")) == ["base64", "gzip", "json"]
+def test_explicit_decoder_is_followed_by_detection() -> None:
+    assert layer_names(decode(base64.b64encode(GZIP), "base64")) == ["base64", "gzip", "json"]
 
 
 @pytest.mark.parametrize(
-    "wanted", [one.name for one in BUILTIN_DECODERS if not one.name.startswith(("raw", "text", "number"))]
+    "decoder_name", [item.name for item in BUILTIN_DECODERS if not item.name.startswith(("raw", "text", "number"))]
 )
-def test_what_cannot_be_read_as_asked_comes_as_it_is(wanted: str) -> None:
-    found = read(b"a b\x00", wanted)
-    assert found.hex == b"a b\x00".hex() and found.warning.startswith("Cannot decode as ")
-    found = read(b"two words!", wanted)
-    assert found.text == "two words!" and found.warning.startswith("Cannot decode as ")
+def test_failed_explicit_decoder_falls_back_with_a_warning(decoder_name: str) -> None:
+    result = decode(b"a b\x00", decoder_name)
+    assert result.hex == b"a b\x00".hex() and result.warning.startswith("Cannot decode as ")
+    result = decode(b"two words!", decoder_name)
+    assert result.text == "two words!" and result.warning.startswith("Cannot decode as ")
 
 
-def test_where_the_fault_is() -> None:
-    assert "line 2, column 3" in read(b'{"a":\n  x}', "json").warning
-    assert "line 2, column 3" in read(b"<a>\n</b>", "xml").warning
-    assert "line 2, column 3" in read(b"a: 1\n b: 2\n", "yaml").warning
+def test_syntax_errors_report_line_and_column() -> None:
+    assert "line 2, column 3" in decode(b'{"a":\n  x}', "json").warning
+    assert "line 2, column 3" in decode(b"<a>\n</b>", "xml").warning
+    assert "line 2, column 3" in decode(b"a: 1\n b: 2\n", "yaml").warning
 
 
-def test_a_name_that_is_none() -> None:
-    assert read(b"x", "cobol").warning == "Unknown decoder."
+def test_unknown_decoder_name_warns() -> None:
+    assert decode(b"x", "cobol").warning == "Unknown decoder."
 
 
-def test_the_fifth_layer_stays() -> None:
+def test_decoding_stops_at_the_layer_limit() -> None:
     data = PLAIN
     for _ in range(5):
         data = base64.b64encode(data)
-    found = read(data)
-    assert names(found) == ["base64"] * 4 + ["text"] and "limit of 4 layers" in found.warning
+    result = decode(data)
+    assert layer_names(result) == ["base64"] * 4 + ["text"] and "limit of 4 layers" in result.warning
 
 
-def test_what_follows_a_gzip_is_told() -> None:
-    assert "Trailing bytes after the gzip data" in read(GZIP + b"tail", "gzip").warning
+def test_trailing_bytes_after_gzip_warn() -> None:
+    assert "Trailing bytes after the gzip data" in decode(GZIP + b"tail", "gzip").warning
 
 
-def test_a_gzip_without_its_end_is_none() -> None:
-    assert read(GZIP[:-9]).decoder == "raw"
+def test_truncated_gzip_falls_back_to_raw() -> None:
+    assert decode(GZIP[:-9]).decoder == "raw"
 
 
-def test_a_declaration_of_entities_is_refused() -> None:
+def test_xml_doctype_is_rejected() -> None:
     data = b'<!DOCTYPE a [<!ENTITY f SYSTEM "file:///etc/passwd">]><a>&f;</a>'
-    found = read(data, "xml")
-    assert found.text == data.decode() and "document type declaration" in found.warning
+    result = decode(data, "xml")
+    assert result.text == data.decode() and "document type declaration" in result.warning
 
 
-def test_xml_keeps_what_white_space_says() -> None:
+def test_xml_preserves_significant_whitespace() -> None:
     for data in (b"<a> x <b/></a>", b'<a xml:space="preserve">  <b/>  </a>', b"<a>  </a>", b'<a b="1&#10;2"/>'):
-        assert read(data).text == data.decode()
+        assert decode(data).text == data.decode()
 
 
-def test_quick_reading_runs_nothing_that_is_costly() -> None:
-    for data, layers, part in SAMPLES.values():
+def test_cheap_only_never_runs_expensive_decoders() -> None:
+    for data, layers, excerpt in SAMPLES.values():
         try:
-            found = LayeredDecoder(BUILTIN_DECODERS, data, "/a", cheap_only=True).decode()
+            result = LayeredDecoder(BUILTIN_DECODERS, data, "/a", cheap_only=True).decode()
         except WorkerRequiredError:
             continue
-        assert names(found) == layers and part in (found.text or "")
+        assert layer_names(result) == layers and excerpt in (result.text or "")
     with pytest.raises(WorkerRequiredError):
         LayeredDecoder(BUILTIN_DECODERS, GZIP, "/a", cheap_only=True).decode()
 
 
-class Broken:
-    """A decoder that does everything wrong."""
+class FakeDecoder:
+    """A decoder that returns or raises whatever it is given."""
 
     name = label = "broken"
     is_cheap = True
 
-    def __init__(self, detects: object = 1.0, makes: object = None) -> None:
-        self.detects, self.makes = detects, makes
+    def __init__(self, confidence: object = 1.0, output: object = None) -> None:
+        self.confidence = confidence
+        self.output = output
 
     def detect(self, data: bytes, path: str) -> float:
-        if isinstance(self.detects, Exception):
-            raise self.detects
-        return self.detects  # type: ignore[return-value]
+        if isinstance(self.confidence, Exception):
+            raise self.confidence
+        return self.confidence  # type: ignore[return-value]
 
     def decode(self, data: bytes, limit: int) -> Result:
-        if isinstance(self.makes, Exception):
-            raise self.makes
-        return self.makes  # type: ignore[return-value]
+        if isinstance(self.output, Exception):
+            raise self.output
+        return self.output  # type: ignore[return-value]
 
 
 @pytest.mark.parametrize(
     "broken",
     [
-        Broken(KeyError("secret")),
-        Broken("much"),
-        Broken(None),
-        Broken(float("nan")),
-        Broken(makes=MemoryError()),
-        Broken(makes=KeyError("secret")),
-        Broken(makes=RecursionError()),
-        Broken(float("inf"), OSError("secret")),
+        FakeDecoder(KeyError("secret")),
+        FakeDecoder("much"),
+        FakeDecoder(None),
+        FakeDecoder(float("nan")),
+        FakeDecoder(output=MemoryError()),
+        FakeDecoder(output=KeyError("secret")),
+        FakeDecoder(output=RecursionError()),
+        FakeDecoder(float("inf"), OSError("secret")),
     ],
 )
-def test_a_broken_decoder_harms_nothing(broken: Broken) -> None:
-    found = LayeredDecoder([broken, *BUILTIN_DECODERS], PLAIN, "/a").decode()
-    assert found.decoder == "json"
-    assert "secret" not in found.warning
+def test_broken_decoder_is_skipped_without_leaking_its_error(broken: FakeDecoder) -> None:
+    result = LayeredDecoder([broken, *BUILTIN_DECODERS], PLAIN, "/a").decode()
+    assert result.decoder == "json"
+    assert "secret" not in result.warning
 
 
-def test_a_broken_decoder_is_named() -> None:
-    found = LayeredDecoder([Broken(makes=KeyError()), *BUILTIN_DECODERS], PLAIN, "/a").decode()
-    assert found.warning == "The decoder broken failed with KeyError."
+def test_broken_decoder_is_named_in_the_warning() -> None:
+    result = LayeredDecoder([FakeDecoder(output=KeyError()), *BUILTIN_DECODERS], PLAIN, "/a").decode()
+    assert result.warning == "The decoder broken failed with KeyError."
 
 
-def test_no_decoder_gives_more_than_all_may() -> None:
-    found = LayeredDecoder([Broken(makes=Text("ä" * MAX_OUTPUT_BYTES)), *BUILTIN_DECODERS], b"x", "/a").decode()
-    assert found.truncated and found.text == "ä" * (MAX_OUTPUT_BYTES // 2)
-    found = LayeredDecoder(
-        [Broken(0.0, makes=Bytes(b"\xff" * 3 * MAX_OUTPUT_BYTES)), *BUILTIN_DECODERS], b"x", "/a"
+def test_oversized_output_is_truncated() -> None:
+    result = LayeredDecoder([FakeDecoder(output=Text("ä" * MAX_OUTPUT_BYTES)), *BUILTIN_DECODERS], b"x", "/a").decode()
+    assert result.truncated and result.text == "ä" * (MAX_OUTPUT_BYTES // 2)
+    result = LayeredDecoder(
+        [FakeDecoder(0.0, output=Bytes(b"\xff" * 3 * MAX_OUTPUT_BYTES)), *BUILTIN_DECODERS], b"x", "/a"
     ).decode("broken")
-    assert found.truncated and len(found.hex or "") == MAX_OUTPUT_BYTES
+    assert result.truncated and len(result.hex or "") == MAX_OUTPUT_BYTES
 
 
-def test_half_a_surrogate_pair_is_no_trouble() -> None:
-    assert LayeredDecoder([Broken(makes=Text("\ud800")), *BUILTIN_DECODERS], b"x", "/a").decode().text == "\\ud800"
+def test_lone_surrogate_is_escaped() -> None:
+    assert (
+        LayeredDecoder([FakeDecoder(output=Text("\ud800")), *BUILTIN_DECODERS], b"x", "/a").decode().text == "\\ud800"
+    )
 
 
-def test_hadoops_znodes_are_known_by_their_names() -> None:
+def test_hadoop_znodes_are_detected_by_path() -> None:
     data = b"\x0a\x02ns\x12\x03nn1\x1a\x02h1\x20\x50"
-    found = LayeredDecoder(BUILTIN_DECODERS, data, "/hadoop-ha/ns/ActiveStandbyElectorLock").decode()
-    assert (found.decoder, found.text) == ("protobuf", '{\n  1: "ns",\n  2: "nn1",\n  3: "h1",\n  4: 80\n}')
+    result = LayeredDecoder(BUILTIN_DECODERS, data, "/hadoop-ha/ns/ActiveStandbyElectorLock").decode()
+    assert (result.decoder, result.text) == ("protobuf", '{\n  1: "ns",\n  2: "nn1",\n  3: "h1",\n  4: 80\n}')

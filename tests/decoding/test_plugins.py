@@ -1,4 +1,4 @@
-"""A team's own decoders: found by entry point, run in a worker alone, named where they are broken, harmless always."""
+"""Decoder plugins: discovery, isolation in workers, and error reporting."""
 
 from __future__ import annotations
 
@@ -14,15 +14,14 @@ import pytest
 from dashboard.decoding.builtin import BUILTIN_DECODERS
 from dashboard.decoding.decoders import DecodingService
 from dashboard.decoding.layers import Decoded
-from tests.decoding.conftest import Installs
+from tests.decoding.conftest import InstallPlugins
 from tests.decoding.samples import PLAIN
 
-DOCUMENT = (Path(__file__).resolve().parents[2] / "docs/guide/decoders.md").read_text()
+GUIDE = (Path(__file__).resolve().parents[2] / "docs/guide/decoders.md").read_text()
 
-QUICKLY = 1.0
-"""Seconds that a decoding may take where one is meant to hang."""
+SHORT_TIMEOUT_SECONDS = 1.0
 
-TEAM = """
+WORKING_PLUGINS = """
 class Numbers:
     "Bytes that begin with TEAM: two numbers."
     label = "the team's numbers"
@@ -33,7 +32,7 @@ class Numbers:
 
     def decode(self, data):
         if len(data) != 6:
-            raise ValueError("It has another length than 6.")
+            raise ValueError("Expected 6 bytes.")
         return '{"first": %d, "second": %d}' % (data[4], data[5])
 
 
@@ -48,7 +47,7 @@ class Envelope:
 envelope = Envelope()
 """
 
-BROKEN = """
+BROKEN_PLUGINS = """
 import os, sys, time
 
 class Plain:
@@ -70,7 +69,7 @@ class Dies(Plain):
     def decode(self, data):
         os._exit(3)
 
-class Eats(Plain):
+class ExhaustsMemory(Plain):
     def decode(self, data):
         return "x" * 10 ** 10
 
@@ -84,7 +83,7 @@ class Raises(Plain):
     def detect(self, data, path):
         raise KeyError(data)
 
-class Wrong(Plain):
+class ReturnsWrongType(Plain):
     def decode(self, data):
         return 17
 
@@ -100,143 +99,145 @@ class Large(Plain):
     def decode(self, data):
         return "l" * 50_000_000
 
-class Cannot(Plain):
+class FailsInInit(Plain):
     def __init__(self):
         raise RuntimeError("no schema")
 
-class Half:
+class LacksDecode:
     def detect(self, data, path):
         return 1.0
 
-class Bound(Plain):
+class HangsInInit(Plain):
     def __init__(self):
         time.sleep(3600)
 
-class Looks(Plain):
+class DumpsEnvironment(Plain):
     def decode(self, data):
         return " ".join(sorted(os.environ))
 """
 
 
-def names(found: Decoded) -> list[str]:
-    return [layer.name for layer in found.layers]
+def layer_names(result: Decoded) -> list[str]:
+    return [layer.name for layer in result.layers]
 
 
 @pytest.fixture
-async def impatient(decoders: DecodingService) -> DecodingService:
-    return DecodingService(timeout_seconds=QUICKLY)
+async def short_timeout_service(decoders: DecodingService) -> DecodingService:
+    return DecodingService(timeout_seconds=SHORT_TIMEOUT_SECONDS)
 
 
-async def test_a_plugin_is_found_and_used(install: Installs, decoders: DecodingService) -> None:
-    install(TEAM, team="Numbers", envelope="envelope")
-    found = await decoders.decode(b"TEAM\x01\x02", "/a")
-    assert (names(found), found.text, found.language) == (["team"], '{"first": 1, "second": 2}', "json")
-    assert found.choices[0].label == "the team's numbers"
-    found = await decoders.decode(gzip.compress(b"ENV:" + PLAIN), "/a")
-    assert names(found) == ["gzip", "envelope", "json"]
-    assert names(await decoders.decode(b"......", "/team/x")) == ["team"]
-    assert names(await decoders.decode(PLAIN, "/a")) == ["json"]
+async def test_plugin_is_discovered_and_used(install: InstallPlugins, decoders: DecodingService) -> None:
+    install(WORKING_PLUGINS, team="Numbers", envelope="envelope")
+    result = await decoders.decode(b"TEAM\x01\x02", "/a")
+    assert (layer_names(result), result.text, result.language) == (["team"], '{"first": 1, "second": 2}', "json")
+    assert result.choices[0].label == "the team's numbers"
+    result = await decoders.decode(gzip.compress(b"ENV:" + PLAIN), "/a")
+    assert layer_names(result) == ["gzip", "envelope", "json"]
+    assert layer_names(await decoders.decode(b"......", "/team/x")) == ["team"]
+    assert layer_names(await decoders.decode(PLAIN, "/a")) == ["json"]
 
 
-async def test_a_plugin_says_why_not(install: Installs, decoders: DecodingService) -> None:
-    install(TEAM, team="Numbers")
-    found = await decoders.decode(b"TEAM", "/a", "team")
-    assert (
-        found.text == "TEAM" and found.warning == "Cannot decode as the team's numbers. It has another length than 6."
-    )
+async def test_plugin_value_error_is_shown(install: InstallPlugins, decoders: DecodingService) -> None:
+    install(WORKING_PLUGINS, team="Numbers")
+    result = await decoders.decode(b"TEAM", "/a", "team")
+    assert result.text == "TEAM" and result.warning == "Cannot decode as the team's numbers. Expected 6 bytes."
 
 
-async def test_plugins_are_listed_with_what_is_wrong(install: Installs, decoders: DecodingService) -> None:
-    install(TEAM, team="Numbers", gzip="Numbers", Team="Numbers", nothing="Nothing")
-    install(BROKEN, cannot="Cannot", half="Half")
-    listed = {one.name: one for one in await decoders.list_decoders()}
-    assert [name for name in listed if not listed[name].plugin] == [
-        one.name for one in BUILTIN_DECODERS if one.name != "gzip"
+async def test_plugins_are_listed_with_their_load_errors(install: InstallPlugins, decoders: DecodingService) -> None:
+    install(WORKING_PLUGINS, team="Numbers", gzip="Numbers", Team="Numbers", nothing="Nothing")
+    install(BROKEN_PLUGINS, cannot="FailsInInit", half="LacksDecode")
+    by_name = {item.name: item for item in await decoders.list_decoders()}
+    assert [name for name in by_name if not by_name[name].plugin] == [
+        item.name for item in BUILTIN_DECODERS if item.name != "gzip"
     ]
-    assert listed["team"].problem == "" and listed["team"].label == "the team's numbers"
-    assert "already has a decoder with this name" in listed["gzip"].problem
-    assert "lowercase letters" in listed["Team"].problem
-    assert "AttributeError" in listed["nothing"].problem
-    assert "no schema" in listed["cannot"].problem
-    assert "no method decode()" in listed["half"].problem
-    assert names(await decoders.decode(gzip.compress(PLAIN), "/a")) == ["gzip", "json"]
+    assert by_name["team"].problem == "" and by_name["team"].label == "the team's numbers"
+    assert "already has a decoder with this name" in by_name["gzip"].problem
+    assert "lowercase letters" in by_name["Team"].problem
+    assert "AttributeError" in by_name["nothing"].problem
+    assert "no schema" in by_name["cannot"].problem
+    assert "no method decode()" in by_name["half"].problem
+    assert layer_names(await decoders.decode(gzip.compress(PLAIN), "/a")) == ["gzip", "json"]
 
 
-@pytest.mark.parametrize("broken", ["Hangs", "Sleeps", "Dies", "Exits", "Bound"])
-async def test_one_that_does_not_end_is_ended_and_named(
-    install: Installs, impatient: DecodingService, broken: str
+@pytest.mark.parametrize("broken", ["Hangs", "Sleeps", "Dies", "Exits", "HangsInInit"])
+async def test_hanging_or_crashing_plugin_is_named_and_quarantined(
+    install: InstallPlugins, short_timeout_service: DecodingService, broken: str
 ) -> None:
-    install(BROKEN, bad=broken)
-    found = await impatient.decode(PLAIN, "/a")
-    assert names(found) == ["json"] and found.warning in (
+    install(BROKEN_PLUGINS, bad=broken)
+    result = await short_timeout_service.decode(PLAIN, "/a")
+    assert layer_names(result) == ["json"] and result.warning in (
         "The decoder bad timed out after 1 s.",
         "The decoder bad crashed its worker process.",
     )
-    # And then it is left alone for a while.
-    found = await impatient.decode(PLAIN, "/a")
-    assert names(found) == ["json"] and found.warning == ""
-    await impatient.stop()
+    # The plugin is now quarantined.
+    result = await short_timeout_service.decode(PLAIN, "/a")
+    assert layer_names(result) == ["json"] and result.warning == ""
+    await short_timeout_service.stop()
 
 
-async def test_one_that_is_asked_for_is_tried_again(install: Installs, impatient: DecodingService) -> None:
-    install(BROKEN, bad="Hangs")
+async def test_quarantined_plugin_runs_if_chosen_explicitly(
+    install: InstallPlugins, short_timeout_service: DecodingService
+) -> None:
+    install(BROKEN_PLUGINS, bad="Hangs")
     for _ in range(2):
-        found = await impatient.decode(PLAIN, "/a", "bad")
-        assert names(found) == ["json"] and "bad timed out after 1 s" in found.warning
-    await impatient.stop()
+        result = await short_timeout_service.decode(PLAIN, "/a", "bad")
+        assert layer_names(result) == ["json"] and "bad timed out after 1 s" in result.warning
+    await short_timeout_service.stop()
 
 
 @pytest.mark.parametrize(
-    ("broken", "told"),
-    [("Eats", "MemoryError"), ("Raises", "KeyError"), ("Wrong", "TypeError")],
+    ("broken", "error_type"),
+    [("ExhaustsMemory", "MemoryError"), ("Raises", "KeyError"), ("ReturnsWrongType", "TypeError")],
 )
-async def test_one_that_fails_is_named(install: Installs, impatient: DecodingService, broken: str, told: str) -> None:
-    install(BROKEN, bad=broken)
-    found = await impatient.decode(PLAIN, "/a")
-    assert names(found) == ["json"] and "bad" in found.warning and told in found.warning
-    assert "worker-3" not in found.warning
-    await impatient.stop()
+async def test_failing_plugin_is_named_with_the_error_type(
+    install: InstallPlugins, short_timeout_service: DecodingService, broken: str, error_type: str
+) -> None:
+    install(BROKEN_PLUGINS, bad=broken)
+    result = await short_timeout_service.decode(PLAIN, "/a")
+    assert layer_names(result) == ["json"] and "bad" in result.warning and error_type in result.warning
+    assert "worker-3" not in result.warning
+    await short_timeout_service.stop()
 
 
-async def test_what_one_prints_is_no_answer(install: Installs, decoders: DecodingService) -> None:
-    install(BROKEN, loud="Prints")
+async def test_plugin_output_does_not_corrupt_the_protocol(install: InstallPlugins, decoders: DecodingService) -> None:
+    install(BROKEN_PLUGINS, loud="Prints")
     assert (await decoders.decode(PLAIN, "/a")).text == "printed"
 
 
-async def test_one_that_never_comes_to_an_end_of_layers(install: Installs, decoders: DecodingService) -> None:
-    install(BROKEN, more="Endless")
-    found = await decoders.decode(b"x", "/a")
-    assert names(found) == ["more"] * 4 + ["text"] and "limit of 4 layers" in found.warning
+async def test_recursive_plugin_stops_at_the_layer_limit(install: InstallPlugins, decoders: DecodingService) -> None:
+    install(BROKEN_PLUGINS, more="Endless")
+    result = await decoders.decode(b"x", "/a")
+    assert layer_names(result) == ["more"] * 4 + ["text"] and "limit of 4 layers" in result.warning
 
 
-async def test_no_plugin_makes_more_than_a_decoder_may(install: Installs, decoders: DecodingService) -> None:
-    install(BROKEN, large="Large")
-    found = await decoders.decode(b"x", "/a")
-    assert found.truncated and len(found.text or "") == 1_000_000
+async def test_plugin_output_is_truncated(install: InstallPlugins, decoders: DecodingService) -> None:
+    install(BROKEN_PLUGINS, large="Large")
+    result = await decoders.decode(b"x", "/a")
+    assert result.truncated and len(result.text or "") == 1_000_000
 
 
-async def test_a_plugin_sees_no_secret(
-    install: Installs, decoders: DecodingService, monkeypatch: pytest.MonkeyPatch
+async def test_plugin_environment_has_no_secrets(
+    install: InstallPlugins, decoders: DecodingService, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("ZOOSCOPE_SECRET_KEY_FILE", "/secret")
     monkeypatch.setenv("DATABASE_URL", "postgres://u:secret@h/d")
-    install(BROKEN, looks="Looks")
-    seen = ((await decoders.decode(b"x", "/a")).text or "").split()
-    assert "PATH" in seen and not [name for name in seen if "ZOOSCOPE" in name or "DATABASE" in name]
+    install(BROKEN_PLUGINS, looks="DumpsEnvironment")
+    variables = ((await decoders.decode(b"x", "/a")).text or "").split()
+    assert "PATH" in variables and not [name for name in variables if "ZOOSCOPE" in name or "DATABASE" in name]
 
 
-async def test_the_web_process_loads_none(install: Installs, decoders: DecodingService) -> None:
-    install(TEAM, team="Numbers")
+async def test_web_process_does_not_import_plugins(install: InstallPlugins, decoders: DecodingService) -> None:
+    install(WORKING_PLUGINS, team="Numbers")
     await decoders.decode(b"TEAM\x01\x02", "/a")
     await decoders.list_decoders()
-    assert not [name for name in sys.modules if name.startswith("their_decoders")]
+    assert not [name for name in sys.modules if name.startswith("test_plugin_module")]
 
 
-async def test_the_example_of_the_document_works(install: Installs, decoders: DecodingService) -> None:
-    """With the module that protoc would make replaced by one that is used alike."""
-    code = re.findall(r"```python\n(.*?)```", DOCUMENT, re.DOTALL)[0]
-    [(name, what)] = re.findall(r'^([\w-]+) = "acme_zooscope:(\w+)"$', DOCUMENT, re.MULTILINE)
-    stand_in = """
+async def test_example_from_the_guide_works(install: InstallPlugins, decoders: DecodingService) -> None:
+    """The protobuf modules are replaced by stubs with the same interface."""
+    code = re.findall(r"```python\n(.*?)```", GUIDE, re.DOTALL)[0]
+    [(name, attribute)] = re.findall(r'^([\w-]+) = "acme_zooscope:(\w+)"$', GUIDE, re.MULTILINE)
+    stubs = """
 import sys, types
 
 class Instance:
@@ -259,29 +260,31 @@ module("google.protobuf.message", DecodeError=DecodeError)
 module("acme")
 module("acme.registry_pb2", Instance=Instance)
 """
-    install(stand_in + code, **{name: what})
-    found = await decoders.decode(b"\x0a\x01a", "/acme/registry/i-1")
-    assert (names(found), found.language, found.text) == ([name], "json", '{"host": "a"}')
-    found = await decoders.decode(b"\x00\xff\x13", "/acme/registry/i-1")
-    assert names(found) == ["raw"]
-    assert names(await decoders.decode(PLAIN, "/other")) == ["json"]
+    install(stubs + code, **{name: attribute})
+    result = await decoders.decode(b"\x0a\x01a", "/acme/registry/i-1")
+    assert (layer_names(result), result.language, result.text) == ([name], "json", '{"host": "a"}')
+    result = await decoders.decode(b"\x00\xff\x13", "/acme/registry/i-1")
+    assert layer_names(result) == ["raw"]
+    assert layer_names(await decoders.decode(PLAIN, "/other")) == ["json"]
 
 
-async def test_workers_do_not_outlive_who_asked(install: Installs, impatient: DecodingService) -> None:
-    install(BROKEN, bad="Hangs")
-    before = children()
-    asked = [asyncio.create_task(impatient.decode(PLAIN, "/a", "bad")) for _ in range(4)]
+async def test_canceled_requests_leave_no_workers(
+    install: InstallPlugins, short_timeout_service: DecodingService
+) -> None:
+    install(BROKEN_PLUGINS, bad="Hangs")
+    before = list_child_commands()
+    tasks = [asyncio.create_task(short_timeout_service.decode(PLAIN, "/a", "bad")) for _ in range(4)]
     await asyncio.sleep(0.2)
-    for task in asked:
+    for task in tasks:
         task.cancel()
-    await asyncio.gather(*asked, return_exceptions=True)
-    assert names(await impatient.decode(gzip.compress(PLAIN), "/a", "gzip")) == ["gzip", "json"]
-    await impatient.stop()
-    assert children() == before
+    await asyncio.gather(*tasks, return_exceptions=True)
+    assert layer_names(await short_timeout_service.decode(gzip.compress(PLAIN), "/a", "gzip")) == ["gzip", "json"]
+    await short_timeout_service.stop()
+    assert list_child_commands() == before
 
 
-def children() -> list[str]:
-    """Commands of the processes that this one started and that still are."""
+def list_child_commands() -> list[str]:
+    """Return the command lines of this process's running children."""
     import psutil
 
     return [" ".join(child.cmdline()) for child in psutil.Process(os.getpid()).children() if child.status() != "zombie"]

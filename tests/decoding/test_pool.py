@@ -1,4 +1,4 @@
-"""Workers are few, are asked one thing at a time, and are never left behind."""
+"""The worker pool: reuse, fairness, and cleanup."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from dashboard.decoding.decoders import DecodingService
 from tests.decoding.samples import GZIP, PLAIN
 
 
-def workers() -> list[psutil.Process]:
+def list_workers() -> list[psutil.Process]:
     return [
         child
         for child in psutil.Process().children()
@@ -26,96 +26,97 @@ def workers() -> list[psutil.Process]:
     ]
 
 
-async def test_small_plain_data_needs_no_process(decoders: DecodingService) -> None:
+async def test_small_cheap_values_are_decoded_inline(decoders: DecodingService) -> None:
     for data in (PLAIN, b"text", b"42", b"a=b", PLAIN.hex().encode(), b"\x00\xff\x13", b""):
         await decoders.decode(data, "/a")
-    assert workers() == []
+    assert list_workers() == []
     await decoders.decode(b" " * worker_pool.SMALL_VALUE_BYTES + b" ", "/a")
-    assert len(workers()) == 1
+    assert len(list_workers()) == 1
 
 
-async def test_workers_are_few_and_used_again(decoders: DecodingService) -> None:
-    found = await asyncio.gather(*(decoders.decode(gzip.compress(b'{"n": %d}' % n), "/a") for n in range(20)))
-    assert [one.text for one in found] == [f'{{\n  "n": {n}\n}}' for n in range(20)]
-    before = {worker.pid for worker in workers()}
+async def test_workers_are_limited_and_reused(decoders: DecodingService) -> None:
+    result = await asyncio.gather(*(decoders.decode(gzip.compress(b'{"n": %d}' % n), "/a") for n in range(20)))
+    assert [item.text for item in result] == [f'{{\n  "n": {n}\n}}' for n in range(20)]
+    before = {worker.pid for worker in list_workers()}
     assert len(before) <= worker_pool.MAX_WORKERS
     await decoders.decode(GZIP, "/a")
-    assert {worker.pid for worker in workers()} == before
+    assert {worker.pid for worker in list_workers()} == before
     await decoders.stop()
-    assert workers() == []
+    assert list_workers() == []
 
 
-async def test_too_many_are_refused(decoders: DecodingService) -> None:
-    """Of one person; somebody else is served all the same."""
-    most = worker_pool.MAX_WORKERS // 2 + worker_pool.MAX_QUEUED_REQUESTS // 10
-    ann, bob = Claimant("ann"), Claimant("bob")
+async def test_requests_beyond_the_quota_are_rejected(decoders: DecodingService) -> None:
+    """The quota applies per user, so another user is still served."""
+    quota = worker_pool.MAX_WORKERS // 2 + worker_pool.MAX_QUEUED_REQUESTS // 10
+    ann = Claimant("ann")
+    bob = Claimant("bob")
     await decoders.decode(GZIP, "/a")
-    many = [asyncio.create_task(decoders.decode(GZIP, "/a", claimant=ann)) for _ in range(most + 3)]
+    tasks = [asyncio.create_task(decoders.decode(GZIP, "/a", claimant=ann)) for _ in range(quota + 3)]
     await asyncio.sleep(0)
     assert (await decoders.decode(GZIP, "/a", claimant=bob)).decoder == "json"
-    found = await asyncio.gather(*many, return_exceptions=True)
-    assert sum(isinstance(one, CapacityError) for one in found) == 3
-    assert sum(not isinstance(one, BaseException) and one.decoder == "json" for one in found) == most
+    result = await asyncio.gather(*tasks, return_exceptions=True)
+    assert sum(isinstance(item, CapacityError) for item in result) == 3
+    assert sum(not isinstance(item, BaseException) and item.decoder == "json" for item in result) == quota
 
 
-async def test_small_data_go_before_large_ones_whoever_asks(decoders: DecodingService) -> None:
-    """For somebody who has joined twenty times looks like twenty people."""
+async def test_small_values_take_priority_over_large_ones(decoders: DecodingService) -> None:
+    """One user who has joined twenty times counts as twenty users, so per-user fairness is not enough."""
     large = b"".join(b"k%d: [a, b]\n" % n for n in range(4_000))
     await decoders.decode(GZIP, "/a")
-    many = [asyncio.create_task(decoders.decode(large, "/a", "yaml", Claimant(f"again-{n}"))) for n in range(20)]
+    tasks = [asyncio.create_task(decoders.decode(large, "/a", "yaml", Claimant(f"again-{n}"))) for n in range(20)]
     await asyncio.sleep(0)
     assert (await decoders.decode(GZIP, "/a", claimant=Claimant("ann"))).decoder == "json"
-    assert sum(one.done() for one in many) <= 2 * worker_pool.MAX_WORKERS
-    assert all(found.language == "yaml" for found in await asyncio.gather(*many))
+    assert sum(item.done() for item in tasks) <= 2 * worker_pool.MAX_WORKERS
+    assert all(result.language == "yaml" for result in await asyncio.gather(*tasks))
 
 
-async def test_a_worker_that_was_killed_is_replaced(decoders: DecodingService) -> None:
+async def test_killed_worker_is_replaced(decoders: DecodingService) -> None:
     await decoders.decode(GZIP, "/a")
-    [worker] = workers()
+    [worker] = list_workers()
     worker.kill()
     worker.wait(10)
-    found = await decoders.decode(GZIP, "/a")
-    assert (found.decoder, found.warning) == ("json", "")
+    result = await decoders.decode(GZIP, "/a")
+    assert (result.decoder, result.warning) == ("json", "")
 
 
-async def test_what_takes_too_long_comes_as_it_is() -> None:
-    hasty = DecodingService(timeout_seconds=0.0)
-    found = await hasty.decode(GZIP, "/a")
-    assert (found.decoder, found.hex) == ("raw", GZIP.hex())
-    assert found.warning == "Decoding timed out after 0 s."
-    assert workers() == []
+async def test_timeout_falls_back_to_raw() -> None:
+    service = DecodingService(timeout_seconds=0.0)
+    result = await service.decode(GZIP, "/a")
+    assert (result.decoder, result.hex) == ("raw", GZIP.hex())
+    assert result.warning == "Decoding timed out after 0 s."
+    assert list_workers() == []
 
 
-async def test_an_idle_worker_is_ended(decoders: DecodingService, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_idle_worker_exits(decoders: DecodingService, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(worker_pool, "IDLE_TIMEOUT_SECONDS", 0.05)
     await decoders.decode(GZIP, "/a")
-    [worker] = workers()
+    [worker] = list_workers()
     await asyncio.to_thread(worker.wait, 30)
     monkeypatch.undo()
     assert (await decoders.decode(GZIP, "/a")).decoder == "json"
 
 
-def test_a_worker_ends_with_its_input() -> None:
-    worker = begun()
+def test_worker_exits_when_stdin_closes() -> None:
+    worker = start_worker()
     assert worker.stdin
     worker.stdin.close()
     assert worker.wait(30) == 0
 
 
-def test_a_worker_that_is_forgotten_ends_itself() -> None:
-    """Its web process was killed in the middle: no one will end it but itself."""
+def test_hung_orphan_worker_exits() -> None:
+    """If the web process is killed during a request, only the watchdog can stop the worker."""
     code = (
         "import signal; from dashboard.decoding import worker_process as worker; worker.WATCHDOG_SECONDS = 0.3; "
         "worker.LayeredDecoder.decode = lambda *_: signal.pause(); worker.main()"
     )
-    worker = begun("-c", code)
+    worker = start_worker("-c", code)
     assert worker.stdin
     worker.stdin.write(messages.encode(messages.Decode(GZIP, "/a", "auto", [])))
     worker.stdin.flush()
     assert worker.wait(30) == -signal.SIGALRM
 
 
-def begun(*arguments: str) -> subprocess.Popen[bytes]:
+def start_worker(*arguments: str) -> subprocess.Popen[bytes]:
     worker = subprocess.Popen(  # noqa: S603
         [sys.executable, *(arguments or ("-m", "dashboard.decoding.worker_process"))],
         stdin=subprocess.PIPE,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.alerts.test_rules import Watched
+from tests.alerts.test_rules import MonitoredCluster
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import Member, Probe
 from zkbridge.model.znode import Znode
@@ -14,7 +14,7 @@ from zkbridge.znodes.stat_descriptions import OVERFLOWED, describe_stat
 
 @pytest.mark.parametrize("path", ["/app", "/app/workers"])
 def test_members_rule_has_no_data_for_an_unreadable_group(path: str) -> None:
-    cluster = Watched({"workers": Rule("members", for_seconds=0, path=path, below=3)})
+    cluster = MonitoredCluster({"workers": Rule("members", for_seconds=0, path=path, below=3)})
     cluster.tree.apply({"/app": Znode(is_unreadable=True)})
     cluster.advance(2_000)
     assert cluster.alerts.rules["workers"].state == "unknown"

@@ -1,4 +1,4 @@
-"""The baseline of the history: which values it takes, and why others are missing."""
+"""The history's baseline: which values it stores, and why others are missing."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class FakeServer:
         self.fetched += paths
         return {path: self.znodes.get(path) for path in paths}
 
-    def compare(self, store: ChangeStore, locked: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
+    def reconcile(self, store: ChangeStore, locked: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
         previews = {
             path: pack(msgspec.structs.replace(znode, data=znode.data[:PREVIEW_BYTES]))
             for path, znode in self.znodes.items()
@@ -55,7 +55,7 @@ async def test_baseline_takes_the_smallest_values_and_is_stored_once(tmp_path: P
     server = FakeServer({"/huge": 90_000, "/large": 50_000, "/medium": 42_000, "/small": 500, "/tiny": 5})
     for _ in range(2):
         store = open_store(tmp_path, int(100_000 / BASELINE_RATIO))
-        server.compare(store)
+        server.reconcile(store)
         await server.backfill(store)
         assert read_reasons(store) == {"huge": "over-budget", "large": "", "medium": "", "small": "", "tiny": ""}
         assert [row.data for row in store.read(ReadChanges("/medium")).rows] == [server.znodes["/medium"].data]
@@ -66,7 +66,7 @@ async def test_baseline_takes_the_smallest_values_and_is_stored_once(tmp_path: P
 async def test_missing_values_have_their_reason(tmp_path: Path) -> None:
     server = FakeServer(dict.fromkeys(["/locked", "/redacted", "/changed", "/deleted", "/protected"], 2_000))
     store = open_store(tmp_path)
-    server.compare(store, locked=["/locked"], redacted=["/redacted"])
+    server.reconcile(store, locked=["/locked"], redacted=["/redacted"])
     assert read_reasons(store)["changed"] == "pending"
     server.znodes["/changed"] = Znode(3, 9, data_length=1, data=b"x")
     server.znodes["/protected"] = Znode(5, 5, is_unreadable=True)

@@ -1,4 +1,4 @@
-"""`zkbridge.history.change_recorder` with its process."""
+"""`ChangeRecorder` together with its history process."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ import msgspec
 import pytest
 
 from tests.support.ensemble import TIMEOUT_SCALE
-from zkbridge.history import change_recorder as module
+from zkbridge.history import change_recorder
 from zkbridge.history.change_recorder import ChangeRecorder, HistoryConfig
 from zkbridge.history.change_store import CHANGES_FILE, ChangeStore
 from zkbridge.history.messages import ReadChanges, ReadSessions, ReadSubtree, Setup, encode
@@ -31,35 +31,36 @@ from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import Change
 
 
-async def until(question: Callable[[], object]) -> None:
+async def until(predicate: Callable[[], object]) -> None:
     async with asyncio.timeout(30 * TIMEOUT_SCALE):
-        while not question():  # noqa: ASYNC110
+        while not predicate():  # noqa: ASYNC110
             await asyncio.sleep(0.02)
 
 
-class Recorded:
-    def __init__(self, folder: Path) -> None:
-        self.told: list[Problem | None] = []
+class Harness:
+    def __init__(self, directory: Path) -> None:
+        self.problems: list[Problem | None] = []
         self.now = 5.0
         self.tree = Tree()
         children = {"a": pack(Znode(1, 1, ctime=1, mtime=1, data_length=3, data=b"old"))}
         self.tree.adopt(FreshTree(pack(Znode(ctime=1, mtime=1)), {"/": children}, set()), 1, 1)
-        kept, hidden = HistoryConfig(str(folder), 1 << 30), PathFilter(redacted=["/secret"])
+        config = HistoryConfig(str(directory), 1 << 30)
+        hidden = PathFilter(redacted=["/secret"])
         names = {"0x7": "node-7"}
-        self.leader_tells = False
+        self.is_streaming = False
         self.recorder = ChangeRecorder(
-            kept,
+            config,
             self.tree,
             self,
             hidden,
             lambda: self.now,
             lambda: self.now,
             lambda session: names.get(session, ""),
-            self.told.append,
+            self.problems.append,
             partial(asyncio.sleep, 0),
-            lambda: self.leader_tells,
+            lambda: self.is_streaming,
         )
-        self.running = asyncio.create_task(self.recorder.run())
+        self.task = asyncio.create_task(self.recorder.run())
 
     def get_complete(self, path: str) -> Znode | None:
         return self.tree.get(path)
@@ -72,42 +73,44 @@ class Recorded:
             while await self.recorder._backfill_page():
                 pass
 
-    def change(self, path: str, zxid: int, data: bytes, owner: str = "") -> None:
+    def create(self, path: str, zxid: int, data: bytes, owner: str = "") -> None:
         self.tree.apply({path: Znode(zxid, zxid, ctime=5, mtime=5, data_length=len(data), data=data)})
         self.recorder.on_changes([Change(zxid, 5.0, "created", path, f"0x{zxid:x}", version=0, owner=owner)])
 
-    async def found(self) -> list[tuple[str, bytes | None, str]]:
+    async def read_changes(self) -> list[tuple[str, bytes | None, str]]:
         rows = (await self.recorder.read(ReadChanges("/", recursive=True))).rows
         return [(row.name, row.data, row.author) for row in rows if row.kind != "gap"]
 
-    async def end(self) -> None:
-        self.running.cancel()
-        await asyncio.wait([self.running])
+    async def stop(self) -> None:
+        self.task.cancel()
+        await asyncio.wait([self.task])
 
 
-async def test_what_was_heard_in_the_last_moment_is_written_after_the_end(tmp_path: Path) -> None:
-    recorded = Recorded(tmp_path)
-    await until(lambda: recorded.recorder._is_complete)
-    recorded.change("/b", 2, b"new", "0x7")
-    recorded.change("/secret", 3, b"sesame")
-    recorded.recorder.attribute_to_user("ann", 2, 8)
-    assert ("b", b"new", "ann") in await recorded.found()
-    sessions = (await recorded.recorder.read_sessions(ReadSessions())).sessions
-    assert [(one.session, one.name, one.writes) for one in sessions] == [(8, "Zooscope", 1)], "it is not ann's own"
-    past = await recorded.recorder.read_subtree(ReadSubtree("/", (3, 0)))
-    assert [(one.path, one.data, one.kind) for one in past.znodes][1:] == [
+async def test_buffered_changes_are_written_at_shutdown(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.recorder._is_complete)
+    harness.create("/b", 2, b"new", "0x7")
+    harness.create("/secret", 3, b"sesame")
+    harness.recorder.attribute_to_user("ann", 2, 8)
+    assert ("b", b"new", "ann") in await harness.read_changes()
+    sessions = (await harness.recorder.read_sessions(ReadSessions())).sessions
+    assert [(item.session, item.name, item.writes) for item in sessions] == [(8, "Zooscope", 1)], (
+        "the session belongs to Zooscope, not to the user"
+    )
+    past = await harness.recorder.read_subtree(ReadSubtree("/", (3, 0)))
+    assert [(item.path, item.data, item.kind) for item in past.znodes][1:] == [
         ("/a", b"old", ""),
         ("/b", b"new", "ephemeral"),
     ]
-    recorded.change("/c", 4, b"last", "0x7")
-    await recorded.end()
+    harness.create("/c", 4, b"last", "0x7")
+    await harness.stop()
     store = ChangeStore(tmp_path, 1 << 30, 30)
     async with asyncio.timeout(30 * TIMEOUT_SCALE):
         while True:
             try:
                 store.open()
                 break
-            except StorageError:  # its process still writes
+            except StorageError:  # The history process still holds the lock.
                 await asyncio.sleep(0.1)
     rows = store.read(ReadChanges("/", recursive=True)).rows
     store.close()
@@ -120,149 +123,149 @@ async def test_what_was_heard_in_the_last_moment_is_written_after_the_end(tmp_pa
     ]
 
 
-async def test_a_broken_file_stops_the_history_alone_until_it_is_mended(
+async def test_recording_resumes_after_a_corrupt_file_is_removed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "RETRY_DELAY_SECONDS", 0.1)
+    monkeypatch.setattr(change_recorder, "RETRY_DELAY_SECONDS", 0.1)
     (tmp_path / CHANGES_FILE).write_bytes(b"broken" * 5_000)
-    recorded = Recorded(tmp_path)
-    await until(lambda: recorded.told)
+    harness = Harness(tmp_path)
+    await until(lambda: harness.problems)
     assert (
-        recorded.told[0] is not None
-        and f"Changes are not being recorded: the file {CHANGES_FILE}" in recorded.told[0].message
+        harness.problems[0] is not None
+        and f"Changes are not being recorded: the file {CHANGES_FILE}" in harness.problems[0].message
     )
-    recorded.change("/b", 2, b"new")
+    harness.create("/b", 2, b"new")
     (tmp_path / CHANGES_FILE).unlink()
-    await until(lambda: recorded.told[-1] is None and recorded.recorder._is_complete)
-    assert [name for name, _, _ in await recorded.found()] == ["", "a", "b"]
-    await recorded.end()
+    await until(lambda: harness.problems[-1] is None and harness.recorder._is_complete)
+    assert [name for name, _, _ in await harness.read_changes()] == ["", "a", "b"]
+    await harness.stop()
 
 
-async def test_a_full_disk_stops_the_history_alone_until_there_is_room(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """A file may not grow here, which is what the process meets on a full disk."""
-    monkeypatch.setattr(module, "RETRY_DELAY_SECONDS", 0.1)
-    most = resource.getrlimit(resource.RLIMIT_FSIZE)
-    resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, most[1]))
+async def test_recording_resumes_after_the_disk_was_full(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A file size limit simulates the full disk."""
+    monkeypatch.setattr(change_recorder, "RETRY_DELAY_SECONDS", 0.1)
+    original_limit = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, original_limit[1]))
     try:
-        recorded = Recorded(tmp_path)
-        await until(lambda: recorded.recorder._is_complete)
+        harness = Harness(tmp_path)
+        await until(lambda: harness.recorder._is_complete)
     finally:
-        resource.setrlimit(resource.RLIMIT_FSIZE, most)
-    recorded.change("/b", 2, random.Random(1).randbytes(1 << 20))
-    await until(lambda: recorded.told)
-    assert recorded.told[0] is not None
+        resource.setrlimit(resource.RLIMIT_FSIZE, original_limit)
+    harness.create("/b", 2, random.Random(1).randbytes(1 << 20))
+    await until(lambda: harness.problems)
+    assert harness.problems[0] is not None
     assert (
-        recorded.told[0].message
+        harness.problems[0].message
         == "Changes are not being recorded: the file values.sqlite cannot be used (disk I/O error)."
     )
-    recorded.change("/c", 3, b"new")
-    await until(lambda: recorded.told[-1] is None and recorded.recorder._is_complete)
-    await recorded.wait_for_backfill()
-    assert [(name, len(data or b"")) for name, data, _ in await recorded.found()] == [
+    harness.create("/c", 3, b"new")
+    await until(lambda: harness.problems[-1] is None and harness.recorder._is_complete)
+    await harness.wait_for_backfill()
+    assert [(name, len(data or b"")) for name, data, _ in await harness.read_changes()] == [
         ("", 0),
         ("a", 3),
         ("b", 1 << 20),
         ("c", 3),
     ]
-    await recorded.end()
+    await harness.stop()
 
 
-async def test_the_leader_tells_more_than_watches(tmp_path: Path) -> None:
-    """Watches missed a value, and who wrote it. The leader tells both when it is heard again."""
+async def test_stream_replaces_rows_from_watches(tmp_path: Path) -> None:
+    """Watches missed a value and its author. The stream supplies both when it reconnects."""
 
     def write(zxid: int, data: bytes, version: int) -> Transaction:
         return Transaction(zxid, 5.0, 7, (Write("data", "/zoo/a", version, data),))
 
-    recorded = Recorded(tmp_path)
-    await until(lambda: recorded.recorder._is_complete)
-    heard = recorded.recorder.on_transactions
-    recorded.change("/b", 2, b"b")
-    recorded.tree.apply({"/a": Znode(1, 4, version=2, data_length=1, data=b"2")})
-    recorded.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x4", version=2, writes=2)])
-    assert await recorded.found() == [("", b"", ""), ("a", b"old", ""), ("b", b"b", ""), ("a", b"2", "")]
-    recorded.leader_tells = True
-    heard([TransactionGap(0, 2), write(3, b"1", 1), write(4, b"2", 2)], "/zoo", lambda acl: True)
-    recorded.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x4", version=2, writes=2)])
-    heard([write(5, b"3", 3)], "/zoo", lambda acl: True)
+    harness = Harness(tmp_path)
+    await until(lambda: harness.recorder._is_complete)
+    deliver = harness.recorder.on_transactions
+    harness.create("/b", 2, b"b")
+    harness.tree.apply({"/a": Znode(1, 4, version=2, data_length=1, data=b"2")})
+    harness.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x4", version=2, writes=2)])
+    assert await harness.read_changes() == [("", b"", ""), ("a", b"old", ""), ("b", b"b", ""), ("a", b"2", "")]
+    harness.is_streaming = True
+    deliver([TransactionGap(0, 2), write(3, b"1", 1), write(4, b"2", 2)], "/zoo", lambda acl: True)
+    harness.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x4", version=2, writes=2)])
+    deliver([write(5, b"3", 3)], "/zoo", lambda acl: True)
     acl = Write("acl", "/zoo/a", 1, acl=(AclEntry("digest", "ann:c2VjcmV0", "r"),))
-    heard([Transaction(6, 5.0, 7, (acl,))], "/zoo", lambda acl: False)
-    *found, last = (await recorded.found())[2:]
-    assert found == [("b", b"b", ""), *(("a", data, "node-7") for data in (b"1", b"2", b"3"))]
+    deliver([Transaction(6, 5.0, 7, (acl,))], "/zoo", lambda acl: False)
+    *result, last = (await harness.read_changes())[2:]
+    assert result == [("b", b"b", ""), *(("a", data, "node-7") for data in (b"1", b"2", b"3"))]
     assert last == ("a", None, "node-7") and b"c2VjcmV0" not in (tmp_path / f"{CHANGES_FILE}.wal").read_bytes()
-    await recorded.end()
+    await harness.stop()
 
 
-async def test_what_the_leader_tells_later_leaves_no_gap(tmp_path: Path) -> None:
-    """Watches missed something while the leader was away. In the end it tells all of it, also to the next bridge."""
+async def test_stream_replay_removes_a_gap(tmp_path: Path) -> None:
+    """The replay fills a gap that the watches left, even if it happens after a restart."""
 
-    async def gaps() -> int:
-        rows = (await recorded.recorder.read(ReadChanges("/", recursive=True, include_gaps=True))).rows
+    async def count_gaps() -> int:
+        rows = (await harness.recorder.read(ReadChanges("/", recursive=True, include_gaps=True))).rows
         return sum(row.kind == "gap" for row in rows)
 
-    def wait_without_the_leader() -> None:
-        recorded.now += 1_000
-        recorded.leader_tells = False
-        recorded.recorder.on_changes([Change(9, recorded.now, "gap", "/", "0x2", until="0x2")])
+    def disconnect_stream() -> None:
+        harness.now += 1_000
+        harness.is_streaming = False
+        harness.recorder.on_changes([Change(9, harness.now, "gap", "/", "0x2", until="0x2")])
 
-    recorded = Recorded(tmp_path)
-    recorded.leader_tells = True
-    recorded.recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
-    await until(lambda: recorded.recorder._is_complete)
-    recorded.now += 1_000
+    harness = Harness(tmp_path)
+    harness.is_streaming = True
+    harness.recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
+    await until(lambda: harness.recorder._is_complete)
+    harness.now += 1_000
     write = Write("data", "/a", 1, b"new")
-    recorded.recorder.on_transactions([Transaction(2, 5.0, 7, (write,))], "", lambda acl: True)
-    assert await gaps() == 1, "what happened before the first start is not known"
-    wait_without_the_leader()
-    await until(lambda: recorded.recorder._is_complete)
-    assert await gaps() == 2
-    recorded.leader_tells = True
-    recorded.recorder.on_transactions([], "", lambda acl: True)
-    assert await gaps() == 1
-    wait_without_the_leader()
-    await until(lambda: recorded.recorder._is_complete)
-    await recorded.found()
-    await recorded.end()
+    harness.recorder.on_transactions([Transaction(2, 5.0, 7, (write,))], "", lambda acl: True)
+    assert await count_gaps() == 1, "the history starts with a gap"
+    disconnect_stream()
+    await until(lambda: harness.recorder._is_complete)
+    assert await count_gaps() == 2
+    harness.is_streaming = True
+    harness.recorder.on_transactions([], "", lambda acl: True)
+    assert await count_gaps() == 1
+    disconnect_stream()
+    await until(lambda: harness.recorder._is_complete)
+    await harness.read_changes()
+    await harness.stop()
 
-    recorded = Recorded(tmp_path)
-    recorded.now = 9_000.0
-    earlier = await recorded.recorder.wait_for_resume_info()
-    assert earlier.since_ms == 5
-    recorded.recorder.on_transactions([TransactionGap(2, 2)], "", lambda acl: True)
-    assert await gaps() == 1
-    await recorded.end()
+    harness = Harness(tmp_path)
+    harness.now = 9_000.0
+    resume_info = await harness.recorder.wait_for_resume_info()
+    assert resume_info.since_ms == 5
+    harness.recorder.on_transactions([TransactionGap(2, 2)], "", lambda acl: True)
+    assert await count_gaps() == 1
+    await harness.stop()
 
 
-async def test_the_leader_tells_acls_and_ttls_of_before(tmp_path: Path) -> None:
-    recorded = Recorded(tmp_path)
+async def test_leader_snapshot_fills_in_acls_and_ttls(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
     acl = (AclEntry("ip", "127.0.0.1", "r"),)
-    missed = TransactionGap(0, 2, custom_acls={"/zoo/a": AclState(acl, 0)}, owners={"/zoo/a": TTL_OWNER | 5_000})
-    recorded.recorder.on_transactions([missed], "/zoo", lambda acl: True)
-    await until(lambda: recorded.recorder._is_complete and recorded.recorder._pending_metadata is None)
-    _, znode = (await recorded.recorder.read_subtree(ReadSubtree("/", (9, 0)))).znodes
+    gap = TransactionGap(0, 2, custom_acls={"/zoo/a": AclState(acl, 0)}, owners={"/zoo/a": TTL_OWNER | 5_000})
+    harness.recorder.on_transactions([gap], "/zoo", lambda acl: True)
+    await until(lambda: harness.recorder._is_complete and harness.recorder._pending_metadata is None)
+    _, znode = (await harness.recorder.read_subtree(ReadSubtree("/", (9, 0)))).znodes
     assert (znode.kind, znode.ttl_ms, msgspec.json.decode(znode.acl, type=tuple[AclEntry, ...])) == ("ttl", 5_000, acl)
-    await recorded.end()
+    await harness.stop()
 
 
-def test_the_process_ends_with_a_bridge_that_was_killed_before_it_read_the_answers(tmp_path: Path) -> None:
-    ours, theirs = socket.socketpair()
-    with ours, theirs:
-        process = subprocess.Popen([sys.executable, "-m", "zkbridge.history.process"], stdin=theirs, stdout=theirs)
-        ours.sendall(encode(Setup(str(tmp_path / "kept"), 1 << 30, 30)))
-        assert select.select([ours], [], [], 30 * TIMEOUT_SCALE)[0], "it answers"
+def test_process_exits_if_bridge_dies_with_unread_responses(tmp_path: Path) -> None:
+    bridge_socket, child_socket = socket.socketpair()
+    with bridge_socket, child_socket:
+        process = subprocess.Popen(
+            [sys.executable, "-m", "zkbridge.history.process"], stdin=child_socket, stdout=child_socket
+        )
+        bridge_socket.sendall(encode(Setup(str(tmp_path / "kept"), 1 << 30, 30)))
+        assert select.select([bridge_socket], [], [], 30 * TIMEOUT_SCALE)[0], "the process did not respond"
     assert process.wait(30 * TIMEOUT_SCALE) == 0
 
 
 async def test_values_dropped_under_load_keep_their_rows_and_the_last_is_refetched(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "MAX_PENDING_VALUE_BYTES", 1_500)
-    recorded = Recorded(tmp_path)
-    await until(lambda: recorded.recorder._is_complete)
+    monkeypatch.setattr(change_recorder, "MAX_PENDING_VALUE_BYTES", 1_500)
+    harness = Harness(tmp_path)
+    await until(lambda: harness.recorder._is_complete)
     for zxid in (2, 3, 4):
-        recorded.change("/b", zxid, bytes([zxid]) * 1_000)
-    await recorded.wait_for_backfill()
-    rows = (await recorded.recorder.read(ReadChanges("/b"))).rows
+        harness.create("/b", zxid, bytes([zxid]) * 1_000)
+    await harness.wait_for_backfill()
+    rows = (await harness.recorder.read(ReadChanges("/b"))).rows
     assert [(row.data, row.missing) for row in rows] == [(b"\2" * 1_000, ""), (None, "dropped"), (b"\4" * 1_000, "")]
-    await recorded.end()
+    await harness.stop()

@@ -1,4 +1,4 @@
-"""`zkbridge.history.frame_recorder`: which values are recorded, how often, and what is said of a time without them."""
+"""`FrameRecorder`: which values are recorded, how often, and when there is a gap."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.simulated_cluster import SimulatedCluster
-from zkbridge.history import frame_recorder as module
+from zkbridge.history import frame_recorder
 from zkbridge.history.change_recorder import HistoryConfig
 from zkbridge.history.frame_recorder import RECORDED_TOPICS, FrameRecorder
 from zkbridge.mirror.unlisted import Revocation
@@ -24,220 +24,223 @@ from zkbridge.protocol.recording import ReadOverview
 from zkbridge.runtime.subscriptions import Values
 
 
-class Recorded:
-    """A recording of a world, whose time passes only when the test says so."""
+class Harness:
+    """A recorder of a simulated cluster, with a manual clock."""
 
-    def __init__(self, folder: Path, world: SimulatedCluster) -> None:
-        self.world, self.told = world, list[Problem | None]()
-        values = Values(world.cluster_state)
-        lab = world.lab is not None
-        self.recording = FrameRecorder(
-            HistoryConfig(str(folder), 1 << 30),
+    def __init__(self, directory: Path, cluster: SimulatedCluster) -> None:
+        self.cluster = cluster
+        self.problems = list[Problem | None]()
+        values = Values(cluster.cluster_state)
+        lab = cluster.lab is not None
+        self.recorder = FrameRecorder(
+            HistoryConfig(str(directory), 1 << 30),
             values,
             NO_FILTER,
-            lambda: world.now,
-            self.told.append,
-            world.cluster_state.marks.collect,
+            lambda: cluster.now,
+            self.problems.append,
+            cluster.cluster_state.marks.collect,
             lab=lab,
-            list_sources=world.cluster_state.list_sources,
+            list_sources=cluster.cluster_state.list_sources,
         )
 
-    async def pass_by(self, ms: float) -> None:
-        """Time passes, and what is new is recorded."""
-        self.world.advance(ms)
-        await self.recording._poll()
-        await self.recording._flush()
+    async def advance(self, ms: float) -> None:
+        """Advance the clock, then record and flush."""
+        self.cluster.advance(ms)
+        await self.recorder._poll()
+        await self.recorder._flush()
 
-    async def until(self, told: bool) -> None:
-        """Time passes until the recording has told a problem, or that it is over."""
+    async def wait_for_status(self, has_problem: bool) -> None:
+        """Advance the clock until the recorder reports a problem, or its recovery."""
         async with asyncio.timeout(20 * TIMEOUT_SCALE):
-            while not self.told or (self.told[-1] is None) is told:
-                self.world.advance(100)
+            while not self.problems or (self.problems[-1] is None) is has_problem:
+                self.cluster.advance(100)
                 await asyncio.sleep(0.01)
 
-    async def frames(self, at: float) -> list[dict[str, Any]]:
-        found: list[dict[str, Any]] = (await self.stretch(at))["frames"]
-        return found
+    async def frames(self, at_ms: float) -> list[dict[str, Any]]:
+        result: list[dict[str, Any]] = (await self.segment(at_ms))["frames"]
+        return result
 
-    async def stretch(self, at: float) -> dict[str, Any]:
-        found: dict[str, Any] = msgspec.json.decode(gzip.decompress((await self.recording.read(at)).body))
-        return found
-
-
-async def test_a_stretch_begins_with_all_topics_and_goes_on_with_what_changes(tmp_path: Path) -> None:
-    recorded = Recorded(tmp_path, SimulatedCluster().start_nodes(3))
-    await recorded.pass_by(0)
-    begin = recorded.world.now
-    assert [frame["topic"] for frame in await recorded.frames(begin)] == list(RECORDED_TOPICS)
-    recorded.world.report("node-1", "exited", signal=9)
-    await recorded.pass_by(50)
-    *_, last = [frame for frame in await recorded.frames(begin) if frame["topic"] == "diagram"]
-    assert last["patch"]["nodes"]["node-1"]["state"] == "silent" and last["at"] == int(recorded.world.now)
+    async def segment(self, at_ms: float) -> dict[str, Any]:
+        result: dict[str, Any] = msgspec.json.decode(gzip.decompress((await self.recorder.read(at_ms)).body))
+        return result
 
 
-async def test_after_a_time_in_which_it_stood_still_there_is_a_gap(tmp_path: Path) -> None:
-    recorded = Recorded(tmp_path, SimulatedCluster().start_nodes(1))
-    await recorded.pass_by(0)
-    begin = recorded.world.now
-    await recorded.pass_by(1_000)
-    recorded.world.now += 60_000
-    await recorded.pass_by(0)
-    before, after = await recorded.stretch(begin), await recorded.stretch(begin + 30_000)
+async def test_segment_starts_with_full_values_and_continues_with_patches(tmp_path: Path) -> None:
+    harness = Harness(tmp_path, SimulatedCluster().start_nodes(3))
+    await harness.advance(0)
+    begin = harness.cluster.now
+    assert [frame["topic"] for frame in await harness.frames(begin)] == list(RECORDED_TOPICS)
+    harness.cluster.report("node-1", "exited", signal=9)
+    await harness.advance(50)
+    *_, last = [frame for frame in await harness.frames(begin) if frame["topic"] == "diagram"]
+    assert last["patch"]["nodes"]["node-1"]["state"] == "silent" and last["at"] == int(harness.cluster.now)
+
+
+async def test_suspension_is_recorded_as_a_gap(tmp_path: Path) -> None:
+    harness = Harness(tmp_path, SimulatedCluster().start_nodes(1))
+    await harness.advance(0)
+    begin = harness.cluster.now
+    await harness.advance(1_000)
+    harness.cluster.now += 60_000
+    await harness.advance(0)
+    before = await harness.segment(begin)
+    after = await harness.segment(begin + 30_000)
     assert (before["end"], after["begin"]) == (int(begin) + 1_000, int(begin) + 61_000)
     assert after["gap"] and {frame["topic"] for frame in after["frames"]} == set(RECORDED_TOPICS)
-    assert (await recorded.recording.overview(ReadOverview())).gaps == [(before["end"], after["begin"])]
+    assert (await harness.recorder.overview(ReadOverview())).gaps == [(before["end"], after["begin"])]
 
 
-async def test_if_the_clock_is_set_back_there_is_a_gap_and_time_goes_on_from_there(tmp_path: Path) -> None:
-    recorded = Recorded(tmp_path, SimulatedCluster().start_nodes(1))
-    await recorded.pass_by(0)
-    await recorded.pass_by(4_000)
-    recorded.world.now -= 3_000
-    begin = int(recorded.world.now)
-    await recorded.pass_by(0)
-    await recorded.pass_by(100)
-    assert (await recorded.stretch(begin))["begin"] == begin and (await recorded.stretch(begin))["gap"]
-    assert (await recorded.stretch(begin - 500))["begin"] == begin - 1_000
+async def test_clock_rewind_is_recorded_as_a_gap(tmp_path: Path) -> None:
+    harness = Harness(tmp_path, SimulatedCluster().start_nodes(1))
+    await harness.advance(0)
+    await harness.advance(4_000)
+    harness.cluster.now -= 3_000
+    begin = int(harness.cluster.now)
+    await harness.advance(0)
+    await harness.advance(100)
+    assert (await harness.segment(begin))["begin"] == begin and (await harness.segment(begin))["gap"]
+    assert (await harness.segment(begin - 500))["begin"] == begin - 1_000
 
 
-async def test_a_long_stretch_is_followed_by_another_without_a_gap(
+async def test_full_segment_is_followed_by_another_without_a_gap(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "MAX_SEGMENT_BYTES", 1_000)
-    recorded = Recorded(tmp_path, SimulatedCluster().start_nodes(3))
-    begin, at = recorded.world.now, recorded.world.now
+    monkeypatch.setattr(frame_recorder, "MAX_SEGMENT_BYTES", 1_000)
+    harness = Harness(tmp_path, SimulatedCluster().start_nodes(3))
+    begin = harness.cluster.now
+    at_ms = harness.cluster.now
     for _ in range(40):
-        await recorded.pass_by(1_000)
-        recorded.world.put("/app", b"x")
-    seen = []
-    while (stretch := await recorded.stretch(at))["complete"]:
-        assert stretch["end"] > at and not (seen and stretch.get("gap"))
-        seen.append(at := stretch["end"])
-    assert len(seen) > 2 and begin < seen[0] < seen[-1] <= recorded.world.now
-    assert not (await recorded.recording.overview(ReadOverview())).gaps
+        await harness.advance(1_000)
+        harness.cluster.put("/app", b"x")
+    segment_ends = []
+    while (segment := await harness.segment(at_ms))["complete"]:
+        assert segment["end"] > at_ms and not (segment_ends and segment.get("gap"))
+        segment_ends.append(at_ms := segment["end"])
+    assert len(segment_ends) > 2 and begin < segment_ends[0] < segment_ends[-1] <= harness.cluster.now
+    assert not (await harness.recorder.overview(ReadOverview())).gaps
 
 
-async def test_where_nothing_is_recorded_the_overview_says_so(tmp_path: Path) -> None:
-    world = SimulatedCluster()
-    off = FrameRecorder(
-        HistoryConfig(), Values(world.cluster_state), NO_FILTER, lambda: world.now, lambda problem: None, lab=True
+async def test_disabled_recorder_reports_that_it_is_disabled(tmp_path: Path) -> None:
+    cluster = SimulatedCluster()
+    disabled = FrameRecorder(
+        HistoryConfig(), Values(cluster.cluster_state), NO_FILTER, lambda: cluster.now, lambda problem: None, lab=True
     )
-    assert not (await off.overview(ReadOverview())).enabled
+    assert not (await disabled.overview(ReadOverview())).enabled
     with pytest.raises(CommandError, match="Recording is disabled"):
-        await off.read(world.now)
+        await disabled.read(cluster.now)
 
 
-async def test_it_begins_when_the_tree_is_known(tmp_path: Path) -> None:
-    """Pages of the first second said that no nodes were running."""
-    recorded = Recorded(tmp_path, SimulatedCluster(live=False))
-    running = asyncio.create_task(recorded.recording.run())
+async def test_recording_waits_for_the_first_connection(tmp_path: Path) -> None:
+    """Regression test: the first second of playback showed no running nodes."""
+    harness = Harness(tmp_path, SimulatedCluster(live=False))
+    task = asyncio.create_task(harness.recorder.run())
     await asyncio.sleep(0.2)
-    assert not recorded.recording._segment_start_ms
-    live = recorded.world.now + 1_000
-    recorded.world.advance(1_000).cluster_state.on_session(SessionStatus("live", live, 1), live)
+    assert not harness.recorder._segment_start_ms
+    connected_at = harness.cluster.now + 1_000
+    harness.cluster.advance(1_000).cluster_state.on_session(SessionStatus("live", connected_at, 1), connected_at)
     async with asyncio.timeout(20 * TIMEOUT_SCALE):
-        while not recorded.recording._segment_start_ms:
-            recorded.world.advance(10)
+        while not harness.recorder._segment_start_ms:
+            harness.cluster.advance(10)
             await asyncio.sleep(0.01)
-    running.cancel()
-    assert recorded.recording._segment_start_ms >= live
+    task.cancel()
+    assert harness.recorder._segment_start_ms >= connected_at
 
 
-async def test_outside_a_lab_measurements_are_recorded_now_and_then(tmp_path: Path) -> None:
-    recorded = Recorded(tmp_path, SimulatedCluster(lab=False))
-    recorded.world.probe()
-    begin = recorded.world.now
+async def test_metrics_are_throttled_outside_the_lab(tmp_path: Path) -> None:
+    harness = Harness(tmp_path, SimulatedCluster(lab=False))
+    harness.cluster.probe()
+    begin = harness.cluster.now
     for _ in range(30):
-        await recorded.pass_by(1_000)
-        recorded.world.put("/app", b"x")
-    frames = [frame for frame in await recorded.frames(begin + 1_000) if frame["topic"] == "status"]
+        await harness.advance(1_000)
+        harness.cluster.put("/app", b"x")
+    frames = [frame for frame in await harness.frames(begin + 1_000) if frame["topic"] == "status"]
     assert 3 <= len(frames) <= 4
 
 
-async def test_without_room_it_says_so_and_goes_on_later(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "RETRY_DELAY_SECONDS", 0.01)
-    recorded = Recorded(tmp_path / "file" / "below", SimulatedCluster().start_nodes(1))
-    (tmp_path / "file").write_text("no folder")
-    running = asyncio.create_task(recorded.recording.run())
-    await recorded.until(told=True)
-    assert recorded.told[0] is not None and "Time travel data is not being recorded: " in recorded.told[0].message
+async def test_unusable_directory_is_reported_and_retried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(frame_recorder, "RETRY_DELAY_SECONDS", 0.01)
+    harness = Harness(tmp_path / "file" / "below", SimulatedCluster().start_nodes(1))
+    (tmp_path / "file").write_text("not a directory")
+    task = asyncio.create_task(harness.recorder.run())
+    await harness.wait_for_status(has_problem=True)
+    assert harness.problems[0] is not None and "Time travel data is not being recorded: " in harness.problems[0].message
     with pytest.raises(CommandError, match="cannot be read"):
-        await recorded.recording.read(recorded.world.now)
+        await harness.recorder.read(harness.cluster.now)
     (tmp_path / "file").unlink()
-    await recorded.until(told=False)
-    assert len(await recorded.frames(recorded.world.now)) >= len(RECORDED_TOPICS)
-    running.cancel()
-    await asyncio.wait([running])
+    await harness.wait_for_status(has_problem=False)
+    assert len(await harness.frames(harness.cluster.now)) >= len(RECORDED_TOPICS)
+    task.cancel()
+    await asyncio.wait([task])
 
 
 async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_path: Path) -> None:
-    world = SimulatedCluster(lab=False)
-    recorded = Recorded(tmp_path, world)
-    world.put("/locks")
-    member = world.create_sequential("/locks", "lock-", b"secret-label", 0x77)
-    world.put("/other")
-    world.create_sequential("/other", "c_", b"public-label", 0x78)
-    await recorded.pass_by(5_000)
-    before = world.now
-    recorded.recording.on_protected(["/unrelated"])
-    assert "secret-label" in repr(await recorded.frames(before))
+    cluster = SimulatedCluster(lab=False)
+    harness = Harness(tmp_path, cluster)
+    cluster.put("/locks")
+    member = cluster.create_sequential("/locks", "lock-", b"secret-label", 0x77)
+    cluster.put("/other")
+    cluster.create_sequential("/other", "c_", b"public-label", 0x78)
+    await harness.advance(5_000)
+    before = cluster.now
+    harness.recorder.on_protected(["/unrelated"])
+    assert "secret-label" in repr(await harness.frames(before))
 
-    world.tree.apply({"/locks": Znode(is_unreadable=True), member: None})
-    world.advance(1_000)
-    world.cluster_state.on_protected(Revocation(["/locks"], [member]), world.now)
-    recorded.recording.on_protected(["/locks"])
-    await recorded.pass_by(1_000)
-    frames = await recorded.frames(before)
+    cluster.tree.apply({"/locks": Znode(is_unreadable=True), member: None})
+    cluster.advance(1_000)
+    cluster.cluster_state.on_protected(Revocation(["/locks"], [member]), cluster.now)
+    harness.recorder.on_protected(["/locks"])
+    await harness.advance(1_000)
+    frames = await harness.frames(before)
     assert {frame["topic"] for frame in frames} >= set(RECORDED_TOPICS)
     assert "public-label" in repr(frames), "other applications can still be played back"
     assert "secret-label" not in repr(frames)
     assert "lock-0" not in repr(frames)
-    await recorded.pass_by(1_000)
-    frames = await recorded.frames(world.now - 1)
+    await harness.advance(1_000)
+    frames = await harness.frames(cluster.now - 1)
     assert {frame["topic"] for frame in frames} >= set(RECORDED_TOPICS)
     assert "secret-label" not in repr(frames)
     assert "lock-0" not in repr(frames)
 
 
 async def test_restart_keeps_the_recording_of_a_member_that_was_never_readable(tmp_path: Path) -> None:
-    world = SimulatedCluster(lab=False)
-    recorded = Recorded(tmp_path, world)
-    world.put("/locks")
-    member = world.create_sequential("/locks", "lock-", b"", 0x77)
-    world.tree.apply({member: Znode(owner=0x77, is_unreadable=True)})
-    await recorded.pass_by(5_000)
-    frames = await recorded.frames(world.now)
-    recorded.recording.on_protected(world.tree.unreadable)  # As the bridge does when it starts.
-    assert await recorded.frames(world.now) == frames
+    cluster = SimulatedCluster(lab=False)
+    harness = Harness(tmp_path, cluster)
+    cluster.put("/locks")
+    member = cluster.create_sequential("/locks", "lock-", b"", 0x77)
+    cluster.tree.apply({member: Znode(owner=0x77, is_unreadable=True)})
+    await harness.advance(5_000)
+    frames = await harness.frames(cluster.now)
+    harness.recorder.on_protected(cluster.tree.unreadable)  # As the bridge does when it starts.
+    assert await harness.frames(cluster.now) == frames
 
 
 @pytest.mark.parametrize("has_ended", [False, True])
 async def test_application_alert_does_not_reveal_a_path_that_was_protected_later(
     tmp_path: Path, has_ended: bool
 ) -> None:
-    world = SimulatedCluster(lab=False)
-    recorded = Recorded(tmp_path, world)
+    cluster = SimulatedCluster(lab=False)
+    harness = Harness(tmp_path, cluster)
     paths = ["/apps"]
     for name in ("secret-name", "brokers", "topics", "t", "partitions", "0", "state"):
         paths.append(f"{paths[-1]}/{name}")
     for path in (*paths, "/apps/secret-name/brokers/ids"):
-        world.put(path, b'{"leader":-1,"isr":[]}')
+        cluster.put(path, b'{"leader":-1,"isr":[]}')
     for _ in range(40):
-        await recorded.pass_by(2_000)
-    before = world.now
-    alerts = world.cluster_state.alert_monitor.alerts
+        await harness.advance(2_000)
+    before = cluster.now
+    alerts = cluster.cluster_state.alert_monitor.alerts
     assert "secret-name" in repr(alerts.value().firing)
     if has_ended:
-        world.put(paths[-1], b'{"leader":1,"isr":[1]}')
+        cluster.put(paths[-1], b'{"leader":1,"isr":[1]}')
         for _ in range(40):
-            await recorded.pass_by(2_000)
+            await harness.advance(2_000)
         assert "secret-name" in repr(alerts.value().resolved)
 
-    pruned = [change.path for change in world.tree.apply({"/apps": Znode(is_unreadable=True), paths[1]: None})]
-    world.cluster_state.on_protected(Revocation(["/apps"], pruned), world.now)
-    recorded.recording.on_protected(["/apps"])
-    await recorded.pass_by(1_000)
-    await recorded.pass_by(1_000)
-    overview = await recorded.recording.overview(ReadOverview())
-    for output in (alerts.value(), overview, await recorded.frames(before), await recorded.frames(world.now - 1)):
+    pruned = [change.path for change in cluster.tree.apply({"/apps": Znode(is_unreadable=True), paths[1]: None})]
+    cluster.cluster_state.on_protected(Revocation(["/apps"], pruned), cluster.now)
+    harness.recorder.on_protected(["/apps"])
+    await harness.advance(1_000)
+    await harness.advance(1_000)
+    overview = await harness.recorder.overview(ReadOverview())
+    for output in (alerts.value(), overview, await harness.frames(before), await harness.frames(cluster.now - 1)):
         assert "secret-name" not in repr(output)

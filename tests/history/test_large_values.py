@@ -164,19 +164,19 @@ def test_checkpoints_do_not_race_with_writes(store: ChangeStore, monkeypatch: py
 def run_worker(
     store: ChangeStore, monkeypatch: pytest.MonkeyPatch, *requests: messages.Request
 ) -> list[messages.Response]:
-    """Send the requests one at a time, and return the answers."""
+    """Send the requests one at a time, and return the responses."""
     pending: process.RequestQueue = queue.SimpleQueue()
     remaining = iter(requests)
-    answers: list[messages.Response] = []
+    responses: list[messages.Response] = []
 
-    def on_answer(answer: messages.Response) -> None:
-        answers.append(answer)
+    def on_response(response: messages.Response) -> None:
+        responses.append(response)
         pending.put(next(remaining, None))
 
-    monkeypatch.setattr(process, "_respond", on_answer)
+    monkeypatch.setattr(process, "_respond", on_response)
     pending.put(next(remaining))
     process.Worker(store).run(pending)
-    return answers
+    return responses
 
 
 def fail_with_out_of_memory(*args: object) -> Any:
@@ -187,10 +187,10 @@ def test_failed_query_fails_only_that_query(store: ChangeStore, monkeypatch: pyt
     monkeypatch.setattr(store, "read_log", fail_with_out_of_memory)
     monkeypatch.setattr(store, "read_sessions", lambda request: 1 / 0)
     change = row(1, "created", "/a", b"value")
-    answers = run_worker(
+    responses = run_worker(
         store, monkeypatch, ReadLog("/", NOW, 1), ReadSessions(), Append([change], NOW), ReadChanges("/a")
     )
-    assert answers == [
+    assert responses == [
         QueryFailed("it exceeded the history's memory limit", is_slow=False),
         QueryFailed("see Zooscope's log", is_slow=True),
         Done(),

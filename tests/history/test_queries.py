@@ -1,4 +1,4 @@
-"""The calls on the history: old data are shown only where today's rights allow it."""
+"""The history commands show recorded values only if the current ACLs allow it."""
 
 from __future__ import annotations
 
@@ -18,40 +18,48 @@ from zkbridge.protocol.history import PastChange, ReadHistory, ReadPastSubtree
 from zkbridge.runtime.command_helpers import parse_params
 
 
-def row(zxid: int, name: str, **more: Any) -> Row:
-    return Row(zxid, 0, zxid, "data", "/", name, **{"version": zxid, "data": b"old", **more})
+def row(zxid: int, name: str, **fields: Any) -> Row:
+    return Row(zxid, 0, zxid, "data", "/", name, **{"version": zxid, "data": b"old", **fields})
 
 
-class History:
-    """``rows`` are recorded. ``live``: whether the rights can be checked."""
+class Harness:
+    """The commands on a fake recorder that returns ``rows``. ``is_live`` controls whether ACLs can be rechecked."""
 
-    def __init__(self, *rows: Row, closed: dict[str, int] | None = None, live: bool = True) -> None:
+    def __init__(self, *rows: Row, protected_until: dict[str, int] | None = None, is_live: bool = True) -> None:
         tree = Tree()
         children = {name: pack(Znode()) for name in ("open", "locked", "secret")}
         tree.adopt(FreshTree(pack(Znode()), {"/": children}, {"/locked"}), 1, 1)
-        self.asked: list[ReadChanges] = []
-        self.looked: list[set[str]] = []
+        self.requests: list[ReadChanges] = []
+        self.rechecked: list[set[str]] = []
 
-        async def look(paths: Collection[str]) -> bool:
-            self.looked.append(set(paths))
-            return live
+        async def recheck(paths: Collection[str]) -> bool:
+            self.rechecked.append(set(paths))
+            return is_live
 
-        class Recorder:
-            async def read(_, wanted: ReadChanges) -> ChangePage:  # noqa: N805
-                self.asked.append(wanted)
-                return ChangePage(list(rows), closed or {})
+        class FakeRecorder:
+            async def read(_, request: ReadChanges) -> ChangePage:  # noqa: N805
+                self.requests.append(request)
+                return ChangePage(list(rows), protected_until or {})
 
-            async def read_subtree(_, wanted: ReadSubtree) -> PastSubtree:  # noqa: N805
+            async def read_subtree(_, request: ReadSubtree) -> PastSubtree:  # noqa: N805
                 znodes = [
                     PastZnode(
-                        join(one.parent, one.name), one.znode_kind, 7, one.acl, 0, one.zxid, 0, one.data, one.missing
+                        join(change.parent, change.name),
+                        change.znode_kind,
+                        7,
+                        change.acl,
+                        0,
+                        change.zxid,
+                        0,
+                        change.data,
+                        change.missing,
                     )
-                    for one in rows
+                    for change in rows
                 ]
-                return PastSubtree(znodes, wanted.before, False, closed or {})
+                return PastSubtree(znodes, request.before, False, protected_until or {})
 
         hidden = PathFilter(["/hidden"], ["/secret"])
-        self._command = HistoryCommands(Recorder(), ValueAccess(tree, hidden, look))  # type: ignore[arg-type]
+        self._command = HistoryCommands(FakeRecorder(), ValueAccess(tree, hidden, recheck))  # type: ignore[arg-type]
 
     async def subtree(self) -> dict[str, SubtreeEntry]:
         page = await self._command.subtree(ReadPastSubtree(path="/", before="0x9"))
@@ -61,13 +69,15 @@ class History:
         return (await self._command.read(parse_params({"path": "/", "recursive": True, **params}, ReadHistory))).changes  # type: ignore[attr-defined,no-any-return]
 
 
-async def test_old_data_are_shown_only_where_they_may_be_read_today() -> None:
+async def test_recorded_values_are_shown_only_if_currently_readable() -> None:
     names = ("open", "locked", "secret", "gone", "closed")
-    history = History(
-        *(row(1, name) for name in names), row(2, "long", data=None, missing="over-budget"), closed={"/closed": 1}
+    history = Harness(
+        *(row(1, name) for name in names),
+        row(2, "long", data=None, missing="over-budget"),
+        protected_until={"/closed": 1},
     )
-    found = {change.path: (change.data, change.missing_reason) for change in await history.read()}
-    assert found == {
+    result = {change.path: (change.data, change.missing_reason) for change in await history.read()}
+    assert result == {
         "/open": (b"old", ""),
         "/locked": (None, "acl-denied"),
         "/secret": (None, "redacted"),
@@ -75,36 +85,47 @@ async def test_old_data_are_shown_only_where_they_may_be_read_today() -> None:
         "/closed": (None, "acl-denied"),
         "/long": (None, "over-budget"),
     }
-    assert history.looked == [{f"/{name}" for name in names}]
-    (change,) = await History(row(1, "open"), live=False).read()
+    assert history.rechecked == [{f"/{name}" for name in names}]
+    (change,) = await Harness(row(1, "open"), is_live=False).read()
     assert (change.data, change.missing_reason) == (None, "not-live")
 
 
-async def test_what_is_hidden_has_no_history() -> None:
-    history = History(row(1, "hidden"))
+async def test_hidden_paths_have_no_history() -> None:
+    history = Harness(row(1, "hidden"))
     assert await history.read(path="/hidden/a") == []
 
 
 async def test_read_continues_from_a_change_id() -> None:
-    history = History(row(2, "open"), row(0x30, "open"), Row(0x30, GAP_NUMBER, 9, "gap", since_ms=4))
+    history = Harness(row(2, "open"), row(0x30, "open"), Row(0x30, GAP_NUMBER, 9, "gap", since_ms=4))
     changes = await history.read(latest=True, after="1f-ffffffff")
     assert [change.id for change in changes] == ["2-0", "30-0", "30-ffffffff"]
-    assert history.asked[0].after == (0x1F, GAP_NUMBER)
-    for wrong in ({"after": "x"}, {"before": "1"}, {"limit": 0}, {"path": "a"}, {"unknown": 1}):
+    assert history.requests[0].after == (0x1F, GAP_NUMBER)
+    for invalid in ({"after": "x"}, {"before": "1"}, {"limit": 0}, {"path": "a"}, {"unknown": 1}):
         with pytest.raises(CommandError):
-            await history.read(**wrong)
+            await history.read(**invalid)
 
 
-async def test_a_past_subtree_has_only_what_may_be_read_today_and_no_acl_that_is_not_known() -> None:
+async def test_past_subtree_omits_unreadable_values_and_marks_unknown_acls() -> None:
     names = ("open", "locked", "secret", "closed", "hidden")
     acl = '[{"scheme": "world", "id": "anyone", "perms": "r"}]'
-    told = row(1, "told", acl=acl, znode_kind="ephemeral"), row(1, "long", data=None, missing="over-budget")
-    history = History(*(row(1, name) for name in names), *told, closed={"/closed": 1})
-    found = await history.subtree()
-    assert {path: entry.data for path, entry in found.items() if not entry.locked} == {"/open": b"old", "/told": b"old"}
-    assert {path for path, entry in found.items() if entry.locked} == {"/locked", "/secret", "/closed", "/long"}
-    assert [found[path].unseen for path in ("/locked", "/secret", "/long")] == ["acl-denied", "redacted", "over-budget"]
-    assert found["/open"].acl == list(UNKNOWN_ACL) and found["/told"].acl == [AclEntry("world", "anyone", "r")]
-    assert (found["/told"].kind, found["/told"].owner, found["/open"].kind) == ("ephemeral", "0x7", "persistent")
+    extra_rows = row(1, "with-acl", acl=acl, znode_kind="ephemeral"), row(1, "long", data=None, missing="over-budget")
+    history = Harness(*(row(1, name) for name in names), *extra_rows, protected_until={"/closed": 1})
+    result = await history.subtree()
+    assert {path: entry.data for path, entry in result.items() if not entry.locked} == {
+        "/open": b"old",
+        "/with-acl": b"old",
+    }
+    assert {path for path, entry in result.items() if entry.locked} == {"/locked", "/secret", "/closed", "/long"}
+    assert [result[path].unseen for path in ("/locked", "/secret", "/long")] == [
+        "acl-denied",
+        "redacted",
+        "over-budget",
+    ]
+    assert result["/open"].acl == list(UNKNOWN_ACL) and result["/with-acl"].acl == [AclEntry("world", "anyone", "r")]
+    assert (result["/with-acl"].kind, result["/with-acl"].owner, result["/open"].kind) == (
+        "ephemeral",
+        "0x7",
+        "persistent",
+    )
     with pytest.raises(CommandError):
-        await History(row(1, "open"), live=False).subtree()
+        await Harness(row(1, "open"), is_live=False).subtree()

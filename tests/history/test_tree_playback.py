@@ -1,4 +1,4 @@
-"""The call for a file: at each moment its topics have the values that a page gets for it from the server."""
+"""``recording.tree``: exported frames match the server's past topics, and contain only public data."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from tests.history.test_point_in_time import Past, row
+from tests.history.test_point_in_time import PastTopics, row
 from zkbridge.applications.detector import OrderedGroupDetector
 from zkbridge.history.messages import GAP_NUMBER, PastSpan, ReadSpan, Row
 from zkbridge.history.tree_playback import CHANGES_TOPIC, TreePlaybackCommands
@@ -26,17 +26,17 @@ from zkbridge.zookeeper.command_client import Reply
 from zkbridge.zookeeper.requests import NO_NODE
 from zkbridge.zookeeper.session import ZooKeeperError
 
-ANYONE = msgspec.json.encode(OPEN_ACL).decode()
+OPEN_ACL_JSON = msgspec.json.encode(OPEN_ACL).decode()
 
 
-class Shared(Past):
-    """``acls``: those that an ensemble has now. Other znodes are open, except those that are ``gone``."""
+class Exporter(PastTopics):
+    """The command on a real store. Znodes currently have the open ACL unless they are in ``acls`` or ``deleted``."""
 
-    def __init__(self, folder: Path) -> None:
-        super().__init__(folder)
+    def __init__(self, directory: Path) -> None:
+        super().__init__(directory)
         self.store.append([Row(0, GAP_NUMBER, 5, "gap")], 1)
         self.acls: dict[str, list[AclEntry]] = {}
-        self.gone: set[str] = set()
+        self.deleted: set[str] = set()
         self.acl_versions: dict[str, int] = {}
         store = self.store
 
@@ -45,105 +45,123 @@ class Shared(Past):
             created = [row.zxid for row in rows if row.kind == "created" and join(row.parent or "/", row.name) == path]
             return pack(Znode(czxid=max(created, default=0), aversion=self.acl_versions.get(path, 0)))
 
-        class Recorder:
-            async def read_span(_, wanted: ReadSpan) -> PastSpan:  # noqa: N805
-                return store.read_span(wanted)
+        class FakeRecorder:
+            async def read_span(_, request: ReadSpan) -> PastSpan:  # noqa: N805
+                return store.read_span(request)
 
             def is_own_session(_, session: int) -> bool:  # noqa: N805
                 return False
 
-        class Asker:
+        class FakeClient:
             session = SimpleNamespace(hosts=SimpleNamespace(absolute=lambda path: path))
 
-            async def read(_, *wanted: Any) -> list[Reply | ZooKeeperError]:  # noqa: N805
+            async def read(_, *requests: Any) -> list[Reply | ZooKeeperError]:  # noqa: N805
                 return [
                     ZooKeeperError(NO_NODE)
-                    if one.path in self.gone
-                    else Reply((self.acls.get(one.path, list(OPEN_ACL)), stat(one.path)), 0)
-                    for one in wanted
+                    if item.path in self.deleted
+                    else Reply((self.acls.get(item.path, list(OPEN_ACL)), stat(item.path)), 0)
+                    for item in requests
                 ]
 
         command = TreePlaybackCommands(
-            Recorder(), Asker(), NO_FILTER, OrderedGroupDetector, lambda _: "", lambda _: Sources()
+            FakeRecorder(), FakeClient(), NO_FILTER, OrderedGroupDetector, lambda _: "", lambda _: Sources()
         )  # type: ignore[arg-type]
         self.tree = command.read
 
-    async def share(self, since: int, until: int) -> RecordedTree:
-        found = await self.tree(ReadTree(since=since, until=until))
-        assert isinstance(found, RecordedTree)
-        return found
+    async def export(self, since: int, until: int) -> RecordedTree:
+        result = await self.tree(ReadTree(since=since, until=until))
+        assert isinstance(result, RecordedTree)
+        return result
 
 
-def at(frames: list[Any], moment: int) -> dict[str, Any]:
-    """The values of all topics."""
+def replay_frames(frames: list[Any], time_ms: int) -> dict[str, Any]:
+    """Return the value of each topic at a point in time."""
     values: dict[str, Any] = {}
     for frame in frames:
-        if frame["at"] <= moment:
+        if frame["at"] <= time_ms:
             values[frame["topic"]] = frame.get("data") or apply_patch(values[frame["topic"]], frame["patch"])
     return values
 
 
-def happened(seed: int) -> list[Row]:
-    """Random changes, one each second, of an election and of other znodes."""
-    chance, there = random.Random(seed), {"/": 0, "/e": 0}
-    rows = [row(10, "created", "/", acl=ANYONE), row(11, "created", "/e", acl=ANYONE)]
+def generate_changes(seed: int) -> list[Row]:
+    """Return one random change per second, to an election and to other znodes."""
+    rng = random.Random(seed)
+    versions = {"/": 0, "/e": 0}
+    rows = [row(10, "created", "/", acl=OPEN_ACL_JSON), row(11, "created", "/e", acl=OPEN_ACL_JSON)]
     for ms in range(1_000, 60_000, 1_000):
-        path = chance.choice(["/a", "/a/b", "/c", *(f"/e/n_{number:010d}" for number in range(4))])
-        known = {"acl": ANYONE, "znode_kind": "ephemeral", "session": 7} if path.startswith("/e/") else {"acl": ANYONE}
-        if path not in there and (path != "/a/b" or "/a" in there):
-            there[path] = 0
-            rows.append(row(ms, "created", path, b"x" * chance.randrange(9), version=0, **known))
-        elif path in there and not (path == "/a" and "/a/b" in there):
-            if chance.random() < 0.4:
-                del there[path]
+        path = rng.choice(["/a", "/a/b", "/c", *(f"/e/n_{number:010d}" for number in range(4))])
+        attributes = (
+            {"acl": OPEN_ACL_JSON, "znode_kind": "ephemeral", "session": 7}
+            if path.startswith("/e/")
+            else {"acl": OPEN_ACL_JSON}
+        )
+        if path not in versions and (path != "/a/b" or "/a" in versions):
+            versions[path] = 0
+            rows.append(row(ms, "created", path, b"x" * rng.randrange(9), version=0, **attributes))
+        elif path in versions and not (path == "/a" and "/a/b" in versions):
+            if rng.random() < 0.4:
+                del versions[path]
                 rows.append(row(ms, "deleted", path, session=7))
             else:
-                there[path] += 1
-                rows.append(row(ms, "data", path, b"y" * chance.randrange(9), version=there[path]))
+                versions[path] += 1
+                rows.append(row(ms, "data", path, b"y" * rng.randrange(9), version=versions[path]))
     return rows
 
 
 @pytest.mark.parametrize("seed", range(2))
-async def test_a_file_has_the_values_of_each_moment(tmp_path: Path, seed: int) -> None:
-    shared, rows = Shared(tmp_path), happened(seed)
-    shared.store.append(rows, 60_000)
-    found = await shared.share(20_500, 55_000)
-    assert not found.scope.excluded_roots
-    frames = msgspec.json.decode(gzip.decompress(found.body))["frames"]
-    for moment in (20_500, 31_000, 54_500):
-        values = at(frames, moment)
+async def test_exported_frames_match_past_topics(tmp_path: Path, seed: int) -> None:
+    exporter = Exporter(tmp_path)
+    rows = generate_changes(seed)
+    exporter.store.append(rows, 60_000)
+    result = await exporter.export(20_500, 55_000)
+    assert not result.scope.excluded_roots
+    frames = msgspec.json.decode(gzip.decompress(result.body))["frames"]
+    for time_ms in (20_500, 31_000, 54_500):
+        values = replay_frames(frames, time_ms)
         for path in ("/", "/a", "/a/b", "/e", "/e/n_0000000001"):
-            live = msgspec.to_builtins(await shared.ask("children", moment, path=path))
-            made = values.get(format_topic("children", path=path), {"exists": False})
-            assert live["exists"] == made["exists"]
-            if made["exists"]:
-                assert live == {**made, "order": sorted(made["rows"])}, moment
-                shown = values[format_topic("znode", path=path)]
-                assert msgspec.to_builtins(await shared.ask("znode", moment, path=path)) == shown, moment
-        listed = [one["at"] for one in values[CHANGES_TOPIC]["changes"].values()]
-        assert listed == [one.time_ms for one in rows if 20_500 < one.time_ms <= moment]
+            expected = msgspec.to_builtins(await exporter.read_topic("children", time_ms, path=path))
+            exported = values.get(format_topic("children", path=path), {"exists": False})
+            assert expected["exists"] == exported["exists"]
+            if exported["exists"]:
+                assert expected == {**exported, "order": sorted(exported["rows"])}, time_ms
+                exported_znode = values[format_topic("znode", path=path)]
+                assert msgspec.to_builtins(await exporter.read_topic("znode", time_ms, path=path)) == exported_znode, (
+                    time_ms
+                )
+        change_times = [item["at"] for item in values[CHANGES_TOPIC]["changes"].values()]
+        assert change_times == [item.time_ms for item in rows if 20_500 < item.time_ms <= time_ms]
 
 
-async def test_what_not_everybody_may_read_is_left_out(tmp_path: Path) -> None:
-    """Also of a znode whose ACL was never known: its name is as public as its parent, but its data are not."""
-    shared, mine = Shared(tmp_path), [AclEntry("ip", "10.0.0.1", "r")]
-    closed = msgspec.json.encode(mine).decode()
-    shared.acls, shared.gone = {"/now": mine}, {"/then", "/open/unknown", "/beside/unknown", "/earlier"}
-    open_ones = ("/", "/open", "/now", "/beside", "/group")
-    rows = [row(10 + at, "created", path, b"1", acl=ANYONE) for at, path in enumerate(open_ones)]
-    rows += [row(20, "created", "/earlier", acl=closed), row(21, "deleted", "/earlier")]
-    rows += [row(30 + at, "created", path, b"2") for at, path in enumerate(("/open/unknown", "/beside/unknown"))]
-    rows += [row(33, "created", "/then", b"2", acl=closed), row(34, "created", "/beside/closed", b"2", acl=closed)]
-    held = {"znode_kind": "ephemeral", "version": 0}
+async def test_export_omits_znodes_that_are_not_world_readable(tmp_path: Path) -> None:
+    """If a znode's ACL was never known, its name is as public as its parent, but its value is omitted."""
+    exporter = Exporter(tmp_path)
+    private_acl = [AclEntry("ip", "10.0.0.1", "r")]
+    private = msgspec.json.encode(private_acl).decode()
+    exporter.acls = {"/now": private_acl}
+    exporter.deleted = {"/then", "/open/unknown", "/beside/unknown", "/earlier"}
+    public_paths = ("/", "/open", "/now", "/beside", "/group")
+    rows = [row(10 + index, "created", path, b"1", acl=OPEN_ACL_JSON) for index, path in enumerate(public_paths)]
+    rows += [row(20, "created", "/earlier", acl=private), row(21, "deleted", "/earlier")]
+    rows += [row(30 + index, "created", path, b"2") for index, path in enumerate(("/open/unknown", "/beside/unknown"))]
+    rows += [row(33, "created", "/then", b"2", acl=private), row(34, "created", "/beside/closed", b"2", acl=private)]
+    ephemeral = {"znode_kind": "ephemeral", "version": 0}
     rows += [
-        row(40 + at, "created", f"/group/n_{at:010d}", b"2", session=at + 1, acl=(ANYONE, closed)[at], **held)
-        for at in range(2)
+        row(
+            40 + index,
+            "created",
+            f"/group/n_{index:010d}",
+            b"2",
+            session=index + 1,
+            acl=(OPEN_ACL_JSON, private)[index],
+            **ephemeral,
+        )
+        for index in range(2)
     ]
-    shared.store.append(
-        [*rows, *(row(50 + at, "deleted", path) for at, path in enumerate(("/open/unknown", "/then")))], 60
+    exporter.store.append(
+        [*rows, *(row(50 + index, "deleted", path) for index, path in enumerate(("/open/unknown", "/then")))], 60
     )
-    found = await shared.share(25, 60)
-    assert sorted(found.scope.excluded_roots) == [
+    result = await exporter.export(25, 60)
+    assert sorted(result.scope.excluded_roots) == [
         "/beside/closed",
         "/beside/unknown",
         "/earlier",
@@ -151,18 +169,18 @@ async def test_what_not_everybody_may_read_is_left_out(tmp_path: Path) -> None:
         "/now",
         "/then",
     ]
-    told = {change.path: change.missing_reason for change in found.log if change.kind == "created"}
-    assert told == {"/": "", "/open": "", "/beside": "", "/open/unknown": "not-in-file"}
+    reasons = {change.path: change.missing_reason for change in result.log if change.kind == "created"}
+    assert reasons == {"/": "", "/open": "", "/beside": "", "/open/unknown": "not-in-file"}
 
 
 async def test_data_is_excluded_if_an_acl_change_may_have_been_missed(tmp_path: Path) -> None:
-    shared = Shared(tmp_path)
+    exporter = Exporter(tmp_path)
     private = msgspec.json.encode([AclEntry("ip", "10.0.0.1", "r")]).decode()
-    shared.gone = {"/observed", "/unobserved", "/protected-later"}
-    shared.acl_versions = {"/reopened": 2, "/opened": 1}
-    rows = [row(10, "created", "/", acl=ANYONE)]
+    exporter.deleted = {"/observed", "/unobserved", "/protected-later"}
+    exporter.acl_versions = {"/reopened": 2, "/opened": 1}
+    rows = [row(10, "created", "/", acl=OPEN_ACL_JSON)]
     for ms, path in enumerate(("/observed", "/unobserved", "/protected-later", "/reopened"), 11):
-        rows.append(row(ms, "created", path, b"value", acl=ANYONE))
+        rows.append(row(ms, "created", path, b"value", acl=OPEN_ACL_JSON))
     rows += [
         row(20, "created", "/opened", b"value"),
         row(30, "acl", "/opened", version=1, is_exact=False),
@@ -171,7 +189,7 @@ async def test_data_is_excluded_if_an_acl_change_may_have_been_missed(tmp_path: 
         row(70, "acl", "/protected-later", version=1, acl=private, session=7),
         row(71, "deleted", "/protected-later", session=7),
     ]
-    shared.store.append(rows, 80)
-    tree = await shared.share(25, 60)
+    exporter.store.append(rows, 80)
+    tree = await exporter.export(25, 60)
     assert tree.scope.readable_paths == {"/", "/observed"}
     assert [change.path for change in tree.log if change.data] == ["/observed"]

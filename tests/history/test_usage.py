@@ -1,12 +1,11 @@
-"""`zkbridge.history.usage`: what fills the tree, with and without a history."""
+"""``usage.read``, with and without a history."""
 
 from __future__ import annotations
 
 import pytest
 
-from zkbridge.history import usage as module
 from zkbridge.history.messages import ReadWriteStats, SessionWrites, SubtreeWrites, WriteStats
-from zkbridge.history.usage import ZNODE_OVERHEAD_BYTES, UsageCommands
+from zkbridge.history.usage import MAX_CACHE_ENTRIES, ZNODE_OVERHEAD_BYTES, UsageCommands
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, pack
@@ -15,75 +14,92 @@ from zkbridge.protocol.sessions import Session
 from zkbridge.protocol.usage import ReadUsage, SubtreeUsage
 
 
-class Recorder:
-    """``added``: what is recorded, or None without a history."""
+class FakeRecorder:
+    def __init__(self, *subtrees: SubtreeWrites, is_enabled: bool = True) -> None:
+        self.subtrees = list(subtrees)
+        self.is_enabled = is_enabled
+        self.requests: list[ReadWriteStats] = []
 
-    def __init__(self, *places: SubtreeWrites, history: bool = True) -> None:
-        self.places, self.history = list(places), history
-        self.asked: list[ReadWriteStats] = []
-
-    async def read_write_stats(self, wanted: ReadWriteStats) -> WriteStats:
-        self.asked.append(wanted)
-        if not self.history:
+    async def read_write_stats(self, request: ReadWriteStats) -> WriteStats:
+        self.requests.append(request)
+        if not self.is_enabled:
             raise CommandError("unsupported", "History is disabled.")
-        return WriteStats(wanted.first_ms, SubtreeWrites("/", 900, 2, 1, []), self.places)
+        return WriteStats(request.first_ms, SubtreeWrites("/", 900, 2, 1, []), self.subtrees)
 
 
-def tree() -> Tree:
-    """A large znode, and many small ones of which none was deleted."""
-    found, leaf = Tree(), pack(Znode(1, data_length=10))
+def make_tree() -> Tree:
+    """Return a tree with one large znode and many small ones."""
+    tree = Tree()
+    leaf = pack(Znode(1, data_length=10))
     top = {"big": pack(Znode(1, data_length=1_000_000)), "jobs": pack(Znode(1, cversion=3_000, num_children=3_000))}
     jobs = {f"{number:04}": leaf for number in range(3_000)}
-    found.adopt(FreshTree(pack(Znode()), {"/": top, "/jobs": jobs}), 1, 1)
-    return found
+    tree.adopt(FreshTree(pack(Znode()), {"/": top, "/jobs": jobs}), 1, 1)
+    return tree
 
 
-def command(recorder: Recorder, hidden: PathFilter = PathFilter()) -> UsageCommands:  # noqa: B008
-    known = {7: Session("0x7", "node-7", client="10.0.0.7:1")}
-    return UsageCommands(recorder, tree(), hidden, lambda: 5_000_000.0, lambda sessions: known, "/chroot")  # type: ignore[arg-type]
+def make_commands(recorder: FakeRecorder, hidden: PathFilter = PathFilter()) -> UsageCommands:  # noqa: B008
+    live_sessions = {7: Session("0x7", "node-7", client="10.0.0.7:1")}
+    return UsageCommands(recorder, make_tree(), hidden, lambda: 5_000_000.0, lambda sessions: live_sessions, "/chroot")  # type: ignore[arg-type]
 
 
-async def test_each_place_has_its_size_and_what_was_written(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_usage_reports_size_and_writes_per_subtree(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.history.usage.PATHS_PER_STEP", 700)
-    recorder = Recorder(
+    recorder = FakeRecorder(
         SubtreeWrites("/gone", 9, 0, 1, [SessionWrites(7, "", 8), SessionWrites(0, "", 1)]),
         SubtreeWrites("/jobs", 5, 5, 0, [], 700),
     )
-    usage = await command(recorder).read(ReadUsage(hours=1))
-    places = {place.path: place for place in usage.subtrees}
-    assert set(recorder.asked[0].paths) == {"/big", "/jobs"} and recorder.asked[0].first_ms == 1_400_000
-    each = ZNODE_OVERHEAD_BYTES + len("/chroot/jobs/0000") + 10
-    assert places["/jobs"] == SubtreeUsage(
-        "/jobs", True, 3_000 * each + ZNODE_OVERHEAD_BYTES + len("/chroot/jobs"), 3_001, 3_000, 3_000, 5, 5, 0, 700
+    usage = await make_commands(recorder).read(ReadUsage(hours=1))
+    subtrees = {subtree.path: subtree for subtree in usage.subtrees}
+    assert set(recorder.requests[0].paths) == {"/big", "/jobs"} and recorder.requests[0].first_ms == 1_400_000
+    znode_bytes = ZNODE_OVERHEAD_BYTES + len("/chroot/jobs/0000") + 10
+    assert subtrees["/jobs"] == SubtreeUsage(
+        "/jobs",
+        True,
+        3_000 * znode_bytes + ZNODE_OVERHEAD_BYTES + len("/chroot/jobs"),
+        3_001,
+        3_000,
+        3_000,
+        5,
+        5,
+        0,
+        700,
     )
-    assert (places["/big"].bytes, places["/big"].znodes) == (1_000_000 + ZNODE_OVERHEAD_BYTES + len("/chroot/big"), 1)
-    gone = places["/gone"]
-    assert (gone.exists, gone.writes, gone.writers[0].name, gone.writers[1].session) == (False, 9, "node-7", "")
+    assert (subtrees["/big"].bytes, subtrees["/big"].znodes) == (
+        1_000_000 + ZNODE_OVERHEAD_BYTES + len("/chroot/big"),
+        1,
+    )
+    deleted = subtrees["/gone"]
+    assert (deleted.exists, deleted.writes, deleted.writers[0].name, deleted.writers[1].session) == (
+        False,
+        9,
+        "node-7",
+        "",
+    )
     assert usage.root.znodes == 3_003 and usage.root.writes == 900
 
 
-async def test_without_a_history_sizes_are_told_all_the_same() -> None:
-    usage = await command(Recorder(history=False)).read(ReadUsage())
+async def test_sizes_are_reported_without_a_history() -> None:
+    usage = await make_commands(FakeRecorder(is_enabled=False)).read(ReadUsage())
     assert usage.problem is not None and usage.since is None
     assert usage.root.writes is None and usage.root.bytes > 1_000_000
 
 
-async def test_many_who_ask_at_once_cost_one_reading() -> None:
-    recorder = Recorder()
-    asked = command(recorder)
-    first, *others = [await asked.read(ReadUsage(hours=24)) for _ in range(3)]
-    assert all(other is first for other in others) and len(recorder.asked) == 1
-    for hours in range(module.MAX_CACHE_ENTRIES + 1):
-        await asked.read(ReadUsage(hours=hours))
-    assert (await asked.read(ReadUsage(hours=24))) is not first
+async def test_results_are_cached_per_time_range() -> None:
+    recorder = FakeRecorder()
+    commands = make_commands(recorder)
+    first, *others = [await commands.read(ReadUsage(hours=24)) for _ in range(3)]
+    assert all(other is first for other in others) and len(recorder.requests) == 1
+    for hours in range(MAX_CACHE_ENTRIES + 1):
+        await commands.read(ReadUsage(hours=hours))
+    assert (await commands.read(ReadUsage(hours=24))) is not first
     with pytest.raises(CommandError):
-        await asked.read(ReadUsage(hours=-1))
+        await commands.read(ReadUsage(hours=-1))
 
 
 async def test_hidden_znodes_leave_no_trace() -> None:
-    usage = await command(Recorder(SubtreeWrites("/hidden/a", 9, 9, 0, [])), PathFilter(["/hidden", "/jobs/x"])).read(
-        ReadUsage()
-    )
-    places = {place.path: place for place in usage.subtrees}
-    assert "/hidden/a" not in places
-    assert places["/jobs"].children_created is None, "the number of changes of its children includes hidden ones"
+    usage = await make_commands(
+        FakeRecorder(SubtreeWrites("/hidden/a", 9, 9, 0, [])), PathFilter(["/hidden", "/jobs/x"])
+    ).read(ReadUsage())
+    subtrees = {subtree.path: subtree for subtree in usage.subtrees}
+    assert "/hidden/a" not in subtrees
+    assert subtrees["/jobs"].children_created is None, "cversion would reveal hidden children"

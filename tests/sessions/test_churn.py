@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.alerts.test_rules import Watched
+from tests.alerts.test_rules import MonitoredCluster
 from zkbridge.model.observations import ServerMetricsReport, SessionCounters, SessionStatus
 from zkbridge.model.transactions import Transaction
 from zkbridge.protocol.alert_rules import Rule
@@ -14,14 +14,14 @@ LEADER = "2"
 
 
 @pytest.fixture
-def cluster() -> Watched:
-    cluster = Watched({"churn": Rule("sessions", for_seconds=0, clear_for=0, above=100)})
+def cluster() -> MonitoredCluster:
+    cluster = MonitoredCluster({"churn": Rule("sessions", for_seconds=0, clear_for=0, above=100)})
     cluster.probe()
     return cluster
 
 
 def poll(
-    cluster: Watched, servers: str = LEADER, *, closed: int, opened: int = 0, local: int = 0, start: int = 0
+    cluster: MonitoredCluster, servers: str = LEADER, *, closed: int, opened: int = 0, local: int = 0, start: int = 0
 ) -> None:
     """Report the counters of ``servers``, then advance by one polling period."""
     for server in servers:
@@ -33,28 +33,28 @@ def poll(
     cluster.advance(5_000)
 
 
-def close_sessions(cluster: Watched, count: int) -> None:
+def close_sessions(cluster: MonitoredCluster, count: int) -> None:
     transactions = [Transaction(number, cluster.now, number, closes_session=True) for number in range(1, count + 1)]
     cluster.cluster_state.on_transactions(transactions, "", cluster.now)
     cluster.advance(1_000)
 
 
-def start_streaming(cluster: Watched) -> None:
+def start_streaming(cluster: MonitoredCluster) -> None:
     cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1, uses_transaction_stream=True), cluster.now)
 
 
-def test_rule_has_no_data_without_the_leaders_counters(cluster: Watched) -> None:
+def test_rule_has_no_data_without_the_leaders_counters(cluster: MonitoredCluster) -> None:
     for _ in range(14):
         poll(cluster, "13", closed=0)
     assert cluster.value("sessions").churn is None
     assert cluster.alerts.rules["churn"].state == "unknown"
 
 
-def test_counters_fire_and_resolve_the_rule(cluster: Watched) -> None:
+def test_counters_fire_and_resolve_the_rule(cluster: MonitoredCluster) -> None:
     poll(cluster, closed=9_000)
     assert cluster.alerts.rules["churn"].state == "unknown"
     poll(cluster, closed=9_250)
-    assert cluster.said == ["At least 250 sessions ended within a minute, more than 100."]
+    assert cluster.messages == ["At least 250 sessions ended within a minute, more than 100."]
     for _ in range(11):
         poll(cluster, closed=9_250)
     assert cluster.value("sessions").churn == SessionChurn(250, complete=True)
@@ -63,20 +63,20 @@ def test_counters_fire_and_resolve_the_rule(cluster: Watched) -> None:
     assert cluster.alerts.rules["churn"].state == "inactive"
 
 
-def test_counters_of_different_processes_are_not_subtracted(cluster: Watched) -> None:
+def test_counters_of_different_processes_are_not_subtracted(cluster: MonitoredCluster) -> None:
     poll(cluster, closed=10)
     poll(cluster, closed=9_000, start=1_000_000)
     assert cluster.value("sessions").churn == SessionChurn(0, complete=False)
 
 
-def test_alert_keeps_firing_when_the_counters_stop(cluster: Watched) -> None:
+def test_alert_keeps_firing_when_the_counters_stop(cluster: MonitoredCluster) -> None:
     poll(cluster, closed=0)
     poll(cluster, closed=250)
     cluster.advance(90_000)
     assert [alert.unknown for alert in cluster.alerts.firing.values()] == [True]
 
 
-def test_transactions_fire_and_resolve_the_rule(cluster: Watched) -> None:
+def test_transactions_fire_and_resolve_the_rule(cluster: MonitoredCluster) -> None:
     start_streaming(cluster)
     close_sessions(cluster, 101)
     assert cluster.alerts.rules["churn"].state == "firing"
@@ -84,14 +84,14 @@ def test_transactions_fire_and_resolve_the_rule(cluster: Watched) -> None:
     assert cluster.alerts.rules["churn"].state == "inactive"
 
 
-def test_replayed_transactions_are_not_counted(cluster: Watched) -> None:
+def test_replayed_transactions_are_not_counted(cluster: MonitoredCluster) -> None:
     close_sessions(cluster, 500)
     start_streaming(cluster)
     close_sessions(cluster, 1)
     assert cluster.value("sessions").churn == SessionChurn(1, complete=False)
 
 
-def test_both_sources_count_a_session_once(cluster: Watched) -> None:
+def test_both_sources_count_a_session_once(cluster: MonitoredCluster) -> None:
     start_streaming(cluster)
     poll(cluster, closed=0)
     close_sessions(cluster, 70)
@@ -100,7 +100,7 @@ def test_both_sources_count_a_session_once(cluster: Watched) -> None:
 
 
 @pytest.mark.parametrize("source", ["counters", "transactions"])
-def test_own_probe_sessions_are_not_counted(cluster: Watched, source: str) -> None:
+def test_own_probe_sessions_are_not_counted(cluster: MonitoredCluster, source: str) -> None:
     if source == "counters":
         poll(cluster, closed=0)
     else:
@@ -114,7 +114,7 @@ def test_own_probe_sessions_are_not_counted(cluster: Watched, source: str) -> No
     assert cluster.value("sessions").churn.ended == 2
 
 
-def test_local_sessions_are_estimated_from_all_servers(cluster: Watched) -> None:
+def test_local_sessions_are_estimated_from_all_servers(cluster: MonitoredCluster) -> None:
     poll(cluster, "123", closed=0, opened=0, local=1)
     poll(cluster, "123", closed=0, opened=60, local=11)
-    assert cluster.said == ["About 150 sessions ended within a minute, more than 100."]
+    assert cluster.messages == ["About 150 sessions ended within a minute, more than 100."]

@@ -1,4 +1,4 @@
-"""Receives the alerts that a webhook sends."""
+"""An HTTP server that receives webhook alerts."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ from typing import Any
 
 
 class Receiver:
-    """Keeps each request with the time at which it came."""
+    """Store each request's body with its arrival time."""
 
     def __init__(self) -> None:
-        self.taken: list[tuple[float, dict[str, Any]]] = []
-        taken = self.taken
+        self.received: list[tuple[float, dict[str, Any]]] = []
+        received = self.received
 
         class Handler(BaseHTTPRequestHandler):
             def do_POST(self) -> None:  # noqa: N802 - http.server's name
                 body = self.rfile.read(int(self.headers["Content-Length"]))
-                taken.append((time.monotonic(), json.loads(body)))
+                received.append((time.monotonic(), json.loads(body)))
                 self.send_response(204)
                 self.end_headers()
 
@@ -33,5 +33,5 @@ class Receiver:
     def url(self) -> str:
         return f"http://127.0.0.1:{self.server.server_port}/hook"
 
-    def of(self, alert: str, state: str) -> list[dict[str, Any]]:
-        return [body for _, body in self.taken if (body["alert"], body["state"]) == (alert, state)]
+    def find(self, alert: str, state: str) -> list[dict[str, Any]]:
+        return [body for _, body in self.received if (body["alert"], body["state"]) == (alert, state)]

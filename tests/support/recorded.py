@@ -1,4 +1,4 @@
-"""What was recorded, put together as a page does it, beside what a page got."""
+"""Compare the time travel recording with the values that a live client received."""
 
 from __future__ import annotations
 
@@ -14,68 +14,68 @@ from zkbridge.protocol.patch import apply_patch
 
 Value = dict[str, Any]
 
-LATE = 2_000
-"""ms from a value to the page that shows it, at the most."""
+MAX_DELIVERY_DELAY_MS = 2_000
 
 
-def stretches(person: SignedInUser, since: float) -> Iterator[Value]:
-    """From the one that has this moment until now."""
+def read_segments(user: SignedInUser, since: float) -> Iterator[Value]:
+    """Yield the segments from the one that contains ``since`` up to the open one."""
     while True:
-        found = person.get(f"/api/recording?at={since}")
-        yield found
-        if not found["complete"]:
+        result = user.get(f"/api/recording?at={since}")
+        yield result
+        if not result["complete"]:
             return
-        assert found["end"] > since
-        since = found["end"]
+        assert result["end"] > since
+        since = result["end"]
 
 
-def moments(person: SignedInUser, since: float) -> Iterator[tuple[float, str, Value]]:
-    """Each recorded value of each topic, with its moment."""
-    for stretch in stretches(person, since):
+def read_recorded_values(user: SignedInUser, since: float) -> Iterator[tuple[float, str, Value]]:
+    """Yield the time, topic and full value of each recorded frame."""
+    for segment in read_segments(user, since):
         values: dict[str, Value] = {}
-        for frame in stretch["frames"]:
+        for frame in segment["frames"]:
             topic = frame["topic"]
             values[topic] = frame["data"] if "data" in frame else apply_patch(values[topic], frame["patch"])
             yield frame["at"], topic, values[topic]
 
 
-def shown(page: LiveClient) -> Iterator[tuple[float, str, Value]]:
-    """Each value that a page got, with the moment when it came."""
+def read_live_values(client: LiveClient) -> Iterator[tuple[float, str, Value]]:
+    """Yield the arrival time, topic and full value of each frame that the client received."""
     values: dict[str, Value] = {}
     offset = time.time() - time.monotonic()
-    for frame, arrived in zip(page.frames, page.arrival_times, strict=False):
+    for frame, arrived in zip(client.frames, client.arrival_times, strict=False):
         if frame["type"] in ("snapshot", "delta"):
             topic = frame["topic"]
             values[topic] = frame["data"] if frame["type"] == "snapshot" else apply_patch(values[topic], frame["patch"])
             yield (arrived + offset) * 1000, topic, values[topic]
 
 
-def without_measurements(value: Any) -> Any:
-    """Measurements are recorded less often."""
+def without_metrics(value: Any) -> Any:
+    """Remove the metric fields, which are recorded less often."""
     if not isinstance(value, dict):
         return value
-    return {field: without_measurements(one) for field, one in value.items() if field not in LAB_METRIC_FIELDS}
+    return {field: without_metrics(item) for field, item in value.items() if field not in LAB_METRIC_FIELDS}
 
 
-def compare(page: LiveClient, person: SignedInUser, since: float) -> int:
-    """Each value that a page got since then is recorded, in the same order and at its moment. How many there were."""
-    person.get(f"/api/recording?at={time.time() * 1000}")  # what is newest is written for this
-    recorded: dict[str, list[tuple[float, Value]]] = {topic: [] for topic in page.topics}
-    for at, topic, value in moments(person, since):
-        value = without_measurements(value)
+def assert_recorded(client: LiveClient, user: SignedInUser, since: float) -> int:
+    """Assert that every value the client received was recorded, in order and on time. Return their number."""
+    user.get(f"/api/recording?at={time.time() * 1000}")  # This flushes the latest frames.
+    recorded: dict[str, list[tuple[float, Value]]] = {topic: [] for topic in client.topics}
+    for at, topic, value in read_recorded_values(user, since):
+        value = without_metrics(value)
         if topic in recorded and not (recorded[topic] and recorded[topic][-1][1] == value):
             recorded[topic].append((at, value))
     count = 0
-    for arrived, topic, value in shown(page):
-        wanted, left = without_measurements(value), recorded[topic]
-        ends = [*(at for at, _ in left[1:]), arrived]
-        fitting = (
+    for arrived, topic, value in read_live_values(client):
+        expected = without_metrics(value)
+        remaining = recorded[topic]
+        ends = [*(at for at, _ in remaining[1:]), arrived]
+        matches = (
             number
-            for number, ((at, one), end) in enumerate(zip(left, ends, strict=True))
-            if one == wanted and at - 1 <= arrived <= end + LATE * TIMEOUT_SCALE
+            for number, ((at, item), end) in enumerate(zip(remaining, ends, strict=True))
+            if item == expected and at - 1 <= arrived <= end + MAX_DELIVERY_DELAY_MS * TIMEOUT_SCALE
         )
-        place = next(fitting, None)
-        assert place is not None, f"{topic} at {arrived:.0f}: {wanted}; recorded since: {left[:3]}"
-        del left[:place]
+        index = next(matches, None)
+        assert index is not None, f"{topic} at {arrived:.0f}: {expected}; recorded since: {remaining[:3]}"
+        del remaining[:index]
         count += 1
     return count

@@ -76,15 +76,15 @@ async def test_a_quorum_is_lost_and_comes_back_and_so_does_the_bridge(
         for server in lost:
             await asyncio.to_thread(broken.kill, server)
         killed = time.monotonic()
-        await page.until("it is posted", lambda: receiver.of("no-quorum", "firing"), BOUND)
-        posted = next(at for at, body in receiver.taken if body["alert"] == "no-quorum")
+        await page.until("it is posted", lambda: receiver.find("no-quorum", "firing"), BOUND)
+        posted = next(at for at, body in receiver.received if body["alert"] == "no-quorum")
         assert posted - killed < BOUND * TIMEOUT_SCALE
-        (body,) = receiver.of("no-quorum", "firing")
+        (body,) = receiver.find("no-quorum", "firing")
         assert body["severity"] == "critical" and body["cluster"] == "tested" and body["value"] is None
         assert body["message"].startswith("The ensemble has no") and abs(body["since"] - time.time() * 1000) < 60_000
         await page.until("the page says so", lambda: "no-quorum:" in page.values["alerts"].get("firing", {}))
         assert (await asyncio.to_thread(scrape, watching, token))["zooscope_has_quorum"] == 0
-        await page.until("both servers are told of", lambda: len(receiver.of("server-down", "firing")) == 2)
+        await page.until("both servers are told of", lambda: len(receiver.find("server-down", "firing")) == 2)
 
         # The bridge is killed meanwhile: what fired goes on in the next one, and its end is told.
         before = set(page.values[PLOTS]["rows"])
@@ -100,11 +100,11 @@ async def test_a_quorum_is_lost_and_comes_back_and_so_does_the_bridge(
             broken.launch(server)
         await page.until("there is a gap that can be seen", lambda: time.time() > gone + 4)
         watching.launch_bridge()
-        await page.until("it is over", lambda: receiver.of("no-quorum", "resolved"), 60)
-        await page.until("they are up", lambda: len(receiver.of("server-down", "resolved")) >= 2, 60)
+        await page.until("it is over", lambda: receiver.find("no-quorum", "resolved"), 60)
+        await page.until("they are up", lambda: len(receiver.find("server-down", "resolved")) >= 2, 60)
         await page.until("the page has it as past", lambda: len(page.values["alerts"].get("resolved", {})) >= 3)
         # What was posted just before the kill may have come again, by the same id; nothing is told anew.
-        told = Counter({body["id"]: (body["alert"], body["state"]) for _, body in receiver.taken}.values())
+        told = Counter({body["id"]: (body["alert"], body["state"]) for _, body in receiver.received}.values())
         assert (told["no-quorum", "firing"], told["no-quorum", "resolved"]) == (1, 1)
         assert (told["server-down", "firing"], told["server-down", "resolved"]) == (2, 2)
 

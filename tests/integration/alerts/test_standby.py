@@ -104,7 +104,7 @@ def told(*bridges: Bridge) -> list[tuple[str, str, str]]:
     """What was said, each message once. Fails if an id stands for two things."""
     found: dict[str, tuple[str, str, str]] = {}
     for bridge in bridges:
-        for _, body in bridge.receiver.taken:
+        for _, body in bridge.receiver.received:
             what = body["alert"], body["subject"], body["state"]
             assert found.setdefault(body["id"], what) == what
     return sorted(found.values())
@@ -113,13 +113,13 @@ def told(*bridges: Bridge) -> list[tuple[str, str, str]]:
 def test_the_sender_is_killed_and_the_other_one_goes_on(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client, two(ensemble) as (first, second):
         client.create(f"{WORKERS}/a", ephemeral=True, makepath=True)
-        wait_for("the first one has seen it", lambda: first.receiver.of("workers", "resolved"))
+        wait_for("the first one has seen it", lambda: first.receiver.find("workers", "resolved"))
         client.delete(f"{WORKERS}/a")
-        wait_for("the first one says that it is gone", lambda: len(first.receiver.of("workers", "firing")) == 2)
+        wait_for("the first one says that it is gone", lambda: len(first.receiver.find("workers", "firing")) == 2)
         first.kill()  # most often before it can note that this was taken
         wait_for("its znode is gone", lambda: len(candidates(ensemble)) == 1)
         client.create(f"{WORKERS}/b", ephemeral=True)
-        wait_for("the second one says that it is over", lambda: second.receiver.of("workers", "resolved"))
+        wait_for("the second one says that it is over", lambda: second.receiver.find("workers", "resolved"))
         assert told(first, second) == [
             ("workers", WORKERS, state) for state in ("firing", "firing", "resolved", "resolved")
         ]
@@ -134,11 +134,11 @@ def test_no_alert_is_lost_when_the_sender_is_killed_with_a_quorum_and_without(
     down, other = (server for server in broken.processes if server != leader)
 
     broken.kill(down)
-    wait_for("the first one says that a server is down", lambda: first.receiver.of("server-down", "firing"))
+    wait_for("the first one says that a server is down", lambda: first.receiver.find("server-down", "firing"))
     first.kill()  # most often before it can note that this was taken
     wait_for("its znode is gone", lambda: len(candidates(broken)) == 1)
     broken.launch(down)
-    wait_for("the second one says that it is over", lambda: second.receiver.of("server-down", "resolved"))
+    wait_for("the second one says that it is over", lambda: second.receiver.find("server-down", "resolved"))
     first.start()
     wait_for("both take part", lambda: len(candidates(broken)) == 2)
 
@@ -162,17 +162,17 @@ def test_a_sender_that_was_paused_sends_nothing_while_another_one_is_elected(
     broken: RunningEnsemble, bridges: tuple[Bridge, Bridge]
 ) -> None:
     first, second = bridges
-    wait_for("the first one sends", lambda: first.receiver.taken)
+    wait_for("the first one sends", lambda: first.receiver.received)
     first.process.send_signal(signal.SIGSTOP)
     wait_for("its session has expired", lambda: len(candidates(broken)) == 1)
     down = next(server for server in broken.processes if server != broken.leader())
     broken.kill(down)
-    wait_for("the second one says that a server is down", lambda: second.receiver.of("server-down", "firing"))
+    wait_for("the second one says that a server is down", lambda: second.receiver.find("server-down", "firing"))
     first.process.send_signal(signal.SIGCONT)
     wait_for("both take part", lambda: len(candidates(broken)) == 2)
     wait_for("the first one sees the same", lambda: ("server-down", down) in first.fires())
     broken.launch(down)
-    wait_for("the second one says that it is over", lambda: second.receiver.of("server-down", "resolved"))
+    wait_for("the second one says that it is over", lambda: second.receiver.find("server-down", "resolved"))
     wait_for("the first one sees the same", lambda: ("server-down", down) not in first.fires())
     assert told(first, second) == [("server-down", down, "firing"), ("server-down", down, "resolved"), MISSING]
     assert told(first) == [MISSING]
@@ -186,7 +186,7 @@ def test_what_others_write_below_the_path_keeps_no_alert_back(ensemble: RunningE
         bridge = Bridge(ensemble.hosts)
 
         def said(state: str, times: int) -> bool:
-            return len(bridge.receiver.of("workers", state)) >= times
+            return len(bridge.receiver.find("workers", state)) >= times
 
         try:
             wait_for("it sends", lambda: said("firing", 1))

@@ -83,7 +83,7 @@ async def test_what_serve_keeps_outlives_it_and_is_bounded(
     await asyncio.to_thread(wait_for, "seconds are written", lambda: len(fresh()) >= 3)
     assert {file.name for file in folder.glob("10m.*")} == {"10m.8", "10m.9"} and len(numbers(folder)) < 2 * FULL
     assert (folder / "10m.9").stat().st_mode & 0o077 == 0, "for its owner alone"
-    await asyncio.to_thread(wait_for, "it fires", lambda: receiver.of("gone", "firing"), 60)
+    await asyncio.to_thread(wait_for, "it fires", lambda: receiver.find("gone", "firing"), 60)
     assert await asyncio.to_thread(serve.finish, signal.SIGTERM) == 0
     before = fresh()
     assert len(before) >= 3
@@ -97,13 +97,16 @@ async def test_what_serve_keeps_outlives_it_and_is_bounded(
     assert not {str(number) for number in range(old, old + FULL)} & told["data"]["rows"].keys(), "too old to be shown"
     told = await visitor.watch("away", lambda frame: frame.get("data", {}).get("firing"), topic="alerts")
     (alert,) = told["data"]["firing"].values()
-    assert alert["since"] == receiver.of("gone", "firing")[0]["since"]
+    assert alert["since"] == receiver.find("gone", "firing")[0]["since"]
 
     there = await asyncio.start_server(Proxy(shared_ensemble.plan.ports[0].client).accept, "127.0.0.1", port)
     async with there:
-        await asyncio.to_thread(wait_for, "its end is told", lambda: receiver.of("gone", "resolved"), 60)
+        await asyncio.to_thread(wait_for, "its end is told", lambda: receiver.find("gone", "resolved"), 60)
         await asyncio.to_thread(again.finish, signal.SIGTERM)
-    assert [(body["alert"], body["state"]) for _, body in receiver.taken] == [("gone", "firing"), ("gone", "resolved")]
+    assert [(body["alert"], body["state"]) for _, body in receiver.received] == [
+        ("gone", "firing"),
+        ("gone", "resolved"),
+    ]
     assert fresh()[: len(before)] == before and len(fresh()) > len(before)
 
 

@@ -18,7 +18,7 @@ from kazoo.client import KazooClient
 
 from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, connected, wait_for
-from tests.support.recorded import compare
+from tests.support.recorded import assert_recorded
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from zkbridge.events.sentence import format_plain
@@ -94,7 +94,7 @@ async def seen_again(person: SignedInUser, player: ScenarioClient, name: str, to
     async with LiveClient(person, *RECORDED_TOPICS) as page:  # type: ignore[arg-type]
         began = time.time() * 1000
         ended = await player.run_scenario(name, told.append, slow=name in SLOW)
-    assert await asyncio.to_thread(compare, page, person, began) > len(RECORDED_TOPICS)
+    assert await asyncio.to_thread(assert_recorded, page, person, began) > len(RECORDED_TOPICS)
     return ended
 
 

@@ -198,8 +198,8 @@ async def test_who_may_see_more_uses_a_second_entry_and_alerts_are_sent_once(
         assert await asyncio.to_thread(visitor.get, whole) == 200 and "hush" in visitor.seen
         for name in ("prod", "whole"):
             await visitor.watch(name, lambda frame: frame.get("data", {}).get("firing"), topic="alerts")
-        wait_for("it is sent", lambda: receiver.taken, 20)
-        assert [body["cluster"] for _, body in receiver.taken] == ["prod"]
+        wait_for("it is sent", lambda: receiver.received, 20)
+        assert [body["cluster"] for _, body in receiver.received] == ["prod"]
     finally:
         serve.destroy()
 
