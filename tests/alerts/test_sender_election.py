@@ -210,7 +210,7 @@ class FakeSession(Session):
 class FakeMirror:
     """A mirror that has always caught up."""
 
-    live = True
+    is_live = True
 
     async def catch_up(self) -> None:
         pass
@@ -271,7 +271,7 @@ async def test_last_sender_continues_without_a_quorum(session: FakeSession, tree
     session.failed_round_started_at = 0
     session.received_at = session.now
     assert not election.is_sender, "its session has expired, so another one may be elected"
-    election._mirror.live = False  # type: ignore[misc]
+    election._mirror.is_live = False  # type: ignore[misc]
     election.poll()
     session.is_up = False
     session.failed_round_started_at = session.now

@@ -1,6 +1,6 @@
-"""`make soak SECONDS=600 SEED=7` runs the battery for this time. The same seed gives the same schedule.
+"""`make soak SECONDS=600 SEED=7` runs the soak test. The same seed gives the same fault schedule.
 
-With `FOLLOW=1`, the bridge follows the leader's transactions. Otherwise it uses watches.
+With `FOLLOW=1`, the bridge follows the transaction stream. Otherwise it uses watches.
 """
 
 from __future__ import annotations
@@ -14,45 +14,46 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tests.soak.runner import battery, servers, words
+from tests.soak.runner import create_ensemble, format_stats, start_soak_run
 from tests.support import latency_targets
 
 
 async def soak(seconds: float, seed: int, rate: float, follow: bool) -> bool:
-    """True if everything held. Otherwise the logs of all processes and the data of the servers are kept."""
-    folder = Path(tempfile.mkdtemp(prefix="zooscope-soak-"))
-    ensemble = servers(folder, 3)
+    """Return whether all invariants held. If not, keep the logs and the servers' data."""
+    directory = Path(tempfile.mkdtemp(prefix="zooscope-soak-"))
+    ensemble = create_ensemble(directory, 3)
     try:
         await asyncio.to_thread(ensemble.start)
-        async with battery(ensemble, folder, seed, rate=rate, size=10_000, follow=follow) as run:
-            await run.trouble(seed, seconds, say)
-            wrong = await run.judge()
+        async with start_soak_run(ensemble, directory, seed, rate=rate, size=10_000, follow=follow) as run:
+            await run.inject_faults(seed, seconds, log)
+            violations = await run.verify()
     finally:
         ensemble.stop()
-    say(words(run.figures))
-    for claim in latency_targets.measurements:
-        if not claim.is_met:
-            say(str(claim))
-    for line in wrong[:50]:
-        say(line[:1_000])
+    log(format_stats(run.stats))
+    for measurement in latency_targets.measurements:
+        if not measurement.is_met:
+            log(str(measurement))
+    for line in violations[:50]:
+        log(line[:1_000])
     verdict = "passed"
-    if wrong:
-        verdict = "void" if any(line.startswith("void") for line in wrong) else "FAILED"
-        say(f"All that was logged is in {folder}")
+    if violations:
+        verdict = "void" if any(line.startswith("void") for line in violations) else "FAILED"
+        log(f"The logs are in {directory}")
     else:
-        shutil.rmtree(folder)
-    say(f"{verdict}; make soak SECONDS={seconds:g} SEED={seed} repeats its schedule")
-    return not wrong
+        shutil.rmtree(directory)
+    log(f"{verdict}; make soak SECONDS={seconds:g} SEED={seed} repeats its schedule")
+    return not violations
 
 
-def say(line: str) -> None:
+def log(line: str) -> None:
     print(line, flush=True)
 
 
 if __name__ == "__main__":
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
-    given = int(os.environ.get("SEED") or secrets.randbelow(1_000_000))
-    length = float(os.environ.get("SECONDS") or 600)
-    say(f"{length:g} s of writes and faults, seed {given}")
-    rate, follow = float(os.environ.get("RATE") or 250), bool(os.environ.get("FOLLOW"))
-    sys.exit(not asyncio.run(soak(length, given, rate, follow)))
+    seed_value = int(os.environ.get("SEED") or secrets.randbelow(1_000_000))
+    duration_seconds = float(os.environ.get("SECONDS") or 600)
+    log(f"{duration_seconds:g} s of writes and faults, seed {seed_value}")
+    rate = float(os.environ.get("RATE") or 250)
+    follow = bool(os.environ.get("FOLLOW"))
+    sys.exit(not asyncio.run(soak(duration_seconds, seed_value, rate, follow)))

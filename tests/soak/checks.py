@@ -1,7 +1,8 @@
-"""The invariants that must hold at the end. The functions get values, and return sentences about what is wrong.
+"""The invariants of the soak test. Each check returns a list of violations.
 
-A and B: the tree equals a fresh read. C: the values from frames equal the tree. D: the change log is in order and
-without duplicates, and names its gaps. Between gaps, it has exactly the changes that the writers recorded.
+A and B: the tree equals a fresh read. C: the topic values equal the tree. D: the change log is ordered, has no
+duplicates, and marks its gaps; between gaps, it has exactly the changes that the writers recorded. E: the history
+equals the transaction logs. H: resource usage is stable. A "void" violation means that the run proves nothing.
 """
 
 from __future__ import annotations
@@ -13,42 +14,41 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from tests.soak.logbook import Run
-from tests.soak.record import Op, ephemeral
+from tests.soak.record import Op, is_ephemeral
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import Znode, join, name_of, parent_of
 
-FOREVER = 1 << 62
-GROWTH = 1.1
-"""How much memory and the tree may grow between the two measurements."""
-_TELLING = ("created", "data", "deleted")
+MAX_ZXID = 1 << 62
+# How much memory and the tree may grow between the two measurements.
+MAX_GROWTH_RATIO = 1.1
+_CHANGE_KINDS = ("created", "data", "deleted")
 
 
-def same_tree(truth: Mapping[str, Znode], shown: Mapping[str, Znode], whose: str) -> list[str]:
+def check_tree(truth: Mapping[str, Znode], shown: Mapping[str, Znode], source: str) -> list[str]:
     """Invariants A and B: all znodes are equal in all fields."""
-    wrong = [f"B: {whose} has the phantom {path}" for path in sorted(shown.keys() - truth.keys())]
-    wrong += [f"B: {whose} misses {path}" for path in sorted(truth.keys() - shown.keys())]
+    violations = [f"B: {source} has the phantom {path}" for path in sorted(shown.keys() - truth.keys())]
+    violations += [f"B: {source} misses {path}" for path in sorted(truth.keys() - shown.keys())]
     for path in sorted(truth.keys() & shown.keys()):
         if truth[path] != shown[path]:
-            wrong.append(f"A: {whose} has {path} as {shown[path]}, a fresh read as {truth[path]}")
-    return wrong
+            violations.append(f"A: {source} has {path} as {shown[path]}, a fresh read as {truth[path]}")
+    return violations
 
 
-def same_rows(truth: Mapping[str, Znode], windows: Mapping[str, list[dict[str, Any]]]) -> list[str]:
+def check_all_children(truth: Mapping[str, Znode], windows: Mapping[str, list[dict[str, Any]]]) -> list[str]:
     """Invariant C of the topic 'children': ``windows`` has the rows of each parent, in the order of names."""
     parents = {path for path, znode in truth.items() if znode.num_children}
-    wrong = [f"C: no window on {parent} was offered" for parent in sorted(parents - windows.keys())]
-    return wrong + same_windows(truth, windows)
+    violations = [f"C: no window on {parent} was offered" for parent in sorted(parents - windows.keys())]
+    return violations + check_windows(truth, windows)
 
 
 def _kind(row: Mapping[str, Any]) -> str:
-    """A client, as the one that read the truth, sees containers and TTL znodes as persistent. The bridge says 'unknown'
-    where it cannot tell them apart."""
+    """Normalize 'unknown', which the bridge reports when it cannot tell a container or TTL znode from a persistent one."""
     return "persistent" if row["kind"] == "unknown" else str(row["kind"])
 
 
-def same_windows(truth: Mapping[str, Znode], windows: Mapping[str, Sequence[dict[str, Any]]]) -> list[str]:
-    """The same of some windows."""
-    wrong = []
+def check_windows(truth: Mapping[str, Znode], windows: Mapping[str, Sequence[dict[str, Any]]]) -> list[str]:
+    """Check invariant C for the given windows only."""
+    violations = []
     children: dict[str, list[str]] = defaultdict(list)
     for path in truth:
         if path != "/":
@@ -60,12 +60,14 @@ def same_windows(truth: Mapping[str, Znode], windows: Mapping[str, Sequence[dict
             for r in rows
         ]
         if shown != expected:
-            differ = [pair for pair in zip(shown, expected, strict=False) if pair[0] != pair[1]][:1]
-            wrong.append(f"C: the window on {parent} has {len(shown)} rows, there are {len(expected)}; first: {differ}")
-    return wrong
+            differences = [pair for pair in zip(shown, expected, strict=False) if pair[0] != pair[1]][:1]
+            violations.append(
+                f"C: the window on {parent} has {len(shown)} rows, there are {len(expected)}; first: {differences}"
+            )
+    return violations
 
 
-def same_shown(path: str, znode: Znode | None, shown: Mapping[str, Any]) -> list[str]:
+def check_znode_topic(path: str, znode: Znode | None, shown: Mapping[str, Any]) -> list[str]:
     """Invariant C of the topic 'znode'."""
     data = b64decode(shown.get("data", ""))
     if znode is None or not shown["exists"]:
@@ -83,12 +85,14 @@ def same_shown(path: str, znode: Znode | None, shown: Mapping[str, Any]) -> list
         "data_length": znode.data_length,
         "children": znode.num_children,
     }
-    wrong = [f"C: topic 'znode' has {path} with {shown['stat']}, a fresh read with {stat}"] * (shown["stat"] != stat)
-    return wrong + [f"C: topic 'znode' shows other data of {path}"] * (data != znode.data)
+    violations = [f"C: topic 'znode' has {path} with {shown['stat']}, a fresh read with {stat}"] * (
+        shown["stat"] != stat
+    )
+    return violations + [f"C: topic 'znode' shows other data of {path}"] * (data != znode.data)
 
 
-class Weight(NamedTuple):
-    """Memory of bridge and web process, MB, what the bridge has allocated, and the size of its tree at that moment."""
+class MemoryUsage(NamedTuple):
+    """The resident memory of both processes in MB, and the bridge's allocated blocks and tree size."""
 
     bridge: float
     web: float
@@ -96,226 +100,248 @@ class Weight(NamedTuple):
     znodes: int
 
 
-def same_weight(warm: Weight, now: Weight) -> list[str]:
+def check_memory(warm: MemoryUsage, now: MemoryUsage) -> list[str]:
     """Invariant H for memory. It can only be checked if the tree has the same size both times."""
-    if not warm.znodes / GROWTH <= now.znodes <= warm.znodes * GROWTH:
-        return [f"void: the tree had {warm.znodes} znodes when memory was weighed, now it has {now.znodes}"]
+    if not warm.znodes / MAX_GROWTH_RATIO <= now.znodes <= warm.znodes * MAX_GROWTH_RATIO:
+        return [f"void: the tree had {warm.znodes} znodes when memory was measured, now it has {now.znodes}"]
     return [
-        f"H: {what} was {before:,.1f} once all was warm, now it is {after:,.1f}"
-        for what, before, after in (
+        f"H: {label} was {before:,.1f} after warm-up, now it is {after:,.1f}"
+        for label, before, after in (
             ("the bridge's memory in MB", warm.bridge, now.bridge),
             ("the web process' memory in MB", warm.web, now.web),
             ("the number of the bridge's objects", warm.blocks, now.blocks),
         )
-        if after > before * GROWTH
+        if after > before * MAX_GROWTH_RATIO
     ]
 
 
-def completed(ops: Sequence[Op], logged: Sequence[Op]) -> list[Op]:
-    """Add to the writers' record what the writers cannot know: the last changes of an ephemeral znode whose session
-    ended before the writer could look."""
-    own = _Record(ops, by_writers)
+def complete_record(ops: Sequence[Op], logged: Sequence[Op]) -> list[Op]:
+    """Add the changes that writers cannot observe: those to an ephemeral just before its session ended."""
+    writer_record = _OpIndex(ops, is_writer_path)
     return [
         *ops,
-        *(op for op in logged if ephemeral(op.path) and by_writers(op.path) and not own.has(op.kind, op.path, op.zxid)),
+        *(
+            op
+            for op in logged
+            if is_ephemeral(op.path) and is_writer_path(op.path) and not writer_record.has(op.kind, op.path, op.zxid)
+        ),
     ]
 
 
-def same_record(ops: Sequence[Op], logged: Sequence[Op]) -> list[str]:
-    """Whether the writers' record agrees with the transaction logs of the servers. Then both can be used to check the
-    change log."""
-    own, theirs = _Record(ops, by_writers), _Record(logged, by_writers)
-    wrong = [f"void: {op} of the writers' record is in no server's log" for op in ops if not theirs.holds(op)]
-    wrong += [
+def check_record(ops: Sequence[Op], logged: Sequence[Op]) -> list[str]:
+    """Check that the writers' record agrees with the servers' transaction logs."""
+    writer_record = _OpIndex(ops, is_writer_path)
+    server_record = _OpIndex(logged, is_writer_path)
+    violations = [
+        f"void: {op} of the writers' record is in no server's log" for op in ops if not server_record.matches(op)
+    ]
+    violations += [
         f"void: {op} of the servers' logs is not in the writers' record"
         for op in logged
-        if op.certain and by_writers(op.path) and not own.has(op.kind, op.path, op.zxid)
+        if op.certain and is_writer_path(op.path) and not writer_record.has(op.kind, op.path, op.zxid)
     ]
-    return wrong[:5]
+    return violations[:5]
 
 
-def same_history(recorded: Sequence[Op], logged: Sequence[Op]) -> list[str]:
-    """Whether the recorded history has each change in the transaction logs once, in this order, and no others. What may
-    not have been committed can be missing."""
+def check_history(recorded: Sequence[Op], logged: Sequence[Op]) -> list[str]:
+    """Check that the history has each committed change exactly once and in order, and nothing else."""
     expected = [op for op in logged if op.certain]
-    doubtful = {(op.kind, op.path, op.zxid) for op in logged if not op.certain}
-    recorded = [op for op in recorded if (op.kind, op.path, op.zxid) not in doubtful]
+    uncertain = {(op.kind, op.path, op.zxid) for op in logged if not op.certain}
+    recorded = [op for op in recorded if (op.kind, op.path, op.zxid) not in uncertain]
     if recorded == expected:
         return []
-    missing, invented = Counter(expected) - Counter(recorded), Counter(recorded) - Counter(expected)
-    wrong = [f"E: the history misses {op}" for op in missing] + [f"E: the history invented {op}" for op in invented]
-    return wrong or ["E: the history has another order"]
+    missing = Counter(expected) - Counter(recorded)
+    invented = Counter(recorded) - Counter(expected)
+    violations = [f"E: the history misses {op}" for op in missing] + [
+        f"E: the history invented {op}" for op in invented
+    ]
+    return violations or ["E: the history has another order"]
 
 
-def by_writers(path: str) -> bool:
+def is_writer_path(path: str) -> bool:
     return path.startswith("/b/w")
 
 
-def by_anybody(path: str) -> bool:
-    """Each server writes `/zookeeper/config` by itself and without a transaction."""
+def is_transactional_path(path: str) -> bool:
+    """Exclude `/zookeeper`, because each server writes its `config` znode without a transaction."""
     return not path.startswith("/zookeeper")
 
 
-def log(runs: Sequence[Run], ops: Sequence[Op], about: Callable[[str], bool] = by_writers) -> list[str]:
-    """Invariant D. ``about``: the paths whose changes were all recorded."""
-    wrong: list[str] = []
-    record = _Record(ops, about)
+def check_log(runs: Sequence[Run], ops: Sequence[Op], covers: Callable[[str], bool] = is_writer_path) -> list[str]:
+    """Check invariant D. ``covers`` selects the paths for which ``ops`` is complete."""
+    violations: list[str] = []
+    record = _OpIndex(ops, covers)
     for run in runs:
         missing = run.missing()
         if missing:
-            wrong.append(f"D: run {run.name} has holes: {len(missing)} changes never came, the first is {missing[0]}")
+            violations.append(
+                f"D: run {run.name} has holes: {len(missing)} changes never came, the first is {missing[0]}"
+            )
             continue
-        wrong += _unique(run)
-        for segment in _segments(run):
-            wrong += segment.ordered() + segment.true(record) + segment.in_step(record) + segment.complete(record)
-    return wrong
+        violations += _check_unique(run)
+        for segment in _split_segments(run):
+            violations += (
+                segment.check_order()
+                + segment.check_no_phantoms(record)
+                + segment.check_sequence(record)
+                + segment.check_counts(record)
+            )
+    return violations
 
 
-class _Record:
+class _OpIndex:
     """A record that can be searched by zxid."""
 
-    def __init__(self, ops: Sequence[Op], about: Callable[[str], bool]) -> None:
-        self.about = about
+    def __init__(self, ops: Sequence[Op], covers: Callable[[str], bool]) -> None:
+        self.covers = covers
         self._exact = {(op.kind, op.path, op.zxid) for op in ops if op.zxid}
         self._zxids: dict[tuple[str, str], list[int]] = defaultdict(list)
         for kind, path, zxid in self._exact:
             self._zxids[kind, path].append(zxid)
-        self._vague: dict[tuple[str, str], list[Op]] = defaultdict(list)
+        self._inexact: dict[tuple[str, str], list[Op]] = defaultdict(list)
         for op in ops:
             if not op.zxid:
-                self._vague[op.kind, op.path].append(op)
+                self._inexact[op.kind, op.path].append(op)
         self._ops = sorted(ops, key=lambda op: op.high)
         self._widest = max((op.high - op.low for op in ops), default=0)
 
     def has(self, kind: str, path: str, zxid: int) -> bool:
         return (kind, path, zxid) in self._exact or any(
-            op.low <= zxid <= op.high for op in self._vague.get((kind, path), ())
+            op.low <= zxid <= op.high for op in self._inexact.get((kind, path), ())
         )
 
-    def holds(self, op: Op) -> bool:
-        """The recorded changes that can be ``op``."""
+    def matches(self, op: Op) -> bool:
+        """Return whether any recorded change could be ``op``."""
         if op.zxid:
             return (op.kind, op.path, op.zxid) in self._exact
         return any(op.low <= zxid <= op.high for zxid in self._zxids.get((op.kind, op.path), ()))
 
-    def between(self, least: int, most: int) -> Iterator[Op]:
-        """The changes after ``least`` and up to ``most``."""
-        for op in self._ops[bisect_right(self._ops, least, key=lambda op: op.high) :]:
-            if op.high > most + self._widest:
+    def between(self, min_zxid: int, max_zxid: int) -> Iterator[Op]:
+        """Yield the changes after ``min_zxid`` and up to ``max_zxid``."""
+        for op in self._ops[bisect_right(self._ops, min_zxid, key=lambda op: op.high) :]:
+            if op.high > max_zxid + self._widest:
                 return
-            if op.low <= most and self.about(op.path):
+            if op.low <= max_zxid and self.covers(op.path):
                 yield op
 
 
-class _Told(NamedTuple):
+class _LoggedChange(NamedTuple):
     """One change in the log. If several writes were logged together, only the kind of the earlier ones is known."""
 
     kind: str
     zxid: int
-    sure: bool
+    is_exact: bool
     version: int | None
 
-    def fits(self, op: Op) -> bool:
-        """If a zxid is not sure, it is the highest possible one."""
+    def matches(self, op: Op) -> bool:
+        """Compare with ``op``. An inexact zxid is an upper bound."""
         version = op.version if self.kind != "data" or self.version is None else self.version
-        most = op.high if self.sure else FOREVER
-        return (self.kind, version) == (op.kind, op.version) and op.low <= self.zxid <= most
+        max_zxid = op.high if self.is_exact else MAX_ZXID
+        return (self.kind, version) == (op.kind, op.version) and op.low <= self.zxid <= max_zxid
 
 
-def _tells(told: Sequence[_Told], ops: Sequence[Op]) -> bool:
-    """Whether these are the first ``ops``. Those that may not have been committed can be missing."""
+def _is_prefix_of(logged: Sequence[_LoggedChange], ops: Sequence[Op]) -> bool:
+    """Return whether ``logged`` is a prefix of ``ops``, ignoring ops that may not have been committed."""
     expected = 0
     for op in ops:
-        if expected == len(told):
+        if expected == len(logged):
             break
-        if told[expected].fits(op):
+        if logged[expected].matches(op):
             expected += 1
         elif op.certain:
             return False
-    return expected == len(told)
+    return expected == len(logged)
 
 
 class _Segment:
-    """The changes between two gaps. Those from ``low`` to ``high`` must be there, and those from ``least`` to ``most``
-    can be there."""
+    """The log between two gaps. Zxids from ``low`` to ``high`` are required; ``min_zxid`` to ``max_zxid`` are allowed."""
 
-    def __init__(self, run: Run, least: int, low: int) -> None:
+    def __init__(self, run: Run, min_zxid: int, low: int) -> None:
         self.name = f"run {run.name}, after zxid {low:#x}"
-        self.least, self.low = least, low
-        self.high = self.most = FOREVER
+        self.min_zxid = min_zxid
+        self.low = low
+        self.high = self.max_zxid = MAX_ZXID
         self.entries: list[dict[str, Any]] = []
 
-    def seen(self) -> list[dict[str, Any]]:
+    def observed(self) -> list[dict[str, Any]]:
         """The changes that were seen when they happened."""
-        return [entry for entry in self.entries if not entry.get("inferred", False) and entry["kind"] in _TELLING]
+        return [entry for entry in self.entries if not entry.get("inferred", False) and entry["kind"] in _CHANGE_KINDS]
 
-    def ordered(self) -> list[str]:
-        highest, wrong = 0, []
-        for entry in self.seen():
+    def check_order(self) -> list[str]:
+        highest = 0
+        violations = []
+        for entry in self.observed():
             if entry.get("certain", True):
                 zxid = _zxid(entry)
                 if zxid < highest:
-                    wrong.append(f"D: {self.name}: change {entry['id']} ({zxid:#x}) comes after {highest:#x}")
+                    violations.append(f"D: {self.name}: change {entry['id']} ({zxid:#x}) comes after {highest:#x}")
                 highest = max(highest, zxid)
-        return wrong
+        return violations
 
-    def true(self, record: _Record) -> list[str]:
-        """The log has no change that nobody made."""
-        wrong = []
+    def check_no_phantoms(self, record: _OpIndex) -> list[str]:
+        """Check that every logged change really happened."""
+        violations = []
         for entry in self.entries:
-            kind, path, zxid = entry["kind"], entry["path"], _zxid(entry)
-            if kind not in _TELLING or not record.about(path) or not entry.get("certain", True):
+            kind = entry["kind"]
+            path = entry["path"]
+            zxid = _zxid(entry)
+            if kind not in _CHANGE_KINDS or not record.covers(path) or not entry.get("certain", True):
                 continue
             if not record.has(kind, path, zxid):
-                wrong.append(f"D: {self.name}: nobody did what change {entry['id']} tells: {entry}")
-        return wrong
+                violations.append(f"D: {self.name}: change {entry['id']} never happened: {entry}")
+        return violations
 
-    def in_step(self, record: _Record) -> list[str]:
+    def check_sequence(self, record: _OpIndex) -> list[str]:
         """The log has the changes of each path in their order, with the right versions."""
-        told: dict[str, list[_Told]] = defaultdict(list)
-        for entry in self.seen():
-            before = [_Told(entry["kind"], FOREVER, False, None)] * (entry.get("writes", 1) - 1)
-            last = _Told(entry["kind"], _zxid(entry), entry.get("certain", True), entry.get("version"))
-            told[entry["path"]] += [*before, last]
+        logged: dict[str, list[_LoggedChange]] = defaultdict(list)
+        for entry in self.observed():
+            before = [_LoggedChange(entry["kind"], MAX_ZXID, False, None)] * (entry.get("writes", 1) - 1)
+            last = _LoggedChange(entry["kind"], _zxid(entry), entry.get("certain", True), entry.get("version"))
+            logged[entry["path"]] += [*before, last]
         done: dict[str, list[Op]] = defaultdict(list)
-        for op in record.between(self.least, self.most):
+        for op in record.between(self.min_zxid, self.max_zxid):
             done[op.path].append(op)
-        wrong = []
-        for path, those in told.items():
+        violations = []
+        for path, changes in logged.items():
             ops = done[path]
-            if record.about(path) and not any(_tells(those, ops[at:]) for at in range(len(ops) - len(those) + 1)):
-                wrong.append(f"D: {self.name}: {path} is told as {those}, which is not how it was: {ops}")
-        return wrong
+            if record.covers(path) and not any(
+                _is_prefix_of(changes, ops[start:]) for start in range(len(ops) - len(changes) + 1)
+            ):
+                violations.append(f"D: {self.name}: {path} is logged as {changes}, which differs from: {ops}")
+        return violations
 
-    def complete(self, record: _Record) -> list[str]:
+    def check_counts(self, record: _OpIndex) -> list[str]:
         """The log has each change as often as it happened. Several writes can be one entry."""
-        told: Counter[tuple[str, str]] = Counter()
-        for entry in self.seen():
-            told[entry["kind"], entry["path"]] += entry.get("writes", 1)
-        must: Counter[tuple[str, str]] = Counter()
-        may: Counter[tuple[str, str]] = Counter()
-        for op in record.between(self.least, self.most):
+        logged: Counter[tuple[str, str]] = Counter()
+        for entry in self.observed():
+            logged[entry["kind"], entry["path"]] += entry.get("writes", 1)
+        required: Counter[tuple[str, str]] = Counter()
+        optional: Counter[tuple[str, str]] = Counter()
+        for op in record.between(self.min_zxid, self.max_zxid):
             certain = op.certain and self.low < op.low and op.high <= self.high
-            (must if certain else may)[op.kind, op.path] += 1
-        wrong = []
-        for (kind, path), count in must.items():
-            if told[kind, path] < count:
-                wrong.append(f"D: {self.name}: {path} was {kind} {count} times, which is told {told[kind, path]} times")
-        for (kind, path), count in told.items():
-            if record.about(path) and count > must[kind, path] + may[kind, path]:
-                most = must[kind, path] + may[kind, path]
-                wrong.append(f"D: {self.name}: {path} was {kind} {most} times, which is told {count} times")
-        return wrong
+            (required if certain else optional)[op.kind, op.path] += 1
+        violations = []
+        for (kind, path), count in required.items():
+            if logged[kind, path] < count:
+                violations.append(
+                    f"D: {self.name}: {path} was {kind} {count} times, but logged {logged[kind, path]} times"
+                )
+        for (kind, path), count in logged.items():
+            if record.covers(path) and count > required[kind, path] + optional[kind, path]:
+                max_zxid = required[kind, path] + optional[kind, path]
+                violations.append(f"D: {self.name}: {path} was {kind} {max_zxid} times, but logged {count} times")
+        return violations
 
 
-def _segments(run: Run) -> list[_Segment]:
+def _split_segments(run: Run) -> list[_Segment]:
     current: _Segment | None = None
     segments: list[_Segment] = []
     for number in sorted(run.entries):
         entry = run.entries[number]
         if entry["kind"] == "gap":
             if current is not None:
-                current.high, current.most = _zxid(entry), int(entry["until"], 16)
+                current.high = _zxid(entry)
+                current.max_zxid = int(entry["until"], 16)
             current = _Segment(run, _zxid(entry), int(entry["until"], 16))
             segments.append(current)
         elif current is None:  # the log begins with the first change that the bridge saw
@@ -325,21 +351,21 @@ def _segments(run: Run) -> list[_Segment]:
         else:
             current.entries.append(entry)
     if run.ended and current is not None:
-        sure = [_zxid(entry) for entry in current.seen() if entry.get("certain", True)]
-        current.high = max(sure, default=current.low + 1) - 1
+        exact_zxids = [_zxid(entry) for entry in current.observed() if entry.get("certain", True)]
+        current.high = max(exact_zxids, default=current.low + 1) - 1
     return segments
 
 
-def _unique(run: Run) -> list[str]:
-    seen: dict[tuple[str, str, str], int] = {}
-    wrong = []
+def _check_unique(run: Run) -> list[str]:
+    observed: dict[tuple[str, str, str], int] = {}
+    violations = []
     for number, entry in run.entries.items():
-        if entry["kind"] in _TELLING and entry.get("certain", True):
+        if entry["kind"] in _CHANGE_KINDS and entry.get("certain", True):
             key = entry["kind"], entry["path"], entry["zxid"]
-            if key in seen:
-                wrong.append(f"D: changes {seen[key]} and {number} of run {run.name} tell the same: {entry}")
-            seen[key] = number
-    return wrong
+            if key in observed:
+                violations.append(f"D: changes {observed[key]} and {number} of run {run.name} are duplicates: {entry}")
+            observed[key] = number
+    return violations
 
 
 def _row(name: str, znode: Znode) -> tuple[str, str, int, int, int, str]:

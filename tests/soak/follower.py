@@ -1,5 +1,4 @@
-"""A page that stays open during the whole run. It reconnects and subscribes again, and keeps only the values from
-frames."""
+"""A WebSocket client that reconnects and resubscribes like a browser, and checks the frames it receives."""
 
 from __future__ import annotations
 
@@ -20,7 +19,7 @@ from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import Stack
 from zkbridge.protocol.patch import apply_patch
 
-_CLOSED = (OSError, TimeoutError, ConnectionClosed, InvalidHandshake, InvalidMessage, EOFError)
+_CONNECTION_ERRORS = (OSError, TimeoutError, ConnectionClosed, InvalidHandshake, InvalidMessage, EOFError)
 
 
 class Follower:
@@ -30,24 +29,25 @@ class Follower:
     def __init__(self, stack: Stack, topics: list[str], logbook: Logbook | None = None) -> None:
         self.topics = list(topics)
         self.values: dict[str, Any] = {}
-        self.wrong: list[str] = []
+        self.violations: list[str] = []
         self.connections = 0
         self.connected = False
+        # The state of the bridge in the last beat.
         self.bridge = ""
-        """The state of the bridge in the last beat."""
-        self._stack, self._logbook = stack, logbook
-        self._places: dict[str, tuple[int, int]] = {}
-        self._floors: dict[str, tuple[int, int]] = {}
+        self._stack = stack
+        self._logbook = logbook
+        self._positions: dict[str, tuple[int, int]] = {}
+        self._min_positions: dict[str, tuple[int, int]] = {}
         self._run = ""
         self._zxid = 0
-        self._reign = 0
-        self._taken = self._acked = 0
-        self._heard = 0.0
+        self._epoch = 0
+        self._received_count = self._acked_count = 0
+        self._last_frame_at = 0.0
         self._socket: ClientConnection | None = None
         self._task: asyncio.Task[None] | None = None
 
     async def __aenter__(self) -> Follower:
-        self._task = asyncio.create_task(self._keep_up())
+        self._task = asyncio.create_task(self._run_forever())
         return self
 
     async def __aexit__(self, *exception: object) -> None:
@@ -56,47 +56,46 @@ class Follower:
         with contextlib.suppress(asyncio.CancelledError):
             await self._task
 
-    async def until(self, what: str, question: Callable[[], object], seconds: float = 30.0) -> float:
-        """Wait until the answer is true. Returns how many seconds this took. Raise TimeoutError with the text
-        ``what``."""
-        begun = time.monotonic()
+    async def until(self, description: str, predicate: Callable[[], object], seconds: float = 30.0) -> float:
+        """Wait until the predicate is true, and return the elapsed seconds. Raise `TimeoutError` otherwise."""
+        started_at = time.monotonic()
         assert self._task is not None
-        while self._task.done() or not question():
+        while self._task.done() or not predicate():
             if self._task.done():
                 self._task.result()
-            if time.monotonic() - begun > seconds * TIMEOUT_SCALE:
-                known = f"{self.values.get('status')}; {self.wrong[-2:]}"
-                raise TimeoutError(f"{what}: not so within {seconds * TIMEOUT_SCALE:g} s; {known}")
+            if time.monotonic() - started_at > seconds * TIMEOUT_SCALE:
+                context = f"{self.values.get('status')}; {self.violations[-2:]}"
+                raise TimeoutError(f"{description}: timed out after {seconds * TIMEOUT_SCALE:g} s; {context}")
             await asyncio.sleep(0.01)
-        return time.monotonic() - begun
+        return time.monotonic() - started_at
 
     async def subscribe(self, topic: str) -> None:
         """Subscribe to a topic, or request a new snapshot of it."""
         if topic not in self.topics:
             self.topics.append(topic)
-        await self._say({"op": "subscribe", "topic": topic})
+        await self._send({"op": "subscribe", "topic": topic})
 
     async def unsubscribe(self, topic: str) -> None:
         self.topics.remove(topic)
-        await self._say({"op": "unsubscribe", "topic": topic})
+        await self._send({"op": "unsubscribe", "topic": topic})
 
     def status(self) -> dict[str, Any]:
         value: dict[str, Any] = self.values.get("status", {})
         return value
 
-    def live(self) -> bool:
+    def is_live(self) -> bool:
         """Whether a page would show everything as live (docs/reference/protocol.md, Liveness)."""
-        heard = time.monotonic() - self._heard < 2.5
-        return self.connected and heard and self.bridge == "up" and self.status().get("state") == "live"
+        is_recent = time.monotonic() - self._last_frame_at < 2.5
+        return self.connected and is_recent and self.bridge == "up" and self.status().get("state") == "live"
 
-    async def _say(self, frame: dict[str, Any]) -> None:
+    async def _send(self, frame: dict[str, Any]) -> None:
         if self._socket is not None:
             with contextlib.suppress(ConnectionClosed):
                 await self._socket.send(json.dumps(frame))
 
-    async def _keep_up(self) -> None:
+    async def _run_forever(self) -> None:
         while True:
-            with contextlib.suppress(*_CLOSED):
+            with contextlib.suppress(*_CONNECTION_ERRORS):
                 async with connect(
                     self._stack.origin.replace("http", "ws", 1) + "/live",
                     origin=self._stack.origin,  # type: ignore[arg-type]
@@ -106,75 +105,80 @@ class Follower:
                     open_timeout=5,
                 ) as socket:
                     await self._follow(socket)
-            self._socket, self.connected = None, False
+            self._socket = None
+            self.connected = False
             await asyncio.sleep(random.uniform(0.1, 0.3))  # noqa: S311
 
     async def _follow(self, socket: ClientConnection) -> None:
-        self._socket, self._taken, self._acked = socket, 0, 0
-        self._places.clear()
+        self._socket = socket
+        self._received_count = 0
+        self._acked_count = 0
+        self._positions.clear()
         self.connections += 1
         self.connected = True
         for topic in self.topics:
-            await self._say({"op": "subscribe", "topic": topic})
+            await self._send({"op": "subscribe", "topic": topic})
         async for text in socket:
-            self._taken += 1
-            self._heard = time.monotonic()
+            self._received_count += 1
+            self._last_frame_at = time.monotonic()
             frame = msgspec.json.decode(text)
-            if frame["type"] == "heartbeat" or self._taken - self._acked >= 8:
-                self._acked = self._taken
-                await self._say({"op": "ack", "n": self._taken})
-            self._take(frame)
+            if frame["type"] == "heartbeat" or self._received_count - self._acked_count >= 8:
+                self._acked_count = self._received_count
+                await self._send({"op": "ack", "n": self._received_count})
+            self._handle_frame(frame)
             if self._logbook is not None:
-                await self._logbook.fill(self)
+                await self._logbook.request_missing(self)
 
-    def _take(self, frame: dict[str, Any]) -> None:
-        kind, topic = frame["type"], frame.get("topic", "")
+    def _handle_frame(self, frame: dict[str, Any]) -> None:
+        kind = frame["type"]
+        topic = frame.get("topic", "")
         if kind == "hello":
             if frame["run"] and frame["run"] != self._run:
-                self._run, self._zxid = frame["run"], 0
-                self._places.clear()
-                self._floors.clear()
+                self._run = frame["run"]
+                self._zxid = 0
+                self._positions.clear()
+                self._min_positions.clear()
                 if self._logbook is not None:
                     self._logbook.begin(frame["run"])
         elif kind == "heartbeat":
             self.bridge = frame.get("bridge", "up")
         elif kind == "error":
-            self.wrong.append(f"C: trouble with topic {topic!r}: {frame['problem']}")
+            self.violations.append(f"C: error in topic {topic!r}: {frame['problem']}")
         elif topic in self.topics:
-            self._show(topic, frame)
+            self._apply_update(topic, frame)
 
-    def _show(self, topic: str, frame: dict[str, Any]) -> None:
-        place = frame["epoch"], frame["seq"]
-        if place < self._floors.get(topic, place):
-            self.wrong.append(f"F: {topic} went back from (epoch, seq) {self._floors[topic]} to {place}")
-        self._floors[topic] = place
+    def _apply_update(self, topic: str, frame: dict[str, Any]) -> None:
+        position = frame["epoch"], frame["seq"]
+        if position < self._min_positions.get(topic, position):
+            self.violations.append(f"F: {topic} went back from (epoch, seq) {self._min_positions[topic]} to {position}")
+        self._min_positions[topic] = position
         if frame["type"] == "snapshot":
-            self.values[topic] = news = frame["data"]
+            self.values[topic] = update = frame["data"]
         else:
-            before = self._places.get(topic)
-            if before is None or place != (before[0], before[1] + 1):
-                self.wrong.append(f"C: a delta of {topic} at {place} after {before}")
+            before = self._positions.get(topic)
+            if before is None or position != (before[0], before[1] + 1):
+                self.violations.append(f"C: a delta of {topic} at {position} after {before}")
                 return
-            news = frame["patch"]
-            self.values[topic] = apply_patch(self.values[topic], news)
-        self._places[topic] = place
+            update = frame["patch"]
+            self.values[topic] = apply_patch(self.values[topic], update)
+        self._positions[topic] = position
         if topic == "status":
             zxid = int(self.values[topic].get("zxid") or "0", 16)
             if zxid < self._zxid:
-                self.wrong.append(f"F: the zxid shown went back from {self._zxid:#x} to {zxid:#x}")
+                self.violations.append(f"F: the zxid shown went back from {self._zxid:#x} to {zxid:#x}")
             self._zxid = zxid
         elif topic == "ensemble":
-            self._watch_leaders(self.values[topic])
+            self._check_leaders(self.values[topic])
         elif self._logbook is not None and topic.startswith("changes"):
-            whole = self.values[topic]["changes"]
-            changes = {key: whole[key] for key in news.get("changes", {}) if key in whole}
-            self._logbook.take(topic, changes, self.values[topic]["last"])
+            all_changes = self.values[topic]["changes"]
+            changes = {key: all_changes[key] for key in update.get("changes", {}) if key in all_changes}
+            self._logbook.add(topic, changes, self.values[topic]["last"])
 
-    def _watch_leaders(self, ensemble: dict[str, Any]) -> None:
-        leading = [ident for ident, server in ensemble["servers"].items() if server["role"] == "leading"]
+    def _check_leaders(self, ensemble: dict[str, Any]) -> None:
+        leading = [server_id for server_id, server in ensemble["servers"].items() if server["role"] == "leading"]
         if len(leading) > 1:
-            self.wrong.append(f"G: {leading} are shown as leading at the same time")
-        reign = ensemble.get("epoch") or self._reign
-        if reign < self._reign:
-            self.wrong.append(f"G: epoch {reign} is shown after epoch {self._reign}")
-        self._reign = reign
+            self.violations.append(f"G: {leading} are shown as leading at the same time")
+        epoch = ensemble.get("epoch") or self._epoch
+        if epoch < self._epoch:
+            self.violations.append(f"G: epoch {epoch} is shown after epoch {self._epoch}")
+        self._epoch = epoch

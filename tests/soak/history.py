@@ -1,4 +1,4 @@
-"""The history that a bridge has recorded, beside the transaction logs of the servers."""
+"""Compare a bridge's recorded history with the servers' transaction logs."""
 
 from __future__ import annotations
 
@@ -14,29 +14,28 @@ from zkbridge.history.change_store import CHANGES_FILE
 from zkbridge.model.znode import join
 
 
-def recorded(folder: Path) -> list[Op]:
+def read_recorded(directory: Path) -> list[Op]:
     """All changes of znodes in the history of a bridge that has ended, in their order."""
     database: list[duckdb.DuckDBPyConnection] = []
 
-    def opens() -> bool:
+    def try_open() -> bool:
         try:
-            database.append(duckdb.connect(str(folder / "kept" / CHANGES_FILE), read_only=True))
-        except duckdb.IOException:  # the history's process still writes
+            database.append(duckdb.connect(str(directory / "history" / CHANGES_FILE), read_only=True))
+        except duckdb.IOException:  # The history process still holds the lock.
             return False
         return True
 
-    wait_for("the history is written", opens)
-    words = "SELECT kind, parent, name, zxid, version FROM changes WHERE kind <> 'acl' ORDER BY zxid, number"
-    rows = database[0].execute(words).fetchall()
+    wait_for("the history is written", try_open)
+    query = "SELECT kind, parent, name, zxid, version FROM changes WHERE kind <> 'acl' ORDER BY zxid, number"
+    rows = database[0].execute(query).fetchall()
     return [Op(kind, join(parent, name), zxid, zxid, max(version, 0)) for kind, parent, name, zxid, version in rows]
 
 
-def judge(ensemble: RunningEnsemble, stack: Stack, folder: Path, first: str) -> list[str]:
-    """End the bridge, and compare its history in ``folder`` with the transaction logs, from the creation of the znode
-    ``first`` on. Returns what is wrong."""
+def check_history(ensemble: RunningEnsemble, stack: Stack, directory: Path, first: str) -> list[str]:
+    """Stop the bridge, and check its history from the creation of the znode ``first``. Return the violations."""
     stack.process("bridge").terminate()
     stack.process("bridge").wait()
     logged = transactions.committed([ensemble.home(server) for server in ensemble.processes])
-    (begin,) = (op.zxid for op in logged if op.path == first)
-    told = [op for op in recorded(folder) if op.zxid >= begin]
-    return checks.same_history(told, [op for op in logged if op.zxid >= begin])
+    (first_zxid,) = (op.zxid for op in logged if op.path == first)
+    recorded_ops = [op for op in read_recorded(directory) if op.zxid >= first_zxid]
+    return checks.check_history(recorded_ops, [op for op in logged if op.zxid >= first_zxid])

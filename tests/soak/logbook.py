@@ -7,7 +7,7 @@ from typing import Any, Protocol
 from zkbridge.protocol.topics import format_topic
 
 
-class Asking(Protocol):
+class Subscriber(Protocol):
     topics: list[str]
 
     async def subscribe(self, topic: str) -> None: ...
@@ -22,12 +22,11 @@ class Run:
         self.ended = False
         self.entries: dict[int, dict[str, Any]] = {}
 
-    def end(self, asked: bool) -> None:
-        """The bridge was killed. ``asked``: missing entries had been requested but had not come. Then the log counts
-        only up to the first of these."""
+    def mark_killed(self, was_backfilling: bool) -> None:
+        """Mark the run as killed. If missing entries were still being fetched, truncate the log at the first."""
         self.ended = True
         missing = self.missing()
-        if asked and missing:
+        if was_backfilling and missing:
             self.entries = {number: entry for number, entry in self.entries.items() if number < missing[0]}
 
     @property
@@ -42,63 +41,63 @@ class Logbook:
     """``parts``: paths that together contain everything that changes. If the latest 1,000 entries leave a gap, the
     entries of each path are requested."""
 
-    WHOLE = format_topic("changes", limit=1_000)
+    FULL_TOPIC = format_topic("changes", limit=1_000)
 
     def __init__(self, parts: list[str]) -> None:
         self.runs: list[Run] = []
-        self.wrong: list[str] = []
+        self.violations: list[str] = []
         self._parts = [format_topic("changes", limit=1_000, prefix=path) for path in parts]
-        self._asked: set[str] = set()
-        self._hole = False
+        self._requested: set[str] = set()
+        self._has_hole = False
 
     def begin(self, name: str) -> None:
         """The bridge was started or restarted."""
         if self.runs:
-            self.runs[-1].end(asked=not self.filled)
+            self.runs[-1].mark_killed(was_backfilling=not self.is_complete)
         self.runs.append(Run(name))
-        self._asked.clear()
-        self._hole = False
+        self._requested.clear()
+        self._has_hole = False
 
-    def take(self, topic: str, changes: dict[str, dict[str, Any]], last: int) -> None:
+    def add(self, topic: str, changes: dict[str, dict[str, Any]], last: int) -> None:
         """Store the entries of a snapshot, or those that a patch has changed."""
         run = self.runs[-1]
         before = run.last
-        fresh = list[int]()
+        new_ids = list[int]()
         for number, entry in sorted((int(key), entry) for key, entry in changes.items()):
             if entry["id"] != number:
-                self.wrong.append(f"D: change {number} calls itself {entry['id']}")
+                self.violations.append(f"D: change {number} calls itself {entry['id']}")
             if number not in run.entries:
-                fresh.append(number)
-            elif not _are_one(run.entries[number], entry):
-                self.wrong.append(f"D: change {number} of run {run.name} was {run.entries[number]}, then {entry}")
+                new_ids.append(number)
+            elif not _is_same_change(run.entries[number], entry):
+                self.violations.append(f"D: change {number} of run {run.name} was {run.entries[number]}, then {entry}")
             run.entries[number] = entry
-        if topic == self.WHOLE:
-            newest = max(map(int, changes), default=last)  # another topic may have told it before
-            if fresh and newest != last:
-                self.wrong.append(f"D: the newest change is {newest}, the topic says {last}")
-            if fresh and fresh[0] > before + 1:
-                self._hole = True
+        if topic == self.FULL_TOPIC:
+            newest = max(map(int, changes), default=last)  # Another topic may have delivered it already.
+            if new_ids and newest != last:
+                self.violations.append(f"D: the newest change is {newest}, the topic says {last}")
+            if new_ids and new_ids[0] > before + 1:
+                self._has_hole = True
         else:
-            self._asked.discard(topic)
+            self._requested.discard(topic)
 
-    async def fill(self, page: Asking) -> None:
+    async def request_missing(self, page: Subscriber) -> None:
         """Request the missing entries, and end these subscriptions afterwards."""
         for topic in self._parts:
-            if self._hole:
-                self._asked.add(topic)
+            if self._has_hole:
+                self._requested.add(topic)
                 await page.subscribe(topic)
-            elif topic in page.topics and topic not in self._asked:
+            elif topic in page.topics and topic not in self._requested:
                 await page.unsubscribe(topic)
-        self._hole = False
+        self._has_hole = False
 
     @property
-    def filled(self) -> bool:
-        return not self._hole and not self._asked
+    def is_complete(self) -> bool:
+        return not self._has_hole and not self._requested
 
 
-def _are_one(before: dict[str, Any], now: dict[str, Any]) -> bool:
-    """Whether only the author is new, whom the leader may tell later, and with it the exact zxid of a deletion."""
-    told = (
+def _is_same_change(before: dict[str, Any], now: dict[str, Any]) -> bool:
+    """Return whether the entries differ only in what the stream can add later: the author and an exact zxid."""
+    mutable_fields = (
         {"session", "session_name"} if before.get("certain", True) else {"session", "session_name", "zxid", "certain"}
     )
-    return all(before.get(key) == now.get(key) for key in {*before, *now} - told)
+    return all(before.get(key) == now.get(key) for key in {*before, *now} - mutable_fields)

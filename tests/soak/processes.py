@@ -1,4 +1,4 @@
-"""The processes of a battery. `tests.support.stack` starts the bridge and the web process."""
+"""The processes of a soak test: the instrumented stack and the writers."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.support.stack import ROOT, Stack
 from zkbridge.model.znode import Znode
 
 
-class WatchedStack(Stack):
+class InstrumentedStack(Stack):
     """A stack whose bridge is `tests.soak.bridge`, started with ``options``."""
 
     def __init__(self, hosts: str, *options: str) -> None:
@@ -42,22 +42,22 @@ class WatchedStack(Stack):
 
     def dump(self) -> Dump:
         """The current state of the bridge."""
-        wait_for("the bridge runs", self._socket.exists, 20)  # before that, the signal would end it
+        wait_for("the bridge runs", self._socket.exists, 20)  # Any earlier, the signal would kill it.
         path = self.directory / "dump"
         path.unlink(missing_ok=True)
         self.process("bridge").send_signal(signal.SIGUSR1)
-        wait_for("the bridge says what it knows", path.exists, 20)
+        wait_for("the bridge writes its dump", path.exists, 20)
         return msgspec.msgpack.decode(path.read_bytes(), type=Dump)
 
-    def keep_logs(self, folder: Path) -> None:
+    def keep_logs(self, directory: Path) -> None:
         for log in self.directory.glob("*.log"):
-            shutil.copy(log, folder)
+            shutil.copy(log, directory)
 
-    def descriptors(self) -> int:
+    def count_descriptors(self) -> int:
         """Open files of the web process."""
         return len(os.listdir(f"/proc/{self.process('web').pid}/fd"))
 
-    def resident(self, name: str) -> float:
+    def read_resident_mb(self, name: str) -> float:
         """Memory of a process, MB."""
         pages = Path(f"/proc/{self.process(name).pid}/statm").read_text().split()[1]
         return int(pages) * os.sysconf("SC_PAGESIZE") / 1e6
@@ -70,11 +70,11 @@ def znodes(dump: Dump) -> dict[str, Znode]:
 class Writers:
     """``finish`` ends the writes, and ``release`` ends the writers' sessions."""
 
-    def __init__(self, hosts: str, folder: Path, seed: int, rate: float) -> None:
-        self.folder = folder
-        with (folder / "writers.log").open("wb") as log:
+    def __init__(self, hosts: str, directory: Path, seed: int, rate: float) -> None:
+        self.directory = directory
+        with (directory / "writers.log").open("wb") as log:
             self._process = subprocess.Popen(
-                [sys.executable, "-m", "tests.soak.writers", hosts, str(folder), str(seed), str(rate)],
+                [sys.executable, "-m", "tests.soak.writers", hosts, str(directory), str(seed), str(rate)],
                 cwd=ROOT,
                 stdin=subprocess.PIPE,
                 stdout=log,
@@ -82,23 +82,23 @@ class Writers:
             )
 
     def wait_until_writing(self) -> None:
-        wait_for("the writers write", lambda: self._there("ready"), 60)
+        wait_for("the writers write", lambda: self._has_file("ready"), 60)
 
     def finish(self) -> Summary:
         self._process.send_signal(signal.SIGTERM)
-        wait_for("the writers have finished", lambda: self._there("summary"), 60)
-        return msgspec.json.decode((self.folder / "summary").read_bytes(), type=Summary)
+        wait_for("the writers have finished", lambda: self._has_file("summary"), 60)
+        return msgspec.json.decode((self.directory / "summary").read_bytes(), type=Summary)
 
     def release(self) -> None:
         if self._process.poll() is None:
             self._process.kill()
         self._process.wait()
 
-    def _there(self, name: str) -> bool:
-        assert self._process.poll() is None, (self.folder / "writers.log").read_text()
-        return (self.folder / name).exists()
+    def _has_file(self, name: str) -> bool:
+        assert self._process.poll() is None, (self.directory / "writers.log").read_text()
+        return (self.directory / name).exists()
 
 
-def since(begun: float) -> float:
+def scaled_seconds_since(started_at: float) -> float:
     """Seconds, divided by the scale of this machine."""
-    return (time.monotonic() - begun) / TIMEOUT_SCALE
+    return (time.monotonic() - started_at) / TIMEOUT_SCALE

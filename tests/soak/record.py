@@ -17,10 +17,10 @@ class Op(msgspec.Struct, frozen=True):
     path: str
     low: int
     high: int
+    # The version of the data after the change.
     version: int = 0
-    """The version of the data after the change."""
+    # False if the change may not have been committed.
     certain: bool = True
-    """False if the change may not have been committed."""
 
     @property
     def zxid(self) -> int:
@@ -28,7 +28,7 @@ class Op(msgspec.Struct, frozen=True):
         return self.low if self.low == self.high else 0
 
 
-def ephemeral(path: str) -> bool:
+def is_ephemeral(path: str) -> bool:
     """Whether a path has a name that writers give to their ephemeral znodes."""
     return name_of(path).startswith("e")
 
@@ -36,18 +36,18 @@ def ephemeral(path: str) -> bool:
 class Summary(msgspec.Struct, frozen=True):
     """The writers' summary at the end: how much they wrote, and which znodes must exist."""
 
+    # Committed transactions. A multi counts once.
     writes: int
-    """Committed transactions. A multi counts once."""
     seconds: float
+    # All znodes of the writers that must exist now.
     paths: list[str]
-    """All znodes of the writers that must exist now."""
+    # Errors in a writer's model of its own znodes. Any of these invalidates the record.
     broken: list[str] = []
-    """Cases in which a writer had a wrong idea of its own znodes. Then the record proves nothing."""
 
 
-_line = msgspec.json.Decoder(Op)
+_op_decoder = msgspec.json.Decoder(Op)
 
 
 def read(path: Path) -> list[Op]:
     """Everything that was recorded until now."""
-    return [_line.decode(line) for line in path.read_bytes().splitlines()]
+    return [_op_decoder.decode(line) for line in path.read_bytes().splitlines()]

@@ -1,4 +1,4 @@
-"""One run of the battery: writes, faults, and the checks at the end."""
+"""One run of the soak test: writes, faults, and the final checks."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ import msgspec
 
 from tests.soak import checks, history, record, transactions, truth, walk
 from tests.soak.bridge import Dump
-from tests.soak.checks import Weight
-from tests.soak.faults import FAULTS, Field, schedule
+from tests.soak.checks import MemoryUsage
+from tests.soak.faults import FAULTS, FaultInjector, generate_schedule
 from tests.soak.follower import Follower
 from tests.soak.logbook import Logbook
-from tests.soak.processes import WatchedStack, Writers, since, znodes
+from tests.soak.processes import InstrumentedStack, Writers, scaled_seconds_since, znodes
 from tests.soak.writers import DIRECTORIES, WRITERS
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
@@ -25,302 +25,323 @@ from tests.support.proxy import Proxy, proxied
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import format_topic
 
-LEAST = 100 / TIMEOUT_SCALE
-"""Writes a second. A run with fewer writes proves nothing."""
+# Writes a second. A run with fewer writes proves nothing.
+MIN_WRITES_PER_SECOND = 100 / TIMEOUT_SCALE
 
-HEAL = 10.0
-"""Seconds within which the tree must equal a fresh read."""
+# Seconds within which the tree must equal a fresh read.
+MAX_CONVERGENCE_SECONDS = 10.0
 
-LONG = 240.0
-"""A run needs this many seconds before memory can be judged, and before the quorum is lost for a whole minute."""
+# A run needs this many seconds before memory can be judged, and before the quorum is lost for a whole minute.
+LONG_RUN_SECONDS = 240.0
 
-KEEPING = {"autopurge.purgeInterval": "0"}
-"""Settings of the servers. Their logs must be kept until the end."""
+# Settings of the servers. Their logs must be kept until the end.
+KEEP_LOGS_SETTINGS = {"autopurge.purgeInterval": "0"}
 
-SETTINGS = {"forceSync": "yes", **KEEPING}
-"""Settings of servers that are killed. Unlike a lab's servers, they wait for the disk. Otherwise a server that comes
-back would acknowledge writes before it has joined, and ZooKeeper 3.8 can lose transactions because of this
-(ZOOKEEPER-4646, ZOOKEEPER-4685)."""
+# Settings of servers that are killed. Unlike a lab's servers, they wait for the disk. Otherwise a server that comes
+# back would acknowledge writes before it has joined, and ZooKeeper 3.8 can lose transactions because of this
+# (ZOOKEEPER-4646, ZOOKEEPER-4685).
+SETTINGS = {"forceSync": "yes", **KEEP_LOGS_SETTINGS}
 
-FIRST = "/first"
-"""Created before the writers begin. From then on, the history must be complete."""
+# Created before the writers begin. From then on, the history must be complete.
+FIRST_PATH = "/first"
 
-TOPS = [f"/b/w{number}" for number in range(WRITERS)]
-WINDOWS = ["/", "/b", *TOPS, *(f"{top}/d{number}" for top in TOPS for number in range(DIRECTORIES))]
-FOLLOWED = [path for top in TOPS for path in (top, f"{top}/mark", *(f"{top}/d0/n{n:02}" for n in range(7)))]
-"""Znodes whose topics a page follows during the whole run."""
+WRITER_ROOTS = [f"/b/w{number}" for number in range(WRITERS)]
+WINDOWS = ["/", "/b", *WRITER_ROOTS, *(f"{root}/d{number}" for root in WRITER_ROOTS for number in range(DIRECTORIES))]
+# Znodes whose topics a page follows during the whole run.
+FOLLOWED = [path for root in WRITER_ROOTS for path in (root, f"{root}/mark", *(f"{root}/d0/n{n:02}" for n in range(7)))]
 
 
-class Figures(msgspec.Struct):
+class RunStats(msgspec.Struct):
     """The measured values of a run."""
 
     faults: list[str] = []
     writes: int = 0
     seconds: float = 0.0
     znodes: int = 0
-    healed: float = 0.0
-    """Seconds from the end of the last fault until the tree equals a fresh read."""
+    # Seconds from the end of the last fault until the tree equals a fresh read.
+    convergence_seconds: float = 0.0
     changes: int = 0
     runs: int = 0
     gaps: int = 0
+    # Znodes whose whole Stat was compared. Of all others, only the rows in lists were.
     stats: int = 0
-    """Znodes whose whole Stat was compared. Of all others, only the rows in lists were."""
+    # Changes in the servers' transaction logs.
     logged: int = 0
-    """Changes in the servers' transaction logs."""
     checked: int = 0
     mismatches: int = 0
     dropped: int = 0
-    warm: Weight | None = None
-    """The memory of the processes after their start. None if the run is too short for this."""
-    last: Weight | None = None
+    # The memory of the processes after their start. None if the run is too short for this.
+    warm: MemoryUsage | None = None
+    last: MemoryUsage | None = None
 
 
-class Battery:
-    """Use it as ``async with battery(…) as b``. Call `b.trouble` for some time, and then `b.judge`. ``wrong`` lists
-    what did not hold."""
+class SoakRun:
+    """A running soak test. Call `inject_faults`, then `verify`."""
 
     def __init__(
         self,
-        field: Field,
+        injector: FaultInjector,
         writers: Writers,
         page: Follower,
         others: list[Follower],
-        book: Logbook,
-        kept: Path | None = None,
+        logbook: Logbook,
+        history_root: Path | None = None,
     ) -> None:
-        self.field, self.figures, self.kept = field, Figures(), kept
-        self.wrong: list[str] = []
-        self._writers, self._page, self._others, self._book = writers, page, others, book
-        self._base: tuple[Dump, int] | None = None
+        self.injector = injector
+        self.stats = RunStats()
+        self.history_root = history_root
+        self.violations: list[str] = []
+        self._writers = writers
+        self._page = page
+        self._others = others
+        self._logbook = logbook
+        self._baseline: tuple[Dump, int] | None = None
 
     async def begin(self) -> None:
         await asyncio.to_thread(self._writers.wait_until_writing)
-        await self._page.until("live", self._page.live, 60)
-        stack = self.field.stack
-        self._base = await asyncio.to_thread(stack.dump), stack.descriptors()
+        await self._page.until("live", self._page.is_live, 60)
+        stack = self.injector.stack
+        self._baseline = await asyncio.to_thread(stack.dump), stack.count_descriptors()
 
-    async def trouble(self, seed: int, seconds: float, say: Callable[[str], None], least: int = len(FAULTS)) -> None:
-        """Cause faults in the order of the seed. Each is repaired before the next. The ``least`` come in any case, and
-        then more until the time is over.
+    async def inject_faults(
+        self, seed: int, seconds: float, log: Callable[[str], None], min_faults: int = len(FAULTS)
+    ) -> None:
+        """Inject at least ``min_faults`` faults, and more until the time is up. Each is repaired before the next.
 
-        In the second half of a long run, bridge and web process are not killed, so that their memory can be compared.
-        It is measured twice: when half of this time is over and all other faults have come again, and at the end.
+        In the second half of a long run, the bridge and the web process are not killed, so that their memory can be
+        compared. It is measured after three quarters of the run, once every other fault has recurred, and at the end.
         """
-        stack, begun, late = self.field.stack, time.monotonic(), 0
-        if seconds >= LONG:
-            self.field.outage = 60.0
-        for number, (pause, name, dice) in enumerate(schedule(seed)):
-            passed = time.monotonic() - begun
-            if passed > seconds and number >= least:
+        stack = self.injector.stack
+        started_at = time.monotonic()
+        late_faults = 0
+        if seconds >= LONG_RUN_SECONDS:
+            self.injector.outage_seconds = 60.0
+        for number, (pause, name, rng) in enumerate(generate_schedule(seed)):
+            elapsed = time.monotonic() - started_at
+            if elapsed > seconds and number >= min_faults:
                 break
-            if seconds >= LONG and passed > seconds / 2:
+            if seconds >= LONG_RUN_SECONDS and elapsed > seconds / 2:
                 if name in ("killed_bridge", "killed_web"):
                     continue
-                late += 1
-                if self.figures.warm is None and late > len(FAULTS) and passed > seconds * 0.75:
-                    self.figures.warm = await self._weigh()
+                late_faults += 1
+                if self.stats.warm is None and late_faults > len(FAULTS) and elapsed > seconds * 0.75:
+                    self.stats.warm = await self._measure_memory()
             await asyncio.sleep(pause)
-            weight = f"{stack.resident('bridge'):.0f} and {stack.resident('web'):.0f} MB"
-            say(f"{time.monotonic() - begun:6.1f} s  {name:16}{weight}")
-            self.figures.faults.append(name)
-            await getattr(self.field, name)(dice)
-            await self.field.healed()
+            memory = f"{stack.read_resident_mb('bridge'):.0f} and {stack.read_resident_mb('web'):.0f} MB"
+            log(f"{time.monotonic() - started_at:6.1f} s  {name:16}{memory}")
+            self.stats.faults.append(name)
+            await getattr(self.injector, name)(rng)
+            await self.injector.wait_until_live()
         await asyncio.sleep(1.0)
 
-    async def judge(self) -> list[str]:
-        """End the writes, and compare everything. Returns what is wrong."""
+    async def verify(self) -> list[str]:
+        """Stop the writers, run all checks, and return the violations."""
         summary = await asyncio.to_thread(self._writers.finish)
-        figures = self.figures
-        figures.writes, figures.seconds = summary.writes, summary.seconds
-        if summary.writes < LEAST * summary.seconds:
-            self.wrong.append(f"void: only {summary.writes} writes in {summary.seconds:.1f} s")
-        self.wrong += [f"void: {words}" for words in summary.broken]
-        real = await self._heal()
-        mine = {path for path in real if checks.by_writers(path)}
-        if mine != set(summary.paths):
-            self.wrong.append(f"void: the writers' record is wrong about {sorted(mine ^ set(summary.paths))[:3]}")
-        await self._compare_memory()
-        await self._compare_frames(real)
-        await self._compare_log()
-        await self._compare_costs()
-        if self.kept is not None:
-            self.wrong += await asyncio.to_thread(
-                history.judge, self.field.ensemble, self.field.stack, self.kept, FIRST
+        stats = self.stats
+        stats.writes = summary.writes
+        stats.seconds = summary.seconds
+        if summary.writes < MIN_WRITES_PER_SECOND * summary.seconds:
+            self.violations.append(f"void: only {summary.writes} writes in {summary.seconds:.1f} s")
+        self.violations += [f"void: {text}" for text in summary.broken]
+        actual = await self._wait_for_convergence()
+        writer_paths = {path for path in actual if checks.is_writer_path(path)}
+        if writer_paths != set(summary.paths):
+            self.violations.append(
+                f"void: the writers' record is wrong about {sorted(writer_paths ^ set(summary.paths))[:3]}"
             )
-        return [*self.wrong, *self.field.wrong]
+        await self._compare_memory()
+        await self._compare_frames(actual)
+        await self._compare_log()
+        await self._compare_resources()
+        if self.history_root is not None:
+            self.violations += await asyncio.to_thread(
+                history.check_history, self.injector.ensemble, self.injector.stack, self.history_root, FIRST_PATH
+            )
+        return [*self.violations, *self.injector.violations]
 
-    async def tree(self, within: float) -> tuple[dict[str, Znode], list[str], float]:
+    async def compare_tree(self, timeout_seconds: float) -> tuple[dict[str, Znode], list[str], float]:
         """Read the whole tree, and wait for at most ``within`` seconds until the bridge's tree is equal. Returns the
         tree that was read, the differences that are left, and the seconds."""
-        with self.field.ensemble.client() as client:
-            real = truth.comparable(await asyncio.to_thread(read_all_znodes, client))
-        begun = time.monotonic()
+        with self.injector.ensemble.client() as client:
+            actual = truth.comparable(await asyncio.to_thread(read_all_znodes, client))
+        started_at = time.monotonic()
         while True:
-            dump = await asyncio.to_thread(self.field.stack.dump)
-            differ = checks.same_tree(real, truth.comparable(znodes(dump)), "the bridge")
-            differ += ["A: the bridge is still reading"] * (not dump.settled)
-            if not differ or since(begun) > within:
-                return real, differ, since(begun)
+            dump = await asyncio.to_thread(self.injector.stack.dump)
+            differences = checks.check_tree(actual, truth.comparable(znodes(dump)), "the bridge")
+            differences += ["A: the bridge is still reading"] * (not dump.settled)
+            if not differences or scaled_seconds_since(started_at) > timeout_seconds:
+                return actual, differences, scaled_seconds_since(started_at)
             await asyncio.sleep(0.1)
 
-    async def _heal(self) -> dict[str, Znode]:
-        begun = time.monotonic()
-        await self.field.healed()
-        live = since(begun)
-        real, differ, took = await self.tree(HEAL - live)
-        self.wrong += differ
+    async def _wait_for_convergence(self) -> dict[str, Znode]:
+        started_at = time.monotonic()
+        await self.injector.wait_until_live()
+        live = scaled_seconds_since(started_at)
+        actual, differences, elapsed = await self.compare_tree(MAX_CONVERGENCE_SECONDS - live)
+        self.violations += differences
         try:
-            latency_targets.assert_within("A: the tree equals a fresh read", (live + took) * TIMEOUT_SCALE, HEAL)
-        except AssertionError as late:
-            self.wrong.append(str(late))
-        self.figures.znodes, self.figures.healed = len(real), (live + took) * TIMEOUT_SCALE
-        return real
+            latency_targets.assert_within(
+                "A: the tree equals a fresh read", (live + elapsed) * TIMEOUT_SCALE, MAX_CONVERGENCE_SECONDS
+            )
+        except AssertionError as error:
+            self.violations.append(str(error))
+        self.stats.znodes = len(actual)
+        self.stats.convergence_seconds = (live + elapsed) * TIMEOUT_SCALE
+        return actual
 
-    async def _weigh(self) -> Weight:
-        stack = self.field.stack
+    async def _measure_memory(self) -> MemoryUsage:
+        stack = self.injector.stack
         dump = await asyncio.to_thread(stack.dump)  # this read needs memory too, so it is done both times
         await asyncio.sleep(1.0)
-        return Weight(stack.resident("bridge"), stack.resident("web"), dump.blocks, len(dump.znodes))
+        return MemoryUsage(
+            stack.read_resident_mb("bridge"), stack.read_resident_mb("web"), dump.blocks, len(dump.znodes)
+        )
 
     async def _compare_memory(self) -> None:
         """Check invariant H. There must be no writes, and the same tree, pages and topics as at the first
         measurement."""
-        figures, begun = self.figures, time.monotonic()
-        if figures.warm is None:
+        stats = self.stats
+        started_at = time.monotonic()
+        if stats.warm is None:
             return
         while True:
-            figures.last = await self._weigh()
-            wrong = checks.same_weight(figures.warm, figures.last)
-            if not wrong or since(begun) > 20:  # memory may be released meanwhile
+            stats.last = await self._measure_memory()
+            violations = checks.check_memory(stats.warm, stats.last)
+            if not violations or scaled_seconds_since(started_at) > 20:  # memory may be released meanwhile
                 break
-        self.wrong += wrong
+        self.violations += violations
 
-    async def _compare_frames(self, real: dict[str, Znode]) -> None:
-        windows, wrong = await walk.rows(self.field.stack)
-        self.wrong += wrong + checks.same_rows(real, windows)
-        active = [path for path in real if not path.startswith("/ballast/") and path != truth.CONFIG]
-        some = active + [path for path in real if path.startswith("/ballast/")][:: max(1, len(real) // 200)]
-        self.figures.stats = len(some)
-        self.wrong += await walk.stats(self.field.stack, real, some)
+    async def _compare_frames(self, actual: dict[str, Znode]) -> None:
+        windows, violations = await walk.read_all_rows(self.injector.stack)
+        self.violations += violations + checks.check_all_children(actual, windows)
+        active = [path for path in actual if not path.startswith("/ballast/") and path != truth.CONFIG]
+        sample = active + [path for path in actual if path.startswith("/ballast/")][:: max(1, len(actual) // 200)]
+        self.stats.stats = len(sample)
+        self.violations += await walk.check_stats(self.injector.stack, actual, sample)
         tree, stats = self._others
         old = {
             path: [v["rows"][name] for name in v["order"]]
             for path in WINDOWS
             if (v := tree.values[walk.window(path)])["exists"]
         }
-        self.wrong += [f"{words} (in a page that was there all the time)" for words in checks.same_windows(real, old)]
+        self.violations += [f"{text} (in a long-lived subscription)" for text in checks.check_windows(actual, old)]
         for path in FOLLOWED:
             shown = stats.values[format_topic("znode", path=path)]
-            self.wrong += checks.same_shown(path, real.get(path), shown)
+            self.violations += checks.check_znode_topic(path, actual.get(path), shown)
         for page in (self._page, *self._others):
-            self.wrong += page.wrong
+            self.violations += page.violations
 
     async def _compare_log(self) -> None:
-        dump = await asyncio.to_thread(self.field.stack.dump)
-        run = self._book.runs[-1]
+        dump = await asyncio.to_thread(self.injector.stack.dump)
+        run = self._logbook.runs[-1]
         with contextlib.suppress(TimeoutError):
-            await self._page.until("the whole log", lambda: run.last == dump.last and self._book.filled, 10)
+            await self._page.until("the whole log", lambda: run.last == dump.last and self._logbook.is_complete, 10)
         if run.last != dump.last:
-            self.wrong.append(f"D: the bridge's log has {dump.last} changes, {run.last} came")
-        self.wrong += self._book.wrong + await asyncio.to_thread(self._judge_log)
-        figures = self.figures
-        figures.changes = sum(len(run.entries) for run in self._book.runs)
-        figures.runs = len(self._book.runs)
-        figures.gaps = sum(entry["kind"] == "gap" for run in self._book.runs for entry in run.entries.values())
-        figures.checked, figures.mismatches, figures.dropped = dump.checked, dump.mismatches, dump.dropped
+            self.violations.append(f"D: the bridge's log has {dump.last} changes, {run.last} came")
+        self.violations += self._logbook.violations + await asyncio.to_thread(self._check_log)
+        stats = self.stats
+        stats.changes = sum(len(run.entries) for run in self._logbook.runs)
+        stats.runs = len(self._logbook.runs)
+        stats.gaps = sum(entry["kind"] == "gap" for run in self._logbook.runs for entry in run.entries.values())
+        stats.checked = dump.checked
+        stats.mismatches = dump.mismatches
+        stats.dropped = dump.dropped
         if dump.mismatches and not dump.dropped:
-            self.wrong.append(f"A: the self-check found {dump.mismatches} mismatches")
+            self.violations.append(f"A: the self-check found {dump.mismatches} mismatches")
 
-    def _judge_log(self) -> list[str]:
+    def _check_log(self) -> list[str]:
         """Compare the change log with the record of the writers and with the transaction logs, and compare these with
         each other."""
-        ensemble = self.field.ensemble
+        ensemble = self.injector.ensemble
         logged = transactions.committed([ensemble.home(server) for server in ensemble.processes])
-        ops = checks.completed(record.read(self._writers.folder / "record"), logged)
-        self.figures.logged = len(logged)
+        ops = checks.complete_record(record.read(self._writers.directory / "record"), logged)
+        self.stats.logged = len(logged)
         return [
-            *checks.same_record(ops, logged),
-            *checks.log(self._book.runs, ops, checks.by_writers),
-            *checks.log(self._book.runs, logged, checks.by_anybody),
+            *checks.check_record(ops, logged),
+            *checks.check_log(self._logbook.runs, ops, checks.is_writer_path),
+            *checks.check_log(self._logbook.runs, logged, checks.is_transactional_path),
         ]
 
-    async def _compare_costs(self) -> None:
-        assert self._base is not None
-        stack, (before, sockets) = self.field.stack, self._base
+    async def _compare_resources(self) -> None:
+        assert self._baseline is not None
+        stack = self.injector.stack
+        (before, sockets) = self._baseline
         after = await asyncio.to_thread(stack.dump)
         await asyncio.sleep(1.0)
-        for what, then, now in (
+        for label, initial, final in (
             ("threads of the bridge", before.threads, after.threads),
             ("open files of the bridge", before.descriptors, after.descriptors),
-            ("open files of the web process", sockets, stack.descriptors()),
+            ("open files of the web process", sockets, stack.count_descriptors()),
         ):
-            if now > then * 1.1 + 3:
-                self.wrong.append(f"H: there were {then} {what}, now there are {now}")
+            if final > initial * 1.1 + 3:
+                self.violations.append(f"H: there were {initial} {label}, now there are {final}")
 
 
-def servers(folder: Path, size: int) -> RunningEnsemble:
-    """The servers of a battery, not started yet."""
-    return RunningEnsemble(folder / "ensemble", size, **SETTINGS)
+def create_ensemble(directory: Path, size: int) -> RunningEnsemble:
+    """Create the ensemble without starting it."""
+    return RunningEnsemble(directory / "ensemble", size, **SETTINGS)
 
 
 @contextlib.asynccontextmanager
-async def battery(
+async def start_soak_run(
     ensemble: RunningEnsemble,
-    folder: Path,
+    directory: Path,
     seed: int,
     *,
     rate: float,
     size: int,
     options: tuple[str, ...] = (),
     follow: bool = False,
-) -> AsyncIterator[Battery]:
+) -> AsyncIterator[SoakRun]:
     """Writers, a bridge behind relays, a web process and three pages, on a running ensemble. With ``follow``, the
     bridge follows the leader, and records its transactions.
 
     Afterwards, ``folder`` has the logs of the bridge and the web process.
     """
-    kept = folder if follow else None
+    history_root = directory if follow else None
     if follow:
-        options = (*options, "--history-dir", str(folder / "kept"))
-    async with contextlib.AsyncExitStack() as rest:
-        relays: dict[str, Proxy] = {}
+        options = (*options, "--history-dir", str(directory / "history"))
+    async with contextlib.AsyncExitStack() as exit_stack:
+        proxies: dict[str, Proxy] = {}
         for server, ports in zip(ensemble.processes, ensemble.plan.ports, strict=True):
-            relays[server] = await rest.enter_async_context(proxied(ports.client))
-        stack = WatchedStack(",".join(f"127.0.0.1:{relay.port}" for relay in relays.values()), *options)
-        rest.callback(stack.stop)
-        rest.callback(stack.keep_logs, folder)
+            proxies[server] = await exit_stack.enter_async_context(proxied(ports.client))
+        stack = InstrumentedStack(",".join(f"127.0.0.1:{proxy.port}" for proxy in proxies.values()), *options)
+        exit_stack.callback(stack.stop)
+        exit_stack.callback(stack.keep_logs, directory)
         with ensemble.client() as client:
-            await asyncio.to_thread(truth.ballast, client, size)
+            await asyncio.to_thread(truth.create_ballast, client, size)
         await asyncio.to_thread(stack.start)
         if follow:
             await asyncio.to_thread(wait_for, "it follows the leader", lambda: stack.dump().transactions, 60)
             with ensemble.client() as client:
-                client.create(FIRST)
-        writers = Writers(ensemble.hosts, folder, seed, rate)
-        rest.callback(writers.release)
-        book = Logbook([*TOPS, "/zookeeper"])
-        page = Follower(stack, ["status", "ensemble", book.WHOLE], book)
+                client.create(FIRST_PATH)
+        writers = Writers(ensemble.hosts, directory, seed, rate)
+        exit_stack.callback(writers.release)
+        logbook = Logbook([*WRITER_ROOTS, "/zookeeper"])
+        page = Follower(stack, ["status", "ensemble", logbook.FULL_TOPIC], logbook)
         tree = Follower(stack, [walk.window(path) for path in WINDOWS])
         stats = Follower(stack, [format_topic("znode", path=path) for path in FOLLOWED])
         for follower in (page, tree, stats):
-            await rest.enter_async_context(follower)
-        made = Battery(Field(ensemble, relays, stack, page), writers, page, [tree, stats], book, kept)
-        await made.begin()
-        yield made
+            await exit_stack.enter_async_context(follower)
+        run = SoakRun(
+            FaultInjector(ensemble, proxies, stack, page), writers, page, [tree, stats], logbook, history_root
+        )
+        await run.begin()
+        yield run
 
 
-def words(figures: Figures) -> str:
-    f = figures
-    weight = "too short to judge memory"
+def format_stats(stats: RunStats) -> str:
+    f = stats
+    memory = "too short to judge memory"
     if f.warm is not None and f.last is not None:
-        weight = (
+        memory = (
             f"memory of the bridge {f.warm.bridge:.1f}, then {f.last.bridge:.1f} MB ({f.warm.blocks} and "
             f"{f.last.blocks} objects), of the web process {f.warm.web:.1f}, then {f.last.web:.1f} MB"
         )
     return (
         f"{f.writes} writes in {f.seconds:.0f} s ({f.writes / max(f.seconds, 1):.0f}/s), {len(f.faults)} faults; "
-        f"{f.znodes} znodes equal {f.healed:.1f} s after the last; {f.changes} changes in {f.runs} runs of the "
-        f"bridge with {f.gaps} gaps, held against {f.logged} in the servers' transaction logs; {f.stats} Stats "
-        f"compared through frames; self-check: {f.checked} compared, {f.mismatches} wrong; {weight}; "
+        f"{f.znodes} znodes equal {f.convergence_seconds:.1f} s after the last; {f.changes} changes in {f.runs} runs of the "
+        f"bridge with {f.gaps} gaps, checked against {f.logged} in the servers' transaction logs; {f.stats} Stats "
+        f"compared through frames; self-check: {f.checked} compared, {f.mismatches} wrong; {memory}; "
         f"timeouts x {TIMEOUT_SCALE:g}"
     )

@@ -1,4 +1,4 @@
-"""The history that a bridge records from the leader's transactions, beside the transaction logs of the servers."""
+"""The history recorded from the transaction stream equals the servers' transaction logs."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from tests.soak import checks, truth
-from tests.soak.history import judge
-from tests.soak.processes import WatchedStack, Writers, znodes
-from tests.soak.runner import servers
+from tests.soak.history import check_history
+from tests.soak.processes import InstrumentedStack, Writers, znodes
+from tests.soak.runner import create_ensemble
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.mirror_harness import read_all_znodes
 
@@ -25,34 +25,34 @@ KILLS = 10
 
 
 @contextmanager
-def recording(folder: Path, size: int, *options: str) -> Iterator[tuple[RunningEnsemble, WatchedStack]]:
+def recording(directory: Path, size: int, *options: str) -> Iterator[tuple[RunningEnsemble, InstrumentedStack]]:
     """An ensemble, and a bridge that follows its leader."""
-    ensemble = servers(folder, size)
-    stack = WatchedStack(ensemble.hosts, "--history-dir", str(folder / "kept"), *options)
+    ensemble = create_ensemble(directory, size)
+    stack = InstrumentedStack(ensemble.hosts, "--history-dir", str(directory / "history"), *options)
     try:
         ensemble.start()
         stack.launch_bridge()
         wait_for("it follows the leader", lambda: stack.dump().transactions, 60)
         yield ensemble, stack
     finally:
-        stack.keep_logs(folder)
+        stack.keep_logs(directory)
         stack.stop()
         ensemble.stop()
 
 
-async def test_the_history_has_each_transaction_though_the_bridge_is_killed(tmp_path: Path) -> None:
-    """It is killed at any moment, also before it has heard what it missed. Once the leader is killed too."""
+async def test_history_is_complete_despite_bridge_kills(tmp_path: Path) -> None:
+    """The bridge is killed at random times, even while it catches up. The leader is killed once too."""
     seed = int(os.environ.get("SEED") or secrets.randbelow(1_000_000))
-    dice = random.Random(seed)
+    rng = random.Random(seed)
     with recording(tmp_path, 3) as (ensemble, stack):
         with ensemble.client() as client:
             client.create("/first")
             writers = Writers(ensemble.hosts, tmp_path, seed, 250)
             try:
                 writers.wait_until_writing()
-                for turn in range(KILLS):
-                    await asyncio.sleep(dice.uniform(0.2, 4.0))
-                    if turn == KILLS // 2:
+                for kill_index in range(KILLS):
+                    await asyncio.sleep(rng.uniform(0.2, 4.0))
+                    if kill_index == KILLS // 2:
                         leader = ensemble.leader()
                         ensemble.kill(leader)
                         ensemble.launch(leader)
@@ -64,24 +64,24 @@ async def test_the_history_has_each_transaction_though_the_bridge_is_killed(tmp_
                 wait_for("it follows the leader again", lambda: stack.dump().transactions, 60)
                 client.retry(client.create, "/last")
                 wait_for("it has the end", lambda: "/last" in (dump := stack.dump()).znodes and dump.settled)
-                real = truth.comparable(read_all_znodes(client))
-                wrong = checks.same_tree(real, truth.comparable(znodes(stack.dump())), "the bridge")
+                actual = truth.comparable(read_all_znodes(client))
+                violations = checks.check_tree(actual, truth.comparable(znodes(stack.dump())), "the bridge")
             finally:
                 writers.release()
-        wrong += judge(ensemble, stack, tmp_path, "/first")
-    assert not wrong and summary.writes > 1_000, "\n".join([f"SEED={seed}", *wrong[:20]])
+        violations += check_history(ensemble, stack, tmp_path, "/first")
+    assert not violations and summary.writes > 1_000, "\n".join([f"SEED={seed}", *violations[:20]])
 
 
-def test_a_transaction_lost_in_a_thousand_is_found(tmp_path: Path) -> None:
+def test_check_detects_one_lost_transaction_in_a_thousand(tmp_path: Path) -> None:
     with recording(tmp_path, 1, "--drop", "1000", "--no-self-check") as (ensemble, stack):
         with ensemble.client() as client:
             client.create("/first")
             while stack.dump().dropped < 3:
-                for one in [client.create_async("/first/", sequence=True) for _ in range(500)]:
-                    one.get()
+                for item in [client.create_async("/first/", sequence=True) for _ in range(500)]:
+                    item.get()
             wait_for("it has the rest", lambda: stack.dump().settled)
-            real = truth.comparable(read_all_znodes(client))
+            actual = truth.comparable(read_all_znodes(client))
         dump = stack.dump()
-        assert len(checks.same_tree(real, truth.comparable(znodes(dump)), "the bridge")) >= 2
-        wrong = judge(ensemble, stack, tmp_path, "/first")
-        assert 2 <= len([line for line in wrong if "misses" in line]) <= dump.dropped, wrong
+        assert len(checks.check_tree(actual, truth.comparable(znodes(dump)), "the bridge")) >= 2
+        violations = check_history(ensemble, stack, tmp_path, "/first")
+        assert 2 <= len([line for line in violations if "misses" in line]) <= dump.dropped, violations

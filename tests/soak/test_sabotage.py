@@ -1,4 +1,4 @@
-"""Proves that the battery can fail, with a bridge that loses one event in a thousand."""
+"""Prove that the soak test can fail, using a bridge that loses one event in a thousand."""
 
 from __future__ import annotations
 
@@ -9,50 +9,47 @@ from pathlib import Path
 import pytest
 from kazoo.client import KazooClient
 
-from tests.soak.runner import KEEPING, Battery, battery
+from tests.soak.runner import KEEP_LOGS_SETTINGS, SoakRun, start_soak_run
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 
 pytestmark = [pytest.mark.thorough, pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
-DROP = 1_000
+DROP_EVERY = 1_000
 
 
-async def test_one_event_in_a_thousand_lost_makes_the_battery_fail(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Without the self-check, the battery names what was lost. With it, the tree is corrected, and the errors are
-    counted."""
+async def test_soak_test_detects_one_lost_event_in_a_thousand(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without the self-check, the loss is reported. With it, the tree is repaired and the mismatch counted."""
     monkeypatch.setattr(latency_targets, "measurements", [])  # the test itself makes the bridge late
-    with RunningEnsemble(tmp_path / "ensemble", 1, **KEEPING) as ensemble:
-        options = ("--drop", str(DROP), "--no-self-check")
-        async with battery(ensemble, tmp_path, 1, rate=500, size=0, options=options) as run:
-            stack = run.field.stack
+    with RunningEnsemble(tmp_path / "ensemble", 1, **KEEP_LOGS_SETTINGS) as ensemble:
+        options = ("--drop", str(DROP_EVERY), "--no-self-check")
+        async with start_soak_run(ensemble, tmp_path, 1, rate=500, size=0, options=options) as run:
+            stack = run.injector.stack
             await asyncio.to_thread(wait_for, "six events are lost", lambda: stack.dump().dropped >= 6, 60)
-            wrong = await run.judge()
-            assert any(line.startswith("D: ") for line in wrong), wrong
+            violations = await run.verify()
+            assert any(line.startswith("D: ") for line in violations), violations
 
             with ensemble.client() as client:
                 for _ in range(5):  # a connection that breaks on a busy machine leads to a new read of the tree
-                    missed, differ = await lose(run, client)
+                    missed, differences = await lose_event(run, client)
                     if missed:
                         break
-            assert missed, differ
+            assert missed, differences
 
-            def healed() -> bool:
+            def is_repaired() -> bool:
                 dump = stack.dump()
                 return dump.mismatches > 0 and all(path in dump.znodes for path in missed)
 
             stack.process("bridge").send_signal(signal.SIGUSR2)
-            await asyncio.to_thread(wait_for, "the self-check finds and counts what is missing", healed, 30)
+            await asyncio.to_thread(wait_for, "the self-check finds and counts what is missing", is_repaired, 30)
 
 
-async def lose(run: Battery, client: KazooClient) -> tuple[list[str], list[str]]:
+async def lose_event(run: SoakRun, client: KazooClient) -> tuple[list[str], list[str]]:
     """Create znodes until an event is lost. Returns the znodes that the bridge misses, and all differences."""
-    stack = run.field.stack
+    stack = run.injector.stack
     lost = (await asyncio.to_thread(stack.dump)).dropped
     while (await asyncio.to_thread(stack.dump)).dropped == lost:
-        for made in [client.create_async("/b/late-", sequence=True) for _ in range(100)]:
-            made.get()
-    _, differ, _ = await run.tree(1.0)
-    return [line.split()[-1] for line in differ if line.startswith("B: the bridge misses /b/late-")], differ
+        for pending in [client.create_async("/b/late-", sequence=True) for _ in range(100)]:
+            pending.get()
+    _, differences, _ = await run.compare_tree(1.0)
+    return [line.split()[-1] for line in differences if line.startswith("B: the bridge misses /b/late-")], differences

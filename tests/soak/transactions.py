@@ -15,20 +15,22 @@ from tests.soak.record import Op
 
 _FILE = struct.Struct("!4siq")
 _RECORD = struct.Struct("!qi")
+# Session, number of the request, zxid, time in ms, type.
 HEADER = struct.Struct("!qiqqi")
-"""Session, number of the request, zxid, time in ms, type."""
 _INT = struct.Struct("!i")
 
+# create, create2, createContainer, createTTL.
 _CREATES = (1, 15, 19, 21)
-"""create, create2, createContainer, createTTL."""
+# delete, deleteContainer.
 _DELETES = (2, 20)
-"""delete, deleteContainer."""
+# setData, reconfig.
 _WRITES = (5, 16)
-"""setData, reconfig."""
-_ERROR, _CLOSE, _MULTI = -1, -11, 14
+_ERROR = -1
+_CLOSE = -11
+_MULTI = 14
 
 
-class Unreadable(Exception):
+class LogFormatError(Exception):
     """The logs do not have the expected format."""
 
 
@@ -41,13 +43,13 @@ def committed(homes: Sequence[Path]) -> list[Op]:
     changes: dict[int, list[Op]] = {}
     servers: Counter[int] = Counter()
     for home in homes:
-        own: dict[int, list[Op]] = {}
+        server_changes: dict[int, list[Op]] = {}
         for path in (home / "data").glob("version-2*/log.*"):
-            own.update(read(path.read_bytes()))
-        for zxid, some in own.items():
-            if changes.setdefault(zxid, some) != some:
-                raise Unreadable(f"servers differ about {zxid:#x}: {changes[zxid]}, {some}")
-        servers.update(own.keys())
+            server_changes.update(read(path.read_bytes()))
+        for zxid, ops in server_changes.items():
+            if changes.setdefault(zxid, ops) != ops:
+                raise LogFormatError(f"servers differ about {zxid:#x}: {changes[zxid]}, {ops}")
+        servers.update(server_changes.keys())
     last: dict[int, int] = {}
     for zxid, count in servers.items():
         if count > len(homes) // 2:
@@ -72,39 +74,42 @@ def records(log: bytes) -> Iterator[bytes]:
         return  # the file is still empty
     magic, version, _ = _FILE.unpack_from(log)
     if (magic, version) != (b"ZKLG", 2):
-        raise Unreadable(f"a log begins with {magic!r}, version {version}")
-    at = _FILE.size
-    while at + _RECORD.size <= len(log):
-        checksum, length = _RECORD.unpack_from(log, at)
-        at += _RECORD.size + length + 1
-        if length == 0 or log[at - 1 : at] != b"B":
+        raise LogFormatError(f"a log begins with {magic!r}, version {version}")
+    offset = _FILE.size
+    while offset + _RECORD.size <= len(log):
+        checksum, length = _RECORD.unpack_from(log, offset)
+        offset += _RECORD.size + length + 1
+        if length == 0 or log[offset - 1 : offset] != b"B":
             return  # space for later transactions, or one that a killed server did not complete
-        record = log[at - 1 - length : at - 1]
+        record = log[offset - 1 - length : offset - 1]
         if zlib.adler32(record) != checksum:
-            raise Unreadable(f"a transaction that ends at byte {at} has another checksum")
+            raise LogFormatError(f"a transaction that ends at byte {offset} has a wrong checksum")
         yield record
 
 
-def _changes(kind: int, record: bytes, at: int, zxid: int) -> Iterator[Op]:
+def _changes(kind: int, record: bytes, offset: int, zxid: int) -> Iterator[Op]:
     if kind in _CREATES:
-        yield Op("created", read_string(record, at)[0], zxid, zxid)
+        yield Op("created", read_string(record, offset)[0], zxid, zxid)
     elif kind in _DELETES:
-        yield Op("deleted", read_string(record, at)[0], zxid, zxid)
+        yield Op("deleted", read_string(record, offset)[0], zxid, zxid)
     elif kind in _WRITES:
-        path, at = read_string(record, at)
-        _, at = read_buffer(record, at)
-        yield Op("data", path, zxid, zxid, *_INT.unpack_from(record, at))
+        path, offset = read_string(record, offset)
+        _, offset = read_buffer(record, offset)
+        yield Op("data", path, zxid, zxid, *_INT.unpack_from(record, offset))
     elif kind == _CLOSE:
-        (count,), at = _INT.unpack_from(record, at), at + _INT.size
+        (count,) = _INT.unpack_from(record, offset)
+        offset = offset + _INT.size
         for _ in range(count):
-            path, at = read_string(record, at)
+            path, offset = read_string(record, offset)
             yield Op("deleted", path, zxid, zxid)
     elif kind == _MULTI:
         parts = []
-        (count,), at = _INT.unpack_from(record, at), at + _INT.size
+        (count,) = _INT.unpack_from(record, offset)
+        offset = offset + _INT.size
         for _ in range(count):
-            (kind,), at = _INT.unpack_from(record, at), at + _INT.size
-            part, at = read_buffer(record, at)
+            (kind,) = _INT.unpack_from(record, offset)
+            offset = offset + _INT.size
+            part, offset = read_buffer(record, offset)
             parts.append((kind, part))
         if all(kind != _ERROR for kind, _ in parts):  # otherwise the whole multi failed
             for kind, part in parts:

@@ -1,4 +1,4 @@
-"""What can be compared of the state of the ensemble, and additional znodes that make the tree large."""
+"""Normalize trees for comparison, and create static znodes that make the tree large."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def comparable(znodes: dict[str, Znode]) -> dict[str, Znode]:
     return znodes if config is None else znodes | {CONFIG: msgspec.structs.replace(config, mtime=0)}
 
 
-def ballast(client: KazooClient, count: int) -> None:
+def create_ballast(client: KazooClient, count: int) -> None:
     """Create ``count`` znodes that nobody changes, with 100 in each directory."""
     tree = [("/ballast", b"")]
     for directory in range(count // 100):

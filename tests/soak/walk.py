@@ -12,59 +12,60 @@ from tests.support.stack import Stack
 from zkbridge.model.znode import Znode, join
 from zkbridge.protocol.topics import format_topic
 
-AT_ONCE = 60
-"""The topics of one page at a time. The limit is 64."""
+# The server allows 64 subscriptions per connection.
+MAX_CONCURRENT_TOPICS = 60
 
-FOR_ONE = 280
-"""The topics of one page in total. It may send 600 frames at once, and each topic needs a second frame to end it."""
+# A connection may send a burst of 600 frames, and each topic needs two: subscribe and unsubscribe.
+MAX_TOPICS_PER_CLIENT = 280
 
 
 def window(path: str) -> str:
     return format_topic("children", path=path, limit=500)
 
 
-async def rows(stack: Stack) -> tuple[dict[str, list[dict[str, Any]]], list[str]]:
+async def read_all_rows(stack: Stack) -> tuple[dict[str, list[dict[str, Any]]], list[str]]:
     """The rows of all parents, from the root downwards, and what went wrong."""
-    found: dict[str, list[dict[str, Any]]] = {}
-    wrong: list[str] = []
+    rows_by_parent: dict[str, list[dict[str, Any]]] = {}
+    violations: list[str] = []
     pending = ["/"]
     while pending:
-        level, pending = pending, []
-        values = await _values(stack, [window(path) for path in level], wrong)
+        level = pending
+        pending = []
+        values = await _read_values(stack, [window(path) for path in level], violations)
         for path in level:
             value = values[window(path)]
-            found[path] = [value["rows"][name] for name in value["order"]]
-            pending += [join(path, row["name"]) for row in found[path] if row.get("children", 0)]
-    return found, wrong
+            rows_by_parent[path] = [value["rows"][name] for name in value["order"]]
+            pending += [join(path, row["name"]) for row in rows_by_parent[path] if row.get("children", 0)]
+    return rows_by_parent, violations
 
 
-async def stats(stack: Stack, truth: Mapping[str, Znode], paths: Sequence[str]) -> list[str]:
+async def check_stats(stack: Stack, truth: Mapping[str, Znode], paths: Sequence[str]) -> list[str]:
     """The errors in the topics 'znode' of ``paths``."""
-    wrong: list[str] = []
-    values = await _values(stack, [format_topic("znode", path=path) for path in paths], wrong)
+    violations: list[str] = []
+    values = await _read_values(stack, [format_topic("znode", path=path) for path in paths], violations)
     for path in paths:
-        wrong += checks.same_shown(path, truth.get(path), values[format_topic("znode", path=path)])
-    return wrong
+        violations += checks.check_znode_topic(path, truth.get(path), values[format_topic("znode", path=path)])
+    return violations
 
 
-async def _values(stack: Stack, topics: Sequence[str], wrong: list[str]) -> dict[str, Any]:
+async def _read_values(stack: Stack, topics: Sequence[str], violations: list[str]) -> dict[str, Any]:
     """The value of each topic. This uses as many pages as necessary, two at a time."""
-    parts = [topics[at : at + FOR_ONE] for at in range(0, len(topics), FOR_ONE)]
+    parts = [topics[start : start + MAX_TOPICS_PER_CLIENT] for start in range(0, len(topics), MAX_TOPICS_PER_CLIENT)]
     values: dict[str, Any] = {}
-    turns = asyncio.Semaphore(2)
+    semaphore = asyncio.Semaphore(2)
 
-    async def ask(part: Sequence[str]) -> None:
-        async with turns, Follower(stack, []) as page:
+    async def read_part(part: Sequence[str]) -> None:
+        async with semaphore, Follower(stack, []) as page:
             await page.until("a page opens", lambda: page.connected)
-            for at in range(0, len(part), AT_ONCE):
-                some = part[at : at + AT_ONCE]
-                for topic in some:
+            for start in range(0, len(part), MAX_CONCURRENT_TOPICS):
+                batch = part[start : start + MAX_CONCURRENT_TOPICS]
+                for topic in batch:
                     await page.subscribe(topic)
-                await page.until("all values came", lambda some=some: all(topic in page.values for topic in some))
-                for topic in some:
+                await page.until("all values came", lambda batch=batch: all(topic in page.values for topic in batch))
+                for topic in batch:
                     values[topic] = page.values[topic]
                     await page.unsubscribe(topic)
-            wrong.extend(page.wrong)
+            violations.extend(page.violations)
 
-    await asyncio.gather(*map(ask, parts))
+    await asyncio.gather(*map(read_part, parts))
     return values

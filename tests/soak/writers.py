@@ -29,21 +29,21 @@ from tests.soak.record import Op, Summary
 
 WRITERS = 6
 DIRECTORIES = 4
-NAMES = 40
-"""Names in each directory. There are few, so that the same path is created and deleted many times."""
+# Names in each directory. There are few, so that the same path is created and deleted many times.
+NAMES_PER_DIRECTORY = 40
 
-TIMEOUT = 6.0
+SESSION_TIMEOUT_SECONDS = 6.0
 
 
 class Record:
-    """A path that all writers use."""
+    """The file to which all writers append their committed changes."""
 
     def __init__(self, path: Path) -> None:
         self._file = path.open("wb")
         self._lock = threading.Lock()
         self.writes = 0
 
-    def take(self, ops: list[Op]) -> None:
+    def append(self, ops: list[Op]) -> None:
         with self._lock:
             self.writes += 1
             self._file.write(b"".join(msgspec.json.encode(op) + b"\n" for op in ops))
@@ -52,7 +52,7 @@ class Record:
         self._file.close()
 
 
-class Broken(Exception):
+class ModelMismatchError(Exception):
     """Raised if a znode that only this writer may change has changed."""
 
 
@@ -62,9 +62,9 @@ class Writer:
     def __init__(self, hosts: str, number: int, seed: int, record: Record) -> None:
         self.top = f"/b/w{number}"
         self.versions: dict[str, int] = {}
+        # The session that owns each ephemeral znode, by path.
         self.ephemerals: dict[str, int] = {}
-        """The session that owns each ephemeral znode, by path."""
-        self._dice = random.Random(f"{seed}/{number}")  # noqa: S311
+        self._rng = random.Random(f"{seed}/{number}")  # noqa: S311
         self._record = record
         self._zxid = 0
         self._count = 0
@@ -77,56 +77,56 @@ class Writer:
 
     def step(self) -> None:
         """Do one random write. If its result is unknown, find it out."""
-        self._bury()
-        acts: list[tuple[Callable[[], None], int]] = [
-            (self._create_some, 25),
-            (self._set_some, 38),
-            (self._delete_some, 18),
+        self._record_lost_ephemerals()
+        actions: list[tuple[Callable[[], None], int]] = [
+            (self._create_random, 25),
+            (self._set_random, 38),
+            (self._delete_random, 18),
             (self._create_sequential, 7),
             (self._create_ephemeral, 6),
             (self._multi, 6),
-            (self._leave, 1),
+            (self._close_session, 1),
         ]
-        (act,) = self._dice.choices([act for act, _ in acts], [weight for _, weight in acts])
-        if act == self._leave and self._dice.random() > 0.1:
+        (action,) = self._rng.choices([action for action, _ in actions], [weight for _, weight in actions])
+        if action == self._close_session and self._rng.random() > 0.1:
             return
-        act()
+        action()
 
     # ── the writes ──────────────────────────────────────────────────────────
 
-    def _create_some(self) -> None:
-        path = f"{self._directory()}/n{self._dice.randrange(NAMES):02}"
+    def _create_random(self) -> None:
+        path = f"{self._directory()}/n{self._rng.randrange(NAMES_PER_DIRECTORY):02}"
         if path in self.versions:
             self._set(path)
         else:
             self._create(path)
 
-    def _set_some(self) -> None:
-        self._set(self._dice.choice(sorted(self.versions)))
+    def _set_random(self) -> None:
+        self._set(self._rng.choice(sorted(self.versions)))
 
-    def _delete_some(self) -> None:
+    def _delete_random(self) -> None:
         leaves = self._leaves()
         if leaves:
-            self._delete(self._dice.choice(leaves))
+            self._delete(self._rng.choice(leaves))
 
     def _create_sequential(self) -> None:
-        self._create(f"{self._directory()}/s{self._next()}-", sequence=True)
+        self._create(f"{self._directory()}/s{self._next_number()}-", sequence=True)
 
     def _create_ephemeral(self) -> None:
-        self._create(f"{self._directory()}/e{self._next()}-", sequence=self._dice.random() < 0.5, ephemeral=True)
+        self._create(f"{self._directory()}/e{self._next_number()}-", sequence=self._rng.random() < 0.5, ephemeral=True)
 
     def _multi(self) -> None:
         """Create or delete several znodes in one transaction. The Stat of the mark shows its zxid."""
-        root = f"{self._directory()}/g{self._dice.randrange(3)}"
-        grove = [root, f"{root}/a", f"{root}/b", f"{root}/c"]
-        plants = root not in self.versions
+        root = f"{self._directory()}/g{self._rng.randrange(3)}"
+        paths = [root, f"{root}/a", f"{root}/b", f"{root}/c"]
+        is_create = root not in self.versions
         mark = f"{self.top}/mark"
         planned = self.versions[mark] + 1
 
         def send() -> list[object]:
             transaction = self.client.transaction()
-            for path in grove if plants else reversed(grove):
-                if plants:
+            for path in paths if is_create else reversed(paths):
+                if is_create:
                     transaction.create(path, b"grove")
                 else:
                     transaction.delete(path)
@@ -137,61 +137,61 @@ class Writer:
                     raise result
             return results
 
-        results = self._ask(send)
+        results = self._try_request(send)
         if results is None:
-            stat = self._look(mark)
+            stat = self._read_stat(mark)
             if stat is None or stat.version != planned:
                 return
         else:
             stat = results[-1]
         zxid = stat.mzxid
-        kind = "created" if plants else "deleted"
-        ops = [Op(kind, path, zxid, zxid) for path in grove]
-        self._done([*ops, Op("data", mark, zxid, zxid, planned)])
+        kind = "created" if is_create else "deleted"
+        ops = [Op(kind, path, zxid, zxid) for path in paths]
+        self._commit([*ops, Op("data", mark, zxid, zxid, planned)])
 
-    def _leave(self) -> None:
+    def _close_session(self) -> None:
         """Close the session, which deletes its ephemeral znodes."""
         self.client.stop()
         self.client.close()
         self.client = self._connect()
-        self._bury()
+        self._record_lost_ephemerals()
 
     # ── single writes ───────────────────────────────────────────────────────
 
     def _create(self, path: str, *, sequence: bool = False, ephemeral: bool = False) -> None:
-        made = self._ask(
+        created = self._try_request(
             lambda: self.client.create(path, self._data(), sequence=sequence, ephemeral=ephemeral, include_data=True)
         )
-        if made is None:
+        if created is None:
             if sequence:
                 path = self._find(path)
-            stat = self._look(path) if path else None
+            stat = self._read_stat(path) if path else None
         else:
-            path, stat = made
+            path, stat = created
         if stat is not None:
             if stat.owner_session_id:
                 self.ephemerals[path] = stat.owner_session_id
-            self._done([Op("created", path, stat.czxid, stat.czxid)])
+            self._commit([Op("created", path, stat.czxid, stat.czxid)])
 
     def _set(self, path: str) -> None:
         version = self.versions[path] + 1
-        stat = self._ask(lambda: self.client.set(path, self._data()))
+        stat = self._try_request(lambda: self.client.set(path, self._data()))
         if stat is None:
-            stat = self._look(path)
+            stat = self._read_stat(path)
             if stat is None or stat.version != version:
                 return
         elif stat.version != version:
-            raise Broken(f"{path} has version {stat.version} after a write, not {version}")
-        self._done([Op("data", path, stat.mzxid, stat.mzxid, version)])
+            raise ModelMismatchError(f"{path} has version {stat.version} after a write, not {version}")
+        self._commit([Op("data", path, stat.mzxid, stat.mzxid, version)])
 
     def _delete(self, path: str) -> None:
         low = self._zxid + 1
-        if self._ask(lambda: self.client.delete(path)) is None and self._look(path) is not None:
+        if self._try_request(lambda: self.client.delete(path)) is None and self._read_stat(path) is not None:
             return
-        self._done([Op("deleted", path, low, self._high())])
+        self._commit([Op("deleted", path, low, self._max_zxid())])
 
-    def _ask(self, send: Callable[[], object]) -> object:
-        """The answer, or True if the answer is empty. None if there was no answer, so that the writer must look."""
+    def _try_request(self, send: Callable[[], object]) -> object:
+        """Return the response, True if it is empty, or None if the outcome is unknown."""
         try:
             return send() or True
         except NoNodeError:
@@ -201,41 +201,42 @@ class Writer:
         except (KazooException, self.client.handler.timeout_exception):
             return None
 
-    # ── looking ─────────────────────────────────────────────────────────────
+    # ── reads ───────────────────────────────────────────────────────────────
 
-    def _look(self, path: str) -> object:
-        return self._insist(lambda: self.client.exists(path))
+    def _read_stat(self, path: str) -> object:
+        return self._read_after_sync(lambda: self.client.exists(path))
 
     def _find(self, prefix: str) -> str:
         parent, _, start = prefix.rpartition("/")
-        names: list[str] = self._insist(lambda: self.client.get_children(parent))  # type: ignore[assignment]
+        names: list[str] = self._read_after_sync(lambda: self.client.get_children(parent))  # type: ignore[assignment]
         return next((f"{parent}/{name}" for name in names if name.startswith(start)), "")
 
-    def _insist(self, look: Callable[[], object]) -> object:
+    def _read_after_sync(self, read: Callable[[], object]) -> object:
         """Read a znode after a sync. Waits until a server answers."""
         while True:
             try:
                 self.client.sync(self.top)
-                return look()
+                return read()
             except (KazooException, self.client.handler.timeout_exception):
                 time.sleep(0.05)
 
-    def _bury(self) -> None:
+    def _record_lost_ephemerals(self) -> None:
         """Record that the ephemeral znodes of an ended session are gone."""
         current = self._session()
         lost = [path for path, owner in self.ephemerals.items() if owner != current]
         if not lost or not current:
             return
-        low, deadline = self._zxid + 1, time.monotonic() + 10 * TIMEOUT
+        low = self._zxid + 1
+        deadline = time.monotonic() + 10 * SESSION_TIMEOUT_SECONDS
         for path in lost:
-            while self._look(path) is not None:  # if a session could not be closed, wait until it expires
+            while self._read_stat(path) is not None:  # if a session could not be closed, wait until it expires
                 if time.monotonic() > deadline:
-                    raise Broken(f"{path} has outlived its session")
+                    raise ModelMismatchError(f"{path} has outlived its session")
                 time.sleep(0.1)
-        high = self._high()
-        self._done([Op("deleted", path, low, high) for path in lost])
+        high = self._max_zxid()
+        self._commit([Op("deleted", path, low, high) for path in lost])
 
-    def _done(self, ops: list[Op]) -> None:
+    def _commit(self, ops: list[Op]) -> None:
         for op in ops:
             if op.kind == "deleted":
                 del self.versions[op.path]
@@ -243,12 +244,12 @@ class Writer:
             else:
                 self.versions[op.path] = op.version
             self._zxid = max(self._zxid, op.low if op.kind == "deleted" else op.high)
-        self._record.take(ops)
+        self._record.append(ops)
 
     # ── helpers ─────────────────────────────────────────────────────────────
 
     def _connect(self) -> KazooClient:
-        client = KazooClient(self._hosts, timeout=TIMEOUT)
+        client = KazooClient(self._hosts, timeout=SESSION_TIMEOUT_SECONDS)
         while True:
             try:
                 client.start(15)
@@ -258,40 +259,40 @@ class Writer:
 
     def _session(self) -> int:
         """0 if there is no session."""
-        known = self.client.client_id
-        return known[0] if known else 0
+        client_id = self.client.client_id
+        return client_id[0] if client_id else 0
 
-    def _high(self) -> int:
+    def _max_zxid(self) -> int:
         """No answered transaction of this writer has a higher zxid."""
         return max(self._zxid + 1, self.client.last_zxid)
 
     def _directory(self) -> str:
-        return f"{self.top}/d{self._dice.randrange(DIRECTORIES)}"
+        return f"{self.top}/d{self._rng.randrange(DIRECTORIES)}"
 
     def _leaves(self) -> list[str]:
-        kept = {f"{self.top}/d{number}" for number in range(DIRECTORIES)} | {self.top, f"{self.top}/mark"}
-        return [path for path in sorted(self.versions) if path not in kept and "/g" not in path]
+        permanent = {f"{self.top}/d{number}" for number in range(DIRECTORIES)} | {self.top, f"{self.top}/mark"}
+        return [path for path in sorted(self.versions) if path not in permanent and "/g" not in path]
 
-    def _next(self) -> int:
+    def _next_number(self) -> int:
         self._count += 1
         return self._count
 
     def _data(self) -> bytes:
-        return self._dice.randbytes(self._dice.randrange(1, 60))
+        return self._rng.randbytes(self._rng.randrange(1, 60))
 
 
-def main(hosts: str, folder: Path, seed: int, rate: float) -> None:
+def main(hosts: str, directory: Path, seed: int, rate: float) -> None:
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     stop = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stop.set())
-    first = KazooClient(hosts, timeout=TIMEOUT)
+    first = KazooClient(hosts, timeout=SESSION_TIMEOUT_SECONDS)
     first.start(30)
     first.ensure_path("/b")
     first.stop()
     first.close()
-    record = Record(folder / "record")
+    record = Record(directory / "record")
     writers = [Writer(hosts, number, seed, record) for number in range(WRITERS)]
-    (folder / "ready").touch()
+    (directory / "ready").touch()
     broken: list[str] = []
 
     def write(writer: Writer) -> None:
@@ -305,21 +306,22 @@ def main(hosts: str, folder: Path, seed: int, rate: float) -> None:
             due = max(due + WRITERS / rate, time.monotonic() - 0.5)
             time.sleep(max(0.0, due - time.monotonic()))
 
-    begun, before = time.monotonic(), record.writes
+    started_at = time.monotonic()
+    before = record.writes
     threads = [threading.Thread(target=write, args=(writer,)) for writer in writers]
     for thread in threads:
         thread.start()
     stop.wait()
-    seconds = time.monotonic() - begun
+    seconds = time.monotonic() - started_at
     for thread in threads:
         thread.join()
     for writer in writers:
-        writer._bury()
+        writer._record_lost_ephemerals()
     record.close()
     paths = sorted(path for writer in writers for path in writer.versions)
     summary = Summary(record.writes - before, seconds, paths, broken)
-    (folder / "summary.new").write_bytes(msgspec.json.encode(summary))
-    (folder / "summary.new").rename(folder / "summary")
+    (directory / "summary.new").write_bytes(msgspec.json.encode(summary))
+    (directory / "summary.new").rename(directory / "summary")
     sys.stdin.read()
 
 

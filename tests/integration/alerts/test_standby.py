@@ -18,12 +18,14 @@ from zkbridge.applications.zooscope import CANDIDATE_PREFIX
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
-ELECTION, WORKERS = "/zooscope", "/workers"
+ELECTION = "/zooscope"
+WORKERS = "/workers"
 
+# The durations are short, so that an alert can resolve before another bridge is elected.
 CONFIGURATION = """
 [clusters.tested]
 zookeeper = "{hosts}"
-history_dir = "kept"
+history_dir = "history"
 election_path = "{election}"
 webhook.url = "{url}"
 
@@ -32,17 +34,17 @@ no-quorum = {{kind = "no-quorum", for = 1, clear_for = 1}}
 server-down = {{kind = "server-down", for = 2, clear_for = 2}}
 workers = {{kind = "members", path = "{workers}", below = 1, for = 0, clear_for = 0}}
 """
-"""An alert may be over before another bridge can be elected."""
 
-MISSING = ("workers", WORKERS, "firing")
-"""Is said at the start, where there are no workers."""
+# Fires at startup, because there are no workers yet.
+NO_WORKERS_ALERT = ("workers", WORKERS, "firing")
 
 
 class Bridge:
     """A bridge without a web process, and with a webhook of its own."""
 
     def __init__(self, hosts: str) -> None:
-        self._stack, self.receiver = Stack(hosts), Receiver()
+        self._stack = Stack(hosts)
+        self.receiver = Receiver()
         (self._stack.directory / "web").mkdir(mode=0o700)
         file = self._stack.directory / "zooscope.toml"
         file.write_text(CONFIGURATION.format(hosts=hosts, election=ELECTION, url=self.receiver.url, workers=WORKERS))
@@ -62,34 +64,34 @@ class Bridge:
         self.receiver.server.shutdown()
         self.receiver.server.server_close()
 
-    def fires(self) -> set[tuple[str, str]]:
-        """Rules and subjects of the alerts that this bridge sees itself."""
-        (book,) = (self._stack.directory / "kept").rglob("alerts.json")
-        return {(alert["rule"], alert.get("subject", "")) for alert in json.loads(book.read_bytes())["firing"]}
+    def read_firing(self) -> set[tuple[str, str]]:
+        """Return the rule and subject of each alert that is firing on this bridge."""
+        (state_file,) = (self._stack.directory / "history").rglob("alerts.json")
+        return {(alert["rule"], alert.get("subject", "")) for alert in json.loads(state_file.read_bytes())["firing"]}
 
 
 @contextlib.contextmanager
-def two(ensemble: RunningEnsemble) -> Iterator[tuple[Bridge, Bridge]]:
-    """The first one is elected."""
+def start_two_bridges(ensemble: RunningEnsemble) -> Iterator[tuple[Bridge, Bridge]]:
+    """Start two bridges. The first one is elected."""
     started: list[Bridge] = []
     try:
         for _ in range(2):
             started.append(Bridge(ensemble.hosts))
-            wait_for("it takes part", lambda: len(candidates(ensemble)) == len(started))
+            wait_for("the bridge joins the election", lambda: len(candidates(ensemble)) == len(started))
         yield started[0], started[1]
     finally:
-        for one in started:
-            one.stop()
+        for bridge in started:
+            bridge.stop()
 
 
 @pytest.fixture
-def broken(make_ensemble: Factory) -> RunningEnsemble:
+def own_ensemble(make_ensemble: Factory) -> RunningEnsemble:
     return make_ensemble(3)
 
 
 @pytest.fixture
-def bridges(broken: RunningEnsemble) -> Iterator[tuple[Bridge, Bridge]]:
-    with two(broken) as both:
+def bridges(own_ensemble: RunningEnsemble) -> Iterator[tuple[Bridge, Bridge]]:
+    with start_two_bridges(own_ensemble) as both:
         yield both
 
 
@@ -100,102 +102,112 @@ def candidates(ensemble: RunningEnsemble) -> list[str]:
         return sorted(name for name in client.get_children(ELECTION) if name.startswith(CANDIDATE_PREFIX))
 
 
-def told(*bridges: Bridge) -> list[tuple[str, str, str]]:
-    """What was said, each message once. Fails if an id stands for two things."""
-    found: dict[str, tuple[str, str, str]] = {}
+def list_notifications(*bridges: Bridge) -> list[tuple[str, str, str]]:
+    """Return the delivered notifications, deduplicated by ID. Fail if one ID is used for different ones."""
+    result: dict[str, tuple[str, str, str]] = {}
     for bridge in bridges:
         for _, body in bridge.receiver.received:
-            what = body["alert"], body["subject"], body["state"]
-            assert found.setdefault(body["id"], what) == what
-    return sorted(found.values())
+            notification = body["alert"], body["subject"], body["state"]
+            assert result.setdefault(body["id"], notification) == notification
+    return sorted(result.values())
 
 
-def test_the_sender_is_killed_and_the_other_one_goes_on(ensemble: RunningEnsemble) -> None:
-    with ensemble.client() as client, two(ensemble) as (first, second):
+def test_standby_takes_over_when_the_sender_is_killed(ensemble: RunningEnsemble) -> None:
+    with ensemble.client() as client, start_two_bridges(ensemble) as (first, second):
         client.create(f"{WORKERS}/a", ephemeral=True, makepath=True)
-        wait_for("the first one has seen it", lambda: first.receiver.find("workers", "resolved"))
+        wait_for("the first bridge resolves the alert", lambda: first.receiver.find("workers", "resolved"))
         client.delete(f"{WORKERS}/a")
-        wait_for("the first one says that it is gone", lambda: len(first.receiver.find("workers", "firing")) == 2)
-        first.kill()  # most often before it can note that this was taken
+        wait_for("the alert fires again", lambda: len(first.receiver.find("workers", "firing")) == 2)
+        first.kill()  # Usually before it has saved the delivery.
         wait_for("its znode is gone", lambda: len(candidates(ensemble)) == 1)
         client.create(f"{WORKERS}/b", ephemeral=True)
-        wait_for("the second one says that it is over", lambda: second.receiver.find("workers", "resolved"))
-        assert told(first, second) == [
+        wait_for("the second bridge resolves the alert", lambda: second.receiver.find("workers", "resolved"))
+        assert list_notifications(first, second) == [
             ("workers", WORKERS, state) for state in ("firing", "firing", "resolved", "resolved")
         ]
 
 
 @pytest.mark.thorough
-def test_no_alert_is_lost_when_the_sender_is_killed_with_a_quorum_and_without(
-    broken: RunningEnsemble, bridges: tuple[Bridge, Bridge]
+def test_no_alert_is_lost_in_a_failover_with_or_without_a_quorum(
+    own_ensemble: RunningEnsemble, bridges: tuple[Bridge, Bridge]
 ) -> None:
     first, second = bridges
-    leader = broken.leader()
-    down, other = (server for server in broken.processes if server != leader)
+    leader = own_ensemble.leader()
+    down, other = (server for server in own_ensemble.processes if server != leader)
 
-    broken.kill(down)
-    wait_for("the first one says that a server is down", lambda: first.receiver.find("server-down", "firing"))
-    first.kill()  # most often before it can note that this was taken
-    wait_for("its znode is gone", lambda: len(candidates(broken)) == 1)
-    broken.launch(down)
-    wait_for("the second one says that it is over", lambda: second.receiver.find("server-down", "resolved"))
+    own_ensemble.kill(down)
+    wait_for("the first bridge reports the down server", lambda: first.receiver.find("server-down", "firing"))
+    first.kill()  # Usually before it has saved the delivery.
+    wait_for("its znode is gone", lambda: len(candidates(own_ensemble)) == 1)
+    own_ensemble.launch(down)
+    wait_for("the second bridge resolves the alert", lambda: second.receiver.find("server-down", "resolved"))
     first.start()
-    wait_for("both take part", lambda: len(candidates(broken)) == 2)
+    wait_for("both bridges are candidates", lambda: len(candidates(own_ensemble)) == 2)
 
     lost = [("no-quorum", ""), ("server-down", leader), ("server-down", other)]
     for server in (other, leader):
-        broken.kill(server)
-    fires, over = ([(*one, state) for one in lost] for state in ("firing", "resolved"))
-    wait_for("the second one goes on without a quorum", lambda: set(told(second)) >= set(fires))
-    wait_for("the first one sees the same", lambda: first.fires() >= set(lost))
+        own_ensemble.kill(server)
+    firing, resolved = ([(*alert, state) for alert in lost] for state in ("firing", "resolved"))
+    wait_for("the second bridge sends without a quorum", lambda: set(list_notifications(second)) >= set(firing))
+    wait_for("the first bridge has the same state", lambda: first.read_firing() >= set(lost))
     second.kill()
     for server in (other, leader):
-        broken.launch(server)
-    wait_for("the first one says that it is over", lambda: set(told(first)) >= set(over), 60)
+        own_ensemble.launch(server)
+    wait_for("the first bridge resolves the alert", lambda: set(list_notifications(first)) >= set(resolved), 60)
 
-    expected = [*fires, *over, ("server-down", down, "firing"), ("server-down", down, "resolved"), MISSING]
-    assert told(first, second) == sorted(expected)
+    expected = [
+        *firing,
+        *resolved,
+        ("server-down", down, "firing"),
+        ("server-down", down, "resolved"),
+        NO_WORKERS_ALERT,
+    ]
+    assert list_notifications(first, second) == sorted(expected)
 
 
 @pytest.mark.thorough
-def test_a_sender_that_was_paused_sends_nothing_while_another_one_is_elected(
-    broken: RunningEnsemble, bridges: tuple[Bridge, Bridge]
+def test_paused_sender_stays_silent_after_another_is_elected(
+    own_ensemble: RunningEnsemble, bridges: tuple[Bridge, Bridge]
 ) -> None:
     first, second = bridges
-    wait_for("the first one sends", lambda: first.receiver.received)
+    wait_for("the first bridge sends", lambda: first.receiver.received)
     first.process.send_signal(signal.SIGSTOP)
-    wait_for("its session has expired", lambda: len(candidates(broken)) == 1)
-    down = next(server for server in broken.processes if server != broken.leader())
-    broken.kill(down)
-    wait_for("the second one says that a server is down", lambda: second.receiver.find("server-down", "firing"))
+    wait_for("its session has expired", lambda: len(candidates(own_ensemble)) == 1)
+    down = next(server for server in own_ensemble.processes if server != own_ensemble.leader())
+    own_ensemble.kill(down)
+    wait_for("the second bridge reports the down server", lambda: second.receiver.find("server-down", "firing"))
     first.process.send_signal(signal.SIGCONT)
-    wait_for("both take part", lambda: len(candidates(broken)) == 2)
-    wait_for("the first one sees the same", lambda: ("server-down", down) in first.fires())
-    broken.launch(down)
-    wait_for("the second one says that it is over", lambda: second.receiver.find("server-down", "resolved"))
-    wait_for("the first one sees the same", lambda: ("server-down", down) not in first.fires())
-    assert told(first, second) == [("server-down", down, "firing"), ("server-down", down, "resolved"), MISSING]
-    assert told(first) == [MISSING]
+    wait_for("both bridges are candidates", lambda: len(candidates(own_ensemble)) == 2)
+    wait_for("the first bridge has the same state", lambda: ("server-down", down) in first.read_firing())
+    own_ensemble.launch(down)
+    wait_for("the second bridge resolves the alert", lambda: second.receiver.find("server-down", "resolved"))
+    wait_for("the first bridge has the same state", lambda: ("server-down", down) not in first.read_firing())
+    assert list_notifications(first, second) == [
+        ("server-down", down, "firing"),
+        ("server-down", down, "resolved"),
+        NO_WORKERS_ALERT,
+    ]
+    assert list_notifications(first) == [NO_WORKERS_ALERT]
 
 
-def test_what_others_write_below_the_path_keeps_no_alert_back(ensemble: RunningEnsemble) -> None:
-    """Not a copy of a bridge's znode, nor a book that nobody can read, or that would be too long to write again."""
-    longest = json.dumps({"told": {"x" * 1_048_000: 2}}).encode()
+def test_foreign_znodes_under_the_election_path_do_not_block_alerts(ensemble: RunningEnsemble) -> None:
+    """Tolerate a persistent copy of a candidate znode, and snapshots that are corrupt or oversized."""
+    oversized = json.dumps({"told": {"x" * 1_048_000: 2}}).encode()
     with ensemble.client() as client:
         client.create(f"{ELECTION}/{CANDIDATE_PREFIX}0000000000", makepath=True)
         bridge = Bridge(ensemble.hosts)
 
-        def said(state: str, times: int) -> bool:
+        def has_received(state: str, times: int) -> bool:
             return len(bridge.receiver.find("workers", state)) >= times
 
         try:
-            wait_for("it sends", lambda: said("firing", 1))
-            for number, book in enumerate((b'{"a":' + b"[" * 100_000, b'{"run":"\xff"}', longest), 1):
-                client.set(f"{ELECTION}/alerts", book)
-                client.delete(f"{ELECTION}/{candidates(ensemble)[-1]}")  # so it is elected again, and reads the book
+            wait_for("the alert fires", lambda: has_received("firing", 1))
+            for number, snapshot in enumerate((b'{"a":' + b"[" * 100_000, b'{"run":"\xff"}', oversized), 1):
+                client.set(f"{ELECTION}/alerts", snapshot)
+                client.delete(f"{ELECTION}/{candidates(ensemble)[-1]}")  # The re-election reads the snapshot.
                 client.create(f"{WORKERS}/{number}", ephemeral=True, makepath=True)
-                wait_for("it says that there is a worker", functools.partial(said, "resolved", number))
+                wait_for("the alert resolves", functools.partial(has_received, "resolved", number))
                 client.delete(f"{WORKERS}/{number}")
-                wait_for("it says that there is none", functools.partial(said, "firing", number + 1))
+                wait_for("the alert fires again", functools.partial(has_received, "firing", number + 1))
         finally:
             bridge.stop()

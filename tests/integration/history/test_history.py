@@ -1,4 +1,4 @@
-"""What the bridge records of a real ensemble, over the API, and what is left when it is killed."""
+"""The change history of a real ensemble through the API, including after the bridge is killed."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 PATHS = ("/app", "/app/orders", "/app/orders/1")
 
-MINE = [ACL(Permissions.READ, Id("world", "anyone")), ACL(Permissions.ALL, Id("ip", "127.0.0.1"))]
+CUSTOM_ACL = [ACL(Permissions.READ, Id("world", "anyone")), ACL(Permissions.ALL, Id("ip", "127.0.0.1"))]
 
 
 @pytest.fixture
 def stack(ensemble: RunningEnsemble) -> Iterator[Stack]:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept"), "ZOOSCOPE_REDACTED": "/app/secret"}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history"), "ZOOSCOPE_REDACTED": "/app/secret"}
     with ensemble.client() as client:
         client.create("/app/old", b"0", makepath=True)
         client.set("/app/old", b"1")
@@ -39,256 +39,269 @@ def stack(ensemble: RunningEnsemble) -> Iterator[Stack]:
         yield stack
 
 
-def history(person: SignedInUser, path: str, **wanted: object) -> list[dict[str, Any]]:
-    """All pages of it."""
-    found: list[dict[str, Any]] = []
+def read_history(user: SignedInUser, path: str, **params: object) -> list[dict[str, Any]]:
+    """Read all pages of a path's history."""
+    changes: list[dict[str, Any]] = []
     while True:
-        after = {"after": found[-1]["id"]} if found else {}
-        page: Any = person.get(f"/api/history?{urlencode({'path': path, **wanted, **after})}")
+        after = {"after": changes[-1]["id"]} if changes else {}
+        page: Any = user.get(f"/api/history?{urlencode({'path': path, **params, **after})}")
         if not page:
-            return found
-        found += page
+            return changes
+        changes += page
 
 
-def recorded(person: SignedInUser, path: str) -> bool:
-    status, answer = person.send("GET", f"/api/history?{urlencode({'path': path})}")
-    return status == 200 and any(one["path"] == path for one in answer)  # type: ignore[index]
+def is_recorded(user: SignedInUser, path: str) -> bool:
+    status, body = user.send("GET", f"/api/history?{urlencode({'path': path})}")
+    return status == 200 and any(change["path"] == path for change in body)  # type: ignore[index]
 
 
-def shown_after(person: SignedInUser, since: float) -> bool:
-    """Whether what pages showed is recorded until after this moment, in ms."""
-    status, answer = person.send("GET", f"/api/recording?at={time.time() * 1000:.0f}")
-    return status == 200 and answer["end"] > since
+def has_frames_after(user: SignedInUser, since: float) -> bool:
+    """Return whether the time travel recording extends past ``since`` (ms)."""
+    status, body = user.send("GET", f"/api/recording?at={time.time() * 1000:.0f}")
+    return status == 200 and body["end"] > since
 
 
-def test_it_tells_who_changed_a_znode_when_and_what_was_in_it(stack: Stack, ensemble: RunningEnsemble) -> None:
+def test_history_records_author_time_and_value(stack: Stack, ensemble: RunningEnsemble) -> None:
     operator = SignedInUser(stack.links["operator"])
-    wait_for("the history has the tree of the start", lambda: recorded(operator, "/app/old"), 60 * TIMEOUT_SCALE)
+    wait_for("the baseline is recorded", lambda: is_recorded(operator, "/app/old"), 60 * TIMEOUT_SCALE)
     with ensemble.client() as client:
         client.create("/app/secret", b"sesame")
         client.create("/app/config", b"a")
-        made = client.create("/app/mine", b"", ephemeral=True)
+        ephemeral_path = client.create("/app/mine", b"", ephemeral=True)
         session = f"0x{client.client_id[0]:x}"
 
-        def heard(count: int) -> None:
-            """Watches do not tell a value that was there for a moment only."""
-            wait_for(f"change {count}", lambda: len(history(operator, "/app/config")) >= count, 20 * TIMEOUT_SCALE)
+        def wait_for_changes(count: int) -> None:
+            """Wait before the next write, because watches miss short-lived values."""
+            wait_for(f"change {count}", lambda: len(read_history(operator, "/app/config")) >= count, 20 * TIMEOUT_SCALE)
 
-        heard(1)
+        wait_for_changes(1)
         assert (
             operator.send(
                 "PUT", "/api/znodes?path=/app/config", {"data": {"encoding": "text", "value": "b"}, "version": 0}
             )[0]
             == 200
         )
-        heard(2)
+        wait_for_changes(2)
         client.delete("/app/config", version=1)
-        heard(3)
-    found = history(operator, "/app/config")
-    assert [(one["kind"], one["version"], one["data"] and base64.b64decode(one["data"])) for one in found] == [
+        wait_for_changes(3)
+    changes = read_history(operator, "/app/config")
+    assert [
+        (change["kind"], change["version"], change["data"] and base64.b64decode(change["data"])) for change in changes
+    ] == [
         ("created", 0, b"a"),
         ("data", 1, b"b"),
         ("deleted", 1, None),
     ]
-    assert [one["author"] for one in found] == ["", "operator", ""]
-    assert abs(found[0]["at"] - time.time() * 1000) < 60_000 * TIMEOUT_SCALE
-    assert [one["session"] for one in history(operator, made) if one["kind"] == "created"] == [session]
-    (secret,) = history(operator, "/app/secret")
+    assert [change["author"] for change in changes] == ["", "operator", ""]
+    assert abs(changes[0]["at"] - time.time() * 1000) < 60_000 * TIMEOUT_SCALE
+    assert [change["session"] for change in read_history(operator, ephemeral_path) if change["kind"] == "created"] == [
+        session
+    ]
+    (secret,) = read_history(operator, "/app/secret")
     assert (secret["data"], secret["missing_reason"]) == (None, "redacted")
     assert b"sesame" not in b"".join(
-        file.read_bytes() for file in (stack.directory / "kept").rglob("*") if file.is_file()
+        file.read_bytes() for file in (stack.directory / "history").rglob("*") if file.is_file()
     )
-    old = [(one["kind"], one["version"]) for one in history(operator, "/app/old")]
+    old = [(change["kind"], change["version"]) for change in read_history(operator, "/app/old")]
     assert old == [("created", 0), ("data", 1)]
 
 
 @pytest.fixture(scope="module")
-def learning(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
-    """Hears every transaction from the leader. For several tests, of which the last deletes its history."""
+def learner_stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
+    """A stack that follows the transaction stream. Several tests share it, and the last deletes its history."""
     stack = Stack(shared_ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept"), "ZOOSCOPE_LEARNER": "plain"}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history"), "ZOOSCOPE_LEARNER": "plain"}
     with stack:
         yield stack
 
 
 @pytest.fixture(scope="module")
-def caller(learning: Stack) -> ApiClient:
-    return ApiClient(learning)
+def api(learner_stack: Stack) -> ApiClient:
+    return ApiClient(learner_stack)
 
 
 @pytest.mark.thorough
-def test_the_leader_tells_every_version_and_who_wrote_it(learning: Stack, ensemble: RunningEnsemble) -> None:
+def test_stream_records_every_version_and_its_session(learner_stack: Stack, ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.create("/app")
         client.create("/app/old")
-        person = SignedInUser(learning.links["viewer"])
-        wait_for("the history has the tree of the start", lambda: recorded(person, "/app/old"), 60 * TIMEOUT_SCALE)
+        user = SignedInUser(learner_stack.links["viewer"])
+        wait_for("the baseline is recorded", lambda: is_recorded(user, "/app/old"), 60 * TIMEOUT_SCALE)
         session = f"0x{client.client_id[0]:x}"
 
-        def signed() -> bool:
+        def is_streaming() -> bool:
             client.set("/app/old", b"")
-            return history(person, "/app/old")[-1]["session"] == session
+            return read_history(user, "/app/old")[-1]["session"] == session
 
-        wait_for("the leader is heard", signed, 60 * TIMEOUT_SCALE)
+        wait_for("the stream is connected", is_streaming, 60 * TIMEOUT_SCALE)
         client.create("/app/a", b"")
         for number in range(100):
             client.set_async("/app/a", str(number).encode())
         client.delete("/app/a")
     wait_for(
-        "it is heard",
-        lambda: [one["kind"] for one in history(person, "/app/a")][-1:] == ["deleted"],
+        "the change is recorded",
+        lambda: [change["kind"] for change in read_history(user, "/app/a")][-1:] == ["deleted"],
         20 * TIMEOUT_SCALE,
     )
-    found = history(person, "/app/a")
-    assert [base64.b64decode(one["data"]) for one in found[1:-1]] == [str(number).encode() for number in range(100)]
-    assert {(one["session"], one["certain"], one["writes"]) for one in found} == {(session, True, 1)}
+    changes = read_history(user, "/app/a")
+    assert [base64.b64decode(change["data"]) for change in changes[1:-1]] == [
+        str(number).encode() for number in range(100)
+    ]
+    assert {(change["session"], change["certain"], change["writes"]) for change in changes} == {(session, True, 1)}
 
 
-def test_a_deleted_subtree_is_brought_back_as_it_was(
-    learning: Stack, caller: ApiClient, ensemble: RunningEnsemble
+def test_deleted_subtree_is_restored_with_data_and_acls(
+    learner_stack: Stack, api: ApiClient, ensemble: RunningEnsemble
 ) -> None:
-    person = SignedInUser(learning.links["viewer"])
+    user = SignedInUser(learner_stack.links["viewer"])
     with ensemble.client() as client:
         client.create("/probe")
 
-        def told() -> bool:
+        def is_streaming() -> bool:
             client.set("/probe", b"")
-            return recorded(person, "/probe") and history(person, "/probe")[-1]["session"] != ""
+            return is_recorded(user, "/probe") and read_history(user, "/probe")[-1]["session"] != ""
 
-        wait_for("the leader is heard", told, 60 * TIMEOUT_SCALE)
+        wait_for("the stream is connected", is_streaming, 60 * TIMEOUT_SCALE)
         client.create("/app", b"top")
-        client.create("/app/orders", b"\0\xff", acl=MINE)
+        client.create("/app/orders", b"\0\xff", acl=CUSTOM_ACL)
         client.create("/app/orders/1", b"a" * 2_000)
         client.set("/app/orders/1", b"b" * 2_000)
         before = {path: (client.get(path)[0], client.get_acls(path)[0]) for path in PATHS}
         client.delete("/app", recursive=True)
-        wait_for("it is heard", lambda: history(person, "/app")[-1]["kind"] == "deleted", 20 * TIMEOUT_SCALE)
-        (gone,) = history(person, "/", recursive="true", kind="deleted", q="orders/1")
-        assert gone["session"] == f"0x{client.client_id[0]:x}"
-        wanted = {"path": "/app", "before": history(person, "/app")[-1]["id"]}
-        dry = caller.wait_for_job(caller.post("/api/jobs/restore", {**wanted, "dry_run": True}))
+        wait_for(
+            "the change is recorded", lambda: read_history(user, "/app")[-1]["kind"] == "deleted", 20 * TIMEOUT_SCALE
+        )
+        (deletion,) = read_history(user, "/", recursive="true", kind="deleted", q="orders/1")
+        assert deletion["session"] == f"0x{client.client_id[0]:x}"
+        request = {"path": "/app", "before": read_history(user, "/app")[-1]["id"]}
+        dry = api.wait_for_job(api.post("/api/jobs/restore", {**request, "dry_run": True}))
         assert dry["report"]["counts"]["create"] == 3 and client.exists("/app") is None, dry
-        job = caller.wait_for_job(caller.post("/api/jobs/restore", wanted))
+        job = api.wait_for_job(api.post("/api/jobs/restore", request))
         assert job["message"] == "Restored 3 of 3 znodes to /app.", job
         assert {path: (client.get(path)[0], client.get_acls(path)[0]) for path in PATHS} == before
 
 
-def test_nobody_reads_a_closed_znode_by_making_another_one_in_its_place(
-    learning: Stack, caller: ApiClient, ensemble: RunningEnsemble
+def test_recreating_a_path_does_not_expose_its_protected_predecessor(
+    learner_stack: Stack, api: ApiClient, ensemble: RunningEnsemble
 ) -> None:
-    """Its data were open at first, then closed, and then it was deleted."""
-    person = SignedInUser(learning.links["viewer"])
+    """The znode was readable at first, then protected, and then deleted."""
+    user = SignedInUser(learner_stack.links["viewer"])
 
     def last() -> dict[str, Any]:
-        return (history(person, "/closed") or [{"kind": ""}])[-1]
+        return (read_history(user, "/closed") or [{"kind": ""}])[-1]
 
     with ensemble.client() as client:
         client.add_auth("digest", "boss:boss")
         client.create("/closed", b"sesame")
-        wait_for("it is heard", lambda: last()["kind"] == "created", 60 * TIMEOUT_SCALE)
+        wait_for("the change is recorded", lambda: last()["kind"] == "created", 60 * TIMEOUT_SCALE)
         client.set_acls("/closed", [make_digest_acl("boss", "boss", all=True)])
-        wait_for("its ACL is heard", lambda: last()["kind"] == "acl", 20 * TIMEOUT_SCALE)
+        wait_for("the ACL is recorded", lambda: last()["kind"] == "acl", 20 * TIMEOUT_SCALE)
         client.delete("/closed")
-        wait_for("its end is heard", lambda: last()["kind"] == "deleted", 20 * TIMEOUT_SCALE)
+        wait_for("the deletion is recorded", lambda: last()["kind"] == "deleted", 20 * TIMEOUT_SCALE)
         before = last()["id"]
-        assert caller.post("/api/znodes", {"path": "/closed"})["result"] == "ok"
-        wait_for("the other one is heard", lambda: last()["kind"] == "created", 20 * TIMEOUT_SCALE)
-        assert [one["missing_reason"] for one in history(person, "/closed")] == ["acl-denied", "", "", ""]
-        wanted = {"path": "/closed", "before": before, "existing": "overwrite", "acl": False}
-        job = caller.wait_for_job(caller.post("/api/jobs/restore", wanted))
+        assert api.post("/api/znodes", {"path": "/closed"})["result"] == "ok"
+        wait_for("the new znode is recorded", lambda: last()["kind"] == "created", 20 * TIMEOUT_SCALE)
+        assert [change["missing_reason"] for change in read_history(user, "/closed")] == ["acl-denied", "", "", ""]
+        request = {"path": "/closed", "before": before, "existing": "overwrite", "acl": False}
+        job = api.wait_for_job(api.post("/api/jobs/restore", request))
         assert job["report"]["counts"]["skip"] == 1 and client.get("/closed")[0] == b"", job
 
 
 @pytest.mark.thorough
-def test_what_is_older_than_the_history_is_brought_back_with_its_acl_and_ttl(
-    learning: Stack, caller: ApiClient, ensemble: RunningEnsemble, tmp_path: Path
+def test_baseline_znodes_are_restored_with_acl_and_ttl(
+    learner_stack: Stack, api: ApiClient, ensemble: RunningEnsemble, tmp_path: Path
 ) -> None:
-    person = SignedInUser(learning.links["viewer"])
+    user = SignedInUser(learner_stack.links["viewer"])
     with ensemble.client() as client:
-        client.create("/app", b"top", acl=MINE)
+        client.create("/app", b"top", acl=CUSTOM_ACL)
         client.create("/app/orders", b"")
-        client.set_acls("/app/orders", MINE)
+        client.set_acls("/app/orders", CUSTOM_ACL)
         old = {"path": "/app/old", "kind": "ttl", "ttl": 3_600_000}
-        wait_for(
-            "changes are possible", lambda: caller.post("/api/znodes", old).get("result") == "ok", 60 * TIMEOUT_SCALE
-        )
-        learning.process("bridge").kill()
-        learning.process("bridge").wait()
-        shutil.rmtree(learning.directory / "kept")
-        learning.launch_bridge()
+        wait_for("changes are possible", lambda: api.post("/api/znodes", old).get("result") == "ok", 60 * TIMEOUT_SCALE)
+        learner_stack.process("bridge").kill()
+        learner_stack.process("bridge").wait()
+        shutil.rmtree(learner_stack.directory / "history")
+        learner_stack.launch_bridge()
 
-        def ruled() -> bool:
-            return recorded(person, "/app/old") and history(person, "/app/old")[0]["acl"] is not None
+        def has_acl() -> bool:
+            return is_recorded(user, "/app/old") and read_history(user, "/app/old")[0]["acl"] is not None
 
-        wait_for("the leader has told the ACLs", ruled, 60 * TIMEOUT_SCALE)
+        wait_for("the ACLs are filled in", has_acl, 60 * TIMEOUT_SCALE)
         client.delete("/app", recursive=True)
-        wait_for("it is heard", lambda: history(person, "/app")[-1]["kind"] == "deleted", 20 * TIMEOUT_SCALE)
+        wait_for(
+            "the change is recorded", lambda: read_history(user, "/app")[-1]["kind"] == "deleted", 20 * TIMEOUT_SCALE
+        )
         file = tmp_path / "export"
-        caller.download("/app", file, before=history(person, "/app")[-1]["id"])
+        api.download("/app", file, before=read_history(user, "/app")[-1]["id"])
         assert b'"ttl":3600000' in file.read_bytes().replace(b" ", b"")
-        job = caller.wait_for_job(caller.upload("/api/jobs/import", file))
+        job = api.wait_for_job(api.upload("/api/jobs/import", file))
         assert job["state"] == "done", job
-        assert [client.get_acls(path)[0] for path in ("/app", "/app/orders")] == [MINE, MINE]
+        assert [client.get_acls(path)[0] for path in ("/app", "/app/orders")] == [CUSTOM_ACL, CUSTOM_ACL]
 
 
-def write(client: KazooClient, done: list[tuple[int, int]], ended: threading.Event) -> None:
+def write(client: KazooClient, writes: list[tuple[int, int]], stop: threading.Event) -> None:
     """Write to znodes in turn, and note the zxid and version of each write."""
     number = 0
-    while not ended.is_set():
+    while not stop.is_set():
         stat = client.set(f"/app/{number % 5}", str(number).encode())
-        done.append((stat.mzxid, stat.version))
+        writes.append((stat.mzxid, stat.version))
         number += 1
 
 
 @pytest.mark.thorough
-def test_after_a_kill_in_mid_load_it_has_everything_or_a_gap(stack: Stack, ensemble: RunningEnsemble) -> None:
+def test_killing_the_bridge_under_load_leaves_a_gap_and_counts_every_write(
+    stack: Stack, ensemble: RunningEnsemble
+) -> None:
     operator = SignedInUser(stack.links["operator"])
-    wait_for("the history has the tree of the start", lambda: recorded(operator, "/app/old"), 60 * TIMEOUT_SCALE)
-    began = time.time() * 1000
-    wait_for("what pages show is recorded", lambda: shown_after(operator, began), 60 * TIMEOUT_SCALE)
+    wait_for("the baseline is recorded", lambda: is_recorded(operator, "/app/old"), 60 * TIMEOUT_SCALE)
+    started_at = time.time() * 1000
+    wait_for("frames are recorded", lambda: has_frames_after(operator, started_at), 60 * TIMEOUT_SCALE)
     with ensemble.client() as client:
         for number in range(5):
             client.create(f"/app/{number}", b"")
-        done: list[tuple[int, int]] = []
-        ended = threading.Event()
-        writer = threading.Thread(target=write, args=(client, done, ended))
+        writes: list[tuple[int, int]] = []
+        stop = threading.Event()
+        writer = threading.Thread(target=write, args=(client, writes, stop))
         writer.start()
         for _ in range(2):
-            time.sleep(2)  # of load
+            time.sleep(2)  # Let the load run.
             stack.process("bridge").kill()
             stack.process("bridge").wait()
-            killed, ended_at = len(done), time.time() * 1000
+            writes_before_kill = len(writes)
+            ended_at = time.time() * 1000
             stack.launch_bridge()
-            wait_for("it is recorded again", lambda: shown_after(operator, ended_at), 60 * TIMEOUT_SCALE)  # noqa: B023
-            wait_for("the history answers again", lambda: recorded(operator, "/app/old"), 60 * TIMEOUT_SCALE)
-            wait_for("writes after the gap", lambda: len(done) > killed + 50, 60 * TIMEOUT_SCALE)  # noqa: B023
-        ended.set()
+            wait_for("recording resumes", lambda: has_frames_after(operator, ended_at), 60 * TIMEOUT_SCALE)  # noqa: B023
+            wait_for("the history answers again", lambda: is_recorded(operator, "/app/old"), 60 * TIMEOUT_SCALE)
+            wait_for("writes after the gap", lambda: len(writes) > writes_before_kill + 50, 60 * TIMEOUT_SCALE)  # noqa: B023
+        stop.set()
         writer.join()
         last = {path: client.get(path) for path in (f"/app/{number}" for number in range(5))}
     (first, second) = operator.get("/api/recording/overview")["gaps"]
-    assert began < first[0] < first[1] < second[0] < second[1]
-    wait_for("what came after the gap is recorded", lambda: shown_after(operator, second[1] + 500), 60 * TIMEOUT_SCALE)
+    assert started_at < first[0] < first[1] < second[0] < second[1]
+    wait_for("frames follow the gap", lambda: has_frames_after(operator, second[1] + 500), 60 * TIMEOUT_SCALE)
     for at in (first[0] - 500, second[0] - 500, second[1] + 500):
-        stretch = operator.get(f"/api/recording?at={at}")
-        assert stretch["begin"] <= at < stretch["end"] and stretch["frames"]
+        segment = operator.get(f"/api/recording?at={at}")
+        assert segment["begin"] <= at < segment["end"] and segment["frames"]
     latest = "/api/history?path=/app&recursive=true&latest=true&limit=1"
     wait_for(
-        "the last write is heard", lambda: operator.get(latest)[0]["zxid"] == f"0x{done[-1][0]:x}", 20 * TIMEOUT_SCALE
+        "the last write is recorded",
+        lambda: operator.get(latest)[0]["zxid"] == f"0x{writes[-1][0]:x}",
+        20 * TIMEOUT_SCALE,
     )
-    found = history(operator, "/app", recursive="true", gaps="true")
-    gaps = [one for one in found if one["kind"] == "gap"]
+    changes = read_history(operator, "/app", recursive="true", gaps="true")
+    gaps = [change for change in changes if change["kind"] == "gap"]
     assert len(gaps) == 3 and gaps[0]["from"] == 0
-    assert all(began < gap["from"] < gap["at"] for gap in gaps[1:])
+    assert all(started_at < gap["from"] < gap["at"] for gap in gaps[1:])
     for path, (data, stat) in last.items():
-        mine = [one for one in found if one["path"] == path]
-        assert (mine[-1]["version"], base64.b64decode(mine[-1]["data"])) == (stat.version, data)
-        # Each row says how many writes it stands for, so none is missing without a word, and none counts twice.
-        assert sum(one["writes"] for one in mine if one["kind"] == "data") == stat.version
+        own_changes = [change for change in changes if change["path"] == path]
+        assert (own_changes[-1]["version"], base64.b64decode(own_changes[-1]["data"])) == (stat.version, data)
+        # Coalesced rows carry their write count, so the sum proves that no write is missed or counted twice.
+        assert sum(change["writes"] for change in own_changes if change["kind"] == "data") == stat.version
 
 
 def make_stack(ensemble: RunningEnsemble, learner: str) -> Stack:
     stack = Stack(ensemble.hosts)
-    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.directory / "kept")
+    stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.directory / "history")
     if learner:
         stack.environment["ZOOSCOPE_LEARNER"] = learner
     return stack
@@ -308,7 +321,9 @@ def test_every_version_of_a_large_znode_is_recorded_and_readable(tmp_path: Path,
 
         def is_recording() -> bool:
             client.set("/probe", b"")
-            return recorded(viewer, "/probe") and (not learner or history(viewer, "/probe")[-1]["session"] != "")
+            return is_recorded(viewer, "/probe") and (
+                not learner or read_history(viewer, "/probe")[-1]["session"] != ""
+            )
 
         wait_for("changes are recorded", is_recording, 60 * TIMEOUT_SCALE)
         client.create("/large")
@@ -317,7 +332,7 @@ def test_every_version_of_a_large_znode_is_recorded_and_readable(tmp_path: Path,
             time.sleep(0.1)  # The write rate, not a wait for a result.
         latest = "/api/history?path=/large&latest=true&limit=1000"
         wait_for("the last write is recorded", lambda: viewer.get(latest)[-1]["version"] == 350, 20 * TIMEOUT_SCALE)
-        changes = history(viewer, "/large")[1:]
+        changes = read_history(viewer, "/large")[1:]
     # Watches can coalesce writes. The learner reports each one.
     assert sum(change["writes"] for change in changes) == 350
     assert len(changes) == 350 or not learner
@@ -328,9 +343,9 @@ def test_every_version_of_a_large_znode_is_recorded_and_readable(tmp_path: Path,
 
 def wait_for_values(viewer: SignedInUser, path: str, count: int) -> None:
     def has_values() -> bool:
-        if not recorded(viewer, path):
+        if not is_recorded(viewer, path):
             return False
-        return sum(bool(change["data"]) for change in history(viewer, path, recursive="true")) >= count
+        return sum(bool(change["data"]) for change in read_history(viewer, path, recursive="true")) >= count
 
     wait_for(f"the history has {count} values under {path}", has_values, 60 * TIMEOUT_SCALE)
 
@@ -344,22 +359,24 @@ def test_files_older_than_the_history_can_be_reverted_and_restored(ensemble: Run
             client.create(path, value, makepath=True)
         with make_stack(ensemble, learner) as stack:
             viewer = SignedInUser(stack.links["viewer"])
-            caller = ApiClient(stack)
+            api = ApiClient(stack)
             wait_for_values(viewer, "/configs", len(files))
 
             edited_path = "/configs/file-42000"
             client.set(edited_path, b"edited" * 7_000)
             wait_for_values(viewer, edited_path, 2)
-            original, edit = history(viewer, edited_path)
+            original, edit = read_history(viewer, edited_path)
             assert base64.b64decode(edit["data"]) == b"edited" * 7_000
             revert = {"data": {"encoding": "base64", "value": original["data"]}, "version": 1}
-            assert caller.put(f"/api/znodes?path={edited_path}", revert)["result"] == "ok"
+            assert api.put(f"/api/znodes?path={edited_path}", revert)["result"] == "ok"
             wait_for_values(viewer, edited_path, 3)
 
             client.delete("/configs", recursive=True)
-            wait_for("the deletion", lambda: history(viewer, "/configs")[-1]["kind"] == "deleted", 20 * TIMEOUT_SCALE)
-            restore = {"path": "/configs", "before": history(viewer, "/configs")[-1]["id"], "acl": False}
-            job = caller.wait_for_job(caller.post("/api/jobs/restore", restore))
+            wait_for(
+                "the deletion", lambda: read_history(viewer, "/configs")[-1]["kind"] == "deleted", 20 * TIMEOUT_SCALE
+            )
+            restore = {"path": "/configs", "before": read_history(viewer, "/configs")[-1]["id"], "acl": False}
+            job = api.wait_for_job(api.post("/api/jobs/restore", restore))
             assert job["report"]["counts"]["create"] == len(files) + 1, job
         assert [path for path, value in files.items() if client.get(path)[0] != value] == []
 
@@ -381,6 +398,6 @@ def test_restart_records_only_the_values_that_changed(ensemble: RunningEnsemble,
             wait_for_values(viewer, "/configs", 4)
             client.set("/configs/new", b"e" * 42_000)
             wait_for_values(viewer, "/configs", 5)
-            changes = history(viewer, "/configs", recursive="true")
+            changes = read_history(viewer, "/configs", recursive="true")
     values = [base64.b64decode(change["data"]) for change in changes if change["data"]]
     assert values == [bytes([letter]) * 42_000 for letter in b"abcde"]

@@ -1,4 +1,4 @@
-"""What was there at a moment is shown exactly as live pages showed it then."""
+"""Past topic values equal what live clients received at that time."""
 
 from __future__ import annotations
 
@@ -17,55 +17,57 @@ from zkbridge.protocol.topics import format_topic
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
-CHILDREN, NEWEST = format_topic("children", path="/app"), format_topic("children", path="/app", order="newest", limit=2)
-ELECTION, LEADER = (
-    format_topic("children", path="/app/election"),
-    format_topic("znode", path="/app/election/n_0000000000"),
-)
-ONE, PARENT = format_topic("znode", path="/app/a"), format_topic("znode", path="/app")
+CHILDREN = format_topic("children", path="/app")
+NEWEST = format_topic("children", path="/app", order="newest", limit=2)
+ELECTION = format_topic("children", path="/app/election")
+LEADER = format_topic("znode", path="/app/election/n_0000000000")
+CHILD = format_topic("znode", path="/app/a")
+PARENT = format_topic("znode", path="/app")
 CHANGES = "changes?limit=100"
-TOPICS = (CHILDREN, NEWEST, ELECTION, LEADER, ONE, PARENT, CHANGES)
+TOPICS = (CHILDREN, NEWEST, ELECTION, LEADER, CHILD, PARENT, CHANGES)
 
 
-def past(person: SignedInUser, topic: str, at: float) -> Any:
-    return person.get(f"/api/recording/topic?{urlencode({'topic': topic, 'at': at})}")["value"]
+def read_past_topic(user: SignedInUser, topic: str, at: float) -> Any:
+    return user.get(f"/api/recording/topic?{urlencode({'topic': topic, 'at': at})}")["value"]
 
 
-def known(answer: tuple[int, Any]) -> bool:
-    """Whether it has changes. Until the history is open, the answer is an error."""
-    return answer[0] == 200 and answer[1] != []
+def has_changes(response: tuple[int, Any]) -> bool:
+    """Return whether the history responded with changes. It responds with an error until it is open."""
+    return response[0] == 200 and response[1] != []
 
 
-def plain(value: Any) -> Any:
-    """Times in whole ms, as the history has them."""
+def truncate_times(value: Any) -> Any:
+    """Truncate times to whole milliseconds, as the history does."""
     if isinstance(value, dict):
-        return {name: plain(one) for name, one in value.items()}
+        return {name: truncate_times(item) for name, item in value.items()}
     if isinstance(value, list):
-        return [plain(one) for one in value]
+        return [truncate_times(item) for item in value]
     return int(value) if isinstance(value, float) else value
 
 
-def listed(changes: Any) -> list[Any]:
-    """The entries of a change list. Their numbers begin anew with each start of the bridge."""
-    left_out = {"id", "delta", "session", "by"}
-    found = sorted(changes["changes"].values(), key=lambda one: one["id"])
-    return [{name: one for name, one in plain(change).items() if name not in left_out} for change in found]
+def list_changes(changes: Any) -> list[Any]:
+    """Return the comparable fields of each change. IDs restart with each run of the bridge."""
+    ignored_fields = {"id", "delta", "session", "by"}
+    result = sorted(changes["changes"].values(), key=lambda item: item["id"])
+    return [
+        {name: item for name, item in truncate_times(change).items() if name not in ignored_fields} for change in result
+    ]
 
 
 @pytest.mark.thorough
-async def test_a_moment_is_shown_as_live_pages_showed_it(ensemble: RunningEnsemble) -> None:
+async def test_past_topics_match_live_values(ensemble: RunningEnsemble) -> None:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept")}
-    moments: list[tuple[float, dict[str, Any]]] = []
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history")}
+    snapshots: list[tuple[float, dict[str, Any]]] = []
     try:
         with ensemble.client() as client:
             client.create("/app")
             client.create("/app/old", b"old")
             client.set("/app/old", b"older")
             stack.start()
-            person = SignedInUser(stack.links["viewer"])
-            recorded = "/api/history?path=/app/old"
-            wait_for("the history has the tree", lambda: known(person.send("GET", recorded)), 60 * TIMEOUT_SCALE)
+            user = SignedInUser(stack.links["viewer"])
+            history_url = "/api/history?path=/app/old"
+            wait_for("the history has the tree", lambda: has_changes(user.send("GET", history_url)), 60 * TIMEOUT_SCALE)
             steps = (
                 lambda: client.create("/app/a", b"1"),
                 lambda: client.create("/app/election"),
@@ -84,17 +86,17 @@ async def test_a_moment_is_shown_as_live_pages_showed_it(ensemble: RunningEnsemb
                 for step in steps:
                     writes = page.values[CHANGES].get("writes", 0)
                     await asyncio.to_thread(step)
-                    await page.until("it is heard", lambda: page.values[CHANGES].get("writes", 0) > writes)  # noqa: B023
-                    await asyncio.sleep(0.3)  # so that every topic has come, and the moments differ
-                    moments.append((time.time() * 1000, copy.deepcopy(page.values)))
+                    await page.until("the change arrives", lambda: page.values[CHANGES].get("writes", 0) > writes)  # noqa: B023
+                    await asyncio.sleep(0.3)  # Let all topics update, and keep the timestamps distinct.
+                    snapshots.append((time.time() * 1000, copy.deepcopy(page.values)))
             before: dict[str, Any] = {}
-            for at, live in moments:
+            for at, live in snapshots:
                 for topic in TOPICS[:-1]:
                     if live[topic] != before.get(topic):
-                        assert plain(past(person, topic, at)) == plain(live[topic]), topic
+                        assert truncate_times(read_past_topic(user, topic, at)) == truncate_times(live[topic]), topic
                 before = live
-                then = past(person, CHANGES, at)
-                assert listed(then) == listed(live[CHANGES])
-                assert then["earlier"] == live[CHANGES]["earlier"]
+                past_changes = read_past_topic(user, CHANGES, at)
+                assert list_changes(past_changes) == list_changes(live[CHANGES])
+                assert past_changes["earlier"] == live[CHANGES]["earlier"]
     finally:
         stack.stop()

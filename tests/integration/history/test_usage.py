@@ -1,4 +1,4 @@
-"""What fills a real ensemble, who wrote it, and what was different at another moment."""
+"""Storage usage, session activity and diffs on a real ensemble."""
 
 from __future__ import annotations
 
@@ -24,54 +24,57 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(18
 @pytest.fixture(params=["plain", ""], ids=["learner", "watches"])
 def stack(ensemble: RunningEnsemble, request: pytest.FixtureRequest) -> Iterator[Stack]:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept"), "ZOOSCOPE_LEARNER": request.param}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history"), "ZOOSCOPE_LEARNER": request.param}
     with ensemble.client() as client:
         client.create("/probe")
     with stack:
         yield stack
 
 
-def heard(person: SignedInUser, ensemble: RunningEnsemble, learner: bool) -> None:
-    """Until writes are recorded, and with a learner also who made them."""
+def wait_until_recording(user: SignedInUser, ensemble: RunningEnsemble, learner: bool) -> None:
+    """Wait until writes are recorded, with their sessions if there is a learner."""
     with ensemble.client() as client:
 
-        def signed() -> bool:
+        def is_recording() -> bool:
             client.set("/probe", b"")
-            found: Any = person.send("GET", "/api/history?path=/probe&latest=true&limit=1")
-            return found[0] == 200 and bool(found[1]) and (not learner or found[1][0]["session"] != "")
+            result: Any = user.send("GET", "/api/history?path=/probe&latest=true&limit=1")
+            return result[0] == 200 and bool(result[1]) and (not learner or result[1][0]["session"] != "")
 
-        wait_for("the history records", signed, 60)
-
-
-def lives(person: SignedInUser, **wanted: object) -> dict[str, dict[str, Any]]:
-    return {life["id"]: life for life in person.get(f"/api/history/sessions?{urlencode(wanted)}")["sessions"]}
+        wait_for("the history records", is_recording, 60)
 
 
-def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: RunningEnsemble, tmp_path: Path) -> None:
+def read_sessions(user: SignedInUser, **params: object) -> dict[str, dict[str, Any]]:
+    return {session["id"]: session for session in user.get(f"/api/history/sessions?{urlencode(params)}")["sessions"]}
+
+
+def test_usage_session_activity_and_diff_match_the_writes(
+    stack: Stack, ensemble: RunningEnsemble, tmp_path: Path
+) -> None:
     learner = stack.environment["ZOOSCOPE_LEARNER"] != ""
-    person, caller = SignedInUser(stack.links["viewer"]), ApiClient(stack)
-    heard(person, ensemble, learner)
+    user = SignedInUser(stack.links["viewer"])
+    api = ApiClient(stack)
+    wait_until_recording(user, ensemble, learner)
     with ensemble.client() as client:
         session = f"0x{client.client_id[0]:x}"
         client.create("/big", b"x" * 200_000)
         client.ensure_path("/jobs/done")
-        for one in [client.create_async(f"/jobs/done/{number}", b"y" * 500) for number in range(400)]:
-            one.get(20 * TIMEOUT_SCALE)
+        for item in [client.create_async(f"/jobs/done/{number}", b"y" * 500) for number in range(400)]:
+            item.get(20 * TIMEOUT_SCALE)
         client.create("/beat", b"")
         for number in range(150):
             client.set("/beat", str(number).encode())
         member = client.create("/member", ephemeral=True)
-        wait_for("it is heard", lambda: lives(person, path="/member"), 20)
+        wait_for("the change is recorded", lambda: read_sessions(user, path="/member"), 20)
         before = time.time() * 1000
-    wait_for("its end is heard", lambda: not ensemble_has(ensemble, member), 20)
-    usage = person.get("/api/usage?hours=1")
-    places = {place["path"]: place for place in usage["subtrees"]}
-    assert places["/big"]["bytes"] == pytest.approx(200_000, rel=0.01)
-    done = places["/jobs/done"]
+    wait_for("the ephemeral is deleted", lambda: not ensemble_has(ensemble, member), 20)
+    usage = user.get("/api/usage?hours=1")
+    subtrees = {subtree["path"]: subtree for subtree in usage["subtrees"]}
+    assert subtrees["/big"]["bytes"] == pytest.approx(200_000, rel=0.01)
+    done = subtrees["/jobs/done"]
     assert (done["children"], done["children_created"], done["created"], done.get("deleted", 0)) == (400, 400, 401, 0)
-    assert places["/beat"]["writes"] >= (151 if learner else 1)
+    assert subtrees["/beat"]["writes"] >= (151 if learner else 1)
     if learner:
-        assert places["/beat"]["writers"][0]["session"] == session
+        assert subtrees["/beat"]["writers"][0]["session"] == session
 
     # The size is that of a snapshot, which a server without data gets from the leader.
     server = next(server for server in ensemble.processes if server != ensemble.leader())
@@ -83,28 +86,26 @@ def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: Running
     newest = max(files, key=lambda file: file.stat().st_mtime)
     assert usage["root"]["bytes"] == pytest.approx(newest.stat().st_size, rel=0.01)
 
-    # What the session did, after its end.
-    found = lives(person, path="/member")
-    assert set(found) == {session}
+    # The activity of the closed session.
+    result = read_sessions(user, path="/member")
+    assert set(result) == {session}
     if learner:
-        wait_for("its end is recorded", lambda: lives(person, q=session)[session].get("cause"), 20)
-        whole = person.get(f"/api/history/sessions/{session}")
-        assert whole["session"]["cause"] == "closed" and whole["session"]["writes"] >= 553
-        assert whole["deleted_ephemerals"] == ["/member"]
-        assert {place["path"] for place in whole["subtrees"]} >= {"/jobs/done", "/beat"}
+        wait_for("the session's end is recorded", lambda: read_sessions(user, q=session)[session].get("cause"), 20)
+        detail = user.get(f"/api/history/sessions/{session}")
+        assert detail["session"]["cause"] == "closed" and detail["session"]["writes"] >= 553
+        assert detail["deleted_ephemerals"] == ["/member"]
+        assert {subtree["path"] for subtree in detail["subtrees"]} >= {"/jobs/done", "/beat"}
     else:
-        assert person.get("/api/history/sessions")["unknown"] > 0
+        assert user.get("/api/history/sessions")["unknown"] > 0
 
-    # Two moments.
+    # The diff between two points in time.
     with ensemble.client() as client:
         client.delete("/big")
         client.set("/jobs/done/7", b"other")
         client.create("/new")
-        wait_for("it is heard", lambda: person.get("/api/history?path=/new"), 20)
-    job = caller.wait_for_job(
-        caller.post("/api/jobs/diff-history", {"path": "/", "from": before, "to": time.time() * 1000})
-    )
-    differences = {one["path"]: (one["status"], one.get("differs", [])) for one in job["report"]["differences"]}
+        wait_for("the change is recorded", lambda: user.get("/api/history?path=/new"), 20)
+    job = api.wait_for_job(api.post("/api/jobs/diff-history", {"path": "/", "from": before, "to": time.time() * 1000}))
+    differences = {item["path"]: (item["status"], item.get("differs", [])) for item in job["report"]["differences"]}
     differences.pop("probe", None)
     assert differences == {
         "big": ("deleted", []),
@@ -113,16 +114,16 @@ def test_what_fills_an_ensemble_and_who_wrote_it(stack: Stack, ensemble: Running
         "new": ("created", []),
     }
     file = tmp_path / "differences"
-    caller.download("/jobs", file, "/api/history/diff", **{"from": str(before), "to": str(time.time() * 1000)})
-    head, one, end = map(json.loads, file.read_text().splitlines())
-    assert (head["zooscope"], one["path"], one["before"]["text"], one["after"]["text"]) == (
+    api.download("/jobs", file, "/api/history/diff", **{"from": str(before), "to": str(time.time() * 1000)})
+    header, item, end = map(json.loads, file.read_text().splitlines())
+    assert (header["zooscope"], item["path"], item["before"]["text"], item["after"]["text"]) == (
         "diff",
         "done/7",
         "y" * 500,
         "other",
     )
     assert end == {"end": True, "znodes": 1}
-    assert person.send("GET", "/api/history/diff?path=/&from=0&to=1")[0] == 403
+    assert user.send("GET", "/api/history/diff?path=/&from=0&to=1")[0] == 403
 
 
 def ensemble_has(ensemble: RunningEnsemble, path: str) -> bool:
@@ -130,23 +131,25 @@ def ensemble_has(ensemble: RunningEnsemble, path: str) -> bool:
         return client.exists(path) is not None
 
 
-def test_a_killed_client_is_told_to_have_expired(ensemble: RunningEnsemble, tmp_path: Path) -> None:
+def test_killed_client_is_recorded_as_expired(ensemble: RunningEnsemble, tmp_path: Path) -> None:
     stack = Stack(ensemble.hosts)
-    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept"), "ZOOSCOPE_LEARNER": "plain"}
+    stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history"), "ZOOSCOPE_LEARNER": "plain"}
     nodes = Nodes(ensemble.hosts, tmp_path)
     with ensemble.client() as client:
         client.create("/probe")
     try:
         stack.start()
-        person = SignedInUser(stack.links["viewer"])
-        heard(person, ensemble, True)
+        user = SignedInUser(stack.links["viewer"])
+        wait_until_recording(user, ensemble, True)
         nodes.start("node-1")
         session = nodes.wait("node-1", "connected").session
         nodes.wait("node-1", "acknowledged")
         nodes.signal("node-1", signal.SIGKILL)
-        wait_for("its end is recorded", lambda: lives(person, q=session).get(session, {}).get("ended_at"), 40)
-        whole = person.get(f"/api/history/sessions/{session}")
-        assert whole["session"]["cause"] == "expired" and whole["deleted_ephemerals"]
+        wait_for(
+            "the session's end is recorded", lambda: read_sessions(user, q=session).get(session, {}).get("ended_at"), 40
+        )
+        detail = user.get(f"/api/history/sessions/{session}")
+        assert detail["session"]["cause"] == "expired" and detail["deleted_ephemerals"]
     finally:
         stack.stop()
         nodes.stop()

@@ -16,7 +16,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.security import ACL, Id, Permissions
 
-from tests.integration.history.test_history import recorded, shown_after
+from tests.integration.history.test_history import has_frames_after, is_recorded
 from tests.support.cli import MANAGE
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.signed_in_user import SignedInUser
@@ -54,7 +54,7 @@ def test_a_file_has_only_what_everybody_may_read(ensemble: RunningEnsemble, tmp_
                 client.create(path, KEY, acl=ANYONE if path in ("/now-closed", "/redacted") else HERE)
             stack.start()
             operator = SignedInUser(stack.links["operator"])
-            wait_for("the history has the tree", lambda: recorded(operator, f"/closed/{HUSH}"), 60 * TIMEOUT_SCALE)
+            wait_for("the history has the tree", lambda: is_recorded(operator, f"/closed/{HUSH}"), 60 * TIMEOUT_SCALE)
             time.sleep(1.5)  # until the recording has a value of each topic, which is where a file begins
             begin = time.time() * 1000
             client.create("/app/new", b"seen by all")
@@ -64,7 +64,7 @@ def test_a_file_has_only_what_everybody_may_read(ensemble: RunningEnsemble, tmp_
             client.delete(f"/gone-{HUSH}")
             client.set_acls("/was-closed", ANYONE)
             client.set_acls("/now-closed", HERE)
-            wait_for("all is recorded", lambda: recorded(operator, "/app/new"), 60 * TIMEOUT_SCALE)
+            wait_for("all is recorded", lambda: is_recorded(operator, "/app/new"), 60 * TIMEOUT_SCALE)
             at = f"/api/recording?at={time.time() * 1000}"
             wait_for("pages show the group", lambda: HUSH.encode() in operator.get_bytes(at), 60 * TIMEOUT_SCALE)
             file = operator.get_bytes(f"/api/recording/file?from={begin}&to={time.time() * 1000}").decode()
@@ -127,8 +127,8 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
             register(first, public_group, "public-member", ANYONE)
             stack.start()
             operator = SignedInUser(stack.links["operator"])
-            wait_for("the baseline is recorded", lambda: recorded(operator, deleted_later), 60 * TIMEOUT_SCALE)
-            wait_for("recording has started", lambda: shown_after(operator, 0), 60 * TIMEOUT_SCALE)
+            wait_for("the baseline is recorded", lambda: is_recorded(operator, deleted_later), 60 * TIMEOUT_SCALE)
+            wait_for("recording has started", lambda: has_frames_after(operator, 0), 60 * TIMEOUT_SCALE)
             wait_until_recorded("public-member")
             begin = time.time() * 1000
             register(second, protected_group, f"{HUSH}-protected", ANYONE)
@@ -139,7 +139,7 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
             third.set_acls(member, HERE)
             third.delete(member)
             end = time.time() * 1000 + 1_500
-            wait_for("the deletion is recorded", lambda: shown_after(operator, end), 60 * TIMEOUT_SCALE)
+            wait_for("the deletion is recorded", lambda: has_frames_after(operator, end), 60 * TIMEOUT_SCALE)
             first.set_acls(deleted_later, HERE)
             first.delete(deleted_later)
             text = unpacked(operator.get_bytes(f"/api/recording/file?from={begin}&to={end}").decode())
