@@ -53,7 +53,7 @@ class Exporter(PastTopics):
                 return False
 
         class FakeClient:
-            session = SimpleNamespace(hosts=SimpleNamespace(absolute=lambda path: path))
+            session = SimpleNamespace(hosts=SimpleNamespace(to_absolute=lambda path: path))
 
             async def read(_, *requests: Any) -> list[Reply | ZooKeeperError]:  # noqa: N805
                 return [

@@ -141,7 +141,7 @@ class PointInTimeCommands:
         tree = build_partial_tree(
             {
                 past.path: replace(
-                    znode, locked=self._access.is_unreadable(past.path, znode.mzxid, directory.protected_until)
+                    znode, is_unreadable=self._access.is_unreadable(past.path, znode.mzxid, directory.protected_until)
                 )
                 for directory in directories
                 for past in directory.znodes
