@@ -10,7 +10,7 @@ from pathlib import Path
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
 from tests.support.ensemble import RunningEnsemble
-from tests.support.labour import labour
+from tests.support.labour import workload_lab
 from zkbridge.protocol.workload import StartWorkload
 
 NODES, TASKS = 5, 5_000
@@ -31,12 +31,12 @@ def rounds() -> Rounds:
 
 async def work(ensemble: RunningEnsemble, home: Path) -> float:
     """Seconds from the order until the last result is in the mirrored tree, and every task has been checked."""
-    async with labour(ensemble, home, NODES) as working:
+    async with workload_lab(ensemble, home, NODES) as working:
         began = time.monotonic()
-        await working.ordering.start(StartWorkload(tasks=TASKS, work=0))
-        await working.made.wait_until("all is done", lambda: working.workload.done == TASKS, 120)
+        await working.commands.start(StartWorkload(tasks=TASKS, work=0))
+        await working.mirrored.wait_until("all is done", lambda: working.workload.done == TASKS, 120)
         took = time.monotonic() - began
-        await working.made.wait_until("all is checked", lambda: working.workload.checked == TASKS)
+        await working.mirrored.wait_until("all is checked", lambda: working.workload.checked == TASKS)
         assert working.workload.violation_count == 0
         return took
 

@@ -1,4 +1,4 @@
-"""Commands on the lab: what is refused and with which words, what is written down, and that nothing is done twice."""
+"""Tests of the bridge's lab commands: validation, quorum protection and recording."""
 
 from __future__ import annotations
 
@@ -26,143 +26,148 @@ from zkbridge.runtime import dispatcher
 NOW = 1_000_000.0
 
 
-def node(ident: str, state: Any = "alive", actions: tuple[str, ...] = ("stop", "kill", "pause"), **more: Any) -> Node:
-    return Node(ident, ident, 1, "1", state, NOW, actions=list(actions), **{"lab": True, **more})
+def make_node(
+    target_id: str, state: Any = "alive", actions: tuple[str, ...] = ("stop", "kill", "pause"), **fields: Any
+) -> Node:
+    return Node(target_id, target_id, 1, "1", state, NOW, actions=list(actions), **{"lab": True, **fields})
 
 
-def server(ident: str, role: Any = "following", process: Any = "running") -> Server:
+def make_server(target_id: str, role: Any = "following", process: Any = "running") -> Server:
     actions = {"running": ["stop", "kill", "pause"], "paused": ["kill", "resume"]}.get(process, ["start"])
-    shaped = ["remove", "wipe"]
-    return Server(ident, f"127.0.0.1:{ident}", role, NOW, process=process, actions=[*actions, *shaped])
+    membership_actions = ["remove", "wipe"]
+    return Server(
+        target_id, f"127.0.0.1:{target_id}", role, NOW, process=process, actions=[*actions, *membership_actions]
+    )
 
 
-class ClusterState:
+class FakeClusterState:
     def __init__(self) -> None:
         self.nodes = [
-            node("node-1"),
-            node("node-2", "dead", ("start", "dismiss"), cause="kill -9"),
-            node("node-3", "paused", ("kill", "resume")),
-            node("0xab", lab=False, actions=()),
+            make_node("node-1"),
+            make_node("node-2", "dead", ("start", "dismiss"), cause="kill -9"),
+            make_node("node-3", "paused", ("kill", "resume")),
+            make_node("0xab", lab=False, actions=()),
         ]
-        self.servers = [server("1", "leading"), server("2"), server("3")]
+        self.servers = [make_server("1", "leading"), make_server("2"), make_server("3")]
         self.dismissed: list[str] = []
-        self.beside: dict[str, Any] = {}
-        self.cuts: list[tuple[str, str]] = []
-        """One-way links that are cut."""
+        self.non_members: dict[str, Any] = {}
+        self.partitions: list[tuple[str, str]] = []
 
     def value(self, topic: Topic, now: Ms) -> Message:
         if topic.name == "lab":
-            links = {f"{a}>{b}": Link(a, b, "cut") for a, b in self.cuts}
+            links = {f"{a}>{b}": Link(a, b, "cut") for a, b in self.partitions}
             return LabTopic({}, links, {})
         size = len(self.servers)
         leader = next((server.id for server in self.servers if server.role == "leading"), "")
         quorum = Quorum(size, size // 2 + 1, size, 0, True, "")
-        return Ensemble({server.id: server for server in self.servers}, quorum, leader, processes=self.beside)
+        return Ensemble({server.id: server for server in self.servers}, quorum, leader, processes=self.non_members)
 
     def find_node(self, node_id: str) -> Node | None:
         return next((node for node in self.nodes if node.id == node_id), None)
 
 
-class Lab:
-    def __init__(self, trail: list[Any]) -> None:
-        self.trail = trail
+class FakeLabClient:
+    def __init__(self, actions_log: list[Any]) -> None:
+        self.actions_log = actions_log
         self.error: Problem | None = None
-        self.hangs = False
+        self.is_hanging = False
 
         self.ids = ["node-6"]
 
     async def add_nodes(self, count: int = 1, variant: str = "") -> list[str]:
-        what = f"add {variant}"
-        await self._do(what if count == 1 else (what, count))
+        action = f"add {variant}"
+        await self._perform(action if count == 1 else (action, count))
         return self.ids
 
     async def signal(self, id: str, signal: str, seconds: float | None = None, by: str = "") -> None:
-        await self._do((id, signal) if seconds is None else (id, signal, seconds))
+        await self._perform((id, signal) if seconds is None else (id, signal, seconds))
 
     async def start_server(self, id: str) -> None:
-        await self._do((id, "start"))
+        await self._perform((id, "start"))
 
     async def start_node(self, id: str) -> None:
-        await self._do((id, "start"))
+        await self._perform((id, "start"))
 
     async def wipe_server(self, id: str) -> None:
-        await self._do((id, "wipe"))
+        await self._perform((id, "wipe"))
 
     async def cut(self, origin: str, to: str, both: bool, seconds: float | None, by: str) -> str:
-        await self._do(("cut", origin, to, both, seconds, by))
+        await self._perform(("cut", origin, to, both, seconds, by))
         return "f1"
 
     async def slow(
-        self, origin: str, to: str, both: bool, seconds: float | None, by: str, how: dict[str, float]
+        self, origin: str, to: str, both: bool, seconds: float | None, by: str, link_settings: dict[str, float]
     ) -> str:
-        await self._do(("slow", origin, to, both, seconds, by, how))
+        await self._perform(("slow", origin, to, both, seconds, by, link_settings))
         return "f2"
 
     async def heal(self, origin: str, to: str, both: bool, by: str) -> None:
-        await self._do(("heal", origin, to, both, by))
+        await self._perform(("heal", origin, to, both, by))
 
     async def heal_all(self, by: str) -> dict[str, int]:
-        await self._do(("heal all", by))
+        await self._perform(("heal all", by))
         return {"links": 1, "resumed": 2, "started": 3}
 
-    async def _do(self, what: Any) -> None:
-        self.trail.append(what)
-        if self.hangs:
+    async def _perform(self, action: Any) -> None:
+        self.actions_log.append(action)
+        if self.is_hanging:
             await asyncio.Event().wait()
         if self.error:
             raise LabError(self.error)
 
 
-class Servers:
-    """Asks, and says what it was to do."""
+class FakeServerCommands:
+    """Record the request and log the operation."""
 
-    def __init__(self, trail: list[Any]) -> None:
-        self.trail = trail
+    def __init__(self, actions_log: list[Any]) -> None:
+        self.actions_log = actions_log
 
-    async def add(self, role: str, ask: Callable[[], None]) -> dict[str, Any]:
-        ask()
-        self.trail.append(("add", role))
+    async def add(self, role: str, record_request: Callable[[], None]) -> dict[str, Any]:
+        record_request()
+        self.actions_log.append(("add", role))
         return {"id": "4"}
 
-    async def remove(self, ident: str, ask: Callable[[], None]) -> dict[str, Any]:
-        ask()
-        self.trail.append(("remove", ident))
+    async def remove(self, target_id: str, record_request: Callable[[], None]) -> dict[str, Any]:
+        record_request()
+        self.actions_log.append(("remove", target_id))
         return {"version": "0x6"}
 
-    async def wipe(self, ident: str, do: Callable[[], Awaitable[None]]) -> dict[str, Any]:
-        await do()
+    async def wipe(self, target_id: str, wipe_server: Callable[[], Awaitable[None]]) -> dict[str, Any]:
+        await wipe_server()
         return {"serving": True}
 
 
-class Bench:
+class CommandHarness:
     def __init__(self) -> None:
-        self.trail: list[Any] = []
-        self.cluster_state, self.lab, self.now = ClusterState(), Lab(self.trail), NOW
-        self.with_lab(self.lab, self.trail.append)
+        self.actions_log: list[Any] = []
+        self.cluster_state = FakeClusterState()
+        self.lab = FakeLabClient(self.actions_log)
+        self.now = NOW
+        self.build_dispatcher(self.lab, self.actions_log.append)
 
-    def with_lab(self, lab: Lab, write: Callable[[ProcessRecord], None]) -> None:
+    def build_dispatcher(self, lab: FakeLabClient, write: Callable[[ProcessRecord], None]) -> None:
         state = self.cluster_state
         self.dispatcher = make_dispatcher(
-            LabCommands(state, state.find_node, lab, write, lambda: self.now, Servers(self.trail)),
+            LabCommands(state, state.find_node, lab, write, lambda: self.now, FakeServerCommands(self.actions_log)),
             DismissCommand(state.find_node, state.dismissed.append, write, lambda: self.now),
         )
 
     async def call(self, method: str, **params: Any) -> Result:
         return await self.dispatcher.dispatch(Call(7, method, params, "ann"))
 
-    async def refused(self, method: str, **params: Any) -> Problem:
+    async def expect_problem(self, method: str, **params: Any) -> Problem:
         result = await self.call(method, **params)
         assert result.problem is not None and result.id == 7
         return result.problem
 
 
 @pytest.fixture
-def bench() -> Bench:
-    return Bench()
+def harness() -> CommandHarness:
+    return CommandHarness()
 
 
 @pytest.mark.parametrize(
-    ("method", "ident", "signal"),
+    ("method", "target_id", "signal"),
     [
         ("node.stop", "node-1", "TERM"),
         ("node.kill", "node-1", "KILL"),
@@ -170,61 +175,63 @@ def bench() -> Bench:
         ("node.resume", "node-3", "CONT"),
     ],
 )
-async def test_signals_are_written_down_first(bench: Bench, method: str, ident: str, signal: str) -> None:
-    assert await bench.call(method, id=ident) == Result(7, {})
-    assert bench.trail == [ProcessRecord(NOW, ident, "asked", action=method, by="ann"), (ident, signal)]
+async def test_signal_is_recorded_before_it_is_sent(
+    harness: CommandHarness, method: str, target_id: str, signal: str
+) -> None:
+    assert await harness.call(method, id=target_id) == Result(7, {})
+    assert harness.actions_log == [ProcessRecord(NOW, target_id, "asked", action=method, by="ann"), (target_id, signal)]
 
 
-async def test_adding_a_node_answers_its_id(bench: Bench) -> None:
-    assert (await bench.call("node.add")).value == {"id": "node-6", "ids": ["node-6"]}
-    assert bench.trail == [ProcessRecord(NOW, "lab", "asked", action="node.add", by="ann"), "add chain"]
+async def test_add_node_returns_its_id(harness: CommandHarness) -> None:
+    assert (await harness.call("node.add")).value == {"id": "node-6", "ids": ["node-6"]}
+    assert harness.actions_log == [ProcessRecord(NOW, "lab", "asked", action="node.add", by="ann"), "add chain"]
 
 
-async def test_adding_a_node_of_a_variant(bench: Bench) -> None:
-    assert (await bench.call("node.add", variant="herd")).value == {"id": "node-6", "ids": ["node-6"]}
-    assert bench.trail[-1] == "add herd"
-    assert (await bench.refused("node.add", variant=1)).code == "bad-request"
+async def test_add_node_accepts_a_variant(harness: CommandHarness) -> None:
+    assert (await harness.call("node.add", variant="herd")).value == {"id": "node-6", "ids": ["node-6"]}
+    assert harness.actions_log[-1] == "add herd"
+    assert (await harness.expect_problem("node.add", variant=1)).code == "bad-request"
 
 
-async def test_adding_several_says_where_fewer_came(bench: Bench) -> None:
-    bench.lab.ids = ["node-6", "node-7"]
-    assert (await bench.call("node.add", count=2)).value == {"id": "node-6", "ids": ["node-6", "node-7"]}
-    value = (await bench.call("node.add", count=10)).value
+async def test_add_nodes_warns_if_fewer_started(harness: CommandHarness) -> None:
+    harness.lab.ids = ["node-6", "node-7"]
+    assert (await harness.call("node.add", count=2)).value == {"id": "node-6", "ids": ["node-6", "node-7"]}
+    value = (await harness.call("node.add", count=10)).value
     assert value is not None and value["warning"] == "2 of 10 nodes were started."
     for count in (0, 41, -1, 2.5, True, "ten"):
-        assert (await bench.refused("node.add", count=count)).code == "bad-request"
+        assert (await harness.expect_problem("node.add", count=count)).code == "bad-request"
 
 
 @pytest.mark.parametrize("action", ["stop", "kill", "pause"])
-async def test_servers_end_and_freeze_only_while_the_quorum_holds(bench: Bench, action: str) -> None:
-    assert (await bench.call(f"server.{action}", id="3", seconds=20)).problem is None
-    assert bench.trail[-1] == ("server-3", SIGNALS[action], 20)
-    problem = await bench.refused(f"server.{action}", id="2")
+async def test_server_fault_needs_force_to_lose_quorum(harness: CommandHarness, action: str) -> None:
+    assert (await harness.call(f"server.{action}", id="3", seconds=20)).problem is None
+    assert harness.actions_log[-1] == ("server-3", SIGNALS[action], 20)
+    problem = await harness.expect_problem(f"server.{action}", id="2")
     assert problem.code == "would-lose-quorum" and "only 1 of 3" in problem.message
-    assert (await bench.call(f"server.{action}", id="2", force=True)).problem is None
+    assert (await harness.call(f"server.{action}", id="2", force=True)).problem is None
 
 
-async def test_a_frozen_server_is_woken(bench: Bench) -> None:
-    bench.cluster_state.servers[2] = server("3", "down", "paused")
-    assert (await bench.refused("server.pause", id="3")).message == "Server 3 cannot be paused: it is paused."
-    assert (await bench.call("server.resume", id="3")).problem is None
-    assert bench.trail == [
+async def test_paused_server_can_be_resumed(harness: CommandHarness) -> None:
+    harness.cluster_state.servers[2] = make_server("3", "down", "paused")
+    assert (await harness.expect_problem("server.pause", id="3")).message == "Server 3 cannot be paused: it is paused."
+    assert (await harness.call("server.resume", id="3")).problem is None
+    assert harness.actions_log == [
         ProcessRecord(NOW, "server-3", "asked", action="server.resume", by="ann"),
         ("server-3", "CONT"),
     ]
 
 
-async def test_links(bench: Bench) -> None:
-    assert (await bench.call("link.cut", **{"from": "node-1", "to": "ensemble"})).value == {"fault": "f1"}
-    assert bench.trail == [
+async def test_link_commands_are_forwarded(harness: CommandHarness) -> None:
+    assert (await harness.call("link.cut", **{"from": "node-1", "to": "ensemble"})).value == {"fault": "f1"}
+    assert harness.actions_log == [
         ProcessRecord(NOW, "lab", "asked", action="link.cut", by="ann", to="node-1 and ensemble"),
         ("cut", "node-1", "ensemble", True, None, "ann"),
     ]
     params = {"from": "server-1", "to": "server-2", "both": False, "seconds": 5, "latency": 200, "loss": 10}
-    assert (await bench.call("link.slow", **params)).value == {"fault": "f2"}
-    assert bench.trail[-1] == ("slow", "server-1", "server-2", False, 5, "ann", {"latency": 200, "loss": 10})
-    assert (await bench.call("link.heal", **{"from": "node-1", "to": "server-1"})).value == {}
-    assert (await bench.call("lab.heal")).value == {"links": 1, "resumed": 2, "started": 3}
+    assert (await harness.call("link.slow", **params)).value == {"fault": "f2"}
+    assert harness.actions_log[-1] == ("slow", "server-1", "server-2", False, 5, "ann", {"latency": 200, "loss": 10})
+    assert (await harness.call("link.heal", **{"from": "node-1", "to": "server-1"})).value == {}
+    assert (await harness.call("lab.heal")).value == {"links": 1, "resumed": 2, "started": 3}
 
 
 @pytest.mark.parametrize(
@@ -240,14 +247,14 @@ async def test_links(bench: Bench) -> None:
         {"from": "node-1", "to": "ensemble", "latency": 5},
     ],
 )
-async def test_links_are_named_whole(bench: Bench, params: dict[str, Any]) -> None:
-    assert (await bench.refused("link.cut", **params)).code == "bad-request" and bench.trail == []
+async def test_invalid_link_parameters_are_rejected(harness: CommandHarness, params: dict[str, Any]) -> None:
+    assert (await harness.expect_problem("link.cut", **params)).code == "bad-request" and harness.actions_log == []
 
 
-async def test_dismissing(bench: Bench) -> None:
-    assert (await bench.call("node.dismiss", id="node-2")).problem is None
-    assert bench.cluster_state.dismissed == ["node-2"]
-    assert (await bench.refused("node.dismiss", id="node-1")).code == "invalid-state"
+async def test_only_dead_nodes_can_be_dismissed(harness: CommandHarness) -> None:
+    assert (await harness.call("node.dismiss", id="node-2")).problem is None
+    assert harness.cluster_state.dismissed == ["node-2"]
+    assert (await harness.expect_problem("node.dismiss", id="node-1")).code == "invalid-state"
 
 
 @pytest.mark.parametrize(
@@ -271,122 +278,132 @@ async def test_dismissing(bench: Bench) -> None:
         ("server.kill", {"id": "1", "force": "yes"}, "bad-request"),
     ],
 )
-async def test_what_makes_no_sense_is_refused_and_nothing_is_done(
-    bench: Bench, method: str, params: dict[str, Any], code: str
+async def test_invalid_call_is_refused_without_side_effects(
+    harness: CommandHarness, method: str, params: dict[str, Any], code: str
 ) -> None:
-    assert (await bench.refused(method, **params)).code == code
-    assert bench.trail == []
+    assert (await harness.expect_problem(method, **params)).code == code
+    assert harness.actions_log == []
 
 
-async def test_refusals_say_why(bench: Bench) -> None:
-    problem = await bench.refused("node.kill", id="node-2")
+async def test_refusal_explains_the_node_state(harness: CommandHarness) -> None:
+    problem = await harness.expect_problem("node.kill", id="node-2")
     assert problem.message == "node-2 cannot be killed: its process has exited (kill -9)."
 
 
-async def test_a_kill_that_would_break_the_quorum(bench: Bench) -> None:
-    bench.cluster_state.servers[2] = server("3", "down", "killed")
-    problem = await bench.refused("server.kill", id="2")
-    assert problem.code == "would-lose-quorum" and "only 1 of 3" in problem.message and bench.trail == []
-    assert (await bench.call("server.kill", id="2", force=True)).problem is None
-    assert bench.trail[-1] == ("server-2", "KILL")
+async def test_kill_needs_force_if_another_server_is_down(harness: CommandHarness) -> None:
+    harness.cluster_state.servers[2] = make_server("3", "down", "killed")
+    problem = await harness.expect_problem("server.kill", id="2")
+    assert problem.code == "would-lose-quorum" and "only 1 of 3" in problem.message and harness.actions_log == []
+    assert (await harness.call("server.kill", id="2", force=True)).problem is None
+    assert harness.actions_log[-1] == ("server-2", "KILL")
 
 
-async def test_a_cut_that_would_part_the_quorum_is_asked_about(bench: Bench) -> None:
-    """It was done unasked."""
-    whole = {"from": "server-1", "to": "ensemble"}
-    assert (await bench.call("link.cut", **whole)).value == {"fault": "f1"}, "the other two go on"
-    bench.cluster_state.servers = [server("1", "leading"), server("2"), server("3", "down", "killed")]
-    for ends in (whole, {"from": "server-1", "to": "server-2"}, {"from": "ensemble", "to": "server-2", "both": False}):
-        bench.trail.clear()
-        refused = await bench.refused("link.cut", **ends)
-        assert refused.code == "would-lose-quorum" and bench.trail == []
-        assert refused.message == (
+async def test_partition_needs_force_to_lose_quorum(harness: CommandHarness) -> None:
+    isolate_leader = {"from": "server-1", "to": "ensemble"}
+    assert (await harness.call("link.cut", **isolate_leader)).value == {"fault": "f1"}, "the other two are a quorum"
+    harness.cluster_state.servers = [make_server("1", "leading"), make_server("2"), make_server("3", "down", "killed")]
+    for link in (
+        isolate_leader,
+        {"from": "server-1", "to": "server-2"},
+        {"from": "ensemble", "to": "server-2", "both": False},
+    ):
+        harness.actions_log.clear()
+        problem = await harness.expect_problem("link.cut", **link)
+        assert problem.code == "would-lose-quorum" and harness.actions_log == []
+        assert problem.message == (
             "At most 1 of 3 servers could still reach each other, and a quorum needs 2. "
             "Writes would fail until the partition heals."
         )
-        assert (await bench.call("link.cut", **ends, force=True)).value == {"fault": "f1"}
-    for ends in ({"from": "server-2", "to": "server-3"}, {"from": "node-1", "to": "ensemble"}):
-        assert (await bench.call("link.cut", **ends)).value == {"fault": "f1"}
-    bench.cluster_state.servers[1] = server("2", "down", "killed")
-    assert (await bench.call("link.cut", **whole)).value == {"fault": "f1"}, "there is none to lose"
-    assert (await bench.refused("link.heal", **whole, force=True)).code == "bad-request"
+        assert (await harness.call("link.cut", **link, force=True)).value == {"fault": "f1"}
+    for link in ({"from": "server-2", "to": "server-3"}, {"from": "node-1", "to": "ensemble"}):
+        assert (await harness.call("link.cut", **link)).value == {"fault": "f1"}
+    harness.cluster_state.servers[1] = make_server("2", "down", "killed")
+    assert (await harness.call("link.cut", **isolate_leader)).value == {"fault": "f1"}, "the quorum is already lost"
+    assert (await harness.expect_problem("link.heal", **isolate_leader, force=True)).code == "bad-request"
 
 
-async def test_a_server_is_not_killed_unasked_while_another_is_cut_off(bench: Bench) -> None:
-    """Probes miss it seconds later only: the two that seemed to stay did not hear each other."""
-    bench.cluster_state.cuts = [("server-3", "server-1"), ("server-3", "server-2")]
-    refused = await bench.refused("server.kill", id="2")
+async def test_kill_needs_force_if_another_server_is_partitioned(harness: CommandHarness) -> None:
+    """Probes notice a partition only seconds later, so the check must use the active faults."""
+    harness.cluster_state.partitions = [("server-3", "server-1"), ("server-3", "server-2")]
+    problem = await harness.expect_problem("server.kill", id="2")
     assert (
-        refused.code == "would-lose-quorum"
-        and "only 1 of 3 servers would be up and connected to each other" in refused.message
+        problem.code == "would-lose-quorum"
+        and "only 1 of 3 servers would be up and connected to each other" in problem.message
     )
-    assert bench.trail == []
-    assert (await bench.call("server.kill", id="3")).problem is None, "it is no loss"
+    assert harness.actions_log == []
+    assert (await harness.call("server.kill", id="3")).problem is None, "server 3 is not part of the quorum"
 
 
-async def test_a_node_that_has_ended_is_started_again(bench: Bench) -> None:
-    assert (await bench.call("node.start", id="node-2")).problem is None
-    assert bench.trail == [ProcessRecord(NOW, "node-2", "asked", action="node.start", by="ann"), ("node-2", "start")]
-    assert "cannot be started" in (await bench.refused("node.start", id="node-1")).message
+async def test_exited_node_can_be_restarted(harness: CommandHarness) -> None:
+    assert (await harness.call("node.start", id="node-2")).problem is None
+    assert harness.actions_log == [
+        ProcessRecord(NOW, "node-2", "asked", action="node.start", by="ann"),
+        ("node-2", "start"),
+    ]
+    assert "cannot be started" in (await harness.expect_problem("node.start", id="node-1")).message
 
 
-async def test_servers_join_and_leave(bench: Bench) -> None:
-    asked = ProcessRecord(NOW, "lab", "asked", action="server.add", by="ann")
-    assert (await bench.call("server.add", role="observer")).value == {"id": "4"}
-    assert bench.trail == [asked, ("add", "observer")]
-    assert (await bench.call("server.remove", id="3")).value == {"version": "0x6"}
-    assert bench.trail[-1] == ("remove", "3")
-    assert (await bench.refused("server.remove", id="4")).code == "no-such-server"
-    bench.cluster_state.beside = {"4": "running"}
-    assert (await bench.call("server.remove", id="4")).problem is None
-    assert bench.trail[-1] == ("remove", "4")
-    assert (await bench.refused("server.remove", id="3", force=True)).code == "bad-request"
+async def test_servers_can_be_added_and_removed(harness: CommandHarness) -> None:
+    record = ProcessRecord(NOW, "lab", "asked", action="server.add", by="ann")
+    assert (await harness.call("server.add", role="observer")).value == {"id": "4"}
+    assert harness.actions_log == [record, ("add", "observer")]
+    assert (await harness.call("server.remove", id="3")).value == {"version": "0x6"}
+    assert harness.actions_log[-1] == ("remove", "3")
+    assert (await harness.expect_problem("server.remove", id="4")).code == "no-such-server"
+    harness.cluster_state.non_members = {"4": "running"}
+    assert (await harness.call("server.remove", id="4")).problem is None
+    assert harness.actions_log[-1] == ("remove", "4")
+    assert (await harness.expect_problem("server.remove", id="3", force=True)).code == "bad-request"
 
 
-async def test_a_server_that_is_wiped_counts_as_down_meanwhile(bench: Bench) -> None:
-    bench.cluster_state.servers[2] = server("3", "down", "killed")
-    assert (await bench.refused("server.wipe", id="2")).code == "would-lose-quorum" and bench.trail == []
-    assert (await bench.call("server.wipe", id="2", force=True)).value == {"serving": True}
-    assert bench.trail == [
+async def test_wipe_needs_force_to_lose_quorum(harness: CommandHarness) -> None:
+    harness.cluster_state.servers[2] = make_server("3", "down", "killed")
+    assert (
+        await harness.expect_problem("server.wipe", id="2")
+    ).code == "would-lose-quorum" and harness.actions_log == []
+    assert (await harness.call("server.wipe", id="2", force=True)).value == {"serving": True}
+    assert harness.actions_log == [
         ProcessRecord(NOW, "server-2", "asked", action="server.wipe", by="ann"),
         ("server-2", "wipe"),
     ]
-    assert (await bench.refused("server.wipe", id="2", seconds=5)).code == "bad-request"
+    assert (await harness.expect_problem("server.wipe", id="2", seconds=5)).code == "bad-request"
 
 
-async def test_two_kills_in_a_row_count_before_the_probes_see_them(bench: Bench) -> None:
-    assert (await bench.call("server.kill", id="3")).problem is None
-    assert (await bench.refused("server.kill", id="2")).code == "would-lose-quorum"
-    bench.now += ASSUME_DOWN_MS
-    assert (await bench.call("server.kill", id="2")).problem is None
+async def test_recent_kill_counts_before_probes_notice(harness: CommandHarness) -> None:
+    assert (await harness.call("server.kill", id="3")).problem is None
+    assert (await harness.expect_problem("server.kill", id="2")).code == "would-lose-quorum"
+    harness.now += ASSUME_DOWN_MS
+    assert (await harness.call("server.kill", id="2")).problem is None
 
 
-async def test_a_server_that_is_down_already_may_be_killed_without_a_word(bench: Bench) -> None:
-    bench.cluster_state.servers[1:] = [server("2", "down", "killed"), server("3", "looking")]
-    assert (await bench.call("server.kill", id="3")).problem is None
+async def test_kill_needs_no_force_if_quorum_is_already_lost(harness: CommandHarness) -> None:
+    harness.cluster_state.servers[1:] = [make_server("2", "down", "killed"), make_server("3", "looking")]
+    assert (await harness.call("server.kill", id="3")).problem is None
 
 
-async def test_no_record_no_action(bench: Bench) -> None:
-    def full(record: ProcessRecord) -> None:
+async def test_action_is_refused_if_it_cannot_be_recorded(harness: CommandHarness) -> None:
+    def fail_to_write(record: ProcessRecord) -> None:
         raise OSError(28, "No space left on device")
 
-    bench.with_lab(bench.lab, full)
-    problem = await bench.refused("node.kill", id="node-1")
-    assert problem.code == "failed" and "No space left" in problem.message and bench.trail == []
+    harness.build_dispatcher(harness.lab, fail_to_write)
+    problem = await harness.expect_problem("node.kill", id="node-1")
+    assert problem.code == "failed" and "No space left" in problem.message and harness.actions_log == []
 
 
-async def test_the_labs_word_is_passed_on(bench: Bench) -> None:
-    bench.lab.error = Problem("too-many", "The lab has 12 nodes.")
-    assert await bench.refused("node.add") == bench.lab.error
+async def test_supervisor_error_is_propagated(harness: CommandHarness) -> None:
+    harness.lab.error = Problem("too-many", "The lab has 12 nodes.")
+    assert await harness.expect_problem("node.add") == harness.lab.error
 
 
-async def test_no_answer_is_unknown_and_not_repeated(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_timeout_is_reported_as_unknown_and_not_retried(
+    harness: CommandHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(dispatcher, "TIMEOUT_MARGIN_SECONDS", DEFAULT_TIMEOUT_SECONDS - 0.05)
-    bench.lab.hangs = True
-    assert (await bench.refused("node.kill", id="node-1")).code == "unknown"
-    assert bench.trail.count(("node-1", "KILL")) == 1
+    harness.lab.is_hanging = True
+    assert (await harness.expect_problem("node.kill", id="node-1")).code == "unknown"
+    assert harness.actions_log.count(("node-1", "KILL")) == 1
 
 
-async def test_names_are_cleaned_before_they_are_written(bench: Bench) -> None:
-    await bench.dispatcher.dispatch(Call(1, "node.add", {}, "a\nb\x1b[2J" + "x" * 500))
-    assert bench.trail[0].by == "ab[2J" + "x" * 143
+async def test_username_is_sanitized_before_recording(harness: CommandHarness) -> None:
+    await harness.dispatcher.dispatch(Call(1, "node.add", {}, "a\nb\x1b[2J" + "x" * 500))
+    assert harness.actions_log[0].by == "ab[2J" + "x" * 143

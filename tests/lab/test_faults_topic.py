@@ -1,78 +1,80 @@
-"""Topic ``lab``: nodes that have ended, and what a cut between servers would cost."""
+"""Tests of the ``lab`` topic: exited nodes and quorum warnings."""
 
 from __future__ import annotations
 
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.lab import faults_topic
 
-COST = (
+QUORUM_WARNING = (
     "At most 1 of 3 servers could still reach each other, and a quorum needs 2. "
     "Writes would fail until the partition heals."
 )
 
 
-def test_nodes_that_have_ended_are_told_of_until_they_are_started_or_dismissed() -> None:
-    world = SimulatedCluster().start_nodes(4)
-    world.report("node-1", "asked", action="node.stop", by="ann")
-    world.report("node-1", "exited", pid=1000, code=0)
-    world.report("node-2", "exited", pid=1001, signal=9)
-    world.report("node-3", "exited", pid=1002, code=1)
-    ended = world.value("lab").ended
-    assert {name: one.reason for name, one in ended.items()} == {
+def test_exited_nodes_are_listed_until_restarted_or_dismissed() -> None:
+    cluster = SimulatedCluster().start_nodes(4)
+    cluster.report("node-1", "asked", action="node.stop", by="ann")
+    cluster.report("node-1", "exited", pid=1000, code=0)
+    cluster.report("node-2", "exited", pid=1001, signal=9)
+    cluster.report("node-3", "exited", pid=1002, code=1)
+    ended = cluster.value("lab").ended
+    assert {name: node.reason for name, node in ended.items()} == {
         "node-1": "stopped",
         "node-2": "kill -9",
         "node-3": "exit code 1",
     }
-    assert all(one.at == world.now for one in ended.values()) and world.value("lab").nodes == 1
-    world.report("node-1", "spawned", pid=2000)
-    world.report("node-2", "asked", action="node.dismiss", by="ann")
-    assert list(world.value("lab").ended) == ["node-3"] and world.value("lab").nodes == 2
+    assert all(node.at == cluster.now for node in ended.values()) and cluster.value("lab").nodes == 1
+    cluster.report("node-1", "spawned", pid=2000)
+    cluster.report("node-2", "asked", action="node.dismiss", by="ann")
+    assert list(cluster.value("lab").ended) == ["node-3"] and cluster.value("lab").nodes == 2
 
 
-def test_of_many_nodes_that_have_ended_the_newest_are_told_of() -> None:
-    world = SimulatedCluster().start_nodes(1)
+def test_only_the_latest_exited_nodes_are_listed() -> None:
+    cluster = SimulatedCluster().start_nodes(1)
     for number in range(2, faults_topic.MAX_EXITED_NODES + 12):
-        world.report(f"node-{number}", "spawned", pid=number)
-        world.report(f"node-{number}", "exited", pid=number, signal=9)
-    assert len(world.value("lab").ended) == faults_topic.MAX_EXITED_NODES and "node-2" not in world.value("lab").ended
+        cluster.report(f"node-{number}", "spawned", pid=number)
+        cluster.report(f"node-{number}", "exited", pid=number, signal=9)
+    assert (
+        len(cluster.value("lab").ended) == faults_topic.MAX_EXITED_NODES and "node-2" not in cluster.value("lab").ended
+    )
 
 
 def test_a_dead_node_can_be_started_once_its_znodes_are_gone() -> None:
-    world = SimulatedCluster().start_nodes(2)
-    old = world.candidates["node-2"]
-    world.report("node-2", "exited", pid=1001, signal=9)
-    assert world.diagram.nodes["node-2"].state == "silent" and world.diagram.nodes["node-2"].actions == []
-    slot = world.diagram.nodes["node-2"].slot
-    world.advance(3_000)
-    world.expire("node-2")
-    assert world.diagram.nodes["node-2"].actions == ["start", "dismiss"]
-    world.advance(1_000)
-    world.report("node-2", "spawned", pid=3000)
-    assert world.diagram.nodes["node-2"].state == "starting" and world.diagram.nodes["node-2"].cause == ""
-    world.connect("node-2", is_new_session=True)
-    new = world.join("node-2")
-    world.advance(2_000)
-    found = world.diagram.nodes["node-2"]
-    assert (found.state, found.slot, found.znode, found.pid) == ("alive", slot, new, 3000) and new != old
+    cluster = SimulatedCluster().start_nodes(2)
+    old_znode = cluster.candidates["node-2"]
+    cluster.report("node-2", "exited", pid=1001, signal=9)
+    assert cluster.diagram.nodes["node-2"].state == "silent" and cluster.diagram.nodes["node-2"].actions == []
+    slot = cluster.diagram.nodes["node-2"].slot
+    cluster.advance(3_000)
+    cluster.expire("node-2")
+    assert cluster.diagram.nodes["node-2"].actions == ["start", "dismiss"]
+    cluster.advance(1_000)
+    cluster.report("node-2", "spawned", pid=3000)
+    assert cluster.diagram.nodes["node-2"].state == "starting" and cluster.diagram.nodes["node-2"].cause == ""
+    cluster.connect("node-2", is_new_session=True)
+    new_znode = cluster.join("node-2")
+    cluster.advance(2_000)
+    node = cluster.diagram.nodes["node-2"]
+    assert (node.state, node.slot, node.znode, node.pid) == ("alive", slot, new_znode, 3000) and new_znode != old_znode
 
 
-def test_a_cut_costs_nothing_while_the_others_are_a_quorum() -> None:
-    world = SimulatedCluster().start_nodes(1)
-    assert world.value("lab").quorum_warnings == {}
+def test_no_warning_while_other_servers_form_a_quorum() -> None:
+    cluster = SimulatedCluster().start_nodes(1)
+    assert cluster.value("lab").quorum_warnings == {}
 
 
-def test_each_cut_that_would_lose_the_quorum_is_named() -> None:
-    world = SimulatedCluster().start_nodes(1)
-    world.probe(s3="")
+def test_each_partition_that_would_lose_quorum_has_a_warning() -> None:
+    cluster = SimulatedCluster().start_nodes(1)
+    cluster.probe(s3="")
     pairs = ["server-1>ensemble", "server-1>server-2", "server-2>ensemble", "server-2>server-1"]
-    assert world.value("lab").quorum_warnings == dict.fromkeys(pairs, COST)
-    world.probe(s1="", s2="", s3="")
-    assert world.value("lab").quorum_warnings == {}, "there is none to lose"
+    assert cluster.value("lab").quorum_warnings == dict.fromkeys(pairs, QUORUM_WARNING)
+    cluster.probe(s1="", s2="", s3="")
+    assert cluster.value("lab").quorum_warnings == {}, "the quorum is already lost"
 
 
-def test_what_is_cut_already_counts() -> None:
-    world = SimulatedCluster().start_nodes(1)
-    fault = {"fault": "f1", "action": "link.cut", "by": "ann", "to": "server-2", "until": world.now + 60_000}
-    world.report("server-3", "fault", **fault)
-    # Server 2 leads. Without it servers 1 and 3 would elect another; without server 1 nobody hears anybody.
-    assert list(world.value("lab").quorum_warnings) == ["server-1>ensemble"]
+def test_warnings_account_for_existing_partitions() -> None:
+    cluster = SimulatedCluster().start_nodes(1)
+    fault = {"fault": "f1", "action": "link.cut", "by": "ann", "to": "server-2", "until": cluster.now + 60_000}
+    cluster.report("server-3", "fault", **fault)
+    # Servers 2 and 3 are partitioned. Servers 1 and 3 could do without 2, but no quorum is possible without 1.
+    assert list(cluster.value("lab").quorum_warnings) == ["server-1>ensemble"]

@@ -1,4 +1,4 @@
-"""Names of phones."""
+"""Tests of participant nicknames."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from zkbridge.lab.classroom.participants import choose_nickname
 from zkbridge.protocol.classroom import MAX_PARTICIPANTS
 
 
-def test_a_login_gets_the_same_name_again_unless_another_phone_has_it() -> None:
+def test_nickname_is_stable_unless_taken() -> None:
     name = choose_nickname("viewer-1", ())
     assert name == choose_nickname("viewer-1", set(NAMES) - {name})
     assert choose_nickname("viewer-1", {name}) != name

@@ -1,4 +1,4 @@
-"""The question of a class: who can answer when, and what everybody learns of it."""
+"""Tests of the classroom poll: who can vote when, and what is published."""
 
 from __future__ import annotations
 
@@ -13,79 +13,86 @@ from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, CloseVoting, Question
 
 
-def asked(poll: Poll) -> Question:
+def get_question(poll: Poll) -> Question:
     question = poll.value(["ann", "ben", "cem"])
     assert question is not None
     return question
 
 
-def test_an_answer_can_be_changed_until_it_happens_and_only_then_the_right_one_is_told() -> None:
+def test_votes_can_change_until_closing_and_the_answer_is_revealed_later() -> None:
     poll = Poll()
     poll.ask(AskQuestion("Who is the next leader?", ["The newest", "The next lowest number"]))
-    ident = asked(poll).id
+    question_id = get_question(poll).id
     for login, option in (("ann", "a"), ("ann", "b"), ("ben", "a"), ("a viewer without a phone", "b")):
-        poll.answer(AnswerQuestion(login, ident, option))
-    question = asked(poll)
+        poll.answer(AnswerQuestion(login, question_id, option))
+    question = get_question(poll)
     assert (question.answers, question.participant_count, question.open) == ({"a": 1, "b": 2}, 4, True)
-    assert poll.get_answer("ann") == (ident, "b") and poll.get_answer("cem") == ("", "")
+    assert poll.get_answer("ann") == (question_id, "b") and poll.get_answer("cem") == ("", "")
 
     poll.close(CloseVoting())
     with pytest.raises(CommandError, match="closed"):
-        poll.answer(AnswerQuestion("ben", ident, "b"))
-    assert not asked(poll).correct
+        poll.answer(AnswerQuestion("ben", question_id, "b"))
+    assert not get_question(poll).correct
     poll.close(CloseVoting("b", "Nobody votes."))
-    assert (asked(poll).correct, asked(poll).explanation, asked(poll).answers) == (
+    assert (get_question(poll).correct, get_question(poll).explanation, get_question(poll).answers) == (
         "b",
         "Nobody votes.",
         {"a": 1, "b": 2},
     )
 
     poll.ask(AskQuestion("And now?", ["Yes", "No"]))
-    assert not asked(poll).answers and not asked(poll).correct
+    assert not get_question(poll).answers and not get_question(poll).correct
     with pytest.raises(CommandError, match="closed"):
-        poll.answer(AnswerQuestion("ben", ident, "a"))
+        poll.answer(AnswerQuestion("ben", question_id, "a"))
     poll.skip()
     assert poll.value([]) is None
 
 
 @pytest.mark.parametrize("options", [["One"], ["Yes", " "], ["x"] * 7, ["Yes", "N" * 200]])
-def test_a_question_needs_a_few_short_answers(options: list[str]) -> None:
+def test_invalid_options_are_rejected(options: list[str]) -> None:
     with pytest.raises(CommandError):
         Poll().ask(AskQuestion("Which?", options))
 
 
-def test_no_field_of_an_open_question_could_tell_the_answer() -> None:
+def test_open_question_has_no_field_that_reveals_the_answer() -> None:
     poll = Poll()
     poll.ask(AskQuestion("Which?", ["Yes", "No"], source="scenario"))
-    assert set(msgspec.to_builtins(asked(poll))) == {"id", "text", "options", "participant_count", "open", "source"}
+    assert set(msgspec.to_builtins(get_question(poll))) == {
+        "id",
+        "text",
+        "options",
+        "participant_count",
+        "open",
+        "source",
+    }
 
 
 async def test_closed_class_accepts_votes_only_from_admitted_participants(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(participants, "MIN_REJOIN_INTERVAL_MS", 0)
-    line = participants.ClassroomElection(Mock(create_session=lambda: Mock(run=AsyncMock(), close=AsyncMock())))
-    question_id = line.poll.ask(AskQuestion("Which?", ["Yes", "No"]))
+    election = participants.ClassroomElection(Mock(create_session=lambda: Mock(run=AsyncMock(), close=AsyncMock())))
+    question_id = election.poll.ask(AskQuestion("Which?", ["Yes", "No"]))
 
     def can_vote(login: str) -> bool:
         try:
-            line.vote(AnswerQuestion(login, question_id, "a"))
+            election.vote(AnswerQuestion(login, question_id, "a"))
         except CommandError:
             return False
         return True
 
-    line.join("ann")
-    line.join("ben")
-    await line.get_participant("ben").leave("left")
+    election.join("ann")
+    election.join("ben")
+    await election.get_participant("ben").leave("left")
     assert can_vote("visitor")
 
-    line.is_open = False
+    election.is_open = False
     assert can_vote("ann") and can_vote("ben")
     assert not can_vote("visitor") and not can_vote("newcomer")
 
-    await line.end()
+    await election.end()
     assert not can_vote("ann")
 
-    line.is_open = True
-    line.join("ann")
-    line.is_open = False
+    election.is_open = True
+    election.join("ann")
+    election.is_open = False
     assert can_vote("ann") and not can_vote("ben")
-    await line.close()
+    await election.close()

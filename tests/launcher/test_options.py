@@ -1,4 +1,4 @@
-"""What people set in the environment or behind a command, and where pages are served."""
+"""Tests of option parsing and of the dashboard's listening address."""
 
 import io
 import socket
@@ -35,12 +35,12 @@ def test_flag_overrides_variable(flag: str, variable: str, expected: int, monkey
 
 
 @pytest.mark.parametrize("text", ["63", "65537", "-1", "1e3", "1,024", "all"])
-def test_the_bridge_keeps_no_more_and_no_less_of_data_than_is_allowed(text: str, tmp_path: Path) -> None:
+def test_preview_bytes_out_of_range_is_rejected(text: str, tmp_path: Path) -> None:
     with pytest.raises(CommandError, match=f"--preview-bytes must be an integer from 64 to 65536, not '{text}'"):
         call_command("bridge", f"--preview-bytes={text}", "--zookeeper=zoo", f"--socket={tmp_path / 'socket'}")
 
 
-def test_a_busy_port_is_named_and_another_one_taken() -> None:
+def test_busy_port_is_reported_and_the_next_one_is_used() -> None:
     out = io.StringIO()
     with socket.socket() as holder:
         holder.bind(("127.0.0.1", 0))
@@ -53,28 +53,30 @@ def test_a_busy_port_is_named_and_another_one_taken() -> None:
 
 
 @pytest.mark.parametrize("host", ["192.0.2.1", "no-such-host.invalid", "2001:db8::1"])
-def test_a_host_of_another_machine_is_refused(host: str) -> None:
+def test_foreign_host_is_rejected(host: str) -> None:
     with pytest.raises(site.StartupError, match=f"Cannot listen on '{host}'"):
         site.listen(host, 8000, Terminal(io.StringIO()))
 
 
-def test_origins() -> None:
+def test_origins_cover_the_listening_address() -> None:
     with socket.socket() as unused:
         assert site.Address("127.0.0.1", 80, unused).origins == "http://127.0.0.1:80,http://localhost:80"
         assert site.Address("::1", 80, unused).public_origin == "http://[::1]:80"
-        every = site.Address("0.0.0.0", 80, unused)
-    assert every.public_origin in every.origins.split(",") and "http://127.0.0.1:80" in every.origins.split(",")
+        wildcard = site.Address("0.0.0.0", 80, unused)
+    assert wildcard.public_origin in wildcard.origins.split(",") and "http://127.0.0.1:80" in wildcard.origins.split(
+        ","
+    )
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0"])
-def test_origins_that_are_named_are_respected(host: str) -> None:
+def test_external_origins_come_first_and_loopback_stays_allowed(host: str) -> None:
     with socket.socket() as unused:
         address = site.Address(host, 80, unused, ["https://zoo.example", "http://zoo:9000"])
     assert address.public_origin == "https://zoo.example"
     assert address.origins == "https://zoo.example,http://zoo:9000,http://127.0.0.1:80,http://localhost:80"
 
 
-def test_a_terminal_that_was_closed_is_no_failure() -> None:
+def test_printing_to_a_closed_terminal_does_not_raise() -> None:
     out = io.StringIO()
     out.close()
-    Terminal(out).print_line("nobody reads this")
+    Terminal(out).print_line("ignored")

@@ -1,4 +1,4 @@
-"""Following the file of records."""
+"""Tests of following the process log."""
 
 from pathlib import Path
 
@@ -20,45 +20,45 @@ ANY_RECORD = st.builds(
 )
 
 
-def test_a_file_that_is_not_there_yet_has_nothing_new(tmp_path: Path) -> None:
-    tail = ProcessLogReader(tmp_path / "records")
-    assert tail.read_new() == []
+def test_reader_tolerates_a_missing_file(tmp_path: Path) -> None:
+    reader = ProcessLogReader(tmp_path / "records")
+    assert reader.read_new() == []
     ProcessLogWriter(tmp_path / "records").write(ProcessRecord(1.0, "node-1", "starting", pid=7))
-    assert [record.pid for record in tail.read_new()] == [7]
-    assert tail.read_new() == []
+    assert [record.pid for record in reader.read_new()] == [7]
+    assert reader.read_new() == []
 
 
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 @given(st.lists(ANY_RECORD | st.binary(max_size=30), max_size=20), st.lists(st.integers(0, 2000), max_size=8))
-def test_however_the_bytes_arrive_the_records_come_whole_and_in_order(
+def test_records_are_complete_and_ordered_for_any_chunking(
     tmp_path: Path, lines: list[ProcessRecord | bytes], cuts: list[int]
 ) -> None:
     path = tmp_path / "records"
-    whole = b"".join(
+    content = b"".join(
         encode_record(line) if isinstance(line, ProcessRecord) else line.replace(b"\n", b"").replace(b"{", b"") + b"\n"
         for line in lines
     )
     path.write_bytes(b"")
-    tail = ProcessLogReader(path)
-    found: list[ProcessRecord] = []
-    edges = [0, *sorted(min(cut, len(whole)) for cut in cuts), len(whole)]
+    reader = ProcessLogReader(path)
+    records: list[ProcessRecord] = []
+    edges = [0, *sorted(min(cut, len(content)) for cut in cuts), len(content)]
     with path.open("ab", buffering=0) as file:
         for start, stop in zip(edges, edges[1:], strict=False):
-            file.write(whole[start:stop])
-            found += tail.read_new()
-    assert found == [line for line in lines if isinstance(line, ProcessRecord)]
-    tail.close()
+            file.write(content[start:stop])
+            records += reader.read_new()
+    assert records == [line for line in lines if isinstance(line, ProcessRecord)]
+    reader.close()
 
 
-def test_a_line_without_end_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_overlong_line_is_dropped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(process_log, "MAX_LINE_BYTES", 100)
     path = tmp_path / "records"
     path.write_bytes(b"x" * 200)
-    tail = ProcessLogReader(path)
-    assert tail.read_new() == []
+    reader = ProcessLogReader(path)
+    assert reader.read_new() == []
     with path.open("ab") as file:
         file.write(b"\n" + encode_record(ProcessRecord(1.0, "node-1", "joined")))
-    assert [record.who for record in tail.read_new()] == ["node-1"]
+    assert [record.who for record in reader.read_new()] == ["node-1"]
 
 
 def test_a_long_file_is_read_in_parts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -66,7 +66,7 @@ def test_a_long_file_is_read_in_parts(tmp_path: Path, monkeypatch: pytest.Monkey
     writer = ProcessLogWriter(tmp_path / "records")
     for number in range(50):
         writer.write(ProcessRecord(float(number), "node-1", "members", count=number))
-    tail = ProcessLogReader(tmp_path / "records")
-    parts = [tail.read_new() for _ in range(200)]
+    reader = ProcessLogReader(tmp_path / "records")
+    parts = [reader.read_new() for _ in range(200)]
     assert [record.count for part in parts for record in part] == list(range(50))
     assert max(len(part) for part in parts) < 5

@@ -1,4 +1,4 @@
-"""Run directories, and what is cleaned up of those left behind."""
+"""Tests of run directories and of cleaning up abandoned ones."""
 
 import os
 import socket
@@ -16,23 +16,23 @@ from zkbridge.launcher.readiness import is_free
 from zkbridge.launcher.run_dir import ProcessIdentity, ProcessRegistry, read_start_time, signal_processes
 
 
-def sleeper() -> subprocess.Popen[bytes]:
+def start_sleeper() -> subprocess.Popen[bytes]:
     return subprocess.Popen([sys.executable, "-c", "import time; time.sleep(600)"])
 
 
-def test_a_process_has_one_start_and_a_dead_one_has_none() -> None:
-    process = sleeper()
+def test_start_time_is_stable_and_empty_after_exit() -> None:
+    process = start_sleeper()
     try:
         assert read_start_time(process.pid) == read_start_time(process.pid) != read_start_time(os.getpid())
     finally:
         process.kill()
     os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
-    assert read_start_time(process.pid) == "", "a zombie runs no more"
+    assert read_start_time(process.pid) == "", "a zombie counts as exited"
     process.wait()
     assert read_start_time(process.pid) == ""
 
 
-HEADLESS = """
+EXIT_MAIN_THREAD_SCRIPT = """
 import ctypes, socket, threading, time
 listener = socket.create_server(("127.0.0.1", 0))
 print(listener.getsockname()[1], flush=True)
@@ -42,8 +42,8 @@ ctypes.CDLL(None).pthread_exit(None)
 
 
 @pytest.mark.skipif(not Path("/proc/self/stat").exists(), reason="reads /proc")
-def test_a_process_whose_first_thread_alone_has_ended_still_holds_its_port() -> None:
-    process = subprocess.Popen([sys.executable, "-c", HEADLESS], stdout=subprocess.PIPE)
+def test_process_is_alive_after_its_main_thread_exits() -> None:
+    process = subprocess.Popen([sys.executable, "-c", EXIT_MAIN_THREAD_SCRIPT], stdout=subprocess.PIPE)
     try:
         assert process.stdout is not None
         port = int(process.stdout.readline())
@@ -52,7 +52,7 @@ def test_a_process_whose_first_thread_alone_has_ended_still_holds_its_port() -> 
             assert time.monotonic() < deadline
             time.sleep(0.01)
         assert not is_free("127.0.0.1", port)
-        assert read_start_time(process.pid), "it has not ended yet"
+        assert read_start_time(process.pid), "another thread is still running"
     finally:
         process.kill()
     os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
@@ -60,13 +60,13 @@ def test_a_process_whose_first_thread_alone_has_ended_still_holds_its_port() -> 
     process.wait()
 
 
-def test_only_the_very_process_is_ended(tmp_path: Path) -> None:
-    ours, foreign = sleeper(), sleeper()
+def test_process_with_a_reused_pid_is_not_signaled(tmp_path: Path) -> None:
+    ours, foreign = start_sleeper(), start_sleeper()
     try:
         registry = ProcessRegistry(tmp_path / "processes")
         registry.add("node-1", ours.pid)
         assert signal_processes([ProcessIdentity("node-2", foreign.pid, "another start")]) == []
-        assert [started.name for started in signal_processes(registry.list_alive())] == ["node-1"]
+        assert [identity.name for identity in signal_processes(registry.list_alive())] == ["node-1"]
         ours.wait(5 * TIMEOUT_SCALE)
         assert registry.list_alive() == [] and foreign.poll() is None
     finally:
@@ -75,37 +75,37 @@ def test_only_the_very_process_is_ended(tmp_path: Path) -> None:
             process.wait()
 
 
-def test_a_registry_that_was_cut_short_is_read_as_far_as_it_goes(tmp_path: Path) -> None:
+def test_truncated_registry_line_is_ignored(tmp_path: Path) -> None:
     registry = ProcessRegistry(tmp_path / "processes")
     assert registry.list_alive() == []
     registry.add("node-1", os.getpid())
     with registry.path.open("ab") as file:
         file.write(b'{"name":"node-2","pi')
-    assert [started.pid for started in registry.list_alive()] == [os.getpid()]
+    assert [identity.pid for identity in registry.list_alive()] == [os.getpid()]
 
 
-def test_two_live_side_by_side_and_what_is_not_ours_stays(tmp_path: Path) -> None:
+def test_concurrent_runs_and_unrelated_files_are_preserved(tmp_path: Path) -> None:
     (tmp_path / "secret-key").write_text("kept")
     (tmp_path / "notes").mkdir()
-    one, _ = run_dir.create(tmp_path, "demo")
-    two, ended = run_dir.create(tmp_path, "demo")
-    assert one.path != two.path and one.path.exists() and ended == []
-    assert stat.S_IMODE(one.path.stat().st_mode) == 0o700
-    two.remove()
-    one.remove()
+    first, _ = run_dir.create(tmp_path, "demo")
+    second, killed = run_dir.create(tmp_path, "demo")
+    assert first.path != second.path and first.path.exists() and killed == []
+    assert stat.S_IMODE(first.path.stat().st_mode) == 0o700
+    second.remove()
+    first.remove()
     assert sorted(entry.name for entry in tmp_path.iterdir()) == [".lock", "notes", "secret-key"]
 
 
-def test_a_directory_whose_lock_nobody_holds_is_removed(tmp_path: Path) -> None:
-    left, _ = run_dir.create(tmp_path, "demo")
-    os.close(left._lock)
-    (left.path / "server-1").mkdir()
-    (left.path / "elsewhere").symlink_to("/usr")
+def test_unlocked_run_directory_is_removed(tmp_path: Path) -> None:
+    abandoned, _ = run_dir.create(tmp_path, "demo")
+    os.close(abandoned._lock)
+    (abandoned.path / "server-1").mkdir()
+    (abandoned.path / "elsewhere").symlink_to("/usr")
     run_dir.create(tmp_path, "demo")
-    assert not left.path.exists() and Path("/usr/bin").exists()
+    assert not abandoned.path.exists() and Path("/usr/bin").exists()
 
 
-def test_logs_of_failed_runs_are_kept_but_not_for_ever(tmp_path: Path) -> None:
+def test_logs_of_the_latest_failed_runs_are_retained(tmp_path: Path) -> None:
     for _ in range(run_dir.MAX_FAILED_RUNS + 2):
         run, _ = run_dir.create(tmp_path, "demo")
         (run.logs / "web.log").write_text("why")
@@ -116,7 +116,7 @@ def test_logs_of_failed_runs_are_kept_but_not_for_ever(tmp_path: Path) -> None:
     assert sum(entry.is_dir() for entry in tmp_path.iterdir()) == run_dir.MAX_FAILED_RUNS
 
 
-def test_sockets_have_paths_that_the_system_takes(tmp_path: Path) -> None:
+def test_socket_paths_stay_within_the_length_limit(tmp_path: Path) -> None:
     deep = tmp_path / ("x" * 100)
     run, _ = run_dir.create(deep, "demo")
     try:
@@ -128,29 +128,29 @@ def test_sockets_have_paths_that_the_system_takes(tmp_path: Path) -> None:
     assert not run.sockets.exists()
 
 
-def test_what_the_web_process_keeps_is_held_by_one_run_and_outlives_it(tmp_path: Path) -> None:
-    one, _ = run_dir.create(tmp_path, "serve")
-    one.use_persistent_state(8000)
-    (one.web / "secret-key").write_text("of one")
-    two, _ = run_dir.create(tmp_path, "serve")
+def test_persistent_state_is_exclusive_and_outlives_the_run(tmp_path: Path) -> None:
+    first, _ = run_dir.create(tmp_path, "serve")
+    first.use_persistent_state(8000)
+    (first.web / "secret-key").write_text("of one")
+    second, _ = run_dir.create(tmp_path, "serve")
     with pytest.raises(
         run_dir.DataDirectoryError, match="Another Zooscope instance is using .*kept-8000. Use a different --port"
     ):
-        two.use_persistent_state(8000)
-    two.use_persistent_state(8001)
-    (two.web / "secret-key").write_text("of two")
-    assert run_dir.find_web_dirs(tmp_path) == ([one.web, two.web], True)
-    one.remove()
-    assert run_dir.find_web_dirs(tmp_path) == ([two.web], True), "the one that lives"
-    two.remove()
+        second.use_persistent_state(8000)
+    second.use_persistent_state(8001)
+    (second.web / "secret-key").write_text("of two")
+    assert run_dir.find_web_dirs(tmp_path) == ([first.web, second.web], True)
+    first.remove()
+    assert run_dir.find_web_dirs(tmp_path) == ([second.web], True), "only the live run is listed"
+    second.remove()
     assert run_dir.find_web_dirs(tmp_path) == ([tmp_path / "kept-8000/web", tmp_path / "kept-8001/web"], False)
-    three, ended = run_dir.create(tmp_path, "serve")
-    three.use_persistent_state(8000)
-    assert ended == [] and (three.web / "secret-key").read_text() == "of one"
-    three.remove()
+    third, killed = run_dir.create(tmp_path, "serve")
+    third.use_persistent_state(8000)
+    assert killed == [] and (third.web / "secret-key").read_text() == "of one"
+    third.remove()
 
 
-def test_a_place_where_nothing_can_be_kept_is_named(tmp_path: Path) -> None:
+def test_unusable_state_directory_is_reported(tmp_path: Path) -> None:
     run, _ = run_dir.create(tmp_path, "serve")
     (tmp_path / "kept-8000").write_text("")
     with pytest.raises(

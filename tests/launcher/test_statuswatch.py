@@ -1,4 +1,4 @@
-"""Following the bridge's status, and saying it in a line."""
+"""Tests of following and formatting the bridge's status."""
 
 import asyncio
 from pathlib import Path
@@ -17,37 +17,37 @@ def status(**fields: object) -> dict[str, object]:
     return {"state": "live", "since": 1.0, "cluster": "demo", "epoch": 1, **fields}
 
 
-async def test_statuses_come_through_deltas_and_a_bridge_that_is_started_again(tmp_path: Path) -> None:
+async def test_follow_status_applies_deltas_and_reconnects(tmp_path: Path) -> None:
     frames: list[Message] = [
         Hello("r", "demo", 1.0),
         Snapshot("status", 1, 1, status(state="connecting")),
         Heartbeat(2.0),
         Delta("status", 1, 2, {"state": "live", "znodes": 3}),
     ]
-    asked = []
+    requests = []
 
-    async def answer(connection: ServerConnection) -> None:
-        asked.append(msgspec.json.decode(await connection.recv()))
+    async def handle_connection(connection: ServerConnection) -> None:
+        requests.append(msgspec.json.decode(await connection.recv()))
         for frame in frames:
             await connection.send(msgspec.json.encode(frame), text=True)
 
     path = str(tmp_path / "b.sock")
-    found = follow_status(path)
-    first = asyncio.ensure_future(anext(found))
+    statuses = follow_status(path)
+    first = asyncio.ensure_future(anext(statuses))
     await asyncio.sleep(0)
-    async with unix_serve(answer, path):
+    async with unix_serve(handle_connection, path):
         assert (await first).state == "connecting"
-        assert await anext(found) == Status("live", 1.0, "demo", 1, znodes=3)
-        assert (await anext(found)).state == "connecting", "the socket was closed: it connects and asks again"
-    assert asked == [{"op": "subscribe", "topic": "status"}] * 2
-    await found.aclose()
+        assert await anext(statuses) == Status("live", 1.0, "demo", 1, znodes=3)
+        assert (await anext(statuses)).state == "connecting", "it resubscribes after the socket closes"
+    assert requests == [{"op": "subscribe", "topic": "status"}] * 2
+    await statuses.aclose()
 
 
-def test_words() -> None:
+def test_status_is_formatted_as_one_line() -> None:
     assert format_status(msgspec.convert(status(server="zoo:2181"), Status)) == "live, connected to zoo:2181"
     refused = Problem("refused", "Nothing listens on zoo:2181.", "Start it.")
-    words = format_status(Status("connecting", 1.0, "demo", 0, problem=refused))
-    assert words == "connecting: Nothing listens on zoo:2181. Start it."
+    line = format_status(Status("connecting", 1.0, "demo", 0, problem=refused))
+    assert line == "connecting: Nothing listens on zoo:2181. Start it."
     lost = Problem("no-quorum", "The ensemble has no quorum: it needs 2 of 3, has 1.", "It serves again soon.")
-    words = format_status(Status("no-quorum", 1.0, "demo", 0, problem=lost))
-    assert words == "The ensemble has no quorum: it needs 2 of 3, has 1. It serves again soon."
+    line = format_status(Status("no-quorum", 1.0, "demo", 0, problem=lost))
+    assert line == "The ensemble has no quorum: it needs 2 of 3, has 1. It serves again soon."

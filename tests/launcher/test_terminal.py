@@ -1,4 +1,4 @@
-"""What the terminal knows of its own end."""
+"""Tests of detecting a closed terminal."""
 
 import io
 import os
@@ -7,7 +7,7 @@ import pty
 from zkbridge.launcher.terminal import Terminal
 
 
-def test_a_terminal_that_was_closed_is_gone() -> None:
+def test_closed_terminal_is_detected() -> None:
     ours, theirs = pty.openpty()
     with open(theirs, "w") as out:
         terminal = Terminal(out)
@@ -16,5 +16,5 @@ def test_a_terminal_that_was_closed_is_gone() -> None:
         assert terminal.is_closed()
 
 
-def test_what_is_no_terminal_never_goes() -> None:
+def test_non_terminal_output_is_never_closed() -> None:
     assert not Terminal(io.StringIO()).is_closed()

@@ -1,4 +1,4 @@
-"""What a site's processes read of its clusters, and which of them gets which secret."""
+"""Tests of the configuration and the secrets that a site passes to its processes."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ from zkbridge.launcher.supervisor import ExitStatus, Program, Supervisor
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.clusters import Cluster, Sasl, Tls, Webhook
 
-ONE = Cluster(
+CLUSTER_A = Cluster(
     "a", "zk1", "A", digest_env="DIGEST", tls=Tls("/ca"), allow_changes=True, protected=("/h",), preview_bytes=64
 )
-TWO = Cluster(
+CLUSTER_B = Cluster(
     "b",
     "zk2",
     "B",
@@ -32,27 +32,35 @@ TWO = Cluster(
 )
 
 
-def test_it_is_read_as_it_was_written_by_its_owner_alone(tmp_path: Path) -> None:
-    both = plan_bridges((ONE, TWO), Path("/run"))
-    path = write_config(tmp_path, both)
+def test_config_round_trips_and_is_private(tmp_path: Path) -> None:
+    bridges = plan_bridges((CLUSTER_A, CLUSTER_B), Path("/run"))
+    path = write_config(tmp_path, bridges)
     assert stat.S_IMODE(path.stat().st_mode) == 0o600 and list(tmp_path.iterdir()) == [path]
-    assert clusters.read_config_file(path) == tuple(one.cluster for one in both)
+    assert clusters.read_config_file(path) == tuple(bridge.cluster for bridge in bridges)
     assert set(json.loads(path.read_text())) == {"clusters"}
 
 
-def test_names_sockets_and_secrets() -> None:
-    (alone,) = plan_bridges((ONE,), Path("/run"))
-    assert (alone.program, alone.cluster.socket, alone.secrets) == ("bridge", "/run/bridge.sock", ("DIGEST",))
-    one, two = plan_bridges((ONE, TWO), Path("/run"))
-    assert (one.program, one.cluster.socket) == ("bridge-a", "/run/bridge-1.sock")
-    assert (two.program, two.cluster.socket, two.secrets) == ("bridge-b", "/run/bridge-2.sock", ("PASSWORD", "HOOK"))
+def test_bridges_get_names_sockets_and_secrets() -> None:
+    (only_bridge,) = plan_bridges((CLUSTER_A,), Path("/run"))
+    assert (only_bridge.program, only_bridge.cluster.socket, only_bridge.secrets) == (
+        "bridge",
+        "/run/bridge.sock",
+        ("DIGEST",),
+    )
+    first, second = plan_bridges((CLUSTER_A, CLUSTER_B), Path("/run"))
+    assert (first.program, first.cluster.socket) == ("bridge-a", "/run/bridge-1.sock")
+    assert (second.program, second.cluster.socket, second.secrets) == (
+        "bridge-b",
+        "/run/bridge-2.sock",
+        ("PASSWORD", "HOOK"),
+    )
 
 
 async def test_a_program_does_not_get_the_secrets_of_others(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("THEIRS", "hidden")
     monkeypatch.setenv("OURS", "shown")
-    show = "import os; print(sorted(os.environ))"
-    program = Program("p", "helper", [sys.executable, "-c", show], tmp_path / "log", {"OWN": "1"}, ("THEIRS",))
+    script = "import os; print(sorted(os.environ))"
+    program = Program("p", "helper", [sys.executable, "-c", script], tmp_path / "log", {"OWN": "1"}, ("THEIRS",))
     run, _ = run_dir.create(tmp_path, "test")
     supervisor = Supervisor(run, ProcessLogWriter(run.path / "records.jsonl"))
     await supervisor.start()
@@ -60,5 +68,5 @@ async def test_a_program_does_not_get_the_secrets_of_others(tmp_path: Path, monk
     assert await supervisor.wait_for_exit("p") == ExitStatus("p", code=0)
     await supervisor.stop()
     run.remove()
-    seen = (tmp_path / "log").read_text()
-    assert "'OWN'" in seen and "'OURS'" in seen and "THEIRS" not in seen and "THEIRS" in os.environ
+    output = (tmp_path / "log").read_text()
+    assert "'OWN'" in output and "'OURS'" in output and "THEIRS" not in output and "THEIRS" in os.environ

@@ -1,4 +1,4 @@
-"""Nodes that do a workload, and the part of the bridge for it: the cluster state and the orders."""
+"""Real lab nodes under a supervisor, with the parts of the bridge that a workload needs."""
 
 from __future__ import annotations
 
@@ -31,22 +31,22 @@ from zkbridge.protocol.topics import parse_topic
 from zkbridge.protocol.workload import Workload
 from zkbridge.zookeeper.command_client import CommandClient
 
-SCRIPT = """
+SUPERVISOR_SCRIPT = """
 import asyncio, sys
 from pathlib import Path
-from zkbridge.launcher import run_dir as rundir
-from zkbridge.lab.node_programs import NodeMaker
-from zkbridge.launcher.supervisor import Program
-from zkbridge.launcher.process_log import Writer
+from zkbridge.lab.node_programs import NodeFactory
 from zkbridge.lab.supervisor import LabSupervisor
+from zkbridge.launcher import run_dir
+from zkbridge.launcher.process_log import ProcessLogWriter
+from zkbridge.launcher.supervisor import Program
 
 async def main(home, hosts, *program):
-    run, _ = rundir.create(Path(home), "test")
+    run, _ = run_dir.create(Path(home), "test")
     records = run.path / "records.jsonl"
-    supervisor = LabSupervisor(run, Writer(records))
+    supervisor = LabSupervisor(run, ProcessLogWriter(records))
     await supervisor.start()
     command = [sys.executable, *program, "--records", str(records), "--journal", str(run.path / "journal.jsonl")]
-    supervisor.nodes = NodeMaker(Program("node", "node", command, run.logs), 40, lambda: hosts)
+    supervisor.nodes = NodeFactory(Program("node", "node", command, run.logs), 40, lambda: hosts)
     print(run.path, supervisor.endpoint, flush=True)
     await asyncio.Event().wait()
 
@@ -54,47 +54,55 @@ asyncio.run(main(*sys.argv[1:]))
 """
 
 
-class Labour:
-    """``program``: the program of each node."""
+class WorkloadLab:
+    """Run the supervisor in a subprocess. ``program`` overrides the interpreter arguments of each node."""
 
-    def __init__(self, made: MirrorHarness, ensemble: RunningEnsemble, home: Path, *program: str) -> None:
-        self.made, self.ensemble = made, ensemble
+    def __init__(self, mirrored: MirrorHarness, ensemble: RunningEnsemble, home: Path, *program: str) -> None:
+        self.mirrored = mirrored
+        self.ensemble = ensemble
         self.process = subprocess.Popen(
-            [sys.executable, "-c", SCRIPT, str(home), ensemble.hosts, *(program or ("-m", "zkbridge.lab.node"))],
+            [
+                sys.executable,
+                "-c",
+                SUPERVISOR_SCRIPT,
+                str(home),
+                ensemble.hosts,
+                *(program or ("-m", "zkbridge.lab.node")),
+            ],
             stdout=subprocess.PIPE,
             text=True,
             start_new_session=True,
         )
         assert self.process.stdout is not None
         path, endpoint = self.process.stdout.readline().split()
-        self.path, self.lab = Path(path), LabClient(endpoint)
-        self.cluster_state = ClusterState(made.tree, made.log, "demo", LabInfo(TICK_TIME_MS), clock())
-        self.broken: list[tuple[str, str, str]] = []
-        """The actions so far, each with its node."""
+        self.path = Path(path)
+        self.supervisor = LabClient(endpoint)
+        self.cluster_state = ClusterState(mirrored.tree, mirrored.log, "demo", LabInfo(TICK_TIME_MS), clock())
+        self.injected_faults: list[tuple[str, str, str]] = []
         self._tail = ProcessLogReader(self.path / "records.jsonl")
-        made.mirror.on_session = lambda facts: self.cluster_state.on_session(facts, clock())
-        made.mirror.on_changes = self._changed
-        asker = CommandClient(
-            made.session, lambda: Status("live" if made.mirror.is_live else "stale", 0, "tested", 1), clock
+        mirrored.mirror.on_session = lambda facts: self.cluster_state.on_session(facts, clock())
+        mirrored.mirror.on_changes = self._on_changes
+        client = CommandClient(
+            mirrored.session, lambda: Status("live" if mirrored.mirror.is_live else "stale", 0, "tested", 1), clock
         )
-        self.ordering = WorkloadCommands(asker)
+        self.commands = WorkloadCommands(client)
 
-    def _changed(self, changes: list[Any]) -> None:
-        self.follow()
+    def _on_changes(self, changes: list[Any]) -> None:
+        self.read_records()
         self.cluster_state.on_changes(changes, clock())
 
-    def follow(self) -> None:
+    def read_records(self) -> None:
         for record in self._tail.read_new():
             self.cluster_state.on_record(record, clock())
 
     async def run(self) -> None:
         while True:
-            self.follow()
+            self.read_records()
             self.cluster_state.tick(clock())
             await asyncio.sleep(0.05)
 
     @property
-    def stage(self) -> Diagram:
+    def diagram(self) -> Diagram:
         value = self.cluster_state.value(parse_topic("diagram"), clock())
         assert isinstance(value, Diagram)
         return value
@@ -106,37 +114,37 @@ class Labour:
         return value
 
     @property
-    def told(self) -> list[str]:
-        story = self.cluster_state.value(parse_topic("summary"), clock())
-        assert isinstance(story, Summary)
-        return [format_plain(story.entries[ident].parts) for ident in story.order]
+    def summary_lines(self) -> list[str]:
+        summary = self.cluster_state.value(parse_topic("summary"), clock())
+        assert isinstance(summary, Summary)
+        return [format_plain(summary.entries[entry_id].parts) for entry_id in summary.order]
 
     @property
     def journal(self) -> list[dict[str, Any]]:
-        """What the workers themselves recorded."""
+        """The entries of the workers' own journal."""
         file = self.path / "journal.jsonl"
         return [json.loads(line) for line in file.read_text().splitlines()] if file.exists() else []
 
-    def alive(self) -> list[str]:
-        """Ids of the nodes in line that are neither silent nor paused, in the order of their slots."""
-        return [node.id for node in self.stage.nodes.values() if node.state == "alive"]
+    def list_alive(self) -> list[str]:
+        """Return the IDs of the nodes that are neither silent nor paused, in slot order."""
+        return [node.id for node in self.diagram.nodes.values() if node.state == "alive"]
 
-    async def add(self, count: int) -> None:
-        """Add nodes, and wait until all living nodes are in line."""
+    async def add_nodes(self, count: int) -> None:
+        """Add nodes, and wait until there is a leader and at least ``count`` nodes are alive."""
         for _ in range(count):
-            await self.lab.add_nodes()
-        await self.made.wait_until(
-            f"{count} more nodes stand", lambda: self.stage.leader and len(self.alive()) >= count
+            await self.supervisor.add_nodes()
+        await self.mirrored.wait_until(
+            f"{count} nodes have joined", lambda: self.diagram.leader and len(self.list_alive()) >= count
         )
 
-    def freeze(self, node: str) -> int:
-        """Pause the process without the supervisor, which would resume it after some time. Returns its pid."""
-        pid = self.stage.nodes[node].pid
+    def pause(self, node: str) -> int:
+        """Pause a node and return its pid. This bypasses the supervisor, which would resume it automatically."""
+        pid = self.diagram.nodes[node].pid
         assert pid is not None
         os.kill(pid, signal.SIGSTOP)
         return pid
 
-    def end(self) -> None:
+    def close(self) -> None:
         self.process.kill()
         self.process.wait()
         signal_processes(ProcessRegistry(self.path / "processes").list_alive())
@@ -145,18 +153,18 @@ class Labour:
 
 
 @contextlib.asynccontextmanager
-async def labour(ensemble: RunningEnsemble, home: Path, nodes: int, *program: str) -> AsyncIterator[Labour]:
-    """Start nodes, and wait until they are in line and the cluster state is live."""
-    async with running_mirror(ensemble.hosts) as made:
-        working = Labour(made, ensemble, home, *program)
-        running = [asyncio.create_task(working.run()), asyncio.create_task(working.ordering.run())]
+async def workload_lab(ensemble: RunningEnsemble, home: Path, nodes: int, *program: str) -> AsyncIterator[WorkloadLab]:
+    """Start ``nodes`` nodes, and wait until they have joined and the mirror is live."""
+    async with running_mirror(ensemble.hosts) as mirrored:
+        lab = WorkloadLab(mirrored, ensemble, home, *program)
+        tasks = [asyncio.create_task(lab.run()), asyncio.create_task(lab.commands.run())]
         try:
-            await made.wait_until_live()
-            await working.add(nodes)
-            yield working
+            await mirrored.wait_until_live()
+            await lab.add_nodes(nodes)
+            yield lab
         finally:
-            working.end()
-            for task in running:
+            lab.close()
+            for task in tasks:
                 task.cancel()
-            outcomes = await asyncio.gather(*running, return_exceptions=True)
+            outcomes = await asyncio.gather(*tasks, return_exceptions=True)
             assert not [error for error in outcomes if isinstance(error, Exception)], outcomes

@@ -1,6 +1,6 @@
-"""Small clients that take part in an election, as students write them. Those from `herd` on make one mistake each.
+"""Small election clients like those that students write. Those from `herd` on each make one mistake.
 
-python -m tests.support.students MISTAKE ADDRESS PATH NAME
+python -m tests.support.students STRATEGY ADDRESS PATH NAME
 """
 
 from __future__ import annotations
@@ -15,158 +15,163 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 from kazoo.protocol.states import WatchedEvent
 
-Woken = Callable[[WatchedEvent], None]
+WatchCallback = Callable[[WatchedEvent], None]
 
-PAUSE = 5.0
-"""Seconds for which a client does nothing on purpose."""
+DELAY_SECONDS = 5.0
 
 
 class Student:
-    """Joins the election at ``path``. ``leads`` is set when it thinks that it leads."""
+    """A client of the election at ``path``. ``is_leader`` is set once it believes that it is the leader."""
 
     def __init__(self, address: str, path: str, name: str = "") -> None:
         self.client = KazooClient(address, timeout=6)
         self.client.start(30)
         self.client.ensure_path(path)
-        self.path, self.data, self.own = path, name.encode(), ""
-        self.leads = threading.Event()
+        self.path = path
+        self.data = name.encode()
+        self.candidate = ""
+        self.is_leader = threading.Event()
 
     @property
     def session(self) -> str:
         return f"0x{self.client.client_id[0]:x}"
 
     def join(self, *, ephemeral: bool = True) -> None:
-        made = self.client.create(f"{self.path}/c_", self.data, ephemeral=ephemeral, sequence=True)
-        self.own = made.rpartition("/")[2]
+        path_created = self.client.create(f"{self.path}/c_", self.data, ephemeral=ephemeral, sequence=True)
+        self.candidate = path_created.rpartition("/")[2]
 
-    def ahead(self, watch: Woken | None = None) -> list[str]:
-        """Who stands in line before it."""
-        line = sorted(self.client.get_children(self.path, watch), key=lambda name: name[-10:])
-        found = line[: line.index(self.own)]
-        if not found:
-            self.leads.set()
-        return found
+    def list_predecessors(self, watch: WatchCallback | None = None) -> list[str]:
+        """Return the candidates ahead of this one, and set `is_leader` if there are none."""
+        candidates = sorted(self.client.get_children(self.path, watch), key=lambda name: name[-10:])
+        predecessors = candidates[: candidates.index(self.candidate)]
+        if not predecessors:
+            self.is_leader.set()
+        return predecessors
 
-    def watch(self, name: str, woken: Woken) -> bool:
-        return self.client.exists(f"{self.path}/{name}", woken) is not None
+    def watch(self, name: str, callback: WatchCallback) -> bool:
+        return self.client.exists(f"{self.path}/{name}", callback) is not None
 
-    def in_thread(self, work: Callable[[], None]) -> Woken:
-        """kazoo calls watches in the thread that also reads answers."""
-        return lambda event: threading.Thread(target=work, daemon=True).start()
+    def in_thread(self, target: Callable[[], None]) -> WatchCallback:
+        """Wrap ``target`` as a watch callback on a new thread, so that it does not block kazoo's event thread."""
+        return lambda event: threading.Thread(target=target, daemon=True).start()
 
-    def cut(self) -> None:
-        """Break its connection. It comes back with the same session, and without its watches."""
-        lost, back = threading.Event(), threading.Event()
-        self.client.add_listener(lambda state: (back if state == "CONNECTED" and lost.is_set() else lost).set())
+    def drop_connection(self) -> None:
+        """Drop the connection. The client reconnects with the same session but without its watches."""
+        lost = threading.Event()
+        reconnected = threading.Event()
+        self.client.add_listener(lambda state: (reconnected if state == "CONNECTED" and lost.is_set() else lost).set())
         self.client._connection._socket.shutdown(socket.SHUT_RDWR)
-        assert back.wait(20)
+        assert reconnected.wait(20)
 
     def close(self) -> None:
         self.client.stop()
         self.client.close()
 
 
-def chain(one: Student) -> None:
-    """Watches the one just ahead, and looks again when that goes."""
-    if not one.own:
-        one.join()
-    while ahead := one.ahead():
-        if one.watch(ahead[-1], one.in_thread(lambda: chain(one))):
+def chain(student: Student) -> None:
+    """Watch the predecessor, and list the candidates again when it is deleted."""
+    if not student.candidate:
+        student.join()
+    while predecessors := student.list_predecessors():
+        if student.watch(predecessors[-1], student.in_thread(lambda: chain(student))):
             return
 
 
-def children(one: Student) -> None:
-    """Watches the children of the one just ahead: it is also told when that is deleted."""
-    one.join()
-    if ahead := one.ahead():
-        one.client.get_children(f"{one.path}/{ahead[-1]}", one.in_thread(one.ahead))
+def children(student: Student) -> None:
+    """Set a child watch on the predecessor, which also fires when it is deleted."""
+    student.join()
+    if predecessors := student.list_predecessors():
+        student.client.get_children(f"{student.path}/{predecessors[-1]}", student.in_thread(student.list_predecessors))
 
 
-def curious(one: Student) -> None:
-    """Also wants to know who leads, and does nothing when that changes."""
-    chain(one)
-    if ahead := one.ahead():
-        one.client.get(f"{one.path}/{ahead[0]}", lambda event: None)
+def curious(student: Student) -> None:
+    """Follow the chain, and also watch the leader without reacting to it."""
+    chain(student)
+    if predecessors := student.list_predecessors():
+        student.client.get(f"{student.path}/{predecessors[0]}", lambda event: None)
 
 
-def slow(one: Student) -> None:
-    """Waits on purpose before it looks."""
-    one.join()
-    time.sleep(PAUSE)
-    chain(one)
+def slow(student: Student) -> None:
+    """Wait before listing the candidates."""
+    student.join()
+    time.sleep(DELAY_SECONDS)
+    chain(student)
 
 
-def polling(one: Student) -> None:
-    """Asks again and again, and watches nobody until the end."""
-    one.join()
+def polling(student: Student) -> None:
+    """Poll for a while before setting a watch."""
+    student.join()
     for _ in range(3):
-        one.ahead()
-        time.sleep(PAUSE / 2)
-    chain(one)
+        student.list_predecessors()
+        time.sleep(DELAY_SECONDS / 2)
+    chain(student)
 
 
-def shared(one: Student) -> None:
-    """Has several znodes in line, as threads have that use one client: also after its connection broke."""
+def shared(student: Student) -> None:
+    """Own several candidates, like threads that share a client, and add another after a reconnection."""
     names = []
     for _ in range(2):
-        one.own = ""
-        chain(one)
-        names.append(one.own)
-    one.cut()
-    for one.own in [*names, ""]:
-        chain(one)
+        student.candidate = ""
+        chain(student)
+        names.append(student.candidate)
+    student.drop_connection()
+    for student.candidate in [*names, ""]:
+        chain(student)
 
 
-def herd(one: Student) -> None:
-    if not one.own:
-        one.join()
-    one.ahead(one.in_thread(lambda: herd(one)))
+def herd(student: Student) -> None:
+    """Watch the list of candidates, so that every change wakes up every client."""
+    if not student.candidate:
+        student.join()
+    student.list_predecessors(student.in_thread(lambda: herd(student)))
 
 
-def first(one: Student) -> None:
-    """Watches who leads, also where others are between them."""
-    one.join()
-    if ahead := one.ahead():
-        one.watch(ahead[0], one.in_thread(lambda: None))
+def first(student: Student) -> None:
+    """Watch the leader instead of the predecessor."""
+    student.join()
+    if predecessors := student.list_predecessors():
+        student.watch(predecessors[0], student.in_thread(lambda: None))
 
 
-def nobody(one: Student) -> None:
-    one.join()
-    one.ahead()
+def nobody(student: Student) -> None:
+    """Set no watch."""
+    student.join()
+    student.list_predecessors()
 
 
-def blind(one: Student) -> None:
-    """Leads as soon as the one ahead is gone."""
-    one.join()
-    if ahead := one.ahead():
-        one.watch(ahead[-1], lambda event: one.leads.set())
+def blind(student: Student) -> None:
+    """Assume leadership as soon as the predecessor is deleted, without checking."""
+    student.join()
+    if predecessors := student.list_predecessors():
+        student.watch(predecessors[-1], lambda event: student.is_leader.set())
 
 
-def persistent(one: Student) -> None:
-    one.join(ephemeral=False)
-    if ahead := one.ahead():
-        one.watch(ahead[-1], one.in_thread(lambda: None))
+def persistent(student: Student) -> None:
+    """Create a persistent candidate instead of an ephemeral one."""
+    student.join(ephemeral=False)
+    if predecessors := student.list_predecessors():
+        student.watch(predecessors[-1], student.in_thread(lambda: None))
 
 
-def again(one: Student) -> None:
-    """Joins once more after its connection had broken."""
-    chain(one)
-    one.cut()
-    one.own = ""
-    chain(one)
+def again(student: Student) -> None:
+    """Create a second candidate after a reconnection."""
+    chain(student)
+    student.drop_connection()
+    student.candidate = ""
+    chain(student)
 
 
 def main() -> None:
-    """Run one client, which begins anew when its session has ended."""
+    """Run one client, and restart it whenever its session expires."""
     mistake, address, path, name = sys.argv[1:]
     while True:
         lost = threading.Event()
-        one = Student(address, path, name)
-        one.client.add_listener(lambda state, lost=lost: lost.set() if state == "LOST" else None)
-        globals()[mistake](one)
+        student = Student(address, path, name)
+        student.client.add_listener(lambda state, lost=lost: lost.set() if state == "LOST" else None)
+        globals()[mistake](student)
         print("joined", flush=True)
         lost.wait()
-        one.close()
+        student.close()
 
 
 if __name__ == "__main__":

@@ -21,7 +21,7 @@ from tests.soak.transactions import committed
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import RunningEnsemble
 from tests.support.exactly_once import find_violations
-from tests.support.labour import Labour, labour
+from tests.support.labour import WorkloadLab, workload_lab
 from tests.support.mirror_harness import running_mirror
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.lab.workload.worker import LeadershipLostError, Master, NodeTasks, Worker, commit
@@ -53,7 +53,7 @@ def since(ensemble: RunningEnsemble, zxid: int) -> list[Op]:
     return [op for op in committed([ensemble.home(member.id) for member in ensemble.plan.members]) if op.low > zxid]
 
 
-async def reckoned(working: Labour, zxid: int, wanted: range) -> list[str]:
+async def reckoned(working: WorkloadLab, zxid: int, wanted: range) -> list[str]:
     """Every fault that can be found, once the logs are written."""
 
     def look() -> list[str]:
@@ -63,7 +63,7 @@ async def reckoned(working: Labour, zxid: int, wanted: range) -> list[str]:
     return await asyncio.to_thread(look)
 
 
-async def break_things(working: Labour) -> None:
+async def break_things(working: WorkloadLab) -> None:
     """Every 3 s kill or freeze the leader or a worker, in turn; for each that was killed a new node comes.
 
     A leader is missed for up to 6 s: one that went every 6 s, or whose successor went too, would leave no time to work
@@ -84,17 +84,17 @@ async def break_things(working: Labour) -> None:
         while True:
             await asyncio.sleep(EVERY)
             whom, what = next(turns)
-            leader = working.stage.leader
-            standing = [node for node in working.alive() if node not in frozen]
+            leader = working.diagram.leader
+            standing = [node for node in working.list_alive() if node not in frozen]
             workers = [node for node in standing if node != leader]
             target = leader if whom == "leader" and leader in standing else workers[-1]
             if what == "kill":
-                await working.lab.signal(target, "KILL")
-                await working.lab.add_nodes()
+                await working.supervisor.signal(target, "KILL")
+                await working.supervisor.add_nodes()
             else:
                 frozen.add(target)
-                waking.append(asyncio.create_task(wake(working.freeze(target))))
-            working.broken.append((whom, what, target))
+                waking.append(asyncio.create_task(wake(working.pause(target))))
+            working.injected_faults.append((whom, what, target))
     finally:
         for task in waking:
             task.cancel()
@@ -110,13 +110,13 @@ async def wake(pid: int) -> None:
 
 @pytest.mark.thorough
 async def test_a_thousand_tasks_are_done_once_each_while_nodes_die(ensemble: RunningEnsemble, tmp_path: Path) -> None:
-    async with labour(ensemble, tmp_path, 7) as working:
-        zxid = working.made.session.zxid
-        started = await working.ordering.start(StartWorkload(tasks=1_000, work=75))
+    async with workload_lab(ensemble, tmp_path, 7) as working:
+        zxid = working.mirrored.session.zxid
+        started = await working.commands.start(StartWorkload(tasks=1_000, work=75))
         wanted = range(started.first, started.first + 1_000)
         breaking = asyncio.create_task(break_things(working))
         try:
-            await working.made.wait_until("all is done", lambda: working.workload.state == "done", 50)
+            await working.mirrored.wait_until("all is done", lambda: working.workload.state == "done", 50)
         finally:
             breaking.cancel()
             with contextlib.suppress(asyncio.CancelledError):
@@ -124,24 +124,26 @@ async def test_a_thousand_tasks_are_done_once_each_while_nodes_die(ensemble: Run
         workload = working.workload
         assert (workload.created, workload.done, workload.waiting, workload.assigned) == (1_000, 1_000, 0, 0)
         assert workload.violation_count == 0 and workload.checked == 1_000
-        assert len(working.broken) >= 5 and workload.reassigned > 0, working.broken
-        assert any(" unfinished task" in words and "took over" in words for words in working.told), working.told
+        assert len(working.injected_faults) >= 5 and workload.reassigned > 0, working.injected_faults
+        assert any(" unfinished task" in words and "took over" in words for words in working.summary_lines), (
+            working.summary_lines
+        )
         assert await reckoned(working, zxid, wanted) == []
 
 
 @pytest.mark.thorough
 async def test_careless_workers_are_found_out(ensemble: RunningEnsemble, tmp_path: Path) -> None:
     """The same reckoning on nodes that write a result and let go of the task in two steps."""
-    async with labour(ensemble, tmp_path, 3, "-m", "tests.support.non_atomic_worker") as working:
-        zxid = working.made.session.zxid
-        started = await working.ordering.start(StartWorkload(tasks=60, work=5))
+    async with workload_lab(ensemble, tmp_path, 3, "-m", "tests.support.non_atomic_worker") as working:
+        zxid = working.mirrored.session.zxid
+        started = await working.commands.start(StartWorkload(tasks=60, work=5))
 
         def hasty() -> list[str]:
             return [line["node"] for line in working.journal if line["what"] == "done"]
 
-        await working.made.wait_until("something is done", hasty)
-        await working.lab.signal(hasty()[0], "KILL")
-        await working.made.wait_until("it is done", lambda: working.workload.state == "done", 40)
+        await working.mirrored.wait_until("something is done", hasty)
+        await working.supervisor.signal(hasty()[0], "KILL")
+        await working.mirrored.wait_until("it is done", lambda: working.workload.state == "done", 40)
         found = await reckoned(working, zxid, range(started.first, started.first + 60))
         assert any(word.startswith("tree:") and "written 2 times" in word for word in found), found
         assert any(word.startswith("log:") and "done 2 times" in word for word in found), found
@@ -150,32 +152,32 @@ async def test_careless_workers_are_found_out(ensemble: RunningEnsemble, tmp_pat
 
 
 async def test_a_workload_is_stopped_and_cleared_away(ensemble: RunningEnsemble, tmp_path: Path) -> None:
-    async with labour(ensemble, tmp_path, 3) as working:
-        ordering = working.ordering
+    async with workload_lab(ensemble, tmp_path, 3) as working:
+        ordering = working.commands
         for wrong in ({}, {"tasks": 1, "rate": 1}, {"tasks": 100_001}, {"rate": 500, "seconds": 600}, {"work": "a"}):
             with pytest.raises(CommandError):
                 await make_dispatcher(ordering).execute("workload.start", wrong)
         with pytest.raises(CommandError, match="no workload"):
             await ordering.stop(StopWorkload())
         await ordering.start(StartWorkload(rate=50, seconds=600, work=10))
-        await working.made.wait_until("tasks are done", lambda: working.workload.done >= 50)
+        await working.mirrored.wait_until("tasks are done", lambda: working.workload.done >= 50)
         with pytest.raises(CommandError, match="already running"):
             await ordering.start(StartWorkload(tasks=5))
         stopped = await ordering.stop(StopWorkload())
-        await working.made.wait_until("the rest is done", lambda: working.workload.state == "done")
+        await working.mirrored.wait_until("the rest is done", lambda: working.workload.state == "done")
         assert working.workload.stopped and working.workload.done == working.workload.created == stopped.tasks
         again = await ordering.start(StartWorkload(tasks=20_000, work=50))
         assert again.first == stopped.tasks, "numbers go on"
-        await working.made.wait_until("workers are busy", lambda: working.workload.assigned > 20)
+        await working.mirrored.wait_until("workers are busy", lambda: working.workload.assigned > 20)
         await ordering.clear(StopWorkload())
-        await working.made.wait_until("nothing is shown", lambda: working.workload.state == "")
+        await working.mirrored.wait_until("nothing is shown", lambda: working.workload.state == "")
         with ensemble.client() as client:
             assert [client.get_children(root) for root in (TASKS_PATH, ASSIGN_PATH, STATUS_PATH)] == [[], [], []]
         with pytest.raises(CommandError, match="no workload"):
             await ordering.clear(StopWorkload())
         third = await ordering.start(StartWorkload(tasks=200, work=0))
         assert third.first > again.first
-        await working.made.wait_until("all is done", lambda: working.workload.done == 200)
+        await working.mirrored.wait_until("all is done", lambda: working.workload.done == 200)
         assert working.workload.violation_count == 0
 
 

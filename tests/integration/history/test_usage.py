@@ -142,8 +142,8 @@ def test_killed_client_is_recorded_as_expired(ensemble: RunningEnsemble, tmp_pat
         user = SignedInUser(stack.links["viewer"])
         wait_until_recording(user, ensemble, True)
         nodes.start("node-1")
-        session = nodes.wait("node-1", "connected").session
-        nodes.wait("node-1", "acknowledged")
+        session = nodes.wait_for_record("node-1", "connected").session
+        nodes.wait_for_record("node-1", "acknowledged")
         nodes.signal("node-1", signal.SIGKILL)
         wait_for(
             "the session's end is recorded", lambda: read_sessions(user, q=session).get(session, {}).get("ended_at"), 40

@@ -95,7 +95,7 @@ class ObservedCluster:
 @pytest.fixture
 async def observed(ensemble: RunningEnsemble, nodes: Nodes) -> AsyncIterator[ObservedCluster]:
     # Start the nodes first, so that a slow one is still part of the initial state.
-    await asyncio.to_thread(nodes.start_in_turn, 4)
+    await asyncio.to_thread(nodes.start_in_order, 4)
     async with observe(ensemble, nodes) as observed:
         yield observed
 

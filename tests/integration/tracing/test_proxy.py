@@ -52,7 +52,7 @@ Join = Callable[..., Student]
 def test_watch_chain_stays_correct_through_failovers(tracing: TracingApi, join: Join) -> None:
     candidates = [join(students.chain) for _ in range(3)]
     tracing.wait_for_verdict(candidates[0], "right", "leads")
-    tracing.wait_for_verdict(candidates[2], "right", f"Watches its predecessor, {candidates[1].own}")
+    tracing.wait_for_verdict(candidates[2], "right", f"Watches its predecessor, {candidates[1].candidate}")
     candidates[0].close()
     tracing.wait_for_verdict(candidates[1], "right", "leads")
     candidates[1].close()
@@ -66,13 +66,13 @@ def test_alternative_ways_to_watch_the_predecessor_are_correct(
     leader = join(students.chain)
     middle = join(students.chain)
     last = join(behavior)
-    tracing.wait_for_verdict(last, "right", f"Watches its predecessor, {middle.own}")
+    tracing.wait_for_verdict(last, "right", f"Watches its predecessor, {middle.candidate}")
     leader.close()
     tracing.wait_for_verdict(middle, "right", "leads")
     last.client.exists("/elsewhere")
     time.sleep(SETTLE_MS / 1000)  # A mistake would be reported after this time.
     last.client.exists("/elsewhere")
-    tracing.wait_for_verdict(last, "right", f"Watches its predecessor, {middle.own}")
+    tracing.wait_for_verdict(last, "right", f"Watches its predecessor, {middle.candidate}")
     middle.close()
     tracing.wait_for_verdict(last, "right", "leads")
 
@@ -115,7 +115,7 @@ def test_recreated_candidate_is_not_attributed_to_its_previous_owner(
         client.delete(PATH, recursive=True)
     after = Student(tracing.address, PATH)
     students.chain(after)
-    assert after.own == before.own
+    assert after.candidate == before.candidate
     tracing.wait_for_verdict(after, "right", "leads")
     tracing.wait_for_verdict(before, "unknown", "not in an election")
     after.close()
@@ -138,7 +138,7 @@ def test_recreated_candidate_is_not_attributed_to_its_previous_owner(
 def test_mistake_is_reported(tracing: TracingApi, join: Join, mistake: Callable[[Student], None], message: str) -> None:
     candidates = [join(students.chain), join(students.chain)]
     wrong = join(mistake)
-    tracing.wait_for_verdict(wrong, "wrong", message.format(candidates[1].own))
+    tracing.wait_for_verdict(wrong, "wrong", message.format(candidates[1].candidate))
     assert [tracing.client(student.session)["verdict"] for student in candidates] == ["right", "right"]
     wrong.close()
 
@@ -148,10 +148,10 @@ def test_taking_over_without_listing_is_reported(tracing: TracingApi, join: Join
     leader = join(students.chain)
     middle = join(students.chain)
     last = join(students.blind)
-    tracing.wait_for_verdict(last, "right", f"Watches its predecessor, {middle.own}")
+    tracing.wait_for_verdict(last, "right", f"Watches its predecessor, {middle.candidate}")
     middle.close()
-    assert last.leads.wait(20)
-    tracing.wait_for_verdict(last, "wrong", f"{middle.own} was deleted, without listing the candidates again")
+    assert last.is_leader.wait(20)
+    tracing.wait_for_verdict(last, "wrong", f"{middle.candidate} was deleted, without listing the candidates again")
     tracing.wait_for_verdict(leader, "right", "leads")
 
 

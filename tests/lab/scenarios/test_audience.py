@@ -1,4 +1,4 @@
-"""A scenario waits for the answers of its class, and for nobody if no phone is there."""
+"""Tests of how a scenario waits for the classroom's votes."""
 
 from __future__ import annotations
 
@@ -15,16 +15,16 @@ from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.scenarios import ScenarioQuestion, ScenarioRun
 from zkbridge.protocol.topics import Topic
 
-ASKED = ScenarioQuestion("Who is the next leader?", ["node-5", "node-2"], 0.0, 1)
+QUESTION = ScenarioQuestion("Who is the next leader?", ["node-5", "node-2"], 0.0, 1)
 
 
-class Room:
-    """A class with one phone, and its poll."""
+class FakeClassroom:
+    """A classroom with one participant in ``state``, and a poll."""
 
     def __init__(self, state: str = "in") -> None:
         self.poll = Poll()
         self._phones = {"maple": Phone(state, 0.0, 1)} if state else {}  # type: ignore[arg-type]
-        self.audience = Audience(self._value, self._answer)
+        self.audience = Audience(self._value, self._dispatch)
 
     @property
     def question(self) -> Question | None:
@@ -33,7 +33,7 @@ class Room:
     def _value(self, topic: Topic, now: Ms) -> Message:
         return Classroom("open", 4_000, self._phones, question=self.question)
 
-    async def _answer(self, call: Call) -> Result:
+    async def _dispatch(self, call: Call) -> Result:
         value: dict[str, Any] = {}
         if call.method == "classroom.question":
             value = {"id": self.poll.ask(msgspec.convert(call.params, AskQuestion))}
@@ -43,70 +43,69 @@ class Room:
             self.poll.skip()
         return Result(call.id, value)
 
-    async def asked(self) -> tuple[asyncio.Task[None], Question]:
-        """The waiting scenario, and what the class sees."""
-        waiting = asyncio.create_task(self.audience.wait_for_votes(ASKED))
+    async def start_voting(self) -> tuple[asyncio.Task[None], Question]:
+        """Ask the question, and return the scenario's waiting task and the published question."""
+        voting = asyncio.create_task(self.audience.wait_for_votes(QUESTION))
         await asyncio.sleep(0.01)
         assert self.question is not None
-        return waiting, self.question
+        return voting, self.question
 
-    async def hear(self, **what: Any) -> Question | None:
-        """What the class sees after the run has changed."""
-        asked = msgspec.structs.replace(ASKED, **what)
-        state = "running" if what else "failed"
-        self.audience.on_run_changed(ScenarioRun("run", "one", "One", state, "ann", 0.0, questions=[asked]))
+    async def publish_run(self, **changes: Any) -> Question | None:
+        """Publish a run with ``changes`` to its question, or a failed run without any. Return the visible question."""
+        question = msgspec.structs.replace(QUESTION, **changes)
+        state = "running" if changes else "failed"
+        self.audience.on_run_changed(ScenarioRun("run", "one", "One", state, "ann", 0.0, questions=[question]))
         await asyncio.sleep(0.01)
         return self.question
 
 
-async def test_a_scenario_goes_on_when_the_lecturer_does_and_tells_what_was_right() -> None:
-    room = Room()
-    waiting, question = await room.asked()
-    room.poll.answer(AnswerQuestion("ann", question.id, "b"))
+async def test_scenario_waits_for_the_lecturer_and_reveals_the_answer() -> None:
+    classroom = FakeClassroom()
+    voting, question = await classroom.start_voting()
+    classroom.poll.answer(AnswerQuestion("ann", question.id, "b"))
     await asyncio.sleep(0.1)
-    assert not waiting.done() and (question.text, question.options) == (ASKED.text, {"a": "node-5", "b": "node-2"})
-    room.poll.close(CloseVoting())
-    await asyncio.wait_for(waiting, 5)
-    told = await room.hear(correct=1, explanation="It was next in line.")
-    assert told is not None
-    assert (told.correct, told.explanation, told.answers) == ("b", "It was next in line.", {"b": 1})
+    assert not voting.done() and (question.text, question.options) == (QUESTION.text, {"a": "node-5", "b": "node-2"})
+    classroom.poll.close(CloseVoting())
+    await asyncio.wait_for(voting, 5)
+    revealed = await classroom.publish_run(correct=1, explanation="It was next in line.")
+    assert revealed is not None
+    assert (revealed.correct, revealed.explanation, revealed.answers) == ("b", "It was next in line.", {"b": 1})
 
 
-async def test_an_answer_stays_until_the_lecturer_goes_on() -> None:
-    room = Room()
-    waiting, _ = await room.asked()
-    assert not await asyncio.wait_for(room.audience.wait_for_discussion(), 5), "nothing is known yet"
-    room.poll.close(CloseVoting())
-    await asyncio.wait_for(waiting, 5)
-    await room.hear(correct=1, explanation="It was next in line.")
-    seeing = asyncio.create_task(room.audience.wait_for_discussion())
+async def test_revealed_answer_stays_until_the_lecturer_continues() -> None:
+    classroom = FakeClassroom()
+    voting, _ = await classroom.start_voting()
+    assert not await asyncio.wait_for(classroom.audience.wait_for_discussion(), 5), "no answer has been revealed"
+    classroom.poll.close(CloseVoting())
+    await asyncio.wait_for(voting, 5)
+    await classroom.publish_run(correct=1, explanation="It was next in line.")
+    discussion = asyncio.create_task(classroom.audience.wait_for_discussion())
     await asyncio.sleep(0.2)
-    assert not seeing.done(), "the class still talks about it"
-    room.poll.skip()
-    assert await asyncio.wait_for(seeing, 5)
-    assert not await asyncio.wait_for(room.audience.wait_for_discussion(), 5), "once is enough"
+    assert not discussion.done()
+    classroom.poll.skip()
+    assert await asyncio.wait_for(discussion, 5)
+    assert not await asyncio.wait_for(classroom.audience.wait_for_discussion(), 5), "each answer is discussed once"
 
 
-async def test_no_answer_stays_when_the_run_is_over() -> None:
-    """It would stand above what the next scenario shows."""
-    room = Room()
-    waiting, _ = await room.asked()
-    room.poll.close(CloseVoting())
-    await asyncio.wait_for(waiting, 5)
-    assert await room.hear(correct=1, explanation="It was next in line.") is not None
-    assert await room.hear() is None
+async def test_revealed_answer_is_removed_when_the_run_ends() -> None:
+    classroom = FakeClassroom()
+    voting, _ = await classroom.start_voting()
+    classroom.poll.close(CloseVoting())
+    await asyncio.wait_for(voting, 5)
+    assert await classroom.publish_run(correct=1, explanation="It was next in line.") is not None
+    assert await classroom.publish_run() is None
 
 
-async def test_a_question_without_an_answer_is_removed_when_the_run_ends() -> None:
-    room = Room()
-    waiting, _ = await room.asked()
-    room.poll.close(CloseVoting())
-    await asyncio.wait_for(waiting, 5)
-    assert await room.hear() is None
+async def test_unanswered_question_is_removed_when_the_run_ends() -> None:
+    classroom = FakeClassroom()
+    voting, _ = await classroom.start_voting()
+    classroom.poll.close(CloseVoting())
+    await asyncio.wait_for(voting, 5)
+    assert await classroom.publish_run() is None
 
 
-async def test_nothing_waits_where_no_phone_is_awake() -> None:
+async def test_scenario_does_not_wait_without_awake_participants() -> None:
     for state in ("", "silent", "gone"):
-        room = Room(state)
-        await asyncio.wait_for(room.audience.wait_for_votes(ASKED), 1)
-        assert room.question is None
+        classroom = FakeClassroom(state)
+        await asyncio.wait_for(classroom.audience.wait_for_votes(QUESTION), 1)
+        assert classroom.question is None

@@ -1,4 +1,4 @@
-"""The engine: one run at a time, told step by step, failed in words, cancelled, and always put back."""
+"""Tests of the scenario engine: progress, failures, cancellation, reset and recovery."""
 
 from __future__ import annotations
 
@@ -41,34 +41,36 @@ from zkbridge.protocol.znodes import Children
 
 
 class FakeLab:
-    """A lab of plain values: ``down`` servers, ``nodes`` that are alive, and what was asked of it."""
+    """An in-memory lab that serves topics and records the calls that it receives."""
 
     def __init__(self, servers: int = 3, nodes: int = 3) -> None:
         self.servers = {str(number) for number in range(1, servers + 1)}
-        self.beside: set[str] = set()
-        """Servers whose processes run, and which are no members."""
+        # Servers that are running but are not members of the ensemble.
+        self.non_members: set[str] = set()
         self.down: set[str] = set()
-        self.nodes, self.herd, self.strangers = nodes, 0, 0
-        """How many stand in line: of the chain, of the herd, and of sessions that are not the lab's."""
+        self.nodes = nodes
+        self.herd = 0
+        self.foreign_sessions = 0
         self.znodes: set[str] = set()
         self.faults: dict[str, Fault] = {}
-        self.state, self.workload = "live", ""
-        self.asked: list[str] = []
-        self.refuses: str = ""
-        self.slow: asyncio.Event | None = None
-        """Once it is set, what is asked is done."""
+        self.state = "live"
+        self.workload = ""
+        self.calls: list[str] = []
+        self.refused_method: str = ""
+        # If there is a gate, calls block until it is set.
+        self.gate: asyncio.Event | None = None
         self.now = time.time() * 1000
 
     def value(self, topic: Topic, now: Ms) -> Message:
         if topic.name == "ensemble":
-            servers = {ident: self._server(ident) for ident in sorted(self.servers)}
+            servers = {target_id: self._server(target_id) for target_id in sorted(self.servers)}
             quorum = Quorum(len(servers), 2, len(servers) - len(self.down), 1, True, "")
-            return Ensemble(servers, quorum, "1", processes=dict.fromkeys(sorted(self.beside), "running"))
+            return Ensemble(servers, quorum, "1", processes=dict.fromkeys(sorted(self.non_members), "running"))
         if topic.name == "diagram":
             herd = topic.parameters["group"] == HERD.election
             kind, count = ("herd", self.herd) if herd else ("node", self.nodes)
             names = [f"{kind}-{number}" for number in range(1, count + 1)]
-            names += [] if herd else [f"0x{number}" for number in range(self.strangers)]
+            names += [] if herd else [f"0x{number}" for number in range(self.foreign_sessions)]
             return Diagram(
                 {
                     name: Node(
@@ -96,52 +98,55 @@ class FakeLab:
             return Lab(self.faults, {}, {})
         return Status(self.state, now, "fake", 1)  # type: ignore[arg-type]
 
-    def _server(self, ident: str) -> Server:
-        if ident in self.down:
-            return Server(ident, "", "down", 0.0, process="killed", actions=["start"])
-        return Server(ident, "", "following", 0.0, process="running", actions=["kill"])
+    def _server(self, target_id: str) -> Server:
+        if target_id in self.down:
+            return Server(target_id, "", "down", 0.0, process="killed", actions=["start"])
+        return Server(target_id, "", "following", 0.0, process="running", actions=["kill"])
 
-    async def answer(self, call: Call) -> Result:
-        self.asked.append(f"{call.method} {call.params.get('id', '')}".strip())
-        if call.method == self.refuses:
+    async def dispatch(self, call: Call) -> Result:
+        self.calls.append(f"{call.method} {call.params.get('id', '')}".strip())
+        if call.method == self.refused_method:
             return Result(call.id, problem=Problem("failed", "It did not work."))
-        ident = str(call.params.get("id", ""))
-        herd = ident.startswith("herd-") or call.params.get("variant") == "herd"
-        if self.slow is not None:
-            await self.slow.wait()
+        target_id = str(call.params.get("id", ""))
+        herd = target_id.startswith("herd-") or call.params.get("variant") == "herd"
+        if self.gate is not None:
+            await self.gate.wait()
         if call.method == "server.kill":
-            self.down.add(ident)
+            self.down.add(target_id)
         elif call.method == "server.start":
-            self.down.discard(ident)
+            self.down.discard(target_id)
         elif call.method == "server.remove":
-            self.servers.discard(ident)
-            self.beside.discard(ident)
+            self.servers.discard(target_id)
+            self.non_members.discard(target_id)
         elif call.method in ("node.kill", "node.stop", "node.add"):
-            more = 1 if call.method == "node.add" else -1
-            self.herd, self.nodes = self.herd + more * herd, self.nodes + more * (not herd)
+            delta = 1 if call.method == "node.add" else -1
+            if herd:
+                self.herd += delta
+            else:
+                self.nodes += delta
         elif call.method == "znode.delete":
             self.znodes.discard(call.params["path"])
         return Result(call.id, value={})
 
 
-class Bench:
-    """``place`` and ``records``: the lab as a bridge before this one left it, and what was written down."""
+class EngineHarness:
+    """An engine with one scenario. Pass another harness's ``lab`` and ``records`` to simulate a bridge restart."""
 
     def __init__(
         self,
-        play: Callable[[Script], Awaitable[None]],
-        place: FakeLab | None = None,
+        body: Callable[[Script], Awaitable[None]],
+        lab: FakeLab | None = None,
         records: list[ProcessRecord] | None = None,
         questions: tuple[Question, ...] = (),
         lock: Callable[[], IO[bytes] | None] = BytesIO,
-        **more: Any,
+        **engine_options: Any,
     ) -> None:
-        self.lab = place or FakeLab()
+        self.lab = lab or FakeLab()
         self.records = records if records is not None else []
-        self.told: list[Scenarios] = []
-        around = ScenarioContext(
+        self.published: list[Scenarios] = []
+        context = ScenarioContext(
             self.lab.value,
-            self.lab.answer,
+            self.lab.dispatch,
             lambda: time.time() * 1000,
             lambda: None,
             lambda: (),
@@ -149,163 +154,157 @@ class Bench:
             self.write,
             lock=lock,
         )
-        options: dict[str, Any] = {"lab": True} | more
-        scenario = Scenario("one", "One", "It shows one thing.", play, questions, min_nodes=2)
-        self.engine = ScenarioEngine([scenario], around, self.told.append, **options)
+        options: dict[str, Any] = {"lab": True} | engine_options
+        scenario = Scenario("one", "One", "It shows one thing.", body, questions, min_nodes=2)
+        self.engine = ScenarioEngine([scenario], context, self.published.append, **options)
         for record in self.records:
             self.engine.on_record(record)
         self.engine.tick()
 
     def write(self, record: ProcessRecord) -> None:
-        if self.full:
+        if self.is_disk_full:
             raise OSError(28, "No space left on device")
         self.records.append(record)
         self.engine.on_record(record)
 
-    full = False
-    """Whether nothing can be recorded."""
+    is_disk_full = False
 
-    async def run(self, by: str = "ann", **manner: bool) -> None:
-        await self.engine.run(RunScenario("one", by=by, **manner))
+    async def run(self, by: str = "ann", **options: bool) -> None:
+        await self.engine.run(RunScenario("one", by=by, **options))
 
-    async def end(self) -> ScenarioRun:
+    async def wait_for_end(self) -> ScenarioRun:
         assert self.engine._task is not None
         await asyncio.wait_for(self.engine._task, 10)
-        play = self.told[-1].current
-        assert play is not None
-        return play
+        run = self.published[-1].current
+        assert run is not None
+        return run
 
-    async def played(self) -> ScenarioRun:
+    async def run_to_end(self) -> ScenarioRun:
         await self.run()
-        return await self.end()
+        return await self.wait_for_end()
 
 
-async def breaks(script: Script) -> None:
-    async with script.step("Break things") as told:
+async def break_lab(script: Script) -> None:
+    async with script.step("Break things") as result:
         await script.driver.call("server.kill", id="2")
         await script.driver.call("node.kill", id="node-3")
-        told.text = "Broken."
-    script.check("Servers down", 1, len([s for s in script.driver.ensemble().servers.values() if s.role == "down"]))
+        result.text = "Broken."
+    script.check(
+        "Servers down",
+        1,
+        len([server for server in script.driver.ensemble().servers.values() if server.role == "down"]),
+    )
 
 
-async def test_it_passes_is_told_and_puts_back() -> None:
-    bench = Bench(breaks)
-    play = await bench.played()
-    assert (play.state, play.message, play.user) == ("passed", "1 check passed.", "ann")
-    assert [(step.description, step.state) for step in play.steps] == [
+async def test_passing_run_is_published_and_reset() -> None:
+    harness = EngineHarness(break_lab)
+    run = await harness.run_to_end()
+    assert (run.state, run.message, run.user) == ("passed", "1 check passed.", "ann")
+    assert [(step.description, step.state) for step in run.steps] == [
         ("Break things", "done"),
         ("Reset the lab", "done"),
     ]
-    assert bench.lab.down == set() and bench.lab.nodes == 3
-    assert bench.lab.asked == ["server.kill 2", "node.kill node-3", "server.start 2", "node.add"]
-    states = [value.current.state for value in bench.told if value.current is not None]
+    assert harness.lab.down == set() and harness.lab.nodes == 3
+    assert harness.lab.calls == ["server.kill 2", "node.kill node-3", "server.start 2", "node.add"]
+    states = [value.current.state for value in harness.published if value.current is not None]
     assert states[0] == "running" and "resetting" in states and states[-1] == "passed"
-    assert [(one.name, one.state) for one in bench.told[-1].past] == [("one", "passed")]
+    assert [(finished.name, finished.state) for finished in harness.published[-1].past] == [("one", "passed")]
 
 
-async def test_a_fact_that_does_not_hold_fails_it() -> None:
-    async def wrong(script: Script) -> None:
+async def test_failed_check_fails_the_run() -> None:
+    async def fail_checks(script: Script) -> None:
         async with script.step("Look"):
             script.check("Woken", 1, 2)
             script.check("Leader", "node-1", "node-1")
             script.check("NoAnswerInTime", "soon", "5 s", False)
 
-    play = await Bench(wrong).played()
-    assert (play.state, play.message) == ("failed", "Check failed: Woken: expected 1, got 2 (1 more failed).")
-    assert [fact.passed for fact in play.checks] == [False, True, False]
+    run = await EngineHarness(fail_checks).run_to_end()
+    assert (run.state, run.message) == ("failed", "Check failed: Woken: expected 1, got 2 (1 more failed).")
+    assert [check.passed for check in run.checks] == [False, True, False]
 
 
-async def test_one_that_checks_nothing_has_not_passed() -> None:
+async def test_run_without_checks_fails() -> None:
     async def idle(script: Script) -> None:
         async with script.step("Do nothing"):
             pass
 
-    assert (await Bench(idle).played()).message == "The scenario ran no checks."
+    assert (await EngineHarness(idle).run_to_end()).message == "The scenario ran no checks."
 
 
-async def test_what_does_not_come_about_fails_it_and_is_put_back() -> None:
-    async def waits(script: Script) -> None:
-        await breaks(script)
+async def test_timeout_fails_the_run_and_resets_the_lab() -> None:
+    async def time_out(script: Script) -> None:
+        await break_lab(script)
         async with script.step("Wait"):
             await script.driver.wait_until("pigs fly", lambda: False, 0.01)
 
-    bench = Bench(waits)
-    play = await bench.played()
-    assert play.state == "failed" and "pigs fly" in play.message
-    assert [step.state for step in play.steps] == ["done", "failed", "done"]
-    assert bench.lab.down == set() and bench.lab.nodes == 3
+    harness = EngineHarness(time_out)
+    run = await harness.run_to_end()
+    assert run.state == "failed" and "pigs fly" in run.message
+    assert [step.state for step in run.steps] == ["done", "failed", "done"]
+    assert harness.lab.down == set() and harness.lab.nodes == 3
 
 
-async def test_a_refusal_and_a_bug_fail_it_in_words() -> None:
-    async def refused(script: Script) -> None:
+async def test_refused_call_and_exception_fail_the_run_with_a_message() -> None:
+    async def get_refused(script: Script) -> None:
         await script.driver.call("server.kill", id="1")
 
-    bench = Bench(refused)
-    bench.lab.refuses = "server.kill"
-    assert (await bench.played()).message == "server.kill was refused: It did not work."
+    harness = EngineHarness(get_refused)
+    harness.lab.refused_method = "server.kill"
+    assert (await harness.run_to_end()).message == "server.kill was refused: It did not work."
 
-    async def broken(script: Script) -> None:
+    async def crash(script: Script) -> None:
         raise ZeroDivisionError
 
-    assert "Internal error in the scenario (ZeroDivisionError)" in (await Bench(broken).played()).message
+    assert "Internal error in the scenario (ZeroDivisionError)" in (await EngineHarness(crash).run_to_end()).message
 
 
-async def test_what_cannot_be_put_back_is_said_and_nothing_is_passed(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_incomplete_reset_fails_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.lab.scenarios.restore.RESET_TIMEOUT_SECONDS", 0.05)
-    bench = Bench(breaks)
-    bench.lab.refuses = "server.start"
-    play = await bench.played()
-    assert play.state == "failed"
-    assert "The reset was incomplete: Timed out after" in play.message and "all servers are up" in play.message
-    assert bench.lab.nodes == 3, "the rest is put back all the same"
+    harness = EngineHarness(break_lab)
+    harness.lab.refused_method = "server.start"
+    run = await harness.run_to_end()
+    assert run.state == "failed"
+    assert "The reset was incomplete: Timed out after" in run.message and "all servers are up" in run.message
+    assert harness.lab.nodes == 3, "the other reset steps still run"
 
 
-async def test_cancelled_it_is_put_back() -> None:
-    async def endless(script: Script) -> None:
-        await breaks(script)
-        async with script.step("Wait for ever"):
-            await asyncio.Event().wait()
-
-    bench = Bench(endless)
-    await bench.run()
+async def test_cancel_resets_the_lab() -> None:
+    harness = EngineHarness(wait_forever)
+    await harness.run()
     await asyncio.sleep(0.02)
-    await bench.engine.cancel(CancelScenario("one"))
-    play = await bench.end()
-    assert (play.state, play.message) == ("cancelled", "The scenario was canceled.")
-    assert bench.lab.down == set() and bench.lab.nodes == 3
+    await harness.engine.cancel(CancelScenario("one"))
+    run = await harness.wait_for_end()
+    assert (run.state, run.message) == ("cancelled", "The scenario was canceled.")
+    assert harness.lab.down == set() and harness.lab.nodes == 3
     with pytest.raises(CommandError, match="No scenario is running"):
-        await bench.engine.cancel(CancelScenario())
+        await harness.engine.cancel(CancelScenario())
 
 
-async def test_cancelling_twice_does_not_stop_the_way_back() -> None:
-    async def endless(script: Script) -> None:
-        await breaks(script)
-        await asyncio.Event().wait()
-
-    bench = Bench(endless)
-    await bench.run()
+async def test_second_cancel_does_not_interrupt_the_reset() -> None:
+    harness = EngineHarness(wait_forever)
+    await harness.run()
     await asyncio.sleep(0.02)
     for _ in (2, 3):
-        await bench.engine.cancel(CancelScenario())
-    assert (await bench.end()).state == "cancelled" and bench.lab.down == set()
+        await harness.engine.cancel(CancelScenario())
+    assert (await harness.wait_for_end()).state == "cancelled" and harness.lab.down == set()
 
 
-async def test_refusals_say_why() -> None:
-    bench = Bench(breaks)
-    for params, words in (
+async def test_refusals_explain_the_reason() -> None:
+    harness = EngineHarness(break_lab)
+    for params, message in (
         ({"name": "two"}, "Unknown scenario 'two'"),
         ({}, "parameters are not valid"),
         ({"name": "one", "x": 1}, "parameters are not valid"),
     ):
-        with pytest.raises(CommandError, match=words):
-            await make_dispatcher(bench.engine).execute("scenario.run", params)
-    await bench.run()
+        with pytest.raises(CommandError, match=message):
+            await make_dispatcher(harness.engine).execute("scenario.run", params)
+    await harness.run()
     with pytest.raises(CommandError, match="'One' is running"):
-        await bench.run()
+        await harness.run()
     with pytest.raises(CommandError, match="Another scenario is running: 'One'"):
-        await bench.engine.cancel(CancelScenario("two"))
-    await bench.end()
-    for change, words in (
+        await harness.engine.cancel(CancelScenario("two"))
+    await harness.wait_for_end()
+    for change, message in (
         ({"down": {"1"}}, "Server 1 is not serving requests"),
         ({"nodes": 1}, "1 node is alive"),
         ({"state": "stale"}, "not connected to the ensemble"),
@@ -313,287 +312,296 @@ async def test_refusals_say_why() -> None:
         ({"workload": "finishing"}, "workload is running"),
         ({"servers": set()}, "The state of the servers is not known"),
     ):
-        bench = Bench(breaks)
+        harness = EngineHarness(break_lab)
         for name, value in change.items():
-            setattr(bench.lab, name, value)
-        with pytest.raises(CommandError, match=words):
-            await bench.run()
-        assert bench.lab.asked == []
+            setattr(harness.lab, name, value)
+        with pytest.raises(CommandError, match=message):
+            await harness.run()
+        assert harness.lab.calls == []
 
 
-async def test_nothing_is_played_where_something_is_hidden() -> None:
+async def test_scenarios_are_refused_if_znodes_are_hidden() -> None:
     with pytest.raises(CommandError, match="znodes that are hidden"):
-        await Bench(breaks, hidden=True).run()
+        await EngineHarness(break_lab, hidden=True).run()
 
 
-async def test_what_hinders_is_told_as_time_passes() -> None:
-    bench = Bench(breaks)
-    assert bench.told[-1].available["one"].blocked_reason == ""
-    bench.lab.down = {"3"}
-    bench.engine.tick()
-    assert bench.told[-1].available["one"].blocked_reason == "", "it looks once a second"
-    bench.engine._catalog_updated_at -= AVAILABILITY_INTERVAL_MS
-    bench.engine.tick()
-    assert "Server 3 is not serving requests" in bench.told[-1].available["one"].blocked_reason
+async def test_blocked_reason_is_refreshed_periodically() -> None:
+    harness = EngineHarness(break_lab)
+    assert harness.published[-1].available["one"].blocked_reason == ""
+    harness.lab.down = {"3"}
+    harness.engine.tick()
+    assert harness.published[-1].available["one"].blocked_reason == "", "availability is checked once a second"
+    harness.engine._catalog_updated_at -= AVAILABILITY_INTERVAL_MS
+    harness.engine.tick()
+    assert "Server 3 is not serving requests" in harness.published[-1].available["one"].blocked_reason
 
 
-async def test_records_are_those_of_the_run() -> None:
+async def test_run_sees_only_records_written_after_its_start() -> None:
     seen: list[ProcessRecord] = []
 
-    async def listens(script: Script) -> None:
+    async def read_records(script: Script) -> None:
         await asyncio.sleep(0.02)
         seen.extend(script.driver.find_records("fired", path="/a"))
         script.check("Fired", 1, len(seen))
 
-    bench = Bench(listens)
-    bench.engine.on_record(ProcessRecord(1.0, "node-1", "fired", path="/a"))
-    await bench.run()
-    bench.engine.on_record(ProcessRecord(2.0, "node-2", "fired", path="/a"))
-    bench.engine.on_record(ProcessRecord(3.0, "node-3", "fired", path="/b"))
-    assert (await bench.end()).state == "passed" and [record.who for record in seen] == ["node-2"]
+    harness = EngineHarness(read_records)
+    harness.engine.on_record(ProcessRecord(1.0, "node-1", "fired", path="/a"))
+    await harness.run()
+    harness.engine.on_record(ProcessRecord(2.0, "node-2", "fired", path="/a"))
+    harness.engine.on_record(ProcessRecord(3.0, "node-3", "fired", path="/b"))
+    assert (await harness.wait_for_end()).state == "passed" and [record.who for record in seen] == ["node-2"]
 
 
-async def test_the_world_acts_as_somebody_and_passes_refusals_on() -> None:
+async def test_driver_attributes_calls_and_propagates_refusals() -> None:
     lab = FakeLab()
     calls: list[Call] = []
 
-    async def answer(call: Call) -> Result:
+    async def dispatch(call: Call) -> Result:
         calls.append(call)
-        return await lab.answer(call)
+        return await lab.dispatch(call)
 
-    around = ScenarioContext(lab.value, answer, lambda: 0.0, lambda: None, lambda: (), 1_000, lambda record: None)  # type: ignore[arg-type,return-value]
-    world = LabDriver(around, "scenario x, for ann")
-    await world.call("node.add", variant="herd")
+    context = ScenarioContext(lab.value, dispatch, lambda: 0.0, lambda: None, lambda: (), 1_000, lambda record: None)  # type: ignore[arg-type,return-value]
+    driver = LabDriver(context, "scenario x, for ann")
+    await driver.call("node.add", variant="herd")
     assert (calls[0].by, calls[0].params) == ("scenario x, for ann", {"variant": "herd"})
-    lab.refuses = "node.add"
-    assert await world.try_call("node.add") == "failed"
+    lab.refused_method = "node.add"
+    assert await driver.try_call("node.add") == "failed"
     with pytest.raises(CallRefusedError, match="It did not work"):
-        await world.call("node.add")
+        await driver.call("node.add")
     with pytest.raises(ScenarioError, match="no longer in the diagram"):
-        world.node("node-9")
+        driver.node("node-9")
 
 
 @pytest.mark.parametrize("method", EXPIRING_KINDS)
-async def test_a_fault_lasts_until_the_scenario_goes_on_however_long_the_class_talks(method: str) -> None:
-    lab, limits = FakeLab(), []
+async def test_scenario_faults_outlast_a_question_and_a_hold(method: str) -> None:
+    lab = FakeLab()
+    limits = []
 
-    async def answer(call: Call) -> Result:
+    async def dispatch(call: Call) -> Result:
         limits.append(call.params["seconds"])
-        return await lab.answer(call)
+        return await lab.dispatch(call)
 
-    around = msgspec.structs.replace(Bench(breaks, lab).engine._context, dispatch=answer)
-    await LabDriver(around, "ann").call(method, id="node-1")
-    assert limits[0] > audience.LECTURER_TIMEOUT_SECONDS + MAX_HOLD_SECONDS, "a question, and then the end state"
+    context = msgspec.structs.replace(EngineHarness(break_lab, lab).engine._context, dispatch=dispatch)
+    await LabDriver(context, "ann").call(method, id="node-1")
+    assert limits[0] > audience.LECTURER_TIMEOUT_SECONDS + MAX_HOLD_SECONDS
 
 
-async def endless(script: Script) -> None:
-    await breaks(script)
+async def wait_forever(script: Script) -> None:
+    await break_lab(script)
     async with script.step("Wait for ever"):
         await asyncio.Event().wait()
 
 
-async def forget(bench: Bench) -> None:
-    """End what a bridge that counts as killed still waits for."""
-    assert bench.engine._task is not None
+async def abandon(harness: EngineHarness) -> None:
+    """Clean up the task of an engine that the test treats as killed."""
+    assert harness.engine._task is not None
     for _ in range(3):
-        bench.engine._task.cancel()
+        harness.engine._task.cancel()
         await asyncio.sleep(0)
-    await asyncio.gather(bench.engine._task, return_exceptions=True)
+    await asyncio.gather(harness.engine._task, return_exceptions=True)
 
 
-async def test_a_run_says_how_things_stood_before_it_and_that_they_do_again() -> None:
-    bench = Bench(breaks)
-    bench.lab.herd, bench.lab.znodes = 2, {"/election_herd", "/service_registry_herd"}
-    play = await bench.played()
-    began, ended = bench.records
-    assert (began.kind, began.action, began.by, began.run) == ("playing", "one", "ann", play.run)
-    assert began.before == LabState(["1", "2", "3"], 3, 2, ["/election_herd", "/service_registry_herd"])
-    assert (ended.kind, ended.action, ended.run) == ("played", "one", play.run)
-    assert bench.engine._unfinished_record is None
+async def test_run_records_initial_state_and_completion() -> None:
+    harness = EngineHarness(break_lab)
+    harness.lab.herd, harness.lab.znodes = 2, {"/election_herd", "/service_registry_herd"}
+    run = await harness.run_to_end()
+    start_record, end_record = harness.records
+    assert (start_record.kind, start_record.action, start_record.by, start_record.run) == (
+        "playing",
+        "one",
+        "ann",
+        run.run,
+    )
+    assert start_record.before == LabState(["1", "2", "3"], 3, 2, ["/election_herd", "/service_registry_herd"])
+    assert (end_record.kind, end_record.action, end_record.run) == ("played", "one", run.run)
+    assert harness.engine._unfinished_record is None
 
 
-async def test_a_run_of_another_bridge_that_lives_is_left_alone() -> None:
-    first = Bench(endless)
+async def test_run_of_another_live_bridge_is_not_reset() -> None:
+    first = EngineHarness(wait_forever)
     await first.run()
-    other = Bench(breaks, first.lab, first.records, lock=lambda: None)
+    other = EngineHarness(break_lab, first.lab, first.records, lock=lambda: None)
     other.engine.on_log_replayed()
     other.engine.tick()
     assert not other.engine.is_running
     with pytest.raises(CommandError, match="has not been reset yet"):
         await other.run()
-    await forget(first)
+    await abandon(first)
 
 
-async def test_what_cannot_be_recorded_is_not_begun() -> None:
-    bench = Bench(breaks)
-    bench.full = True
+async def test_run_is_refused_if_it_cannot_be_recorded() -> None:
+    harness = EngineHarness(break_lab)
+    harness.is_disk_full = True
     with pytest.raises(CommandError, match="not started because it cannot be recorded: No space"):
-        await bench.run()
-    assert bench.lab.asked == [] and not bench.engine.is_running
-    bench.full = False
-    assert (await bench.played()).state == "passed"
+        await harness.run()
+    assert harness.lab.calls == [] and not harness.engine.is_running
+    harness.is_disk_full = False
+    assert (await harness.run_to_end()).state == "passed"
 
 
-async def test_a_bridge_that_was_killed_in_mid_run_is_made_good_by_the_next() -> None:
-    first = Bench(endless)
-    first.lab.beside = {"4"}
+async def test_next_bridge_resets_an_interrupted_run() -> None:
+    first = EngineHarness(wait_forever)
+    first.lab.non_members = {"4"}
     await first.run()
     await asyncio.sleep(0.02)
     assert first.lab.down == {"2"} and first.lab.nodes == 2
-    following = Bench(breaks, first.lab, first.records)
-    assert not following.engine.is_running, "not before all of the past is read"
-    assert "has not been reset yet" in following.told[-1].available["one"].blocked_reason
+    successor = EngineHarness(break_lab, first.lab, first.records)
+    assert not successor.engine.is_running, "recovery waits until the log has been replayed"
+    assert "has not been reset yet" in successor.published[-1].available["one"].blocked_reason
     with pytest.raises(CommandError, match="has not been reset yet"):
-        await following.run()
-    following.engine.on_log_replayed()
-    following.engine.tick()
-    assert following.told[-1].current is not None and following.told[-1].current.state == "resetting"
-    play = await following.end()
-    assert first.lab.down == set() and first.lab.nodes == 3 and first.lab.beside == set()
-    assert (play.run, play.name, play.title, play.user) == (first.records[0].run, "one", "One", "ann")
-    assert play.state == "failed" and play.started_at == first.records[0].at
-    assert play.message.startswith("Zooscope stopped during the scenario")
-    assert [one.message for one in following.told[-1].past] == [play.message]
-    third = Bench(breaks, first.lab, first.records)
+        await successor.run()
+    successor.engine.on_log_replayed()
+    successor.engine.tick()
+    assert successor.published[-1].current is not None and successor.published[-1].current.state == "resetting"
+    run = await successor.wait_for_end()
+    assert first.lab.down == set() and first.lab.nodes == 3 and first.lab.non_members == set()
+    assert (run.run, run.name, run.title, run.user) == (first.records[0].run, "one", "One", "ann")
+    assert run.state == "failed" and run.started_at == first.records[0].at
+    assert run.message.startswith("Zooscope stopped during the scenario")
+    assert [finished.message for finished in successor.published[-1].past] == [run.message]
+    third = EngineHarness(break_lab, first.lab, first.records)
     third.engine.on_log_replayed()
     third.engine.tick()
-    assert not third.engine.is_running, "once is enough"
-    assert (await third.played()).state == "passed"
-    await forget(first)
+    assert not third.engine.is_running, "the lab is reset only once"
+    assert (await third.run_to_end()).state == "passed"
+    await abandon(first)
 
 
-async def test_a_run_that_ended_is_not_put_back_by_a_bridge_that_comes_later() -> None:
-    bench = Bench(breaks)
-    await bench.played()
-    bench.lab.nodes = 7
-    following = Bench(breaks, bench.lab, bench.records)
-    following.engine.on_log_replayed()
-    following.engine.tick()
-    assert not following.engine.is_running and bench.lab.nodes == 7
+async def test_later_bridge_does_not_reset_a_finished_run() -> None:
+    harness = EngineHarness(break_lab)
+    await harness.run_to_end()
+    harness.lab.nodes = 7
+    successor = EngineHarness(break_lab, harness.lab, harness.records)
+    successor.engine.on_log_replayed()
+    successor.engine.tick()
+    assert not successor.engine.is_running and harness.lab.nodes == 7
 
 
-async def test_what_has_just_begun_is_not_broken_off_by_cancelling() -> None:
-    """Half an action could not be put back: it would take effect when all has been put back already."""
-    bench = Bench(breaks)
-    bench.lab.slow = asyncio.Event()
-    await bench.run()
+async def test_cancel_waits_for_the_call_in_progress() -> None:
+    """An interrupted call could take effect after the reset."""
+    harness = EngineHarness(break_lab)
+    harness.lab.gate = asyncio.Event()
+    await harness.run()
     await asyncio.sleep(0.02)
     for _ in (2, 3):
-        await bench.engine.cancel(CancelScenario("one"))
+        await harness.engine.cancel(CancelScenario("one"))
         await asyncio.sleep(0.02)
-    assert bench.lab.asked == ["server.kill 2"] and bench.lab.down == set()
-    bench.lab.slow.set()
-    assert (await bench.end()).state == "cancelled"
-    assert bench.lab.asked == ["server.kill 2", "server.start 2"] and bench.lab.down == set()
+    assert harness.lab.calls == ["server.kill 2"] and harness.lab.down == set()
+    harness.lab.gate.set()
+    assert (await harness.wait_for_end()).state == "cancelled"
+    assert harness.lab.calls == ["server.kill 2", "server.start 2"] and harness.lab.down == set()
 
 
-async def test_a_herd_that_was_there_before_stays() -> None:
-    bench = Bench(breaks)
-    bench.lab.herd, bench.lab.znodes = 2, {"/election_herd", "/scenario"}
-    await bench.played()
-    assert bench.lab.herd == 2 and bench.lab.znodes == {"/election_herd", "/scenario"}
+async def test_reset_keeps_a_preexisting_herd() -> None:
+    harness = EngineHarness(break_lab)
+    harness.lab.herd, harness.lab.znodes = 2, {"/election_herd", "/scenario"}
+    await harness.run_to_end()
+    assert harness.lab.herd == 2 and harness.lab.znodes == {"/election_herd", "/scenario"}
 
-    async def herds(script: Script) -> None:
+    async def change_herd(script: Script) -> None:
         for _ in range(3):
             await script.driver.call("node.add", variant="herd")
         await script.driver.call("node.kill", id="herd-1")
-        script.check("Herd", 3, bench.lab.herd)
+        script.check("Herd", 3, harness.lab.herd)
 
-    again = Bench(herds)
-    bench.lab = again.lab
-    again.lab.herd = 1
-    assert (await again.played()).state == "passed"
-    assert again.lab.herd == 1
-
-
-async def test_sessions_that_are_not_the_labs_are_not_counted() -> None:
-    """Such as those of students, who come and go."""
-
-    async def leaves(script: Script) -> None:
-        bench.lab.strangers = 0
-        await breaks(script)
-
-    bench = Bench(leaves)
-    bench.lab.strangers = 2
-    await bench.played()
-    assert bench.lab.nodes == 3
+    second = EngineHarness(change_herd)
+    harness.lab = second.lab
+    second.lab.herd = 1
+    assert (await second.run_to_end()).state == "passed"
+    assert second.lab.herd == 1
 
 
-async def test_a_refusal_does_not_keep_the_rest_from_being_put_back() -> None:
-    async def adds(script: Script) -> None:
-        bench.lab.down = {"1", "2"}
-        bench.lab.beside = {"4"}
+async def test_reset_ignores_foreign_sessions() -> None:
+    """Students' own clients may join and leave during a run."""
+
+    async def lose_foreign_sessions(script: Script) -> None:
+        harness.lab.foreign_sessions = 0
+        await break_lab(script)
+
+    harness = EngineHarness(lose_foreign_sessions)
+    harness.lab.foreign_sessions = 2
+    await harness.run_to_end()
+    assert harness.lab.nodes == 3
+
+
+async def test_reset_tolerates_a_concurrent_repair() -> None:
+    async def add_node(script: Script) -> None:
+        harness.lab.down = {"1", "2"}
+        harness.lab.non_members = {"4"}
         await script.driver.call("node.add")
-        script.check("Nodes", 4, bench.lab.nodes)
+        script.check("Nodes", 4, harness.lab.nodes)
 
-    async def answer(call: Call) -> Result:
+    async def dispatch(call: Call) -> Result:
         if call.method == "server.start" and call.params["id"] == "1":
-            bench.lab.down.discard("1")  # somebody was faster
+            harness.lab.down.discard("1")  # Another user started it first.
             return Result(call.id, problem=Problem("invalid-state", "It runs."))
-        return await real(call)
+        return await original_dispatch(call)
 
-    bench = Bench(adds)
-    real = bench.lab.answer
-    bench.engine._context = msgspec.structs.replace(bench.engine._context, dispatch=answer)
-    assert (await bench.played()).state == "passed"
-    assert bench.lab.down == set() and bench.lab.beside == set() and bench.lab.nodes == 3
+    harness = EngineHarness(add_node)
+    original_dispatch = harness.lab.dispatch
+    harness.engine._context = msgspec.structs.replace(harness.engine._context, dispatch=dispatch)
+    assert (await harness.run_to_end()).state == "passed"
+    assert harness.lab.down == set() and harness.lab.non_members == set() and harness.lab.nodes == 3
 
 
-async def test_the_class_is_asked_and_what_was_found_is_right() -> None:
+async def test_answer_is_revealed_only_by_a_passing_check() -> None:
     answered = asyncio.Event()
     lab = FakeLab()
-    around = ScenarioContext(
+    context = ScenarioContext(
         lab.value,
-        lab.answer,
+        lab.dispatch,
         time.time,
         lambda: None,
         lambda: (),
         1_000,  # type: ignore[arg-type,return-value]
         lambda record: None,
-        lambda asked: answered.wait(),  # type: ignore[arg-type,return-value]
+        lambda question: answered.wait(),  # type: ignore[arg-type,return-value]
     )
     question = Question("Who follows {leader}?", ("node-2", "nobody"), "It is next in line.")
     script = Script(
-        LabDriver(around, "ann"), ScenarioRun("run", "one", "One", "running", "ann", 0.0), print, (question,)
+        LabDriver(context, "ann"), ScenarioRun("run", "one", "One", "running", "ann", 0.0), print, (question,)
     )
-    asking = asyncio.create_task(script.ask(leader="node-1"))
+    ask_task = asyncio.create_task(script.ask(leader="node-1"))
     await asyncio.sleep(0.01)
-    assert not asking.done() and [asked.text for asked in script.run.questions] == ["Who follows node-1?"]
+    assert not ask_task.done() and [question.text for question in script.run.questions] == ["Who follows node-1?"]
     answered.set()
-    await asking
+    await ask_task
     script.check("Who leads", "node-1", "node-2", answer="node-2")
-    assert [(asked.correct, asked.explanation) for asked in script.run.questions] == [(None, "")], (
+    assert [(question.correct, question.explanation) for question in script.run.questions] == [(None, "")], (
         "the reason may be wrong"
     )
     script.check("Who leads", "node-2", "node-2", answer="node-2")
-    (asked,) = script.run.questions
-    assert asked.correct is not None and (asked.options[asked.correct], asked.explanation) == (
+    (published_question,) = script.run.questions
+    assert published_question.correct is not None and (
+        published_question.options[published_question.correct],
+        published_question.explanation,
+    ) == (
         "node-2",
         "It is next in line.",
     )
 
 
-def test_the_place_of_an_answer_does_not_tell_whether_it_is_right() -> None:
+def test_option_order_is_stable_and_does_not_reveal_the_answer() -> None:
     options = ("right", "wrong", "also wrong")
     orders = [shuffle_options(f"Question {number}", options) for number in range(30)]
     assert {order.index("right") for order in orders} == {0, 1, 2}
-    assert shuffle_options("Question 0", options[::-1]) == orders[0], "everybody sees the same order, in each run"
+    assert shuffle_options("Question 0", options[::-1]) == orders[0]
 
 
-async def test_a_node_that_comes_on_stage_late_is_taken_away_too() -> None:
-    """It was added just before the run was cancelled, and its process is seen when all seems to be as before."""
+async def test_reset_stops_a_node_that_appears_late() -> None:
+    """A node added just before the run ends may become visible only after the reset has begun."""
 
-    async def adds(script: Script) -> None:
-        script.check("Nodes", 3, bench.lab.nodes)
-        asyncio.get_running_loop().call_later(0.1, setattr, bench.lab, "nodes", 4)
+    async def add_node(script: Script) -> None:
+        script.check("Nodes", 3, harness.lab.nodes)
+        asyncio.get_running_loop().call_later(0.1, setattr, harness.lab, "nodes", 4)
 
-    bench = Bench(adds)
-    assert (await bench.played()).state == "passed"
-    assert bench.lab.nodes == 3 and bench.lab.asked == ["node.stop node-4"]
+    harness = EngineHarness(add_node)
+    assert (await harness.run_to_end()).state == "passed"
+    assert harness.lab.nodes == 3 and harness.lab.calls == ["node.stop node-4"]
 
 
-def test_the_end_of_each_question_can_stand_above_its_answer() -> None:
-    """Then it has happened: nothing is still to come, and what the first sentences say may no longer be so."""
+def test_last_sentence_of_each_question_is_self_contained() -> None:
+    """It is shown alone next to the answer, so it must not refer to the future or to earlier sentences."""
     for scenario in SCENARIOS:
         for question in scenario.questions:
             last = question.text.split(". ")[-1]

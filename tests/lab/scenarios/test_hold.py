@@ -1,4 +1,4 @@
-"""The end of a run that is left standing until it is put back; and the pace of runs that people follow."""
+"""Tests of holding a run's final state, and of the pauses in slow mode."""
 
 from __future__ import annotations
 
@@ -7,166 +7,166 @@ import time
 
 import pytest
 
-from tests.lab.scenarios.test_engine import Bench, breaks, endless, forget
+from tests.lab.scenarios.test_engine import EngineHarness, abandon, break_lab, wait_forever
 from zkbridge.lab.scenarios.engine import MAX_HOLD_SECONDS
 from zkbridge.lab.scenarios.script import Question, Script
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.scenarios import CancelScenario, ResetScenario, ScenarioRun
 
-PUT_BACK = ResetScenario("one")
+RESET = ResetScenario("one")
 CANCEL = CancelScenario("one")
 
 
-def now(bench: Bench) -> ScenarioRun:
-    play = bench.told[-1].current
-    assert play is not None
-    return play
+def get_current_run(harness: EngineHarness) -> ScenarioRun:
+    run = harness.published[-1].current
+    assert run is not None
+    return run
 
 
-async def until(bench: Bench, state: str) -> ScenarioRun:
+async def wait_for_state(harness: EngineHarness, state: str) -> ScenarioRun:
     for _ in range(1_000):
-        if now(bench).state == state:
-            return now(bench)
+        if get_current_run(harness).state == state:
+            return get_current_run(harness)
         await asyncio.sleep(0.005)
-    raise AssertionError(f"It is {now(bench).state}, and not {state}.")
+    raise AssertionError(f"The run is {get_current_run(harness).state}, not {state}.")
 
 
-async def held() -> Bench:
-    bench = Bench(breaks)
-    await bench.run(hold=True)
-    await until(bench, "holding")
-    return bench
+async def start_and_hold() -> EngineHarness:
+    harness = EngineHarness(break_lab)
+    await harness.run(hold=True)
+    await wait_for_state(harness, "holding")
+    return harness
 
 
-async def test_its_end_stands_until_it_is_put_back() -> None:
-    bench = await held()
-    play = now(bench)
-    assert play.message == "1 check passed." and play.ended_at is None
-    assert play.until == pytest.approx(time.time() * 1000 + MAX_HOLD_SECONDS * 1000, abs=5_000)
-    assert [step.description for step in play.steps] == ["Break things"]
+async def test_hold_keeps_the_final_state_until_reset() -> None:
+    harness = await start_and_hold()
+    run = get_current_run(harness)
+    assert run.message == "1 check passed." and run.ended_at is None
+    assert run.until == pytest.approx(time.time() * 1000 + MAX_HOLD_SECONDS * 1000, abs=5_000)
+    assert [step.description for step in run.steps] == ["Break things"]
     await asyncio.sleep(0.05)
-    assert bench.lab.down == {"2"} and bench.lab.nodes == 2 and now(bench).state == "holding"
-    assert [record.kind for record in bench.records] == ["playing"]
-    await bench.engine.reset(PUT_BACK)
-    await bench.engine.reset(PUT_BACK)
-    ended = await bench.end()
-    assert (ended.state, ended.message, ended.until) == ("passed", play.message, None)
-    assert bench.lab.down == set() and bench.lab.nodes == 3
-    assert [record.kind for record in bench.records] == ["playing", "played"]
+    assert harness.lab.down == {"2"} and harness.lab.nodes == 2 and get_current_run(harness).state == "holding"
+    assert [record.kind for record in harness.records] == ["playing"]
+    await harness.engine.reset(RESET)
+    await harness.engine.reset(RESET)
+    ended = await harness.wait_for_end()
+    assert (ended.state, ended.message, ended.until) == ("passed", run.message, None)
+    assert harness.lab.down == set() and harness.lab.nodes == 3
+    assert [record.kind for record in harness.records] == ["playing", "played"]
 
 
-async def test_it_is_put_back_by_itself_after_the_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_hold_expires_automatically(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.lab.scenarios.engine.MAX_HOLD_SECONDS", 0.05)
-    bench = await held()
-    assert (await bench.end()).state == "passed" and bench.lab.down == set()
+    harness = await start_and_hold()
+    assert (await harness.wait_for_end()).state == "passed" and harness.lab.down == set()
 
 
-async def test_cancelled_it_is_put_back_and_what_it_found_stays_found() -> None:
-    bench = await held()
+async def test_cancel_during_hold_resets_and_keeps_the_result() -> None:
+    harness = await start_and_hold()
     for _ in range(2):
-        await bench.engine.cancel(CANCEL)
-    ended = await bench.end()
+        await harness.engine.cancel(CANCEL)
+    ended = await harness.wait_for_end()
     assert (ended.state, ended.message) == ("passed", "1 check passed.")
-    assert bench.lab.down == set() and bench.lab.nodes == 3
+    assert harness.lab.down == set() and harness.lab.nodes == 3
 
 
-async def test_one_that_failed_holds_too_and_stays_failed() -> None:
-    async def wrong(script: Script) -> None:
-        await breaks(script)
+async def test_failed_run_holds_and_stays_failed() -> None:
+    async def fail_check(script: Script) -> None:
+        await break_lab(script)
         script.check("Woken", 1, 2)
 
-    bench = Bench(wrong)
-    await bench.run(hold=True)
-    assert (await until(bench, "holding")).message == "Check failed: Woken: expected 1, got 2."
-    await bench.engine.reset(PUT_BACK)
-    assert (await bench.end()).state == "failed"
+    harness = EngineHarness(fail_check)
+    await harness.run(hold=True)
+    assert (await wait_for_state(harness, "holding")).message == "Check failed: Woken: expected 1, got 2."
+    await harness.engine.reset(RESET)
+    assert (await harness.wait_for_end()).state == "failed"
 
 
-async def test_one_that_is_cancelled_before_its_end_does_not_hold() -> None:
-    bench = Bench(endless)
-    await bench.run(hold=True)
+async def test_canceled_run_does_not_hold() -> None:
+    harness = EngineHarness(wait_forever)
+    await harness.run(hold=True)
     await asyncio.sleep(0.02)
-    await bench.engine.cancel(CANCEL)
-    assert (await bench.end()).state == "cancelled" and bench.lab.down == set()
-    assert "holding" not in [value.current.state for value in bench.told if value.current is not None]
+    await harness.engine.cancel(CANCEL)
+    assert (await harness.wait_for_end()).state == "cancelled" and harness.lab.down == set()
+    assert "holding" not in [value.current.state for value in harness.published if value.current is not None]
 
 
-async def test_cancelled_as_soon_as_it_began_it_is_put_back_and_told() -> None:
-    bench = Bench(endless)
-    await bench.run()
-    await bench.engine.cancel(CANCEL)
-    assert (await bench.end()).state == "cancelled"
-    assert [record.kind for record in bench.records] == ["playing", "played"]
+async def test_immediate_cancel_still_resets_the_lab() -> None:
+    harness = EngineHarness(wait_forever)
+    await harness.run()
+    await harness.engine.cancel(CANCEL)
+    assert (await harness.wait_for_end()).state == "cancelled"
+    assert [record.kind for record in harness.records] == ["playing", "played"]
 
 
-async def test_no_other_begins_while_it_holds() -> None:
-    bench = await held()
+async def test_hold_blocks_other_runs() -> None:
+    harness = await start_and_hold()
     with pytest.raises(CommandError, match="The scenario 'One' has not been reset yet"):
-        await bench.run()
+        await harness.run()
     with pytest.raises(CommandError, match="Another scenario is running: 'One'"):
-        await bench.engine.reset(ResetScenario("two"))
-    await bench.engine.reset(PUT_BACK)
-    await bench.end()
-    assert (await bench.played()).state == "passed"
+        await harness.engine.reset(ResetScenario("two"))
+    await harness.engine.reset(RESET)
+    await harness.wait_for_end()
+    assert (await harness.run_to_end()).state == "passed"
 
 
-async def test_what_does_not_hold_is_not_put_back_by_that() -> None:
-    bench = Bench(endless)
+async def test_reset_is_refused_outside_a_hold() -> None:
+    harness = EngineHarness(wait_forever)
     with pytest.raises(CommandError, match="No scenario is running"):
-        await bench.engine.reset(PUT_BACK)
-    await bench.run(hold=True)
+        await harness.engine.reset(RESET)
+    await harness.run(hold=True)
     with pytest.raises(CommandError, match="is still running"):
-        await bench.engine.reset(PUT_BACK)
-    await bench.engine.cancel(CANCEL)
-    await bench.end()
+        await harness.engine.reset(RESET)
+    await harness.engine.cancel(CANCEL)
+    await harness.wait_for_end()
 
 
-async def test_a_bridge_that_ends_while_it_holds_leaves_it_to_the_next() -> None:
-    first = await held()
+async def test_next_bridge_resets_after_shutdown_during_hold() -> None:
+    first = await start_and_hold()
     await first.engine.close()
     assert first.lab.down == {"2"} and [record.kind for record in first.records] == ["playing"]
-    following = Bench(breaks, first.lab, first.records)
-    following.engine.on_log_replayed()
-    following.engine.tick()
-    assert (await following.end()).run == first.records[0].run
+    successor = EngineHarness(break_lab, first.lab, first.records)
+    successor.engine.on_log_replayed()
+    successor.engine.tick()
+    assert (await successor.wait_for_end()).run == first.records[0].run
     assert first.lab.down == set() and first.lab.nodes == 3
 
 
-async def test_a_bridge_that_is_killed_while_it_holds_leaves_it_to_the_next() -> None:
-    first = await held()
-    following = Bench(breaks, first.lab, first.records)
-    following.engine.on_log_replayed()
-    following.engine.tick()
-    await following.end()
+async def test_next_bridge_resets_after_crash_during_hold() -> None:
+    first = await start_and_hold()
+    successor = EngineHarness(break_lab, first.lab, first.records)
+    successor.engine.on_log_replayed()
+    successor.engine.tick()
+    await successor.wait_for_end()
     assert first.lab.down == set() and first.lab.nodes == 3
-    await forget(first)
+    await abandon(first)
 
 
-async def steps(script: Script) -> None:
+async def run_three_steps(script: Script) -> None:
     for number in range(3):
         async with script.step(f"Step {number}"):
             pass
     script.check("Steps", 3, len(script.run.steps))
 
 
-def gaps(play: ScenarioRun) -> list[float]:
-    """ms from the beginning of each step to that of the next; steps take no time."""
-    return [after.at - before.at for before, after in zip(play.steps, play.steps[1:], strict=False)]
+def get_step_gaps_ms(run: ScenarioRun) -> list[float]:
+    """Return the time between the starts of consecutive steps."""
+    return [after.at - before.at for before, after in zip(run.steps, run.steps[1:], strict=False)]
 
 
-async def test_slow_it_pauses_after_each_step(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_slow_mode_pauses_after_each_step(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.lab.scenarios.script.STEP_PAUSE_SECONDS", 0.2)
-    bench = Bench(steps)
-    await bench.run(slow=True)
-    play = await bench.end()
-    assert play.state == "passed" and len(play.steps) == 4 and min(gaps(play)) >= 195
+    harness = EngineHarness(run_three_steps)
+    await harness.run(slow=True)
+    run = await harness.wait_for_end()
+    assert run.state == "passed" and len(run.steps) == 4 and min(get_step_gaps_ms(run)) >= 195
 
 
-async def test_the_next_step_begins_as_soon_as_a_question_is_answered(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Until then, the page would show the step before as running."""
+async def test_no_pause_follows_a_question(monkeypatch: pytest.MonkeyPatch) -> None:
+    """During such a pause, the dashboard would show the previous step as running."""
     monkeypatch.setattr("zkbridge.lab.scenarios.script.STEP_PAUSE_SECONDS", 0.2)
 
-    async def asks(script: Script) -> None:
+    async def ask_between_steps(script: Script) -> None:
         async with script.step("Before"):
             pass
         await script.ask()
@@ -174,25 +174,26 @@ async def test_the_next_step_begins_as_soon_as_a_question_is_answered(monkeypatc
             pass
         script.check("Steps", 2, len(script.run.steps))
 
-    bench = Bench(asks, questions=(Question("Which?", ("this", "that"), "It is so."),))
-    await bench.run(slow=True)
-    play = await bench.end()
-    (asked,), (before, after, _) = play.questions, play.steps
-    assert asked.at - before.at >= 195, "the class reads the step before"
-    assert after.at - asked.at < 100
+    harness = EngineHarness(ask_between_steps, questions=(Question("Which?", ("this", "that"), "It is so."),))
+    await harness.run(slow=True)
+    run = await harness.wait_for_end()
+    (question,) = run.questions
+    before, after, _ = run.steps
+    assert question.at - before.at >= 195, "the pause comes before the question"
+    assert after.at - question.at < 100
 
 
-async def test_else_it_pauses_nowhere(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_normal_mode_does_not_pause(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.lab.scenarios.script.STEP_PAUSE_SECONDS", 3_600.0)
-    assert (await Bench(steps).played()).state == "passed"
+    assert (await EngineHarness(run_three_steps).run_to_end()).state == "passed"
 
 
-async def test_cancelled_in_a_pause_it_is_put_back_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_cancel_interrupts_a_pause(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.lab.scenarios.script.STEP_PAUSE_SECONDS", 3_600.0)
-    bench = Bench(steps)
-    await bench.run(slow=True)
+    harness = EngineHarness(run_three_steps)
+    await harness.run(slow=True)
     await asyncio.sleep(0.02)
-    await bench.engine.cancel(CANCEL)
-    ended = await bench.end()
+    await harness.engine.cancel(CANCEL)
+    ended = await harness.wait_for_end()
     assert ended.state == "cancelled"
     assert [step.description for step in ended.steps] == ["Step 0", "Reset the lab"]

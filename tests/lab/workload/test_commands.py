@@ -1,4 +1,4 @@
-"""What may be ordered as a workload, and who may not order anything."""
+"""Tests of the workload commands' validation and task creation loop."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.session import Session
 
 
-def ordering(hidden: PathFilter = NO_FILTER) -> WorkloadCommands:
+def make_commands(hidden: PathFilter = NO_FILTER) -> WorkloadCommands:
     session = Session(parse_connect_string("host"), lambda: 1_000.0)
     return WorkloadCommands(
         CommandClient(session, lambda: Status("live", 0, "tested", 1), lambda: 1_000.0), hidden=hidden
@@ -25,7 +25,7 @@ def ordering(hidden: PathFilter = NO_FILTER) -> WorkloadCommands:
 
 
 @pytest.mark.parametrize(
-    "wanted",
+    "start_request",
     [
         StartWorkload(1),
         StartWorkload(100_000, work=0),
@@ -34,12 +34,12 @@ def ordering(hidden: PathFilter = NO_FILTER) -> WorkloadCommands:
         StartWorkload(5, work=60_000),
     ],
 )
-def test_what_is_within_bounds(wanted: StartWorkload) -> None:
-    validate_start(wanted)
+def test_request_within_limits_is_accepted(start_request: StartWorkload) -> None:
+    validate_start(start_request)
 
 
 @pytest.mark.parametrize(
-    ("wanted", "words"),
+    ("start_request", "message"),
     [
         (StartWorkload(), "either 'tasks'"),
         (StartWorkload(5, rate=5), "or 'rate'"),
@@ -53,33 +53,35 @@ def test_what_is_within_bounds(wanted: StartWorkload) -> None:
         (StartWorkload(rate=500, seconds=600), "300,000 tasks. The limit is 100,000"),
     ],
 )
-def test_what_is_not(wanted: StartWorkload, words: str) -> None:
-    with pytest.raises(CommandError, match=words):
-        validate_start(wanted)
+def test_request_outside_limits_is_rejected(start_request: StartWorkload, message: str) -> None:
+    with pytest.raises(CommandError, match=message):
+        validate_start(start_request)
 
 
 @pytest.mark.parametrize("hidden", [PathFilter(["/tasks"]), PathFilter(["/assign"]), PathFilter([], ["/status"])])
-async def test_what_is_hidden_is_not_worked_on(hidden: PathFilter) -> None:
+async def test_commands_are_refused_if_a_root_is_hidden(hidden: PathFilter) -> None:
     for method in ("workload.stop", "workload.clear"):
         with pytest.raises(CommandError) as refused:
-            await make_dispatcher(ordering(hidden=hidden)).execute(method, {})
+            await make_dispatcher(make_commands(hidden=hidden)).execute(method, {})
         assert refused.value.problem.code == "protected" and "/" not in refused.value.problem.message
 
 
-async def test_an_order_that_comes_while_the_maker_looks_is_not_forgotten() -> None:
-    made, looks, again = ordering(), 0, asyncio.Event()
+async def test_start_during_a_step_is_not_missed() -> None:
+    commands = make_commands()
+    step_count = 0
+    stepped_again = asyncio.Event()
 
     async def step() -> None:
-        nonlocal looks
-        looks += 1
-        if looks == 1:
-            made._order_written.set()  # as `start` does, once this look has read that there is nothing to do
+        nonlocal step_count
+        step_count += 1
+        if step_count == 1:
+            commands._order_written.set()  # As if `start` ran after this step had found nothing to do.
         else:
-            again.set()
+            stepped_again.set()
 
-    made.step = step  # type: ignore[method-assign,assignment]
-    running = asyncio.create_task(made.run())
+    commands.step = step  # type: ignore[method-assign,assignment]
+    task = asyncio.create_task(commands.run())
     try:
-        await asyncio.wait_for(again.wait(), 5)
+        await asyncio.wait_for(stepped_again.wait(), 5)
     finally:
-        running.cancel()
+        task.cancel()
