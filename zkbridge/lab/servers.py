@@ -36,8 +36,9 @@ JVM_FLAGS = (
     "-Dzookeeper.jmx.log4j.disable=true",
 )
 
-# A class data sharing archive, which cuts the CPU time of a server's startup by a third. `tests/support/class_data_archive.py`
-# creates it. Java ignores an archive that was built for another runtime or other jars.
+# A class data sharing archive, which cuts the CPU time of a server's startup by a third.
+# `tests/support/class_data_archive.py` creates it. Java ignores an archive that was built for another runtime or other
+# jars.
 CLASS_DATA_ARCHIVE = Path(sys.prefix) / "zookeeper.jsa"
 
 SUPER_DIGEST_PROPERTY = "zookeeper.DigestAuthenticationProvider.superDigest"

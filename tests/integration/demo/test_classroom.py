@@ -23,120 +23,125 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(12
 PAGE = (ROOT / "docs/teaching/lesson.md").read_text()
 LEADER, SOLUTION, LOCK, REGISTRY = re.findall(r"^```python\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
 JAVA_LEADER, JAVA_SOLUTION = re.findall(r"^```java\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
+# Each row has the correct code, its incorrect replacement, and the message that Zooscope shows for it.
 MISTAKES = re.findall(r"^\| `(.+?)` \| `(.+?)` \| (.+?) \|", PAGE, re.MULTILINE)
-"""What is right, what is wrong in its place, and what Zooscope says then."""
 
 needs_javac = pytest.mark.skipif(
     shutil.which("javac") is None, reason="there is no Java compiler; .ci/need javac installs it"
 )
 
 
-def with_look(look: str) -> str:
-    """The starting point in Python with another function `check`."""
+def with_check(check: str) -> str:
+    """Return the Python starter program with its `check` function replaced."""
     before, _, after = LEADER.partition("def check():")
-    return f"{before}{look}\n\n{after[after.index('while True:') :]}"
+    return f"{before}{check}\n\n{after[after.index('while True:') :]}"
 
 
-def with_java_look(look: str) -> str:
-    return JAVA_LEADER[: JAVA_LEADER.index("    /** Called after")] + look + "}\n"
+def with_java_check(check: str) -> str:
+    return JAVA_LEADER[: JAVA_LEADER.index("    /** Called after")] + check + "}\n"
 
 
 Start = Callable[..., subprocess.Popen[str]]
 
 
 @pytest.fixture(scope="module")
-def lens(shared_ensemble: RunningEnsemble, tmp_path_factory: pytest.TempPathFactory) -> Iterator[TracingApi]:
-    with run_tracing(tmp_path_factory.mktemp("lens"), shared_ensemble.hosts) as lens:
-        yield lens
+def proxy(shared_ensemble: RunningEnsemble, tmp_path_factory: pytest.TempPathFactory) -> Iterator[TracingApi]:
+    with run_tracing(tmp_path_factory.mktemp("proxy"), shared_ensemble.hosts) as proxy:
+        yield proxy
 
 
 @pytest.fixture
-def start(lens: TracingApi, tmp_path: Path) -> Iterator[Start]:
-    """``start(program, path)`` runs a program as the page says."""
+def start(proxy: TracingApi, tmp_path: Path) -> Iterator[Start]:
+    """Provide ``start(program, path)``, which runs a program as the lesson describes."""
     started: list[subprocess.Popen[str]] = []
 
     def start(program: str, path: str, output: IO[str] | int = subprocess.PIPE) -> subprocess.Popen[str]:
-        folder = tmp_path / str(len(started))
-        folder.mkdir()
+        directory = tmp_path / str(len(started))
+        directory.mkdir()
         if "public class" in program:
             java, options = find(), ["-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-XX:TieredStopAtLevel=1"]
-            file, command = folder / "Leader.java", [java.java, *options, "-cp", java.classpath]
+            file, command = directory / "Leader.java", [java.java, *options, "-cp", java.classpath]
         else:
-            file, command = folder / "leader.py", [sys.executable]
+            file, command = directory / "leader.py", [sys.executable]
         file.write_text(program)
         environment = os.environ | {"PYTHONUNBUFFERED": "1"}
-        one = subprocess.Popen([*command, str(file), lens.address, path], stdout=output, text=True, env=environment)
-        started.append(one)
-        return one
+        process = subprocess.Popen(
+            [*command, str(file), proxy.address, path], stdout=output, text=True, env=environment
+        )
+        started.append(process)
+        return process
 
     yield start
-    for one in started:
-        one.kill()
-        one.communicate()
+    for process in started:
+        process.kill()
+        process.communicate()
 
 
-def says(one: subprocess.Popen[str], expected: str) -> None:
-    """The next lines that a program prints."""
-    assert one.stdout is not None
-    printed = "".join(one.stdout.readline() for _ in range(expected.count(r"\n")))
+def expect_output(process: subprocess.Popen[str], expected: str) -> None:
+    """Assert that the next lines of the program's output match the pattern ``expected``."""
+    assert process.stdout is not None
+    printed = "".join(process.stdout.readline() for _ in range(expected.count(r"\n")))
     assert re.fullmatch(expected, printed), printed
 
 
-def line(lens: TracingApi, path: str) -> list[dict[str, Any]]:
-    """What Zooscope says of the clients that take part in this election now."""
-    return [one for one in lens.fetch()["clients"] if one.get("group") == path and not one.get("ended")]
+def list_election_clients(proxy: TracingApi, path: str) -> list[dict[str, Any]]:
+    """Return the traced clients in the election at ``path``."""
+    return [client for client in proxy.fetch()["clients"] if client.get("group") == path and not client.get("ended")]
 
 
 @pytest.mark.parametrize(
-    ("point", "solution"),
+    ("starter", "solution"),
     [
-        pytest.param(LEADER, with_look(SOLUTION), id="python"),
-        pytest.param(JAVA_LEADER, with_java_look(JAVA_SOLUTION), id="java", marks=needs_javac),
+        pytest.param(LEADER, with_check(SOLUTION), id="python"),
+        pytest.param(JAVA_LEADER, with_java_check(JAVA_SOLUTION), id="java", marks=needs_javac),
     ],
 )
-def test_a_starting_point_connects_and_its_solution_is_right(
-    lens: TracingApi, ensemble: RunningEnsemble, start: Start, point: str, solution: str
+def test_starter_connects_and_solution_is_judged_correct(
+    proxy: TracingApi, ensemble: RunningEnsemble, start: Start, starter: str, solution: str
 ) -> None:
-    assert point.count("\n") < 40
-    begun, first = start(point, "/election-begun"), start(with_look(SOLUTION), "/election")
-    says(first, r"Connected\nc_0000000000 leads\n")
+    assert starter.count("\n") < 40
+    starter_process, first = start(starter, "/election-begun"), start(with_check(SOLUTION), "/election")
+    expect_output(first, r"Connected\nc_0000000000 leads\n")
     second = start(solution, "/election")
-    wait_for("both are right", lambda: [one["verdict"] for one in line(lens, "/election")] == ["right"] * 2)
+    wait_for(
+        "both are right",
+        lambda: [client["verdict"] for client in list_election_clients(proxy, "/election")] == ["right"] * 2,
+    )
     with ensemble.client() as client:
         client.delete("/election/c_0000000000")
-    says(second, r"Connected\nc_0000000001 leads\n")
-    says(begun, r"Connected\n")
-    assert not line(lens, "/election-begun")
+    expect_output(second, r"Connected\nc_0000000001 leads\n")
+    expect_output(starter_process, r"Connected\n")
+    assert not list_election_clients(proxy, "/election-begun")
 
 
-def test_each_mistake_is_told(lens: TracingApi, start: Start) -> None:
+def test_each_mistake_is_reported(proxy: TracingApi, start: Start) -> None:
     assert len(MISTAKES) == 3
-    path, right = "/election-wrong", with_look(SOLUTION)
+    path, correct_program = "/election-wrong", with_check(SOLUTION)
     for number in (1, 2):
-        start(right, path)
-        wait_for("it has joined", lambda number=number: len(line(lens, path)) == number)
+        start(correct_program, path)
+        wait_for("it has joined", lambda number=number: len(list_election_clients(proxy, path)) == number)
     for correct, wrong, _ in MISTAKES:
-        assert correct in right
-        start(right.replace(correct, wrong), path)
+        assert correct in correct_program
+        start(correct_program.replace(correct, wrong), path)
 
-    def told() -> bool:
-        said = [one["message"] for one in line(lens, path) if one["verdict"] == "wrong"]
-        return all(any(words in one for one in said) for _, _, words in MISTAKES)
+    def are_all_reported() -> bool:
+        messages = [client["message"] for client in list_election_clients(proxy, path) if client["verdict"] == "wrong"]
+        return all(any(fragment in message for message in messages) for _, _, fragment in MISTAKES)
 
-    wait_for("each mistake is told", told)
+    wait_for("each mistake is reported", are_all_reported)
 
 
-def test_one_at_a_time_has_the_lock(start: Start, tmp_path: Path) -> None:
-    with (tmp_path / "said").open("a+") as said:
-        both = [start(with_look(LOCK), "/lock-ann", said) for _ in range(2)]
-        assert [one.wait(30 * TIMEOUT_SCALE) for one in both] == [0, 0]
-        said.seek(0)
-        turns = said.read().replace("Connected\n", "")
+def test_lock_is_exclusive(start: Start, tmp_path: Path) -> None:
+    with (tmp_path / "said").open("a+") as output:
+        processes = [start(with_check(LOCK), "/lock-ann", output) for _ in range(2)]
+        assert [process.wait(30 * TIMEOUT_SCALE) for process in processes] == [0, 0]
+        output.seek(0)
+        turns = output.read().replace("Connected\n", "")
     assert re.fullmatch(r"(?:(c_\d+) has the lock\n\1 releases it\n){2}", turns), turns
 
 
-def test_the_registry_tells_who_is_there(start: Start) -> None:
-    first = start(with_look(REGISTRY), "/services-ann")
-    start(with_look(REGISTRY), "/services-ann")
+def test_registry_lists_both_members(start: Start) -> None:
+    first = start(with_check(REGISTRY), "/services-ann")
+    start(with_check(REGISTRY), "/services-ann")
     assert first.stdout is not None
     assert any(entries.count("s_") == 2 for entries in first.stdout)

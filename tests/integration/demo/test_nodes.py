@@ -1,4 +1,4 @@
-"""The node program, as real processes on a real ensemble."""
+"""Tests of the node program, run as real processes on a real ensemble."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from zkbridge.protocol.znodes import get_sequence_number
 pytestmark = pytest.mark.ensemble
 
 
-def test_the_first_leads_and_each_other_watches_the_one_ahead(ensemble: RunningEnsemble, nodes: Nodes) -> None:
+def test_first_node_leads_and_others_watch_their_predecessor(ensemble: RunningEnsemble, nodes: Nodes) -> None:
     nodes.start_in_order(4)
-    places = [nodes.wait_for_record(f"node-{number}", "joined").path for number in range(1, 5)]
-    assert [get_sequence_number(path) for path in places] == [0, 1, 2, 3]
-    assert nodes.wait_for_record("node-1", "elected").path == places[0]
+    candidates = [nodes.wait_for_record(f"node-{number}", "joined").path for number in range(1, 5)]
+    assert [get_sequence_number(path) for path in candidates] == [0, 1, 2, 3]
+    assert nodes.wait_for_record("node-1", "elected").path == candidates[0]
     for number in (2, 3, 4):
-        assert nodes.wait_for_record(f"node-{number}", "watching").path == places[number - 2]
-        assert nodes.wait_for_record(f"node-{number}", "acknowledged").path == places[0]
+        assert nodes.wait_for_record(f"node-{number}", "watching").path == candidates[number - 2]
+        assert nodes.wait_for_record(f"node-{number}", "acknowledged").path == candidates[0]
         assert not nodes.find_records(f"node-{number}", "elected")
     nodes.wait_for_record("node-1", "members")
     wait_for("the leader sees three workers", lambda: nodes.wait_for_record("node-1", "members").count == 3)
@@ -30,12 +30,12 @@ def test_the_first_leads_and_each_other_watches_the_one_ahead(ensemble: RunningE
         assert all(client.get(f"/service_registry/{entry}")[0].startswith(b"http://127.0.0.1:") for entry in entries)
 
 
-def test_a_stopped_leader_is_replaced_at_once_by_the_next_alone(ensemble: RunningEnsemble, nodes: Nodes) -> None:
+def test_stopped_leader_is_replaced_immediately_by_its_successor(ensemble: RunningEnsemble, nodes: Nodes) -> None:
     nodes.start_in_order(3)
     nodes.signal("node-1", signal.SIGTERM)
-    ended = nodes.wait_for_record("node-1", "stopping")
+    stopping = nodes.wait_for_record("node-1", "stopping")
     elected = nodes.wait_for_record("node-2", "elected")
-    assert elected.at - ended.at < 500 * TIMEOUT_SCALE
+    assert elected.at - stopping.at < 500 * TIMEOUT_SCALE
     assert nodes.processes["node-1"].wait(5 * TIMEOUT_SCALE) == 0
     nodes.wait_for_record("node-2", "unregistered")
     assert nodes.wait_for_record("node-3", "acknowledged", 2).path == elected.path
@@ -61,7 +61,7 @@ def test_a_middle_node_that_dies_is_skipped(ensemble: RunningEnsemble, nodes: No
 
 
 @pytest.mark.thorough
-def test_a_leader_frozen_too_long_wakes_up_deposed(ensemble: RunningEnsemble, nodes: Nodes) -> None:
+def test_leader_paused_beyond_its_timeout_rejoins_as_a_worker(ensemble: RunningEnsemble, nodes: Nodes) -> None:
     nodes.start_in_order(3)
     first = nodes.wait_for_record("node-1", "joined").path
     nodes.signal("node-1", signal.SIGSTOP)
@@ -70,13 +70,13 @@ def test_a_leader_frozen_too_long_wakes_up_deposed(ensemble: RunningEnsemble, no
     nodes.signal("node-1", signal.SIGCONT)
     nodes.wait_for_record("node-1", "lost")
     assert nodes.wait_for_record("node-1", "connected", 2).again
-    again = nodes.wait_for_record("node-1", "joined", 2).path
-    assert get_sequence_number(again) == 3 and again != first
+    new_candidate = nodes.wait_for_record("node-1", "joined", 2).path
+    assert get_sequence_number(new_candidate) == 3 and new_candidate != first
     assert nodes.wait_for_record("node-1", "acknowledged", 2).path == nodes.wait_for_record("node-2", "elected").path
     assert len(nodes.find_records("node-1", "elected")) == 1
 
 
-def test_a_short_freeze_changes_nothing(ensemble: RunningEnsemble, nodes: Nodes) -> None:
+def test_short_pause_keeps_the_leader(ensemble: RunningEnsemble, nodes: Nodes) -> None:
     nodes.start_in_order(2)
     nodes.signal("node-1", signal.SIGSTOP)
     nodes.signal("node-1", signal.SIGCONT)
@@ -85,7 +85,7 @@ def test_a_short_freeze_changes_nothing(ensemble: RunningEnsemble, nodes: Nodes)
     assert not nodes.find_records("node-1", "lost") and not nodes.find_records("node-2", "elected")
 
 
-def test_a_candidate_that_somebody_deletes_joins_again(ensemble: RunningEnsemble, nodes: Nodes) -> None:
+def test_election_continues_after_candidates_are_deleted(ensemble: RunningEnsemble, nodes: Nodes) -> None:
     nodes.start_in_order(3)
     with ensemble.client() as client:
         client.delete(nodes.wait_for_record("node-2", "joined").path)
@@ -95,12 +95,12 @@ def test_a_candidate_that_somebody_deletes_joins_again(ensemble: RunningEnsemble
 
 
 @pytest.mark.thorough
-def test_a_node_outlives_its_server(nodes: Nodes, make_ensemble) -> None:  # type: ignore[no-untyped-def]
+def test_node_keeps_its_session_when_its_server_dies(nodes: Nodes, make_ensemble) -> None:  # type: ignore[no-untyped-def]
     ensemble = make_ensemble(3)
     nodes.hosts = ensemble.hosts
     nodes.start_in_order(1)
     server = nodes.wait_for_record("node-1", "connected").server
     ensemble.kill(next(member.id for member in ensemble.plan.members if server.endswith(f":{member.port}")))
     nodes.wait_for_record("node-1", "suspended")
-    back = nodes.wait_for_record("node-1", "connected", 2)
-    assert not back.again and back.session == nodes.find_records("node-1", "connected")[0].session
+    reconnection = nodes.wait_for_record("node-1", "connected", 2)
+    assert not reconnection.again and reconnection.session == nodes.find_records("node-1", "connected")[0].session

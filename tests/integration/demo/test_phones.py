@@ -1,4 +1,4 @@
-"""Phones of a class on real servers: what ZooKeeper sees of them, and what they learn."""
+"""Tests of classroom participants' sessions and election on real servers."""
 
 from __future__ import annotations
 
@@ -12,7 +12,6 @@ import pytest
 from tests.integration.conftest import Factory
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, list_children
 from zkbridge.lab import description
-from zkbridge.lab.classroom import participants as phones
 from zkbridge.lab.classroom.participants import (
     FIRST_HEARTBEAT_GRACE_MS,
     HEARTBEAT_TIMEOUT_MS,
@@ -30,221 +29,233 @@ LOGINS = [f"viewer-{number:012x}" for number in range(8)]
 
 
 @pytest.fixture
-async def line(ensemble: RunningEnsemble, tmp_path: Path) -> AsyncIterator[ClassroomElection]:
+async def election(ensemble: RunningEnsemble, tmp_path: Path) -> AsyncIterator[ClassroomElection]:
     description.write(tmp_path, description.LabDescription("tested", 1_000, ensemble.hosts, (), "", ""))
-    line = ClassroomElection(SessionFactory(tmp_path))
-    yield line
-    await line.close()
+    election = ClassroomElection(SessionFactory(tmp_path))
+    yield election
+    await election.close()
 
 
-async def until(what: str, question: Callable[[], object], seconds: float = 20.0) -> None:
-    deadline = time.monotonic() + seconds * TIMEOUT_SCALE
-    while not question():
-        assert time.monotonic() < deadline, f"{what}: not so within {seconds * TIMEOUT_SCALE:g} s"
+async def wait_until(description: str, condition: Callable[[], object], timeout_seconds: float = 20.0) -> None:
+    deadline = time.monotonic() + timeout_seconds * TIMEOUT_SCALE
+    while not condition():
+        assert time.monotonic() < deadline, f"Timed out after {timeout_seconds * TIMEOUT_SCALE:g} s: {description}"
         await asyncio.sleep(0.005)
 
 
-def in_order(line: ClassroomElection) -> list[str]:
-    """The names of the phones in line."""
-    phones = line.value().phones
+def list_in_order(election: ClassroomElection) -> list[str]:
+    """Return the nicknames of the active participants in election order."""
+    phones = election.value().phones
     return sorted((name for name in phones if phones[name].state == "in"), key=lambda name: phones[name].number)
 
 
-def is_chain(line: ClassroomElection, length: int) -> bool:
-    """Whether so many phones stand in line, the first leads, and each other one watches the one just ahead."""
-    value, names = line.value(), in_order(line)
+def is_chain(election: ClassroomElection, length: int) -> bool:
+    """Return whether ``length`` participants are active and each but the first watches its predecessor."""
+    value, names = election.value(), list_in_order(election)
     return len(names) == length and [value.phones[name].watches for name in names] == ["", *names[:-1]]
 
 
-async def joined(line: ClassroomElection, count: int = len(LOGINS)) -> dict[str, str]:
-    """The logins by the names of their phones, in a chain. All pages answer."""
-    names = {line.join(login): login for login in LOGINS[:count]}
-    await until("a chain", lambda: is_chain(line, count))
+async def join_all(election: ClassroomElection, count: int = len(LOGINS)) -> dict[str, str]:
+    """Join ``count`` participants, wait for the chain, and return their logins by nickname."""
+    names = {election.join(login): login for login in LOGINS[:count]}
+    await wait_until("a chain", lambda: is_chain(election, count))
     return names
 
 
-async def test_a_crash_wakes_only_the_next_and_a_phone_that_leaves_is_gone_at_once(
-    line: ClassroomElection, ensemble: RunningEnsemble
+async def test_crash_notifies_only_the_successor_and_leaving_is_immediate(
+    election: ClassroomElection, ensemble: RunningEnsemble
 ) -> None:
-    names = await joined(line)
-    first, second, third, *_, last = in_order(line)
-    assert line.value().leader == first
+    names = await join_all(election)
+    first, second, third, *_, last = list_in_order(election)
+    assert election.value().leader == first
 
-    line.get_participant(names[first]).fall_silent("crashed")
-    assert line.value().phones[first].state == "silent"
-    assert line.value().leader == first, "its znode is still there, so nobody else leads"
-    await until("the next one leads", lambda: line.value().leader == second)
-    gone = line.value().last
-    assert gone is not None and gone.silent_since is not None
-    assert (gone.name, gone.reason, gone.was_leader, gone.notified) == (first, "crashed", True, [second])
-    assert gone.at - gone.silent_since > SESSION_TIMEOUT_SECONDS * 1_000 / 3, "ZooKeeper waited for pings"
-    woken = {name: phone.fired_by for name, phone in line.value().phones.items() if phone.fired_at is not None}
-    assert woken == {second: first}, "all others slept through it"
+    election.get_participant(names[first]).fall_silent("crashed")
+    assert election.value().phones[first].state == "silent"
+    assert election.value().leader == first, "its znode is still there, so the leader is unchanged"
+    await wait_until("the next one leads", lambda: election.value().leader == second)
+    departure = election.value().last
+    assert departure is not None and departure.silent_since is not None
+    assert (departure.name, departure.reason, departure.was_leader, departure.notified) == (
+        first,
+        "crashed",
+        True,
+        [second],
+    )
+    assert departure.at - departure.silent_since > SESSION_TIMEOUT_SECONDS * 1_000 / 3, "ZooKeeper waited for pings"
+    notified = {name: phone.fired_by for name, phone in election.value().phones.items() if phone.fired_at is not None}
+    assert notified == {second: first}, "no other participant was notified"
 
-    await line.get_participant(names[third]).leave("left")
-    await until("the chain is closed", lambda: is_chain(line, len(LOGINS) - 2), 5)
-    gone = line.value().last
-    assert gone is not None and (gone.name, gone.reason, gone.silent_since) == (third, "left", None)
+    await election.get_participant(names[third]).leave("left")
+    await wait_until("the chain is closed", lambda: is_chain(election, len(LOGINS) - 2), 5)
+    departure = election.value().last
+    assert departure is not None and (departure.name, departure.reason, departure.silent_since) == (third, "left", None)
 
     with ensemble.client() as client:
-        ((_, there),) = list_children(client, [CLASSROOM_PATH])
-        assert len(there) == len(LOGINS) - 2
-        data = {client.get(f"{CLASSROOM_PATH}/{name}")[0].decode() for name in there}
-    assert data == set(in_order(line)) and last in data
+        ((_, children),) = list_children(client, [CLASSROOM_PATH])
+        assert len(children) == len(LOGINS) - 2
+        data = {client.get(f"{CLASSROOM_PATH}/{name}")[0].decode() for name in children}
+    assert data == set(list_in_order(election)) and last in data
 
 
 @pytest.mark.thorough
-async def test_a_phone_that_sleeps_keeps_its_session_or_finds_itself_at_the_end_of_the_line(
-    line: ClassroomElection,
+async def test_sleeping_participant_keeps_its_session_or_rejoins_last(
+    election: ClassroomElection,
 ) -> None:
-    names = await joined(line, 4)
-    sleeper, *others = in_order(line)
-    before = line.value().phones[sleeper]
+    names = await join_all(election, 4)
+    sleeper, *others = list_in_order(election)
+    before = election.value().phones[sleeper]
 
-    def answer(*logins: str) -> None:
-        """A moment later than a phone may take to open its page, only these pages answer."""
-        for phone in map(line.get_participant, names.values()):
+    def heartbeat_only(*logins: str) -> None:
+        """Let all heartbeats time out, and then record new ones for ``logins``."""
+        for phone in map(election.get_participant, names.values()):
             phone.join_requested_at = phone.last_heartbeat_at = (
                 clock() - FIRST_HEARTBEAT_GRACE_MS - HEARTBEAT_TIMEOUT_MS - 1
             )
-        line.record_heartbeats(logins)
+        election.record_heartbeats(logins)
 
-    answer(*(names[name] for name in others))
-    assert (line.value().phones[sleeper].state, line.value().phones[sleeper].reason) == ("silent", "asleep")
-    line.record_heartbeats([names[sleeper]])
-    await until("it is awake", lambda: line.value().phones[sleeper].state == "in")
-    assert line.value().phones[sleeper].number == before.number and line.value().last is None
+    heartbeat_only(*(names[name] for name in others))
+    assert (election.value().phones[sleeper].state, election.value().phones[sleeper].reason) == ("silent", "asleep")
+    election.record_heartbeats([names[sleeper]])
+    await wait_until("it is awake", lambda: election.value().phones[sleeper].state == "in")
+    assert election.value().phones[sleeper].number == before.number and election.value().last is None
 
-    answer(*(names[name] for name in others))
-    await until("its session has expired", lambda: line.value().phones[sleeper].state == "gone")
-    line.record_heartbeats(names.values())
-    await until("it is back", lambda: is_chain(line, 4))
-    after = line.value().phones[sleeper]
-    assert in_order(line) == [*others, sleeper] and after.number > before.number and after.reason == "asleep"
+    heartbeat_only(*(names[name] for name in others))
+    await wait_until("its session has expired", lambda: election.value().phones[sleeper].state == "gone")
+    election.record_heartbeats(names.values())
+    await wait_until("it reconnects", lambda: is_chain(election, 4))
+    after = election.value().phones[sleeper]
+    assert list_in_order(election) == [*others, sleeper] and after.number > before.number and after.reason == "asleep"
 
 
-async def test_a_phone_whose_session_somebody_ends_gets_a_new_one(
-    line: ClassroomElection, ensemble: RunningEnsemble
+async def test_participant_rejoins_after_its_znode_is_deleted(
+    election: ClassroomElection, ensemble: RunningEnsemble
 ) -> None:
-    await joined(line, 3)
-    first, second, third = in_order(line)
+    await join_all(election, 3)
+    first, second, third = list_in_order(election)
     with ensemble.client() as client:
-        client.delete(f"{CLASSROOM_PATH}/c_{line.value().phones[first].number:010d}")
-    await until("it stands at the end", lambda: in_order(line) == [second, third, first] and is_chain(line, 3))
-    assert line.value().phones[first].reason == "lost"
+        client.delete(f"{CLASSROOM_PATH}/c_{election.value().phones[first].number:010d}")
+    await wait_until(
+        "the participant rejoins last",
+        lambda: list_in_order(election) == [second, third, first] and is_chain(election, 3),
+    )
+    assert election.value().phones[first].reason == "lost"
 
 
-async def test_a_closed_class_lets_nobody_new_in_and_all_can_be_sent_away(line: ClassroomElection) -> None:
-    names = await joined(line, 3)
-    line.is_open = False
+async def test_closed_class_rejects_newcomers_and_ending_dismisses_all(election: ClassroomElection) -> None:
+    names = await join_all(election, 3)
+    election.is_open = False
     with pytest.raises(CommandError, match="closed"):
-        line.join(LOGINS[3])
-    assert line.join(LOGINS[0]) in names, "who has taken part can return"
-    await line.get_participant(LOGINS[1]).leave("left")
-    line.is_open = True
-    await line.end()
-    await until("nobody is in line", lambda: not in_order(line))
-    assert {phone.reason for phone in line.value().phones.values()} == {"dismissed"}
+        election.join(LOGINS[3])
+    assert election.join(LOGINS[0]) in names, "an admitted participant can rejoin"
+    await election.get_participant(LOGINS[1]).leave("left")
+    election.is_open = True
+    await election.end()
+    await wait_until("the election is empty", lambda: not list_in_order(election))
+    assert {phone.reason for phone in election.value().phones.values()} == {"dismissed"}
     with pytest.raises(CommandError, match="closed"):
-        line.join(LOGINS[0])
-    line.is_open = True
-    for phone in line._by_login.values():
-        phone.join_requested_at = 0  # more than a second ago
-    assert line.join(LOGINS[0]) in names
-    await until("it is in line", lambda: len(in_order(line)) == 1)
+        election.join(LOGINS[0])
+    election.is_open = True
+    for phone in election._by_login.values():
+        phone.join_requested_at = 0  # Bypass the rejoin rate limit.
+    assert election.join(LOGINS[0]) in names
+    await wait_until("it is in line", lambda: len(list_in_order(election)) == 1)
 
 
-async def test_a_class_that_begins_again_tells_of_its_own_phones(
-    line: ClassroomElection, ensemble: RunningEnsemble
+async def test_departures_are_correct_after_sequence_numbers_restart(
+    election: ClassroomElection, ensemble: RunningEnsemble
 ) -> None:
-    await joined(line, 5)
-    await line.end()
-    await until("all have gone", lambda: not in_order(line))
-    together = line.value().wave
-    assert together is not None and (together.departed_count, together.notified_count, together.reason) == (
+    await join_all(election, 5)
+    await election.end()
+    await wait_until("all have gone", lambda: not list_in_order(election))
+    wave = election.value().wave
+    assert wave is not None and (wave.departed_count, wave.notified_count, wave.reason) == (
         5,
         0,
         "dismissed",
     )
     with ensemble.client() as client:
         client.delete(CLASSROOM_PATH)  # as ZooKeeper does with an empty container, a minute later
-    line.is_open = True
-    for phone in line._by_login.values():
-        phone.join_requested_at = 0  # more than a second ago
-    names = await joined(line, 2)
-    first, second = in_order(line)
-    assert line.value().phones[first].number == 0, "the numbers begin again"
-    await line.get_participant(names[first]).leave("left")
-    await until("the second one leads", lambda: line.value().leader == second)
-    last = line.value().last
+    election.is_open = True
+    for phone in election._by_login.values():
+        phone.join_requested_at = 0  # Bypass the rejoin rate limit.
+    names = await join_all(election, 2)
+    first, second = list_in_order(election)
+    assert election.value().phones[first].number == 0, "the numbers begin again"
+    await election.get_participant(names[first]).leave("left")
+    await wait_until("the second one leads", lambda: election.value().leader == second)
+    last = election.value().last
     assert last is not None and (last.name, last.reason) == (first, "left")
 
 
-async def test_a_full_class_gives_places_of_closed_pages_to_others(
-    line: ClassroomElection, monkeypatch: pytest.MonkeyPatch
+async def test_full_class_evicts_idle_participants(
+    election: ClassroomElection, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(phones, "MAX_PARTICIPANTS", 3)
-    names = await joined(line, 3)
+    monkeypatch.setattr("zkbridge.lab.classroom.participants.MAX_PARTICIPANTS", 3)
+    names = await join_all(election, 3)
     with pytest.raises(CommandError, match="class is full"):
-        line.join(LOGINS[3])
-    closed, *others = in_order(line)
-    line.get_participant(names[closed]).join_requested_at = clock() - HEARTBEAT_TIMEOUT_MS - 1
-    new = line.join(LOGINS[3])
-    await until("the new one has the place", lambda: in_order(line) == [*others, new] and is_chain(line, 3))
+        election.join(LOGINS[3])
+    idle, *others = list_in_order(election)
+    election.get_participant(names[idle]).join_requested_at = clock() - HEARTBEAT_TIMEOUT_MS - 1
+    newcomer = election.join(LOGINS[3])
+    await wait_until(
+        "the newcomer takes the slot", lambda: list_in_order(election) == [*others, newcomer] and is_chain(election, 3)
+    )
     with pytest.raises(CommandError, match="class is full"):
-        line.join(LOGINS[4])
-    line.get_participant(names[others[0]]).join_requested_at = clock() - HEARTBEAT_TIMEOUT_MS - 1
-    line.get_participant(names[others[0]]).fall_silent("asleep")
-    line.join(LOGINS[4])
-    line.record_heartbeats([names[others[0]]])
-    assert line.value().phones[others[0]].reason == "asleep"
+        election.join(LOGINS[4])
+    election.get_participant(names[others[0]]).join_requested_at = clock() - HEARTBEAT_TIMEOUT_MS - 1
+    election.get_participant(names[others[0]]).fall_silent("asleep")
+    election.join(LOGINS[4])
+    election.record_heartbeats([names[others[0]]])
+    assert election.value().phones[others[0]].reason == "asleep"
 
 
-async def test_one_tab_joins_while_another_one_leaves(line: ClassroomElection) -> None:
-    await joined(line, 2)
-    phone = line.get_participant(LOGINS[0])
+async def test_participant_can_rejoin_while_leaving(election: ClassroomElection) -> None:
+    await join_all(election, 2)
+    phone = election.get_participant(LOGINS[0])
     leaving = asyncio.create_task(phone.leave("left"))
     await asyncio.sleep(0)
-    phone.join_requested_at = 0  # more than a second ago
-    line.join(LOGINS[0])
+    phone.join_requested_at = 0  # Bypass the rejoin rate limit.
+    election.join(LOGINS[0])
     await leaving
-    await until("both are in line", lambda: is_chain(line, 2))
+    await wait_until("both are in line", lambda: is_chain(election, 2))
 
 
-async def test_a_class_goes_on_after_its_process_was_killed(line: ClassroomElection) -> None:
-    names = await joined(line, 3)
-    line.poll.ask(AskQuestion("Who is the next leader?", ["maple", "otter"]))
-    question = line.value().question
+async def test_class_is_restored_after_a_crash(election: ClassroomElection) -> None:
+    names = await join_all(election, 3)
+    election.poll.ask(AskQuestion("Who is the next leader?", ["maple", "otter"]))
+    question = election.value().question
     assert question is not None
-    line.poll.answer(AnswerQuestion(LOGINS[0], question.id, "b"))
-    line.is_open = False
-    line.tick()
-    after = ClassroomElection(line.session_factory)
-    after.restore()
-    await until("they are back", lambda: len(in_order(after)) == 3)
-    assert set(in_order(after)) == set(names) and after.get_identity(LOGINS[0]) == line.get_identity(LOGINS[0])
-    assert after.value().question == line.value().question and after.get_identity(LOGINS[0]).answer == "b"
+    election.poll.answer(AnswerQuestion(LOGINS[0], question.id, "b"))
+    election.is_open = False
+    election.tick()
+    restored = ClassroomElection(election.session_factory)
+    restored.restore()
+    await wait_until("they are back", lambda: len(list_in_order(restored)) == 3)
+    assert set(list_in_order(restored)) == set(names) and restored.get_identity(LOGINS[0]) == election.get_identity(
+        LOGINS[0]
+    )
+    assert restored.value().question == election.value().question and restored.get_identity(LOGINS[0]).answer == "b"
     with pytest.raises(CommandError, match="closed"):
-        after.join(LOGINS[3])
-    await after.close()
+        restored.join(LOGINS[3])
+    await restored.close()
 
 
 @pytest.mark.thorough
-async def test_phones_outlast_the_loss_of_a_quorum(make_ensemble: Factory, tmp_path: Path) -> None:
-    """Nobody falls asleep because of it, and hundreds do not all try to connect meanwhile."""
+async def test_participants_survive_a_quorum_loss(make_ensemble: Factory, tmp_path: Path) -> None:
+    """The outage does not put participants to sleep, and they do not all retry during it."""
     ensemble = make_ensemble(3)
     description.write(tmp_path, description.LabDescription("tested", 1_000, ensemble.hosts, (), "", ""))
-    line = ClassroomElection(SessionFactory(tmp_path))
-    names = await joined(line, 5)
-    before = in_order(line)
+    election = ClassroomElection(SessionFactory(tmp_path))
+    names = await join_all(election, 5)
+    before = list_in_order(election)
     for server in ("1", "2"):
         ensemble.kill(server)
-    await until("no server answers", lambda: not line.connected.is_set())
+    await wait_until("no server answers", lambda: not election.connected.is_set())
     await asyncio.sleep(1)
-    assert not any(line.get_participant(login).session.connected for login in names.values())  # type: ignore[union-attr]
-    await until("the class is told", lambda: line.value().unreachable)
+    assert not any(election.get_participant(login).session.connected for login in names.values())  # type: ignore[union-attr]
+    await wait_until("the outage is published", lambda: election.value().unreachable)
     for server in ("1", "2"):
         ensemble.launch(server)
-    await until("all are back", lambda: not line.value().unreachable and is_chain(line, 5), 60)
-    assert set(in_order(line)) == set(before)
-    await line.close()
+    await wait_until("all are back", lambda: not election.value().unreachable and is_chain(election, 5), 60)
+    assert set(list_in_order(election)) == set(before)
+    await election.close()

@@ -1,4 +1,4 @@
-"""The lab's servers, really started."""
+"""Tests of the lab's server configuration on real servers."""
 
 from __future__ import annotations
 
@@ -22,23 +22,23 @@ def test_three_servers_have_one_leader_and_name_their_client_ports(ensemble: Run
         assert f"{HOST}:{ports.client}" in config
 
 
-def test_sessions_of_four_seconds_and_facts_over_http(ensemble: RunningEnsemble) -> None:
+def test_four_second_sessions_and_admin_server_are_available(ensemble: RunningEnsemble) -> None:
     with ensemble.client(timeout=4.0) as client:
         assert client._session_timeout == 4000
     admin = ensemble.plan.ports[int(ensemble.leader()) - 1].admin
-    with urllib.request.urlopen(f"http://{HOST}:{admin}/commands/dump") as answer:
-        assert "expiry_time_to_session_ids" in json.load(answer)
+    with urllib.request.urlopen(f"http://{HOST}:{admin}/commands/dump") as response:
+        assert "expiry_time_to_session_ids" in json.load(response)
 
 
 @pytest.mark.thorough
-def test_a_leader_that_is_killed_is_replaced_and_comes_back(make_ensemble: Factory) -> None:
+def test_killed_leader_is_replaced_and_rejoins(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3)
-    before = ensemble.leader()
-    ensemble.kill(before)
-    wait_for("another server leads", lambda: ensemble.leader() not in ("", before), 20)
-    ensemble.launch(before)
-    wait_for("the killed one follows", lambda: ensemble.mode(before) == "follower", 20)
+    old_leader = ensemble.leader()
+    ensemble.kill(old_leader)
+    wait_for("another server leads", lambda: ensemble.leader() not in ("", old_leader), 20)
+    ensemble.launch(old_leader)
+    wait_for("the killed one follows", lambda: ensemble.mode(old_leader) == "follower", 20)
 
 
-def test_one_server_leads_itself_and_can_grow(make_ensemble: Factory) -> None:
+def test_single_server_runs_in_quorum_mode(make_ensemble: Factory) -> None:
     assert make_ensemble(1).mode("1") == "leader"

@@ -1,4 +1,4 @@
-"""The supervisor, with real processes: it runs in a process of its own, as it needs the main thread."""
+"""Tests of the supervisor with real processes. It runs in a subprocess because it needs the main thread."""
 
 from __future__ import annotations
 
@@ -21,22 +21,22 @@ from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.launcher.run_dir import ProcessRegistry, read_start_time, signal_processes
 from zkbridge.model.process_log import ProcessRecord
 
-SCRIPT = """
+SUPERVISOR_SCRIPT = """
 import asyncio, signal, sys
 from pathlib import Path
-from zkbridge.launcher import run_dir as rundir
-from zkbridge.lab.node_programs import NodeMaker
-from zkbridge.launcher.supervisor import Program
-from zkbridge.launcher.process_log import Writer
+from zkbridge.lab.node_programs import NodeFactory
 from zkbridge.lab.supervisor import LabSupervisor
+from zkbridge.launcher import run_dir
+from zkbridge.launcher.process_log import ProcessLogWriter
+from zkbridge.launcher.supervisor import Program
 
 async def main():
-    run, ended = rundir.create(Path(sys.argv[1]), "test")
-    print(len(ended), flush=True)
-    supervisor = LabSupervisor(run, Writer(run.path / "records.jsonl"))
+    run, killed = run_dir.create(Path(sys.argv[1]), "test")
+    print(len(killed), flush=True)
+    supervisor = LabSupervisor(run, ProcessLogWriter(run.path / "records.jsonl"))
     await supervisor.start()
     sleep = [sys.executable, "-c", "import time; time.sleep(600)"]
-    supervisor.nodes = NodeMaker(Program("node", "node", sleep, run.logs), 3, lambda: "127.0.0.1:1")
+    supervisor.nodes = NodeFactory(Program("node", "node", sleep, run.logs), 3, lambda: "127.0.0.1:1")
     supervisor.launch(Program("server-1", "server", sleep, run.logs / "server-1.log"))
     supervisor.launch(Program("bridge", "helper", sleep, run.logs / "bridge.log", respawn=True))
     print(run.path, supervisor.endpoint, flush=True)
@@ -51,27 +51,30 @@ asyncio.run(main())
 """
 
 
-class Lab:
-    """A supervisor with a server, a bridge (both only sleep), and room for three nodes."""
+class RunningSupervisor:
+    """A supervisor with a dummy server, a dummy bridge and a limit of three nodes."""
 
     def __init__(self, home: Path) -> None:
         self.process = subprocess.Popen(
-            [sys.executable, "-c", SCRIPT, str(home)], stdout=subprocess.PIPE, text=True, start_new_session=True
+            [sys.executable, "-c", SUPERVISOR_SCRIPT, str(home)],
+            stdout=subprocess.PIPE,
+            text=True,
+            start_new_session=True,
         )
         assert self.process.stdout is not None
-        self.swept = int(self.process.stdout.readline())
+        self.leftover_count = int(self.process.stdout.readline())
         path, endpoint = self.process.stdout.readline().split()
         self.path = Path(path)
         self.client = LabClient(endpoint)
         self._tail = ProcessLogReader(self.path / "records.jsonl")
-        self._said: list[ProcessRecord] = []
+        self._records: list[ProcessRecord] = []
 
-    def said(self, who: str, kind: str) -> list[ProcessRecord]:
-        self._said += self._tail.read_new()
-        return [record for record in self._said if record.who == who and record.kind == kind]
+    def find_records(self, process_name: str, kind: str) -> list[ProcessRecord]:
+        self._records += self._tail.read_new()
+        return [record for record in self._records if record.who == process_name and record.kind == kind]
 
     def pids(self) -> set[int]:
-        return {started.pid for started in ProcessRegistry(self.path / "processes").list_alive()}
+        return {identity.pid for identity in ProcessRegistry(self.path / "processes").list_alive()}
 
     def kill_all(self) -> None:
         self.process.kill()
@@ -82,43 +85,43 @@ class Lab:
 
 
 @pytest.fixture
-def lab(tmp_path: Path) -> Iterator[Lab]:
-    lab = Lab(tmp_path)
+def lab(tmp_path: Path) -> Iterator[RunningSupervisor]:
+    lab = RunningSupervisor(tmp_path)
     yield lab
     lab.kill_all()
 
 
-async def test_nodes_are_added_and_their_ends_are_told_at_once(lab: Lab) -> None:
+async def test_nodes_are_added_and_their_exits_recorded(lab: RunningSupervisor) -> None:
     assert await lab.client.add_nodes(2) == ["node-1", "node-2"]
-    assert lab.said("node-1", "spawned")[0].pid in lab.pids()
+    assert lab.find_records("node-1", "spawned")[0].pid in lab.pids()
     await lab.client.signal("node-1", "KILL")
-    wait_for("the end is told", lambda: lab.said("node-1", "exited"), 2)
-    assert lab.said("node-1", "exited")[0].signal == signal.SIGKILL
-    assert await lab.client.add_nodes() == ["node-3"], "ids are not used again"
+    wait_for("the exit is recorded", lambda: lab.find_records("node-1", "exited"), 2)
+    assert lab.find_records("node-1", "exited")[0].signal == signal.SIGKILL
+    assert await lab.client.add_nodes() == ["node-3"], "IDs are not reused"
 
 
-async def test_a_death_from_outside_is_told_within_a_quarter_of_a_second(lab: Lab) -> None:
+async def test_external_kill_is_recorded_within_250_ms(lab: RunningSupervisor) -> None:
     await lab.client.add_nodes()
-    (spawned,) = lab.said("node-1", "spawned")
+    (spawned,) = lab.find_records("node-1", "spawned")
     assert spawned.pid is not None
     before = time.time() * 1000
     os.kill(spawned.pid, signal.SIGTERM)
-    wait_for("the end is told", lambda: lab.said("node-1", "exited"), 2)
-    (ended,) = lab.said("node-1", "exited")
-    assert ended.signal == signal.SIGTERM and ended.pid == spawned.pid
-    assert ended.at - before < 250 * TIMEOUT_SCALE
+    wait_for("the exit is recorded", lambda: lab.find_records("node-1", "exited"), 2)
+    (exit_record,) = lab.find_records("node-1", "exited")
+    assert exit_record.signal == signal.SIGTERM and exit_record.pid == spawned.pid
+    assert exit_record.at - before < 250 * TIMEOUT_SCALE
 
 
-async def test_a_paused_node_that_is_stopped_ends(lab: Lab) -> None:
+async def test_sigterm_stops_a_paused_node(lab: RunningSupervisor) -> None:
     await lab.client.add_nodes()
     await lab.client.signal("node-1", "STOP")
-    (spawned,) = lab.said("node-1", "spawned")
+    (spawned,) = lab.find_records("node-1", "spawned")
     wait_for("it is paused", lambda: psutil.Process(spawned.pid).status() == psutil.STATUS_STOPPED, 2)
     await lab.client.signal("node-1", "TERM")
-    wait_for("it ends", lambda: lab.said("node-1", "exited"), 2)
+    wait_for("the process exits", lambda: lab.find_records("node-1", "exited"), 2)
 
 
-async def test_commands_that_cannot_be_are_refused(lab: Lab) -> None:
+async def test_invalid_commands_are_refused(lab: RunningSupervisor) -> None:
     async def code(call) -> str:  # type: ignore[no-untyped-def]
         with pytest.raises(LabError) as refused:
             await call
@@ -133,55 +136,57 @@ async def test_commands_that_cannot_be_are_refused(lab: Lab) -> None:
     await lab.client.add_nodes(3)
     assert await code(lab.client.add_nodes()) == "too-many"
     await lab.client.signal("node-1", "KILL")
-    wait_for("it ends", lambda: lab.said("node-1", "exited"), 2)
+    wait_for("the process exits", lambda: lab.find_records("node-1", "exited"), 2)
     assert await code(lab.client.signal("node-1", "KILL")) == "invalid-state"
     assert await lab.client.add_nodes() == ["node-4"]
 
 
-async def test_many_commands_at_once_are_all_carried_out(lab: Lab) -> None:
+async def test_concurrent_commands_all_run(lab: RunningSupervisor) -> None:
     ids = [id for [id] in await asyncio.gather(*(lab.client.add_nodes() for _ in range(3)))]
     assert sorted(ids) == ["node-1", "node-2", "node-3"]
     await asyncio.gather(*(lab.client.signal(id, "KILL") for id in ids), lab.client.signal("1", "KILL"))
-    wait_for("all end", lambda: all(lab.said(id, "exited") for id in [*ids, "server-1"]), 3)
+    wait_for("all end", lambda: all(lab.find_records(id, "exited") for id in [*ids, "server-1"]), 3)
     await lab.client.start_server("1")
-    assert len(lab.said("server-1", "spawned")) == 2
+    assert len(lab.find_records("server-1", "spawned")) == 2
 
 
-async def test_no_more_nodes_than_there_is_room_for_however_many_ask_at_once(lab: Lab) -> None:
-    """Each of them was counted before any of the others had started."""
-    asked = await asyncio.gather(*(lab.client.add_nodes(2) for _ in range(3)), return_exceptions=True)
-    problems = [one.problem for one in asked if isinstance(one, LabError)]
+async def test_node_limit_holds_under_concurrent_requests(lab: RunningSupervisor) -> None:
+    results = await asyncio.gather(*(lab.client.add_nodes(2) for _ in range(3)), return_exceptions=True)
+    problems = [result.problem for result in results if isinstance(result, LabError)]
     assert [problem.code for problem in problems] == ["too-many"] * 2
     assert await lab.client.add_nodes() == ["node-3"] and len(lab.pids()) == 2 + 3
 
 
-async def test_a_server_that_several_start_at_once_is_started_once_and_runs(lab: Lab) -> None:
-    """Whoever came second ended what the first had started."""
+async def test_concurrent_starts_launch_a_server_once(lab: RunningSupervisor) -> None:
     await lab.client.signal("1", "KILL")
-    wait_for("it ends", lambda: lab.said("server-1", "exited"), 2)
-    asked = await asyncio.gather(*(lab.client.start_server("1") for _ in range(3)), return_exceptions=True)
-    assert sorted(one.problem.code if isinstance(one, LabError) else "" for one in asked) == [
+    wait_for("the process exits", lambda: lab.find_records("server-1", "exited"), 2)
+    results = await asyncio.gather(*(lab.client.start_server("1") for _ in range(3)), return_exceptions=True)
+    assert sorted(result.problem.code if isinstance(result, LabError) else "" for result in results) == [
         "",
         "invalid-state",
         "invalid-state",
     ]
-    assert len(lab.said("server-1", "spawned")) == 2 and len(lab.said("server-1", "exited")) == 1
-    assert lab.said("server-1", "spawned")[-1].pid in lab.pids()
+    assert len(lab.find_records("server-1", "spawned")) == 2 and len(lab.find_records("server-1", "exited")) == 1
+    assert lab.find_records("server-1", "spawned")[-1].pid in lab.pids()
 
 
-async def test_a_node_that_has_ended_is_started_again_under_its_name(lab: Lab) -> None:
+async def test_exited_node_restarts_under_its_name(lab: RunningSupervisor) -> None:
     await lab.client.add_nodes(3)
-    for signal_ in ("KILL", "TERM"):
-        ends = len(lab.said("node-2", "exited"))
+    for signal_name in ("KILL", "TERM"):
+        exit_count = len(lab.find_records("node-2", "exited"))
         with pytest.raises(LabError) as refused:
             await lab.client.start_node("node-2")
         assert refused.value.problem.code == "invalid-state"
-        await lab.client.signal("node-2", signal_)
-        wait_for("it ends", lambda ends=ends: len(lab.said("node-2", "exited")) > ends, 2)  # type: ignore[misc]
+        await lab.client.signal("node-2", signal_name)
+        wait_for(
+            "the process exits", lambda exit_count=exit_count: len(lab.find_records("node-2", "exited")) > exit_count, 2
+        )  # type: ignore[misc]
         await lab.client.start_node("node-2")
-    assert len(lab.said("node-2", "spawned")) == 3 and lab.said("node-2", "spawned")[-1].pid in lab.pids()
+    assert (
+        len(lab.find_records("node-2", "spawned")) == 3 and lab.find_records("node-2", "spawned")[-1].pid in lab.pids()
+    )
     await lab.client.signal("node-2", "KILL")
-    wait_for("it ends", lambda: len(lab.said("node-2", "exited")) == 3, 2)
+    wait_for("the process exits", lambda: len(lab.find_records("node-2", "exited")) == 3, 2)
     assert await lab.client.add_nodes() == ["node-4"]
     for name, code in (("node-2", "too-many"), ("node-9", "no-such-node"), ("server-1", "no-such-node")):
         with pytest.raises(LabError) as refused:
@@ -189,10 +194,10 @@ async def test_a_node_that_has_ended_is_started_again_under_its_name(lab: Lab) -
         assert refused.value.problem.code == code
 
 
-async def test_what_cannot_be_started_is_refused_and_the_rest_goes_on(lab: Lab) -> None:
+async def test_supervisor_recovers_from_a_failed_launch(lab: RunningSupervisor) -> None:
     assert await lab.client.add_nodes() == ["node-1"]
     await lab.client.signal("server-1", "KILL")
-    wait_for("it ends", lambda: lab.said("server-1", "exited"), 2)
+    wait_for("the process exits", lambda: lab.find_records("server-1", "exited"), 2)
     (lab.path / "logs").rename(lab.path / "gone")
     for _ in range(2):
         with pytest.raises(LabError) as refused:
@@ -203,7 +208,7 @@ async def test_what_cannot_be_started_is_refused_and_the_rest_goes_on(lab: Lab) 
     assert await lab.client.add_nodes() == ["node-2"]
 
 
-async def test_a_supervisor_that_does_not_answer_may_have_acted_and_one_that_is_gone_has_not(lab: Lab) -> None:
+async def test_timeout_is_unknown_and_unreachable_supervisor_is_no_lab(lab: RunningSupervisor) -> None:
     async def code() -> str:
         with pytest.raises(LabError) as error:
             await LabClient(str(run_dir.get_socket_dir(lab.path) / "supervisor.sock"), timeout_seconds=0.2).add_nodes()
@@ -216,22 +221,23 @@ async def test_a_supervisor_that_does_not_answer_may_have_acted_and_one_that_is_
     assert await code() == "no-lab"
 
 
-def test_the_bridge_is_started_again_and_a_server_is_not(lab: Lab) -> None:
-    (server,), (bridge,) = lab.said("server-1", "spawned"), lab.said("bridge", "spawned")
+def test_bridge_is_respawned_but_server_is_not(lab: RunningSupervisor) -> None:
+    (server,) = lab.find_records("server-1", "spawned")
+    (bridge,) = lab.find_records("bridge", "spawned")
     assert bridge.pid is not None
     os.kill(bridge.pid, signal.SIGKILL)
-    wait_for("the bridge is started again", lambda: len(lab.said("bridge", "spawned")) == 2, 5)
-    assert server.pid in lab.pids() and not lab.said("server-1", "exited")
+    wait_for("the bridge is started again", lambda: len(lab.find_records("bridge", "spawned")) == 2, 5)
+    assert server.pid in lab.pids() and not lab.find_records("server-1", "exited")
     assert server.pid is not None
     os.kill(server.pid, signal.SIGKILL)
-    wait_for("the server's end is told", lambda: lab.said("server-1", "exited"), 2)
-    os.kill(lab.said("bridge", "spawned")[1].pid or 0, signal.SIGKILL)
-    wait_for("the bridge is started once more", lambda: len(lab.said("bridge", "spawned")) == 3, 5)
-    assert len(lab.said("server-1", "spawned")) == 1
+    wait_for("the server's exit is recorded", lambda: lab.find_records("server-1", "exited"), 2)
+    os.kill(lab.find_records("bridge", "spawned")[1].pid or 0, signal.SIGKILL)
+    wait_for("the bridge is started once more", lambda: len(lab.find_records("bridge", "spawned")) == 3, 5)
+    assert len(lab.find_records("server-1", "spawned")) == 1
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
-async def test_a_signal_ends_everything(lab: Lab, number: signal.Signals) -> None:
+async def test_signal_stops_all_processes(lab: RunningSupervisor, number: signal.Signals) -> None:
     await lab.client.add_nodes()
     await lab.client.signal((await lab.client.add_nodes())[0], "STOP")
     pids = lab.pids()
@@ -242,27 +248,27 @@ async def test_a_signal_ends_everything(lab: Lab, number: signal.Signals) -> Non
     assert not lab.path.exists()
 
 
-async def test_what_a_killed_supervisor_left_is_ended_and_nothing_else(lab: Lab, tmp_path: Path) -> None:
+async def test_cleanup_kills_only_the_processes_of_a_dead_supervisor(lab: RunningSupervisor, tmp_path: Path) -> None:
     await lab.client.add_nodes()
-    left = lab.pids()
-    other = Lab(tmp_path)
-    stranger = subprocess.Popen([sys.executable, "-c", "import time; time.sleep(600)"])  # noqa: ASYNC220
+    leftover_pids = lab.pids()
+    other = RunningSupervisor(tmp_path)
+    unrelated = subprocess.Popen([sys.executable, "-c", "import time; time.sleep(600)"])  # noqa: ASYNC220
     try:
-        # A stranger that has the pid of a process that ended: same pid, another start.
+        # Simulate pid reuse: an unrelated process has a registered pid, but a different start time.
         with (lab.path / "processes").open("ab") as file:
-            file.write(b'{"name":"node-7","pid":%d,"start":"some other time"}\nnot json\n' % stranger.pid)
-        assert other.swept == 0 and lab.pids() == left, "a living supervisor's processes are left alone"
+            file.write(b'{"name":"node-7","pid":%d,"start":"some other time"}\nnot json\n' % unrelated.pid)
+        assert other.leftover_count == 0 and lab.pids() == leftover_pids, "a live supervisor's processes are left alone"
         lab.process.kill()
         lab.process.wait()
-        assert lab.pids() == left, "they outlive their supervisor"
-        third = Lab(tmp_path)
+        assert lab.pids() == leftover_pids, "they outlive their supervisor"
+        third = RunningSupervisor(tmp_path)
         try:
-            assert third.swept == len(left)
-            assert not any(read_start_time(pid) for pid in left) and not lab.path.exists()
-            assert stranger.poll() is None and len(other.pids()) == 2 and other.path.exists()
+            assert third.leftover_count == len(leftover_pids)
+            assert not any(read_start_time(pid) for pid in leftover_pids) and not lab.path.exists()
+            assert unrelated.poll() is None and len(other.pids()) == 2 and other.path.exists()
         finally:
             third.kill_all()
     finally:
-        stranger.kill()
-        stranger.wait()
+        unrelated.kill()
+        unrelated.wait()
         other.kill_all()

@@ -1,4 +1,4 @@
-"""The workload: real servers, real nodes of a supervisor, and no task lost or done twice whatever is killed."""
+"""Tests that the workload neither loses nor repeats a task on real servers and nodes, whatever is killed."""
 
 from __future__ import annotations
 
@@ -42,34 +42,32 @@ from zkbridge.zookeeper.command_client import CommandClient
 
 pytestmark = pytest.mark.ensemble
 
-EVERY = 3.0
-"""Seconds between two faults."""
-FROZEN = 7.0
-"""Seconds that a process is frozen: longer than its session lives."""
+FAULT_INTERVAL_SECONDS = 3.0
+# Longer than the session timeout.
+PAUSE_SECONDS = 7.0
 
 
-def since(ensemble: RunningEnsemble, zxid: int) -> list[Op]:
-    """What the servers have in their transaction logs after ``zxid``."""
+def read_transactions_since(ensemble: RunningEnsemble, zxid: int) -> list[Op]:
+    """Return the operations in the servers' transaction logs after ``zxid``."""
     return [op for op in committed([ensemble.home(member.id) for member in ensemble.plan.members]) if op.low > zxid]
 
 
-async def reckoned(working: WorkloadLab, zxid: int, wanted: range) -> list[str]:
-    """Every fault that can be found, once the logs are written."""
+async def audit(lab: WorkloadLab, zxid: int, expected_tasks: range) -> list[str]:
+    """Return the exactly-once violations found in the tree, the transaction logs and the journal."""
 
-    def look() -> list[str]:
-        with working.ensemble.client() as client:
-            return find_violations(client, since(working.ensemble, zxid), working.journal, wanted)
+    def find() -> list[str]:
+        with lab.ensemble.client() as client:
+            return find_violations(client, read_transactions_since(lab.ensemble, zxid), lab.journal, expected_tasks)
 
-    return await asyncio.to_thread(look)
+    return await asyncio.to_thread(find)
 
 
-async def break_things(working: WorkloadLab) -> None:
-    """Every 3 s kill or freeze the leader or a worker, in turn; for each that was killed a new node comes.
+async def inject_faults(lab: WorkloadLab) -> None:
+    """Kill or pause the leader or a worker every 3 s, and replace each killed node.
 
-    A leader is missed for up to 6 s: one that went every 6 s, or whose successor went too, would leave no time to work
-    in.
+    A failover takes up to 6 s, so leader faults are spaced further apart to leave time for work.
     """
-    turns = itertools.cycle(
+    faults = itertools.cycle(
         [
             ("leader", "kill"),
             ("worker", "kill"),
@@ -78,139 +76,139 @@ async def break_things(working: WorkloadLab) -> None:
             ("worker", "kill"),
         ]
     )
-    waking: list[asyncio.Task[None]] = []
-    frozen: set[str] = set()
+    resume_tasks: list[asyncio.Task[None]] = []
+    paused: set[str] = set()
     try:
         while True:
-            await asyncio.sleep(EVERY)
-            whom, what = next(turns)
-            leader = working.diagram.leader
-            standing = [node for node in working.list_alive() if node not in frozen]
-            workers = [node for node in standing if node != leader]
-            target = leader if whom == "leader" and leader in standing else workers[-1]
-            if what == "kill":
-                await working.supervisor.signal(target, "KILL")
-                await working.supervisor.add_nodes()
+            await asyncio.sleep(FAULT_INTERVAL_SECONDS)
+            role, action = next(faults)
+            leader = lab.diagram.leader
+            running = [node for node in lab.list_alive() if node not in paused]
+            workers = [node for node in running if node != leader]
+            target = leader if role == "leader" and leader in running else workers[-1]
+            if action == "kill":
+                await lab.supervisor.signal(target, "KILL")
+                await lab.supervisor.add_nodes()
             else:
-                frozen.add(target)
-                waking.append(asyncio.create_task(wake(working.pause(target))))
-            working.injected_faults.append((whom, what, target))
+                paused.add(target)
+                resume_tasks.append(asyncio.create_task(resume_later(lab.pause(target))))
+            lab.injected_faults.append((role, action, target))
     finally:
-        for task in waking:
+        for task in resume_tasks:
             task.cancel()
-        await asyncio.gather(*waking, return_exceptions=True)
+        await asyncio.gather(*resume_tasks, return_exceptions=True)
 
 
-async def wake(pid: int) -> None:
+async def resume_later(pid: int) -> None:
     try:
-        await asyncio.sleep(FROZEN)
+        await asyncio.sleep(PAUSE_SECONDS)
     finally:
         os.kill(pid, signal.SIGCONT)
 
 
 @pytest.mark.thorough
-async def test_a_thousand_tasks_are_done_once_each_while_nodes_die(ensemble: RunningEnsemble, tmp_path: Path) -> None:
-    async with workload_lab(ensemble, tmp_path, 7) as working:
-        zxid = working.mirrored.session.zxid
-        started = await working.commands.start(StartWorkload(tasks=1_000, work=75))
-        wanted = range(started.first, started.first + 1_000)
-        breaking = asyncio.create_task(break_things(working))
+async def test_each_task_is_done_exactly_once_while_nodes_fail(ensemble: RunningEnsemble, tmp_path: Path) -> None:
+    async with workload_lab(ensemble, tmp_path, 7) as lab:
+        zxid = lab.mirrored.session.zxid
+        started = await lab.commands.start(StartWorkload(tasks=1_000, work=75))
+        expected_tasks = range(started.first, started.first + 1_000)
+        fault_task = asyncio.create_task(inject_faults(lab))
         try:
-            await working.mirrored.wait_until("all is done", lambda: working.workload.state == "done", 50)
+            await lab.mirrored.wait_until("all is done", lambda: lab.workload.state == "done", 50)
         finally:
-            breaking.cancel()
+            fault_task.cancel()
             with contextlib.suppress(asyncio.CancelledError):
-                await breaking
-        workload = working.workload
+                await fault_task
+        workload = lab.workload
         assert (workload.created, workload.done, workload.waiting, workload.assigned) == (1_000, 1_000, 0, 0)
         assert workload.violation_count == 0 and workload.checked == 1_000
-        assert len(working.injected_faults) >= 5 and workload.reassigned > 0, working.injected_faults
-        assert any(" unfinished task" in words and "took over" in words for words in working.summary_lines), (
-            working.summary_lines
+        assert len(lab.injected_faults) >= 5 and workload.reassigned > 0, lab.injected_faults
+        assert any(" unfinished task" in sentence and "took over" in sentence for sentence in lab.summary_lines), (
+            lab.summary_lines
         )
-        assert await reckoned(working, zxid, wanted) == []
+        assert await audit(lab, zxid, expected_tasks) == []
 
 
 @pytest.mark.thorough
-async def test_careless_workers_are_found_out(ensemble: RunningEnsemble, tmp_path: Path) -> None:
-    """The same reckoning on nodes that write a result and let go of the task in two steps."""
-    async with workload_lab(ensemble, tmp_path, 3, "-m", "tests.support.non_atomic_worker") as working:
-        zxid = working.mirrored.session.zxid
-        started = await working.commands.start(StartWorkload(tasks=60, work=5))
+async def test_audit_detects_non_atomic_workers(ensemble: RunningEnsemble, tmp_path: Path) -> None:
+    """These nodes write a result and release the task in separate steps."""
+    async with workload_lab(ensemble, tmp_path, 3, "-m", "tests.support.non_atomic_worker") as lab:
+        zxid = lab.mirrored.session.zxid
+        started = await lab.commands.start(StartWorkload(tasks=60, work=5))
 
-        def hasty() -> list[str]:
-            return [line["node"] for line in working.journal if line["what"] == "done"]
+        def list_reporting_nodes() -> list[str]:
+            return [line["node"] for line in lab.journal if line["what"] == "done"]
 
-        await working.mirrored.wait_until("something is done", hasty)
-        await working.supervisor.signal(hasty()[0], "KILL")
-        await working.mirrored.wait_until("it is done", lambda: working.workload.state == "done", 40)
-        found = await reckoned(working, zxid, range(started.first, started.first + 60))
-        assert any(word.startswith("tree:") and "written 2 times" in word for word in found), found
-        assert any(word.startswith("log:") and "done 2 times" in word for word in found), found
-        assert any(word.startswith("journal:") and " and by " in word for word in found), found
-        assert any(violation.kind == "twice" for violation in working.workload.violations)
+        await lab.mirrored.wait_until("something is done", list_reporting_nodes)
+        await lab.supervisor.signal(list_reporting_nodes()[0], "KILL")
+        await lab.mirrored.wait_until("it is done", lambda: lab.workload.state == "done", 40)
+        violations = await audit(lab, zxid, range(started.first, started.first + 60))
+        assert any(message.startswith("tree:") and "written 2 times" in message for message in violations), violations
+        assert any(message.startswith("log:") and "done 2 times" in message for message in violations), violations
+        assert any(message.startswith("journal:") and " and by " in message for message in violations), violations
+        assert any(violation.kind == "twice" for violation in lab.workload.violations)
 
 
-async def test_a_workload_is_stopped_and_cleared_away(ensemble: RunningEnsemble, tmp_path: Path) -> None:
-    async with workload_lab(ensemble, tmp_path, 3) as working:
-        ordering = working.commands
-        for wrong in ({}, {"tasks": 1, "rate": 1}, {"tasks": 100_001}, {"rate": 500, "seconds": 600}, {"work": "a"}):
+async def test_workload_can_be_stopped_and_cleared(ensemble: RunningEnsemble, tmp_path: Path) -> None:
+    async with workload_lab(ensemble, tmp_path, 3) as lab:
+        commands = lab.commands
+        for params in ({}, {"tasks": 1, "rate": 1}, {"tasks": 100_001}, {"rate": 500, "seconds": 600}, {"work": "a"}):
             with pytest.raises(CommandError):
-                await make_dispatcher(ordering).execute("workload.start", wrong)
+                await make_dispatcher(commands).execute("workload.start", params)
         with pytest.raises(CommandError, match="no workload"):
-            await ordering.stop(StopWorkload())
-        await ordering.start(StartWorkload(rate=50, seconds=600, work=10))
-        await working.mirrored.wait_until("tasks are done", lambda: working.workload.done >= 50)
+            await commands.stop(StopWorkload())
+        await commands.start(StartWorkload(rate=50, seconds=600, work=10))
+        await lab.mirrored.wait_until("tasks are done", lambda: lab.workload.done >= 50)
         with pytest.raises(CommandError, match="already running"):
-            await ordering.start(StartWorkload(tasks=5))
-        stopped = await ordering.stop(StopWorkload())
-        await working.mirrored.wait_until("the rest is done", lambda: working.workload.state == "done")
-        assert working.workload.stopped and working.workload.done == working.workload.created == stopped.tasks
-        again = await ordering.start(StartWorkload(tasks=20_000, work=50))
-        assert again.first == stopped.tasks, "numbers go on"
-        await working.mirrored.wait_until("workers are busy", lambda: working.workload.assigned > 20)
-        await ordering.clear(StopWorkload())
-        await working.mirrored.wait_until("nothing is shown", lambda: working.workload.state == "")
+            await commands.start(StartWorkload(tasks=5))
+        stopped = await commands.stop(StopWorkload())
+        await lab.mirrored.wait_until("the rest is done", lambda: lab.workload.state == "done")
+        assert lab.workload.stopped and lab.workload.done == lab.workload.created == stopped.tasks
+        second = await commands.start(StartWorkload(tasks=20_000, work=50))
+        assert second.first == stopped.tasks, "task numbers are not reused"
+        await lab.mirrored.wait_until("workers are busy", lambda: lab.workload.assigned > 20)
+        await commands.clear(StopWorkload())
+        await lab.mirrored.wait_until("nothing is shown", lambda: lab.workload.state == "")
         with ensemble.client() as client:
             assert [client.get_children(root) for root in (TASKS_PATH, ASSIGN_PATH, STATUS_PATH)] == [[], [], []]
         with pytest.raises(CommandError, match="no workload"):
-            await ordering.clear(StopWorkload())
-        third = await ordering.start(StartWorkload(tasks=200, work=0))
-        assert third.first > again.first
-        await working.mirrored.wait_until("all is done", lambda: working.workload.done == 200)
-        assert working.workload.violation_count == 0
+            await commands.clear(StopWorkload())
+        third = await commands.start(StartWorkload(tasks=200, work=0))
+        assert third.first > second.first
+        await lab.mirrored.wait_until("all is done", lambda: lab.workload.done == 200)
+        assert lab.workload.violation_count == 0
 
 
 @pytest.mark.thorough
-async def test_two_that_order_at_once_do_not_clear_each_others_tasks_away(ensemble: RunningEnsemble) -> None:
-    """Both clear what an old workload left; the second must not take the tasks of the first for that."""
-    async with running_mirror(ensemble.hosts) as made:
-        await made.wait_until_live()
-        asker = CommandClient(made.session, lambda: Status("live", 0, "tested", 1), lambda: 0.0)
-        ordering = WorkloadCommands(asker)
-        await ordering.start(StartWorkload(tasks=1))
+async def test_concurrent_starts_do_not_delete_each_others_tasks(ensemble: RunningEnsemble) -> None:
+    """Both clear the previous workload, and the second must not mistake the first one's tasks for leftovers."""
+    async with running_mirror(ensemble.hosts) as mirrored:
+        await mirrored.wait_until_live()
+        command_client = CommandClient(mirrored.session, lambda: Status("live", 0, "tested", 1), lambda: 0.0)
+        commands = WorkloadCommands(command_client)
+        await commands.start(StartWorkload(tasks=1))
         with ensemble.client() as client:
             results = [client.create_async(f"{STATUS_PATH}/task-{number:010d}") for number in range(1_500)]
-            assert all(one.get(20) for one in results)
-        await ordering.stop(StopWorkload())
-        making = asyncio.create_task(ordering.run())
+            assert all(result.get(20) for result in results)
+        await commands.stop(StopWorkload())
+        creation_task = asyncio.create_task(commands.run())
         try:
-            ends = await asyncio.gather(
-                *(ordering.start(StartWorkload(tasks=300)) for _ in range(2)), return_exceptions=True
+            outcomes = await asyncio.gather(
+                *(commands.start(StartWorkload(tasks=300)) for _ in range(2)), return_exceptions=True
             )
-            refused = [one for one in ends if isinstance(one, CommandError)]
-            assert len(refused) == 1 and refused[0].problem.code == "invalid-state", ends
-            await made.wait_until("all tasks are there", lambda: len(made.tree.names(TASKS_PATH)) == 300)
+            refused = [result for result in outcomes if isinstance(result, CommandError)]
+            assert len(refused) == 1 and refused[0].problem.code == "invalid-state", outcomes
+            await mirrored.wait_until("all tasks are there", lambda: len(mirrored.tree.names(TASKS_PATH)) == 300)
         finally:
-            making.cancel()
+            creation_task.cancel()
 
 
-# What a zombie tries, with its transactions at hand.
+# Fencing of deposed leaders and workers
 
 
 @pytest.fixture
 def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
-    """A tree with two tasks, one of which a worker has; both candidates and both workers are there."""
+    """Create two candidates, two workers and two tasks, one of which is assigned."""
     with ensemble.client() as client:
         client.ensure_path("/election")
         client.ensure_path("/service_registry")
@@ -227,45 +225,45 @@ def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
         yield client
 
 
-class Reckless(Master):
-    """One that does not look at its candidate."""
+class UnfencedMaster(Master):
+    """A master whose transactions do not check its candidate znode."""
 
     def _commit(self, operations: list[Any]) -> None:
         if operations:
             commit(self._client, *operations)
 
 
-@pytest.mark.parametrize("made", [Master, Reckless])
-def test_a_deposed_leader_hands_out_nothing(client: KazooClient, made: type[Master]) -> None:
-    told: list[object] = []
-    master = made(client, "/election/c_0000000000", lambda *_: None, lambda *words: told.append(words))
+@pytest.mark.parametrize("master_class", [Master, UnfencedMaster])
+def test_deposed_leader_assigns_nothing(client: KazooClient, master_class: type[Master]) -> None:
+    records: list[object] = []
+    master = master_class(client, "/election/c_0000000000", lambda *_: None, lambda *fields: records.append(fields))
     master.workers = ["n_0000000001"]
     client.delete("/election/c_0000000000")
-    places = (TASKS_PATH, f"{ASSIGN_PATH}/n_0000000000", ASSIGN_PATH, STATUS_PATH)
-    before = [client.get_children(place) for place in places]
-    if made is Reckless:  # so that what follows can be seen to fail
+    paths = (TASKS_PATH, f"{ASSIGN_PATH}/n_0000000000", ASSIGN_PATH, STATUS_PATH)
+    before = [client.get_children(path) for path in paths]
+    if master_class is UnfencedMaster:  # The control case, which shows that the assertion below can fail.
         master.step()
         assert client.get_children(TASKS_PATH) != before[0]
         return
     with pytest.raises(LeadershipLostError):
         master.step()
-    assert [client.get_children(place) for place in places] == before
+    assert [client.get_children(path) for path in paths] == before
 
 
-def test_a_new_leader_takes_over_and_hands_out_again(client: KazooClient) -> None:
-    told: list[Any] = []
-    master = Master(client, "/election/c_0000000001", lambda *_: None, lambda *words: told.append(words))
+def test_new_leader_reassigns_the_tasks_of_a_dead_worker(client: KazooClient) -> None:
+    records: list[Any] = []
+    master = Master(client, "/election/c_0000000001", lambda *_: None, lambda *fields: records.append(fields))
     master.workers = ["n_0000000001"]
     while master.step() == 0.02:
         pass
-    assert told[0] == ("inherited", "/election/c_0000000001", 2)
-    assert told[1] == ("reassigned", f"{ASSIGN_PATH}/n_0000000000", 1)
+    assert records[0] == ("inherited", "/election/c_0000000001", 2)
+    assert records[1] == ("reassigned", f"{ASSIGN_PATH}/n_0000000000", 1)
     assert client.get_children(ASSIGN_PATH) == ["n_0000000001"] and client.get_children(TASKS_PATH) == []
     assert sorted(client.get_children(f"{ASSIGN_PATH}/n_0000000001")) == ["task-0000000000", "task-0000000001"]
 
 
 @pytest.mark.parametrize("idle", [False, True])
-def test_nodes_that_meet_elsewhere_take_no_part(client: KazooClient, idle: bool) -> None:
+def test_idle_nodes_ignore_the_workload(client: KazooClient, idle: bool) -> None:
     node = NodeTasks(client, "node-9", lambda *_, **__: None, idle=idle)
     node.lead("/election/c_0000000001", ["n_0000000001"])
     done = threading.Event()
@@ -274,22 +272,22 @@ def test_nodes_that_meet_elsewhere_take_no_part(client: KazooClient, idle: bool)
     node.clear_role()
 
 
-class Notes:
+class FakeJournal:
     def __init__(self) -> None:
         self.lines: list[tuple[str, list[str]]] = []
 
-    def record(self, what: str, entry: str, tasks: list[str]) -> None:
-        self.lines.append((what, tasks))
+    def record(self, outcome: str, entry: str, tasks: list[str]) -> None:
+        self.lines.append((outcome, tasks))
 
 
-def worker_of(client: KazooClient, entry: str, notes: Notes) -> Worker:
-    return Worker(client, "node-9", f"/service_registry/{entry}", lambda *_: None, lambda: True, notes)
+def make_worker(client: KazooClient, entry: str, journal: FakeJournal) -> Worker:
+    return Worker(client, "node-9", f"/service_registry/{entry}", lambda *_: None, lambda: True, journal)
 
 
-def test_a_task_that_another_has_is_not_completed(client: KazooClient) -> None:
-    """The worker has done the work; while its transaction waits, its leader gives the task to another."""
-    notes, task = Notes(), "task-0000000000"
-    zombie = worker_of(client, "n_0000000000", notes)
+def test_reassigned_task_is_not_completed_by_its_old_worker(client: KazooClient) -> None:
+    """The leader reassigns the task after the worker has finished it but before the worker commits."""
+    journal, task = FakeJournal(), "task-0000000000"
+    zombie = make_worker(client, "n_0000000000", journal)
     zombie._finished = [task]
     client.create(f"{ASSIGN_PATH}/n_0000000001")
     commit(
@@ -299,27 +297,28 @@ def test_a_task_that_another_has_is_not_completed(client: KazooClient) -> None:
     )
     zombie._send()
     zombie._finish_transaction()
-    assert notes.lines == [("sent", [task]), ("refused", [task])]
+    assert journal.lines == [("sent", [task]), ("refused", [task])]
     assert client.get_children(STATUS_PATH) == []
-    other = Notes()
-    worker_of(client, "n_0000000001", other).step()
+    other = FakeJournal()
+    make_worker(client, "n_0000000001", other).step()
     assert other.lines == [("sent", [task]), ("done", [task])]
     assert client.get_children(STATUS_PATH) == [task]
 
 
-def test_a_node_that_is_no_worker_any_more_leaves_its_work(client: KazooClient) -> None:
-    """Such as one that leads now: a task of a minute must not keep it from handing out others."""
-    notes, until = Notes(), time.monotonic() + 0.3
+def test_worker_abandons_its_task_when_its_role_changes(client: KazooClient) -> None:
+    """A long task must not keep a newly elected leader from assigning others."""
+    journal = FakeJournal()
+    deadline = time.monotonic() + 0.3
     client.set(f"{ASSIGN_PATH}/n_0000000000/task-0000000000", encode_json(Task(60_000)))
     entry = "/service_registry/n_0000000000"
-    worker = Worker(client, "node-9", entry, lambda *_: None, lambda: time.monotonic() < until, notes)
+    worker = Worker(client, "node-9", entry, lambda *_: None, lambda: time.monotonic() < deadline, journal)
     worker.step()
-    assert time.monotonic() - until < 5 and notes.lines == [] and client.get_children(STATUS_PATH) == []
+    assert time.monotonic() - deadline < 5 and journal.lines == [] and client.get_children(STATUS_PATH) == []
 
 
-def test_a_worker_that_is_taken_for_dead_completes_nothing(client: KazooClient) -> None:
-    notes = Notes()
+def test_unregistered_worker_completes_nothing(client: KazooClient) -> None:
+    journal = FakeJournal()
     client.delete("/service_registry/n_0000000000")
-    worker_of(client, "n_0000000000", notes).step()
-    assert ("refused", ["task-0000000000"]) in notes.lines and client.get_children(STATUS_PATH) == []
-    assert client.get_children(f"{ASSIGN_PATH}/n_0000000000") == ["task-0000000000"], "it waits for its leader"
+    make_worker(client, "n_0000000000", journal).step()
+    assert ("refused", ["task-0000000000"]) in journal.lines and client.get_children(STATUS_PATH) == []
+    assert client.get_children(f"{ASSIGN_PATH}/n_0000000000") == ["task-0000000000"], "the task stays assigned"

@@ -1,5 +1,7 @@
-"""One demo for all tests of this folder, in the order of the files: the first ones know its nodes, and the last ones
-replace its servers."""
+"""One demo shared by all tests in this directory.
+
+The files run in name order: the first ones rely on the initial nodes, and the last one replaces the servers.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,7 @@ from tests.support.signed_in_user import SignedInUser
 
 @pytest.fixture(scope="package")
 def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Command]:
-    """Three servers and five nodes."""
+    """Run a demo with three servers and five nodes."""
     demo = Command(
         tmp_path_factory.mktemp("demo"), "demo", ZOOSCOPE_NODES="5", ZOOSCOPE_TIMEOUT_SCALE=str(TIMEOUT_SCALE)
     )
@@ -27,5 +29,5 @@ def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Command]:
 
 @pytest.fixture(scope="package")
 def operator(demo: Command) -> SignedInUser:
-    """An operator of this demo. The operator's link works only once."""
+    """Sign in as the operator. The fixture is shared because the login link works only once."""
     return SignedInUser(demo.link("Operator"))

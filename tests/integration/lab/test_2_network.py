@@ -1,4 +1,4 @@
-"""The network of a lab, in demos as people start them: two side by side, of three servers and of one."""
+"""Tests of network faults in two concurrent demos, one with three servers and one with a single server."""
 
 from __future__ import annotations
 
@@ -20,177 +20,187 @@ from zkbridge.zookeeper.srvr import query_mode
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
-TIMEOUT = 4.0
-"""Seconds of the nodes' sessions."""
+SESSION_TIMEOUT_SECONDS = 4.0
 
 
-class Lab:
+class RunningLab:
     def __init__(self, command: Command) -> None:
         self.command = command
         self.lab = description.read(command.path)
         self.client = LabClient(self.lab.endpoint)
         self._tail = ProcessLogReader(self.lab.records)
-        self._said: list[ProcessRecord] = []
+        self._records: list[ProcessRecord] = []
 
-    def said(self, who: str, kind: str, since: float = 0.0) -> list[ProcessRecord]:
-        while new := self._tail.read_new():
-            self._said += new
-        return [record for record in self._said if (record.who, record.kind) == (who, kind) and record.at >= since]
+    def find_records(self, process_name: str, kind: str, since: float = 0.0) -> list[ProcessRecord]:
+        while new_records := self._tail.read_new():
+            self._records += new_records
+        return [
+            record
+            for record in self._records
+            if (record.who, record.kind) == (process_name, kind) and record.at >= since
+        ]
 
     def modes(self) -> list[str]:
-        """Of each server, '' while it does not serve."""
+        """Return the mode of each server, or '' for one that is not serving."""
 
-        async def ask() -> list[str]:
+        async def probe_all() -> list[str]:
             return await asyncio.gather(*(query_mode(member.host, member.port) for member in self.lab.members))
 
-        return [mode.replace("looking", "") for mode in asyncio.run(ask())]
+        return [mode.replace("looking", "") for mode in asyncio.run(probe_all())]
 
-    def do(self, work: object) -> object:
-        return asyncio.run(work)  # type: ignore[arg-type]
-
-
-@pytest.fixture(scope="module")
-def three(demo: Command) -> Lab:
-    """The lab of three servers."""
-    return Lab(demo)
+    def run(self, coroutine: object) -> object:
+        return asyncio.run(coroutine)  # type: ignore[arg-type]
 
 
 @pytest.fixture(scope="module")
-def one(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
-    """A lab of one server beside it."""
+def shared_lab(demo: Command) -> RunningLab:
+    return RunningLab(demo)
+
+
+@pytest.fixture(scope="module")
+def single_lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningLab]:
     command = Command(tmp_path_factory.mktemp("one"), "demo", ZOOSCOPE_SERVERS="1", ZOOSCOPE_NODES="2")
     try:
         command.wait_until_ready()
-        yield Lab(command)
+        yield RunningLab(command)
     finally:
         command.destroy()
 
 
-def now() -> float:
+def now_ms() -> float:
     return time.time() * 1000
 
 
 @pytest.mark.thorough
-def test_a_cut_in_one_lab_is_nothing_to_the_other(three: Lab, one: Lab) -> None:
-    since = now()
-    one.do(one.client.cut("node-1", "ensemble", True, 60, "ann"))
-    three.do(three.client.cut("node-2", "server-1", False, 60, "ann"))
-    wait_for("it notices", lambda: one.said("node-1", "suspended", since))
-    one.do(one.client.heal("node-1", "ensemble", True, "ann"))
-    three.do(three.client.heal_all("ann"))
-    wait_for("it is back", lambda: one.said("node-1", "connected", since))
-    back = one.said("node-1", "connected", since)[0].at
-    # Or else a later test takes this for news of its own.
-    settled = ("members", "watching")
-    wait_for("it leads or watches", lambda: any(one.said("node-1", kind, back) for kind in settled))
-    assert not one.said("node-2", "suspended", since) and not three.said("node-1", "suspended", since)
+def test_partition_does_not_affect_another_lab(shared_lab: RunningLab, single_lab: RunningLab) -> None:
+    since = now_ms()
+    single_lab.run(single_lab.client.cut("node-1", "ensemble", True, 60, "ann"))
+    shared_lab.run(shared_lab.client.cut("node-2", "server-1", False, 60, "ann"))
+    wait_for("the node is suspended", lambda: single_lab.find_records("node-1", "suspended", since))
+    single_lab.run(single_lab.client.heal("node-1", "ensemble", True, "ann"))
+    shared_lab.run(shared_lab.client.heal_all("ann"))
+    wait_for("it reconnects", lambda: single_lab.find_records("node-1", "connected", since))
+    reconnected_at = single_lab.find_records("node-1", "connected", since)[0].at
+    # Wait for the node to settle, so that a later test does not pick up these records.
+    settled_kinds = ("members", "watching")
+    wait_for(
+        "it leads or watches",
+        lambda: any(single_lab.find_records("node-1", kind, reconnected_at) for kind in settled_kinds),
+    )
+    assert not single_lab.find_records("node-2", "suspended", since) and not shared_lab.find_records(
+        "node-1", "suspended", since
+    )
 
 
 @pytest.mark.thorough
-def test_a_cut_outlasts_the_relay_itself(three: Lab) -> None:
-    """One that died is started again, and does what the one before it did."""
-    since = now()
-    three.do(three.client.cut("node-1", "ensemble", True, 60, "ann"))
-    relay = three.command.running()["relay"]
+def test_partition_survives_a_relay_restart(shared_lab: RunningLab) -> None:
+    since = now_ms()
+    shared_lab.run(shared_lab.client.cut("node-1", "ensemble", True, 60, "ann"))
+    relay = shared_lab.command.running()["relay"]
     os.kill(relay, signal.SIGKILL)
-    wait_for("another one runs", lambda: three.command.running().get("relay", relay) != relay)
-    wait_for("all servers serve", lambda: all(three.modes()))
-    wait_for("node-2 is back", lambda: three.said("node-2", "connected", since))
-    time.sleep(TIMEOUT / 2)
-    assert not three.said("node-1", "connected", since), "its link is still cut"
-    three.do(three.client.heal("node-1", "ensemble", True, "ann"))
-    wait_for("node-1 is back", lambda: three.said("node-1", "connected", since))
+    wait_for("the relay restarts", lambda: shared_lab.command.running().get("relay", relay) != relay)
+    wait_for("all servers serve", lambda: all(shared_lab.modes()))
+    wait_for("node-2 is back", lambda: shared_lab.find_records("node-2", "connected", since))
+    time.sleep(SESSION_TIMEOUT_SECONDS / 2)
+    assert not shared_lab.find_records("node-1", "connected", since), "its link is still cut"
+    shared_lab.run(shared_lab.client.heal("node-1", "ensemble", True, "ann"))
+    wait_for("node-1 is back", lambda: shared_lab.find_records("node-1", "connected", since))
 
 
 @pytest.mark.thorough
-def test_faults_end_in_time_though_bridge_and_web_are_frozen(three: Lab) -> None:
-    since = now()
-    frozen = [three.command.running()[name] for name in ("bridge", "web")]
+def test_faults_expire_while_bridge_and_web_are_paused(shared_lab: RunningLab) -> None:
+    since = now_ms()
+    paused_pids = [shared_lab.command.running()[name] for name in ("bridge", "web")]
     try:
-        three.do(three.client.signal("node-3", "STOP", 2, "ann"))
-        three.do(three.client.cut("node-2", "ensemble", True, 2, "ann"))
-        three.do(three.client.signal("server-1", "KILL", 2, "ann"))
-        for pid in frozen:
+        shared_lab.run(shared_lab.client.signal("node-3", "STOP", 2, "ann"))
+        shared_lab.run(shared_lab.client.cut("node-2", "ensemble", True, 2, "ann"))
+        shared_lab.run(shared_lab.client.signal("server-1", "KILL", 2, "ann"))
+        for pid in paused_pids:
             os.kill(pid, signal.SIGSTOP)
-        for who in ("node-3", "node-2", "server-1"):
-            wait_for(f"{who} is put right", lambda who=who: three.said(who, "healed", since), 10)  # type: ignore[misc]
-        ended = three.said("node-2", "healed", since)[0]
+        for process_name in ("node-3", "node-2", "server-1"):
+            wait_for(
+                f"{process_name} is healed",
+                lambda process_name=process_name: shared_lab.find_records(process_name, "healed", since),
+                10,
+            )  # type: ignore[misc]
+        healed = shared_lab.find_records("node-2", "healed", since)[0]
         assert (
-            ended.by == TIME_LIMIT
-            and 1_900 <= ended.at - three.said("node-2", "fault", since)[0].at <= 2_500 * TIMEOUT_SCALE
+            healed.by == TIME_LIMIT
+            and 1_900 <= healed.at - shared_lab.find_records("node-2", "fault", since)[0].at <= 2_500 * TIMEOUT_SCALE
         )
-        wait_for("the server serves again", lambda: all(three.modes()))
+        wait_for("the server serves again", lambda: all(shared_lab.modes()))
     finally:
-        for pid in frozen:
+        for pid in paused_pids:
             os.kill(pid, signal.SIGCONT)
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("ends", [("node-2", "ensemble"), ("ensemble", "node-2")])
-def test_one_way_is_enough_to_lose_a_session(one: Lab, ends: tuple[str, str]) -> None:
-    """Of one server, which is no ensemble."""
-    since = now()
-    one.do(one.client.cut(*ends, False, 60, "ann"))
-    wait_for("the other's watch fires, or it leads", lambda: one.said("node-1", "members", since), 20)
-    one.do(one.client.heal(*ends, False, "ann"))
-    wait_for("it learns so", lambda: one.said("node-2", "lost", since))
-    wait_for("it is back", lambda: one.said("node-2", "connected", since))
-    back = one.said("node-2", "connected", since)[0]
-    assert back.again
-    wait_for("it stands in line again", lambda: one.said("node-2", "registered", since))
-    # Or else the next test takes this for news of its own. From when it was back: the leader's watch fires as soon as
-    # the candidate is there, and its record may be older than the one that node-2 makes of the reply.
-    wait_for("the leader has taken note", lambda: one.said("node-1", "members", back.at))
+@pytest.mark.parametrize("endpoints", [("node-2", "ensemble"), ("ensemble", "node-2")])
+def test_one_way_partition_expires_the_session(single_lab: RunningLab, endpoints: tuple[str, str]) -> None:
+    since = now_ms()
+    single_lab.run(single_lab.client.cut(*endpoints, False, 60, "ann"))
+    wait_for("the other's watch fires, or it leads", lambda: single_lab.find_records("node-1", "members", since), 20)
+    single_lab.run(single_lab.client.heal(*endpoints, False, "ann"))
+    wait_for("the node reports the session loss", lambda: single_lab.find_records("node-2", "lost", since))
+    wait_for("it reconnects", lambda: single_lab.find_records("node-2", "connected", since))
+    reconnection = single_lab.find_records("node-2", "connected", since)[0]
+    assert reconnection.again
+    wait_for("the node registers again", lambda: single_lab.find_records("node-2", "registered", since))
+    # Wait for the leader, so that the next test does not pick up its record. Search from the reconnection, because the
+    # leader's record can be older than node-2's 'registered' record.
+    wait_for("the leader sees the new worker", lambda: single_lab.find_records("node-1", "members", reconnection.at))
 
 
 @pytest.mark.thorough
-def test_a_slow_link_holds_up_and_loses_nothing(three: Lab) -> None:
-    since = now()
-    how = {"latency": 150.0, "jitter": 50.0, "rate": 64.0, "loss": 5.0}
-    three.do(three.client.slow("node-1", "ensemble", True, 60, "ann", how))
-    wait_for("it is written down", lambda: three.said("node-1", "fault", since))
-    fault = three.said("node-1", "fault", since)
-    assert [(one.latency, one.jitter, one.rate, one.loss) for one in fault] == [(150, 50, 64, 5)]
-    time.sleep(TIMEOUT)
-    assert not three.said("node-1", "lost", since), "its session lives on"
-    three.do(three.client.heal_all("ann"))
+def test_slow_link_keeps_the_session(shared_lab: RunningLab) -> None:
+    since = now_ms()
+    link_settings = {"latency": 150.0, "jitter": 50.0, "rate": 64.0, "loss": 5.0}
+    shared_lab.run(shared_lab.client.slow("node-1", "ensemble", True, 60, "ann", link_settings))
+    wait_for("the fault is recorded", lambda: shared_lab.find_records("node-1", "fault", since))
+    fault = shared_lab.find_records("node-1", "fault", since)
+    assert [(record.latency, record.jitter, record.rate, record.loss) for record in fault] == [(150, 50, 64, 5)]
+    time.sleep(SESSION_TIMEOUT_SECONDS)
+    assert not shared_lab.find_records("node-1", "lost", since), "the session survives"
+    shared_lab.run(shared_lab.client.heal_all("ann"))
 
 
 @pytest.mark.parametrize("outward", [pytest.param(True, marks=pytest.mark.thorough), False])
-def test_a_leader_that_is_cut_off_from_its_peers_is_replaced_and_comes_back(three: Lab, outward: bool) -> None:
+def test_partitioned_zab_leader_is_replaced_and_rejoins(shared_lab: RunningLab, outward: bool) -> None:
     modes: list[str] = []
 
-    def one_leads() -> bool:
-        modes[:] = three.modes()
+    def has_leader() -> bool:
+        modes[:] = shared_lab.modes()
         return "leader" in modes
 
-    wait_for("one leads", one_leads)
+    wait_for("there is a leader", has_leader)
     leader = modes.index("leader")
     name = f"server-{leader + 1}"
-    ends = (name, "ensemble") if outward else ("ensemble", name)
-    three.do(three.client.cut(*ends, False, 60, "ann"))
-    wait_for("another leads", lambda: "leader" in [mode for at, mode in enumerate(three.modes()) if at != leader])
-    wait_for("it leads no more", lambda: three.modes()[leader] != "leader")
-    three.do(three.client.heal(*ends, False, "ann"))
-    wait_for("all three serve", lambda: sorted(three.modes()) == ["follower", "follower", "leader"])
+    endpoints = (name, "ensemble") if outward else ("ensemble", name)
+    shared_lab.run(shared_lab.client.cut(*endpoints, False, 60, "ann"))
+    wait_for(
+        "there is a new leader",
+        lambda: "leader" in [mode for index, mode in enumerate(shared_lab.modes()) if index != leader],
+    )
+    wait_for("the old leader steps down", lambda: shared_lab.modes()[leader] != "leader")
+    shared_lab.run(shared_lab.client.heal(*endpoints, False, "ann"))
+    wait_for("all servers are serving", lambda: sorted(shared_lab.modes()) == ["follower", "follower", "leader"])
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("number", [1, 2, 3])
-def test_each_server_comes_back_among_the_others(three: Lab, number: int) -> None:
-    """One with a smaller number has to be called back by those with larger ones, which it asks for that and leaves."""
-    wait_for("all three serve", lambda: all(three.modes()), 20)
-    three.do(three.client.signal(f"server-{number}", "KILL"))
-    wait_for("it is down", lambda: not three.modes()[number - 1])
-    wait_for("the others serve", lambda: sum(map(bool, three.modes())) == 2, 20)
-    three.do(three.client.start_server(f"server-{number}"))
-    wait_for("all three serve", lambda: all(three.modes()), 20)
+def test_each_server_rejoins_after_a_restart(shared_lab: RunningLab, number: int) -> None:
+    """A server with a lower ID asks its peers to connect back, which must also work through the relay."""
+    wait_for("all servers are serving", lambda: all(shared_lab.modes()), 20)
+    shared_lab.run(shared_lab.client.signal(f"server-{number}", "KILL"))
+    wait_for("it is down", lambda: not shared_lab.modes()[number - 1])
+    wait_for("the others serve", lambda: sum(map(bool, shared_lab.modes())) == 2, 20)
+    shared_lab.run(shared_lab.client.start_server(f"server-{number}"))
+    wait_for("all servers are serving", lambda: all(shared_lab.modes()), 20)
 
 
 @pytest.mark.thorough
-def test_a_server_that_is_still_ending_is_started_when_it_has_ended(three: Lab) -> None:
-    """It was refused: server-1 is running."""
+def test_start_waits_for_a_killed_server_to_exit(shared_lab: RunningLab) -> None:
     for _ in range(3):
-        three.do(three.client.signal("server-1", "KILL"))
-        three.do(three.client.start_server("server-1"))
-    wait_for("all three serve", lambda: all(three.modes()), 20)
+        shared_lab.run(shared_lab.client.signal("server-1", "KILL"))
+        shared_lab.run(shared_lab.client.start_server("server-1"))
+    wait_for("all servers are serving", lambda: all(shared_lab.modes()), 20)

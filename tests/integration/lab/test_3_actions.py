@@ -1,4 +1,4 @@
-"""People act on a real lab over HTTP, and everybody's page shows what came of it, and how soon."""
+"""Tests of lab actions over HTTP, and of how soon their effects reach a browser."""
 
 from __future__ import annotations
 
@@ -26,173 +26,194 @@ def viewer(demo: Command) -> SignedInUser:
     return SignedInUser(demo.link("Viewers"))
 
 
-async def look(page: LiveClient) -> dict[str, Any]:
-    """The stage, once its nodes have a leader that knows so."""
-    await page.until("the bridge is live", lambda: page.values.get("status", {}).get("state") == "live", 40)
-    await page.until(
-        "somebody leads", lambda: leader(page) and page.values["diagram"]["nodes"][leader(page)].get("elected_at")
+async def wait_for_leader(browser: LiveClient) -> dict[str, Any]:
+    """Return the diagram once a node knows that it is the leader."""
+    await browser.until("the bridge is live", lambda: browser.values.get("status", {}).get("state") == "live", 40)
+    await browser.until(
+        "there is a leader",
+        lambda: leader(browser) and browser.values["diagram"]["nodes"][leader(browser)].get("elected_at"),
     )
-    return dict(page.values["diagram"])
+    return dict(browser.values["diagram"])
 
 
-def leader(page: LiveClient) -> str:
-    return str(page.values.get("diagram", {}).get("leader", ""))
+def leader(browser: LiveClient) -> str:
+    return str(browser.values.get("diagram", {}).get("leader", ""))
 
 
-async def post(person: SignedInUser, path: str, body: dict[str, Any] | None = None, **more: Any) -> tuple[int, Any]:
-    return await asyncio.to_thread(lambda: person.post(path, body, **more))
+async def post(user: SignedInUser, path: str, body: dict[str, Any] | None = None, **options: Any) -> tuple[int, Any]:
+    return await asyncio.to_thread(lambda: user.post(path, body, **options))
 
 
 async def test_stopping_the_leader_is_shown_within_half_a_second(
     demo: Command, operator: SignedInUser, viewer: SignedInUser
 ) -> None:
-    async with LiveClient(viewer, "status", "diagram", "summary") as page:
-        old = (await look(page))["leader"]
-        began = time.monotonic()
-        assert await post(operator, f"/api/nodes/{old}/stop") == (200, {"result": "ok"})
-        await page.until("another leads", lambda: leader(page) not in ("", old), 5)
-        took = time.monotonic() - began
-        latency_targets.assert_within("Stop, until the next leads in a frame", took, 0.5)
-        status, answer = await post(operator, "/api/nodes")
+    async with LiveClient(viewer, "status", "diagram", "summary") as browser:
+        old_leader = (await wait_for_leader(browser))["leader"]
+        started_at = time.monotonic()
+        assert await post(operator, f"/api/nodes/{old_leader}/stop") == (200, {"result": "ok"})
+        await browser.until("there is a new leader", lambda: leader(browser) not in ("", old_leader), 5)
+        elapsed_seconds = time.monotonic() - started_at
+        latency_targets.assert_within("Stop, until the next leads in a frame", elapsed_seconds, 0.5)
+        status, response = await post(operator, "/api/nodes")
         assert status == 201
-        await page.until("the new node", lambda: page.values["diagram"]["nodes"].get(answer["id"], {}).get("znode"))
+        await browser.until(
+            "the new node", lambda: browser.values["diagram"]["nodes"].get(response["id"], {}).get("znode")
+        )
 
 
 async def test_killing_the_leader_is_shown_when_its_session_has_expired(
     demo: Command, operator: SignedInUser, viewer: SignedInUser
 ) -> None:
-    async with LiveClient(viewer, "status", "diagram", "ensemble") as page:
-        stage = await look(page)
-        await page.until("the ensemble", lambda: page.values.get("ensemble", {}).get("tick"))
-        old = stage["leader"]
-        limit = (stage["nodes"][old]["timeout"] + page.values["ensemble"]["tick"]) / 1000 + 1
-        began = time.monotonic()
-        assert (await post(operator, f"/api/nodes/{old}/kill"))[0] == 200
-        await page.until("it is silent", lambda: page.values["diagram"]["nodes"][old]["state"] == "silent", 3)
-        await page.until("another leads", lambda: leader(page) not in ("", old), limit + 5)
-        took = time.monotonic() - began
-        latency_targets.assert_within("Kill, until the next leads in a frame", took, limit)
-        assert page.values["diagram"]["nodes"][old]["cause"] == "kill -9"
-        assert (await post(operator, f"/api/nodes/{old}/kill"))[0] == 409
-        assert (await post(operator, f"/api/nodes/{old}/dismiss"))[0] == 200
-        await page.until("it is off the stage", lambda: old not in page.values["diagram"]["nodes"])
-        assert (await post(operator, f"/api/nodes/{old}/dismiss"))[0] == 404
+    async with LiveClient(viewer, "status", "diagram", "ensemble") as browser:
+        diagram = await wait_for_leader(browser)
+        await browser.until("the ensemble", lambda: browser.values.get("ensemble", {}).get("tick"))
+        old_leader = diagram["leader"]
+        limit = (diagram["nodes"][old_leader]["timeout"] + browser.values["ensemble"]["tick"]) / 1000 + 1
+        started_at = time.monotonic()
+        assert (await post(operator, f"/api/nodes/{old_leader}/kill"))[0] == 200
+        await browser.until(
+            "it is silent", lambda: browser.values["diagram"]["nodes"][old_leader]["state"] == "silent", 3
+        )
+        await browser.until("there is a new leader", lambda: leader(browser) not in ("", old_leader), limit + 5)
+        elapsed_seconds = time.monotonic() - started_at
+        latency_targets.assert_within("Kill, until the next leads in a frame", elapsed_seconds, limit)
+        assert browser.values["diagram"]["nodes"][old_leader]["cause"] == "kill -9"
+        assert (await post(operator, f"/api/nodes/{old_leader}/kill"))[0] == 409
+        assert (await post(operator, f"/api/nodes/{old_leader}/dismiss"))[0] == 200
+        await browser.until(
+            "the node is removed from the diagram", lambda: old_leader not in browser.values["diagram"]["nodes"]
+        )
+        assert (await post(operator, f"/api/nodes/{old_leader}/dismiss"))[0] == 404
         assert (await post(operator, "/api/nodes"))[0] == 201
 
 
-async def test_pausing_and_resuming(demo: Command, operator: SignedInUser, viewer: SignedInUser) -> None:
-    async with LiveClient(viewer, "status", "diagram") as page:
-        stage = await look(page)
-        other = next(i for i, n in stage["nodes"].items() if n["state"] == "alive" and i != stage["leader"])
+async def test_node_can_be_paused_and_resumed(demo: Command, operator: SignedInUser, viewer: SignedInUser) -> None:
+    async with LiveClient(viewer, "status", "diagram") as browser:
+        diagram = await wait_for_leader(browser)
+        other = next(
+            item_id
+            for item_id, node in diagram["nodes"].items()
+            if node["state"] == "alive" and item_id != diagram["leader"]
+        )
         assert (await post(operator, f"/api/nodes/{other}/pause"))[0] == 200
-        await page.until("it is paused", lambda: page.values["diagram"]["nodes"][other]["state"] == "paused", 3)
+        await browser.until("it is paused", lambda: browser.values["diagram"]["nodes"][other]["state"] == "paused", 3)
         assert (await post(operator, f"/api/nodes/{other}/resume"))[0] == 200
-        await page.until("it is alive", lambda: page.values["diagram"]["nodes"][other]["state"] == "alive", 5)
+        await browser.until("it is alive", lambda: browser.values["diagram"]["nodes"][other]["state"] == "alive", 5)
 
 
-async def test_the_list_of_changes_names_the_node_that_made_them(
+async def test_changes_name_the_node_that_made_them(
     demo: Command, operator: SignedInUser, viewer: SignedInUser
 ) -> None:
-    async with LiveClient(viewer, "status", "diagram", "changes") as page:
-        await look(page)
-        status, answer = await post(operator, "/api/nodes")
+    async with LiveClient(viewer, "status", "diagram", "changes") as browser:
+        await wait_for_leader(browser)
+        status, response = await post(operator, "/api/nodes")
         assert status == 201
 
-        def made() -> list[tuple[str, str]]:
-            changes = page.values["changes"]["changes"].values()
-            return [(one["kind"], one["path"]) for one in changes if one.get("session_name") == answer["id"]]
+        def list_own_changes() -> list[tuple[str, str]]:
+            changes = browser.values["changes"]["changes"].values()
+            return [
+                (change["kind"], change["path"]) for change in changes if change.get("session_name") == response["id"]
+            ]
 
-        await page.until("it has joined the election", lambda: any("/election/" in path for _, path in made()))
-        assert (await post(operator, f"/api/nodes/{answer['id']}/stop"))[0] == 200
-        await page.until("it has left", lambda: any(kind == "deleted" for kind, _ in made()))
+        await browser.until(
+            "it has joined the election", lambda: any("/election/" in path for _, path in list_own_changes())
+        )
+        assert (await post(operator, f"/api/nodes/{response['id']}/stop"))[0] == 200
+        await browser.until("it has left", lambda: any(kind == "deleted" for kind, _ in list_own_changes()))
 
 
-async def test_a_client_in_the_labs_election_is_drawn_as_it_watches(demo: Command, viewer: SignedInUser) -> None:
-    """It stands behind all nodes, and watches the leader."""
+async def test_diagram_shows_the_watch_of_an_external_client(demo: Command, viewer: SignedInUser) -> None:
+    """The client joins last and watches the leader instead of its predecessor."""
     client = KazooClient(description.read(demo.path).hosts)
-    async with LiveClient(viewer, "status", "diagram") as page:
-        first = (await look(page))["leader"]
+    async with LiveClient(viewer, "status", "diagram") as browser:
+        first = (await wait_for_leader(browser))["leader"]
         await asyncio.to_thread(client.start, 20 * TIMEOUT_SCALE)
         try:
             path = await asyncio.to_thread(client.create, "/election/c_", ephemeral=True, sequence=True)
 
-            def own() -> dict[str, Any]:
-                nodes = page.values["diagram"]["nodes"].values()
+            def own_node() -> dict[str, Any]:
+                nodes = browser.values["diagram"]["nodes"].values()
                 return next((node for node in nodes if node.get("znode") == path), {})
 
-            await page.until("it is in line", lambda: own().get("place", 0) > 2)
-            assert "watches" not in own()
-            await asyncio.to_thread(client.exists, page.values["diagram"]["nodes"][first]["znode"], watch=print)
-            await page.until("its watch is drawn", lambda: own().get("watches") == [first])
+            await browser.until("it is in line", lambda: own_node().get("place", 0) > 2)
+            assert "watches" not in own_node()
+            await asyncio.to_thread(client.exists, browser.values["diagram"]["nodes"][first]["znode"], watch=print)
+            await browser.until("its watch is drawn", lambda: own_node().get("watches") == [first])
         finally:
             await asyncio.to_thread(client.stop)
 
 
 @pytest.mark.thorough
-async def test_the_quorum_is_kept_unless_one_insists(
+async def test_losing_the_quorum_needs_force(demo: Command, operator: SignedInUser, viewer: SignedInUser) -> None:
+    async with LiveClient(viewer, "status", "ensemble") as browser:
+        await browser.until(
+            "three servers are serving", lambda: browser.values.get("ensemble", {}).get("quorum", {}).get("up") == 3
+        )
+        first_follower, second_follower = [
+            item_id
+            for item_id in browser.values["ensemble"]["servers"]
+            if item_id != browser.values["ensemble"]["leader"]
+        ]
+        assert (await post(operator, f"/api/servers/{first_follower}/kill"))[0] == 200
+        status, response = await post(operator, f"/api/servers/{second_follower}/kill")
+        assert status == 409 and response["problem"]["code"] == "would-lose-quorum"
+        assert (await post(operator, f"/api/servers/{second_follower}/kill", {"force": True}))[0] == 200
+        await browser.until("no quorum", lambda: browser.values["status"]["state"] == "no-quorum", 15)
+        for server in (first_follower, second_follower):
+            assert (await post(operator, f"/api/servers/{server}/start"))[0] == 200
+        await browser.until("live again", lambda: browser.values["status"]["state"] == "live", 40)
+        await browser.until("three servers are serving", lambda: browser.values["ensemble"]["quorum"]["up"] == 3)
+
+
+async def test_unauthorized_and_invalid_actions_are_rejected(
     demo: Command, operator: SignedInUser, viewer: SignedInUser
 ) -> None:
-    async with LiveClient(viewer, "status", "ensemble") as page:
-        await page.until("three serve", lambda: page.values.get("ensemble", {}).get("quorum", {}).get("up") == 3)
-        one, two = [i for i in page.values["ensemble"]["servers"] if i != page.values["ensemble"]["leader"]]
-        assert (await post(operator, f"/api/servers/{one}/kill"))[0] == 200
-        status, answer = await post(operator, f"/api/servers/{two}/kill")
-        assert status == 409 and answer["problem"]["code"] == "would-lose-quorum"
-        assert (await post(operator, f"/api/servers/{two}/kill", {"force": True}))[0] == 200
-        await page.until("no quorum", lambda: page.values["status"]["state"] == "no-quorum", 15)
-        for server in (one, two):
-            assert (await post(operator, f"/api/servers/{server}/start"))[0] == 200
-        await page.until("live again", lambda: page.values["status"]["state"] == "live", 40)
-        await page.until("three serve", lambda: page.values["ensemble"]["quorum"]["up"] == 3)
-
-
-async def test_who_may_not_act_does_not(demo: Command, operator: SignedInUser, viewer: SignedInUser) -> None:
-    async with LiveClient(viewer, "status", "diagram") as page:
-        stage = await look(page)
-        ident = stage["leader"]
-        hello = page.frames_of_type("hello")[0]
+    async with LiveClient(viewer, "status", "diagram") as browser:
+        diagram = await wait_for_leader(browser)
+        leader_id = diagram["leader"]
+        hello = browser.frames_of_type("hello")[0]
         assert hello["role"] == "viewer" and "permissions" not in hello and "read_only" not in hello
-        assert (await post(viewer, f"/api/nodes/{ident}/kill"))[0] == 403
-        assert (await post(operator, f"/api/nodes/{ident}/kill", csrf=False))[0] == 403
+        assert (await post(viewer, f"/api/nodes/{leader_id}/kill"))[0] == 403
+        assert (await post(operator, f"/api/nodes/{leader_id}/kill", csrf=False))[0] == 403
         assert (await post(operator, "/api/nodes/node-99/kill"))[0] == 404
-        assert (await post(operator, f"/api/nodes/{ident}/dance"))[0] == 404
+        assert (await post(operator, f"/api/nodes/{leader_id}/dance"))[0] == 404
         await asyncio.sleep(0.5)
-        assert page.values["diagram"]["nodes"][ident]["state"] == "alive"
+        assert browser.values["diagram"]["nodes"][leader_id]["state"] == "alive"
 
 
 @pytest.mark.thorough
-async def test_an_action_without_a_bridge_says_that_nothing_was_done(demo: Command, operator: SignedInUser) -> None:
+async def test_action_outcome_is_unknown_if_the_bridge_hangs(demo: Command, operator: SignedInUser) -> None:
     bridge = demo.running()["bridge"]
-    async with LiveClient(operator, "status", "diagram") as page:
-        stage = await look(page)
+    async with LiveClient(operator, "status", "diagram") as browser:
+        diagram = await wait_for_leader(browser)
         os.kill(bridge, signal.SIGSTOP)
-        began = time.monotonic()
-        status, answer = await post(operator, f"/api/nodes/{stage['leader']}/pause")
-        assert status == 504 and answer["problem"]["code"] == "unknown"
-        assert 8 < time.monotonic() - began < 14 * TIMEOUT_SCALE
+        started_at = time.monotonic()
+        status, response = await post(operator, f"/api/nodes/{diagram['leader']}/pause")
+        assert status == 504 and response["problem"]["code"] == "unknown"
+        assert 8 < time.monotonic() - started_at < 14 * TIMEOUT_SCALE
         os.kill(bridge, signal.SIGKILL)
-        await page.until("it is back", lambda: page.bridge_state() == "up" and len(page.frames_of_type("hello")) > 1)
-        await look(page)
+        await browser.until(
+            "it reconnects", lambda: browser.bridge_state() == "up" and len(browser.frames_of_type("hello")) > 1
+        )
+        await wait_for_leader(browser)
 
 
-async def test_a_bridge_that_begins_again_knows_containers_and_ttl_znodes(
-    demo: Command, operator: SignedInUser
-) -> None:
-    """ZooKeeper shows clients all of them as persistent."""
-    wanted = {"plain": "persistent", "container": "container", "ttl": "ttl"}
-    for name, kind in wanted.items():
-        more = {"ttl": 3_600_000} if kind == "ttl" else {}
-        assert (await post(operator, "/api/znodes", {"path": f"/{name}", "kind": kind, **more}))[0] == 201
+async def test_container_and_ttl_types_survive_a_bridge_restart(demo: Command, operator: SignedInUser) -> None:
+    """ZooKeeper reports all of these to clients as persistent."""
+    expected_kinds = {"plain": "persistent", "container": "container", "ttl": "ttl"}
+    for name, kind in expected_kinds.items():
+        options = {"ttl": 3_600_000} if kind == "ttl" else {}
+        assert (await post(operator, "/api/znodes", {"path": f"/{name}", "kind": kind, **options}))[0] == 201
     topic = "children?path=%2F"
-    async with LiveClient(operator, "status", topic) as page:
+    async with LiveClient(operator, "status", topic) as browser:
 
         def kinds() -> dict[str, str]:
-            rows = page.values.get(topic, {}).get("rows", {})
-            return {name: rows.get(name, {}).get("kind") for name in wanted}
+            rows = browser.values.get(topic, {}).get("rows", {})
+            return {name: rows.get(name, {}).get("kind") for name in expected_kinds}
 
-        await page.until("all kinds are shown", lambda: kinds() == wanted)
-        await asyncio.to_thread(operator.get, "/api/history?path=/ttl")  # so this is written
+        await browser.until("all kinds are shown", lambda: kinds() == expected_kinds)
+        await asyncio.to_thread(operator.get, "/api/history?path=/ttl")  # This flushes the history to disk.
         os.kill(demo.running()["bridge"], signal.SIGKILL)
-        await page.until("another begins", lambda: len(page.frames_of_type("hello")) > 1)
-        await page.until("it follows the leader", lambda: page.values["status"].get("transactions"), 40)
-        await page.until("the same kinds are shown", lambda: kinds() == wanted)
+        await browser.until("the bridge restarts", lambda: len(browser.frames_of_type("hello")) > 1)
+        await browser.until("it follows the leader", lambda: browser.values["status"].get("transactions"), 40)
+        await browser.until("the same kinds are shown", lambda: kinds() == expected_kinds)

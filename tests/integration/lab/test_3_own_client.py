@@ -1,4 +1,4 @@
-"""`Test my client` in a demo: a right client passes, and of a wrong one it says what it did."""
+"""Tests of the "Test my client" scenario with a correct and an incorrect client."""
 
 from __future__ import annotations
 
@@ -17,13 +17,11 @@ from tests.support.stack import LiveClient
 
 pytestmark = pytest.mark.timeout(240 * TIMEOUT_SCALE)
 
-NODES = 1
-
 
 @contextmanager
-def client(address: str, kind: str) -> Iterator[None]:
-    """Such a client in an election of its own, which starts again when its session has ended."""
-    command = [sys.executable, "-m", "tests.support.students", kind, address, f"/own/{kind}", ""]
+def run_student_client(address: str, strategy: str) -> Iterator[None]:
+    """Run a client from `tests.support.students` in its own election."""
+    command = [sys.executable, "-m", "tests.support.students", strategy, address, f"/own/{strategy}", ""]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
         assert process.stdout is not None and process.stdout.readline() == b"joined\n"
         try:
@@ -32,39 +30,41 @@ def client(address: str, kind: str) -> Iterator[None]:
             process.kill()
 
 
-async def played(operator: SignedInUser) -> dict[str, Any]:
-    """The run after its end."""
-    async with LiveClient(operator, "scenario") as page:  # type: ignore[arg-type]
-        status, told = operator.post("/api/scenarios/my-client/run", {})
-        assert status < 300, told
+async def run_scenario(operator: SignedInUser) -> dict[str, Any]:
+    """Run the scenario and return the finished run."""
+    async with LiveClient(operator, "scenario") as browser:  # type: ignore[arg-type]
+        status, response = operator.post("/api/scenarios/my-client/run", {})
+        assert status < 300, response
 
-        def ended() -> bool:
-            play = page.values.get("scenario", {}).get("current", {})
-            return bool(play.get("ended_at"))
+        def has_ended() -> bool:
+            run = browser.values.get("scenario", {}).get("current", {})
+            return bool(run.get("ended_at"))
 
-        await page.until("it has ended", ended, 150)
-        play: dict[str, Any] = page.values["scenario"]["current"]
-        return play
+        await browser.until("it has ended", has_ended, 150)
+        run: dict[str, Any] = browser.values["scenario"]["current"]
+        return run
 
 
-async def test_a_right_client_passes_and_a_wrong_one_is_told_what_it_did(demo: Command, operator: SignedInUser) -> None:
-    def lens() -> dict[str, Any]:
+async def test_correct_client_passes_and_herd_client_fails(demo: Command, operator: SignedInUser) -> None:
+    def read_tracing() -> dict[str, Any]:
         return operator.get("/api/tracing")
 
-    def joined(group: str) -> bool:
-        return any(one.get("group") == group and not one.get("disconnected_at") for one in lens()["clients"])
+    def has_joined(group: str) -> bool:
+        return any(
+            traced.get("group") == group and not traced.get("disconnected_at") for traced in read_tracing()["clients"]
+        )
 
-    address = lens()["address"]
+    address = read_tracing()["address"]
     assert f"{address}  (traced on the Lab page" in demo.output
-    with client(address, "chain"):
-        wait_for("it is known", lambda: joined("/own/chain"))
-        play = await played(operator)
-        assert play["state"] == "passed", [play["message"], *play.get("checks", [])]
-        assert play["group"] == "/own/chain", "the figure shows this election"
-        assert play["steps"][-2]["result"].endswith(" has the lowest sequence number, so it leads.")
-    with client(address, "herd"):
-        wait_for("it is known", lambda: joined("/own/herd"))
-        play = await played(operator)
-    found = {fact["description"]: fact["actual"] for fact in play["checks"]}
-    assert play["state"] == "failed"
-    assert found["When an unrelated candidate left"] == "was notified", found
+    with run_student_client(address, "chain"):
+        wait_for("the client is traced", lambda: has_joined("/own/chain"))
+        run = await run_scenario(operator)
+        assert run["state"] == "passed", [run["message"], *run.get("checks", [])]
+        assert run["group"] == "/own/chain", "the diagram shows this election"
+        assert run["steps"][-2]["result"].endswith(" has the lowest sequence number, so it leads.")
+    with run_student_client(address, "herd"):
+        wait_for("the client is traced", lambda: has_joined("/own/herd"))
+        run = await run_scenario(operator)
+    actual_values = {check["description"]: check["actual"] for check in run["checks"]}
+    assert run["state"] == "failed"
+    assert actual_values["When an unrelated candidate left"] == "was notified", actual_values

@@ -56,7 +56,7 @@ def test_topic_is_empty_without_a_workload() -> None:
     cluster = SimulatedCluster()
     cluster.start_nodes(2)
     assert cluster.value("workload") == Workload("")
-    cluster.put("/tasks", b"somebody else's")
+    cluster.put("/tasks", b"foreign data")
     assert cluster.advance(1_000).value("workload") == Workload("")
     foreign = SimulatedCluster(lab=False)
     foreign.put("/tasks", encode_json(WorkloadSpec("run", 0, 10, 0, 20, "creating")))
@@ -209,7 +209,7 @@ def test_summary_reports_a_workload_that_was_already_running() -> None:
 
 def test_manual_write_to_tasks_is_an_ordinary_change() -> None:
     cluster = make_idle_cluster()
-    cluster.put("/tasks", b"somebody else's")
+    cluster.put("/tasks", b"foreign data")
     cluster.advance(4_000)
     assert cluster.headline == "/tasks was created (1)."
     cluster.put("/tasks", b"again")
