@@ -10,7 +10,7 @@ from pathlib import Path
 from tests.benchmarks.figures import Figure
 from tests.benchmarks.running import Rounds, main
 from tests.support.ensemble import RunningEnsemble
-from tests.support.labour import workload_lab
+from tests.support.workload_lab import workload_lab
 from zkbridge.protocol.workload import StartWorkload
 
 NODES, TASKS = 5, 5_000

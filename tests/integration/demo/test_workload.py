@@ -21,8 +21,8 @@ from tests.soak.transactions import committed
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import RunningEnsemble
 from tests.support.exactly_once import find_violations
-from tests.support.labour import WorkloadLab, workload_lab
 from tests.support.mirror_harness import running_mirror
+from tests.support.workload_lab import WorkloadLab, workload_lab
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.lab.workload.worker import LeadershipLostError, Master, NodeTasks, Worker, commit
 from zkbridge.model.workload import (
