@@ -21,7 +21,8 @@ SIZE = 2_000_000_000
 SECOND = 1_000
 """Changes that are written at once: those of one second."""
 
-DATA = """'{"host":"10.0.' || zxid % 251 || '.' || path % 251 || '","port":8080,"state":"up","updated":' || time_ms || '}'"""
+DATA = """'{"host":"10.0.' || zxid % 251 || '.' || path % 251 || '","port":8080,"state":"up","updated":'
+    || time_ms || '}'"""
 """As services write them: an address, a state and a time."""
 
 
@@ -30,7 +31,8 @@ def fill(store: ChangeStore, now: int) -> None:
 
     def put(rows: str) -> None:
         store._database.execute(
-            f"INSERT INTO recent BY NAME SELECT parent_hash: hash_path(parent), path_hash: hash_path(path(parent, name)), * FROM ({rows})"
+            f"INSERT INTO recent BY NAME SELECT parent_hash: hash_path(parent), path_hash: hash_path(path(parent, name)), "
+            f"* FROM ({rows})"
         )
         store.run_maintenance()
 
@@ -43,9 +45,13 @@ def fill(store: ChangeStore, now: int) -> None:
     parent = "parent: '/services/team-' || path % 1_000 || '/instances', name: 'i-' || path"
     put(f"SELECT zxid: 5, number: path, {made}, {parent} FROM range({PATHS}) AS _(path)")
     for first in range(6, CHANGES - WRITTEN, SORT_THRESHOLD_ROWS):
-        rows = f"SELECT i AS zxid, {now:d} + i AS time_ms, hash(i) % {PATHS} AS path FROM range({first}, {first + SORT_THRESHOLD_ROWS}) AS _(i)"
+        rows = (
+            f"SELECT i AS zxid, {now:d} + i AS time_ms, hash(i) % {PATHS} AS path "
+            f"FROM range({first}, {first + SORT_THRESHOLD_ROWS}) AS _(i)"
+        )
         put(
-            f"""SELECT zxid, number: 0, time_ms, kind: 'data', version: zxid % 99, session: (path % 500)::BIGINT, {parent},
+            f"""SELECT zxid, number: 0, time_ms, kind: 'data', version: zxid % 99, session: (path % 500)::BIGINT,
+                {parent},
             data: ({DATA})::BLOB FROM ({rows})"""
         )
 

@@ -36,21 +36,21 @@ def row(zxid: int, kind: str, path: str, session: int = 0, **fields: object) -> 
 
 
 def test_write_stats_report_busiest_subtrees_and_their_writers(store: ChangeStore) -> None:
-    beats = [row(number, "data", "/app/beat", 7, author="node-7") for number in range(100, 300)]
+    heartbeats = [row(number, "data", "/app/beat", 7, author="node-7") for number in range(100, 300)]
     jobs = [row(number, "created", f"/jobs/{number}", 8) for number in range(300, 400)]
     queue = [
         row(400 + index, kind, f"/queue/{index // 2}", 9)
         for index in range(100)
         for kind in [("created", "deleted")[index % 2]]
     ]
-    store.append([*beats, *jobs, *queue], NOW)
+    store.append([*heartbeats, *jobs, *queue], NOW)
     result = store.read_write_stats(ReadWriteStats(paths=["/app"]))
     subtrees = {subtree.path: subtree for subtree in result.subtrees}
     assert set(subtrees) == {"/app", "/app/beat", "/jobs", "/queue"}
-    beat = subtrees["/app/beat"]
+    heartbeat = subtrees["/app/beat"]
     jobs_stats = subtrees["/jobs"]
     queue_stats = subtrees["/queue"]
-    assert (beat.writes, beat.created, beat.writers) == (200, 0, [SessionWrites(7, "node-7", 200)])
+    assert (heartbeat.writes, heartbeat.created, heartbeat.writers) == (200, 0, [SessionWrites(7, "node-7", 200)])
     assert (jobs_stats.created, jobs_stats.deleted) == (100, 0) and (queue_stats.created, queue_stats.deleted) == (
         50,
         50,

@@ -42,7 +42,7 @@ def check_all_children(truth: Mapping[str, Znode], windows: Mapping[str, list[di
 
 
 def _kind(row: Mapping[str, Any]) -> str:
-    """Normalize 'unknown', which the bridge reports when it cannot tell a container or TTL znode from a persistent one."""
+    """Treat 'unknown' as persistent, which is how clients see containers and TTL znodes."""
     return "persistent" if row["kind"] == "unknown" else str(row["kind"])
 
 
@@ -254,7 +254,7 @@ def _is_prefix_of(logged: Sequence[_LoggedChange], ops: Sequence[Op]) -> bool:
 
 
 class _Segment:
-    """The log between two gaps. Zxids from ``low`` to ``high`` are required; ``min_zxid`` to ``max_zxid`` are allowed."""
+    """The log between two gaps. It must cover ``low`` to ``high``, and may cover ``min_zxid`` to ``max_zxid``."""
 
     def __init__(self, run: Run, min_zxid: int, low: int) -> None:
         self.name = f"run {run.name}, after zxid {low:#x}"

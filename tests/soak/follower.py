@@ -23,8 +23,7 @@ _CONNECTION_ERRORS = (OSError, TimeoutError, ConnectionClosed, InvalidHandshake,
 
 
 class Follower:
-    """Use it as ``async with Follower(stack, topics)``. ``wrong`` collects violations of invariants F and G and of the
-    protocol."""
+    """An async context manager that follows topics, and collects protocol violations and those of invariants F and G."""
 
     def __init__(self, stack: Stack, topics: list[str], logbook: Logbook | None = None) -> None:
         self.topics = list(topics)

@@ -38,8 +38,7 @@ class Run:
 
 
 class Logbook:
-    """``parts``: paths that together contain everything that changes. If the latest 1,000 entries leave a gap, the
-    entries of each path are requested."""
+    """Collect the change log. If the latest 1,000 entries leave a hole, request those of each path in ``parts``."""
 
     FULL_TOPIC = format_topic("changes", limit=1_000)
 

@@ -160,8 +160,7 @@ class SoakRun:
         return [*self.violations, *self.injector.violations]
 
     async def compare_tree(self, timeout_seconds: float) -> tuple[dict[str, Znode], list[str], float]:
-        """Read the whole tree, and wait for at most ``within`` seconds until the bridge's tree is equal. Returns the
-        tree that was read, the differences that are left, and the seconds."""
+        """Wait for the bridge's tree to equal a fresh read. Return that read, the differences and the seconds."""
         with self.injector.ensemble.client() as client:
             actual = truth.comparable(await asyncio.to_thread(read_all_znodes, client))
         started_at = time.monotonic()
@@ -198,8 +197,7 @@ class SoakRun:
         )
 
     async def _compare_memory(self) -> None:
-        """Check invariant H. There must be no writes, and the same tree, pages and topics as at the first
-        measurement."""
+        """Check invariant H. The writers must have stopped, and the subscriptions must be unchanged."""
         stats = self.stats
         started_at = time.monotonic()
         if stats.warm is None:
@@ -250,8 +248,7 @@ class SoakRun:
             self.violations.append(f"A: the self-check found {dump.mismatches} mismatches")
 
     def _check_log(self) -> list[str]:
-        """Compare the change log with the record of the writers and with the transaction logs, and compare these with
-        each other."""
+        """Cross-check the change log, the writers' record and the servers' transaction logs."""
         ensemble = self.injector.ensemble
         logged = transactions.committed([ensemble.home(server) for server in ensemble.processes])
         ops = checks.complete_record(record.read(self._writers.directory / "record"), logged)
@@ -293,10 +290,9 @@ async def start_soak_run(
     options: tuple[str, ...] = (),
     follow: bool = False,
 ) -> AsyncIterator[SoakRun]:
-    """Writers, a bridge behind relays, a web process and three pages, on a running ensemble. With ``follow``, the
-    bridge follows the leader, and records its transactions.
+    """Start writers, a proxied bridge, a web process and three clients on a running ensemble.
 
-    Afterwards, ``folder`` has the logs of the bridge and the web process.
+    With ``follow``, the bridge records the transaction stream. The logs are copied to ``directory`` afterwards.
     """
     history_root = directory if follow else None
     if follow:
@@ -340,7 +336,8 @@ def format_stats(stats: RunStats) -> str:
         )
     return (
         f"{f.writes} writes in {f.seconds:.0f} s ({f.writes / max(f.seconds, 1):.0f}/s), {len(f.faults)} faults; "
-        f"{f.znodes} znodes equal {f.convergence_seconds:.1f} s after the last; {f.changes} changes in {f.runs} runs of the "
+        f"{f.znodes} znodes equal {f.convergence_seconds:.1f} s after the last; {f.changes} changes in "
+        f"{f.runs} runs of the "
         f"bridge with {f.gaps} gaps, checked against {f.logged} in the servers' transaction logs; {f.stats} Stats "
         f"compared through frames; self-check: {f.checked} compared, {f.mismatches} wrong; {memory}; "
         f"timeouts x {TIMEOUT_SCALE:g}"

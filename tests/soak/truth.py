@@ -12,7 +12,7 @@ CONFIG = "/zookeeper/config"
 
 
 def comparable(znodes: dict[str, Znode]) -> dict[str, Znode]:
-    """Leave out what differs between servers: each writes the time of `CONFIG` by itself when it starts."""
+    """Leave out what differs between servers: each sets the mtime of `CONFIG` when it starts."""
     config = znodes.get(CONFIG)
     return znodes if config is None else znodes | {CONFIG: msgspec.structs.replace(config, mtime=0)}
 

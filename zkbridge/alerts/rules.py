@@ -198,7 +198,10 @@ def _check_session_churn(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
     if churn is None:
         return None
     qualifier = "About " if churn.estimated else "" if churn.complete else "At least "
-    message = f"{qualifier}{format_count(churn.ended, 'session')} ended within a minute, more than {_format_number(rule.above)}."
+    message = (
+        f"{qualifier}{format_count(churn.ended, 'session')} ended within a minute, "
+        f"more than {_format_number(rule.above)}."
+    )
     evaluation = _check_threshold(rule, churn.ended, message)
     # A lower bound can show that the threshold is exceeded, but not that it is met.
     return {"": evaluation if evaluation.is_breached or churn.complete else NO_DATA}

@@ -48,7 +48,8 @@ _CREATE_CHILD_WRITES = f"""CREATE OR REPLACE TEMP TABLE child_writes AS
 
 _CREATE_ZNODE_WRITES = f"""CREATE OR REPLACE TEMP TABLE znode_writes AS
     SELECT path(parent, name) AS path, session, {_SUMS}
-    FROM (SELECT *, {_IS_SESSION_CLOSE} AS is_session_close FROM changes WHERE {{span}} AND path_hash IN (SELECT hash_path(unnest($paths))))
+    FROM (SELECT *, {_IS_SESSION_CLOSE} AS is_session_close FROM changes
+        WHERE {{span}} AND path_hash IN (SELECT hash_path(unnest($paths))))
     GROUP BY parent, name, session"""
 
 
@@ -59,11 +60,13 @@ SELECT {{by}}, sum(
     * if(sort_key(zxid, number) = new_key, 1, -1)
 )::BIGINT
 FROM changes JOIN (
-    SELECT parent_hash, path_hash, max(sort_key(zxid, number)) AS new_key, max(sort_key(zxid, number)) FILTER (time_ms < $first) AS old_key
+    SELECT parent_hash, path_hash, max(sort_key(zxid, number)) AS new_key,
+        max(sort_key(zxid, number)) FILTER (time_ms < $first) AS old_key
     FROM changes WHERE kind IN ('created', 'data', 'deleted') AND (missing = '' OR size >= 0) AND time_ms <= $last
         AND {{where}}
     GROUP BY parent_hash, path_hash HAVING max(time_ms) >= $first
-) AS last ON changes.parent_hash = last.parent_hash AND changes.path_hash = last.path_hash AND sort_key(zxid, number) IN (new_key, old_key)
+) AS last ON changes.parent_hash = last.parent_hash AND changes.path_hash = last.path_hash
+    AND sort_key(zxid, number) IN (new_key, old_key)
 GROUP BY ALL"""
 
 
@@ -115,8 +118,12 @@ def read_write_stats(database: duckdb.DuckDBPyConnection, request: ReadWriteStat
 def _sum_subtree(database: duckdb.DuckDBPyConnection, path: str) -> SubtreeWrites:
     where = "true" if path == "/" else "parent = $path OR starts_with(parent, $path || '/')"
     is_root_of_subtree = "false" if path == "/" else "path = $path"
-    rows = f"SELECT * EXCLUDE parent FROM child_writes WHERE {where} UNION ALL SELECT * EXCLUDE path FROM znode_writes WHERE {is_root_of_subtree}"
-    query = f"""SELECT session, {_UNIQUE_AUTHOR} AS author, sum(writes)::BIGINT, sum(created)::BIGINT, sum(deleted)::BIGINT
+    rows = (
+        f"SELECT * EXCLUDE parent FROM child_writes WHERE {where} "
+        f"UNION ALL SELECT * EXCLUDE path FROM znode_writes WHERE {is_root_of_subtree}"
+    )
+    query = f"""SELECT session, {_UNIQUE_AUTHOR} AS author, sum(writes)::BIGINT, sum(created)::BIGINT,
+        sum(deleted)::BIGINT
         FROM ({rows}) GROUP BY session ORDER BY 3 DESC, session"""
     records = database.execute(query, {} if path == "/" else {"path": path}).fetchall()
     writes, created, deleted = (sum(row[column] for row in records) for column in (2, 3, 4))
@@ -139,7 +146,8 @@ WITH session_events AS (
     FROM (SELECT *, {ends} AS is_session_close FROM changes WHERE {span} AND session <> 0 AND {where})
     WHERE NOT is_session_close GROUP BY session
 )
-SELECT session, coalesce(nullif(name, ''), author, '') AS display_name, coalesce(writes, 0) AS writes, coalesce(created, 0),
+SELECT session, coalesce(nullif(name, ''), author, '') AS display_name, coalesce(writes, 0) AS writes,
+    coalesce(created, 0),
     coalesce(deleted, 0), coalesce(first, 0), coalesce(last, 0), coalesce(opened, 0), coalesce(timeout_ms, 0),
     coalesce(closed, 0), coalesce(zxid, 0), coalesce(expired, false), coalesce(client, '') AS address,
     coalesce(ended_by, '')

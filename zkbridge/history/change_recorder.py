@@ -407,7 +407,7 @@ class ChangeRecorder:
             self._resume_deadline = asyncio.get_running_loop().time() + RESUME_TIMEOUT_SECONDS
         return self._resume_info
 
-    # Queries. All of them raise `Refused` if the history is disabled or unavailable.
+    # Queries. All of them raise `CommandError` if the history is disabled or unavailable.
 
     async def read(self, request: ReadChanges) -> ChangePage:
         """Read a page of changes, including those that are still buffered."""

@@ -215,7 +215,10 @@ CREATE OR REPLACE MACRO path(parent, name) AS CASE parent WHEN '/' THEN '/' || n
 CREATE OR REPLACE MACRO sort_key(zxid, number) AS zxid::HUGEINT * 4294967296 + number;
 """
 
-_INSERT_ROWS = f"INSERT INTO recent SELECT {_HASHES}, * FROM ({_select_from_json(_ROW_COLUMNS)}) AS rows({', '.join(_ROW_COLUMNS)})"
+_INSERT_ROWS = (
+    f"INSERT INTO recent SELECT {_HASHES}, * FROM ({_select_from_json(_ROW_COLUMNS)}) "
+    f"AS rows({', '.join(_ROW_COLUMNS)})"
+)
 
 _INSERT_SESSION_EVENTS = f"INSERT INTO session_events {_select_from_json(_SESSION_EVENT_COLUMNS)}"
 
@@ -279,7 +282,8 @@ SELECT * FROM (
         FROM changes WHERE missing = 'pending'
         UNION ALL FROM changes WHERE missing = 'dropped' AND sort_key(zxid, number) IN (
             SELECT max(sort_key(zxid, number)) FROM changes
-            WHERE kind IN ('created', 'data', 'deleted') AND path_hash IN (SELECT path_hash FROM changes WHERE missing = 'dropped')
+            WHERE kind IN ('created', 'data', 'deleted')
+                AND path_hash IN (SELECT path_hash FROM changes WHERE missing = 'dropped')
             GROUP BY parent_hash, path_hash
         )
     ) ORDER BY size LIMIT {MAX_BACKFILL_ROWS}
@@ -359,11 +363,13 @@ UPDATE sorted SET data = NULL, missing = 'expired' WHERE {HAS_DIGEST} AND data I
     SELECT digest FROM (
         SELECT digest, max(replaced_zxid) AS last_used_zxid, max(size) AS bytes FROM (
             SELECT if({HAS_DIGEST}, data, NULL) AS digest, size,
-                lead(zxid, 1, 1::BIGINT << 62) OVER (PARTITION BY parent_hash, path_hash ORDER BY zxid, number) AS replaced_zxid
+                lead(zxid, 1, 1::BIGINT << 62) OVER (PARTITION BY parent_hash, path_hash ORDER BY zxid, number)
+                    AS replaced_zxid
             FROM changes WHERE kind IN ('created', 'data', 'deleted')
                 AND path_hash IN (SELECT path_hash FROM sorted WHERE {HAS_DIGEST})
         ) WHERE digest IS NOT NULL GROUP BY digest
-    ) QUALIFY sum(bytes) OVER (ORDER BY last_used_zxid, bytes DESC, digest) - bytes < sum(bytes) OVER () * {EVICTION_RATIO}
+    ) QUALIFY sum(bytes) OVER (ORDER BY last_used_zxid, bytes DESC, digest) - bytes
+        < sum(bytes) OVER () * {EVICTION_RATIO}
 )
 """
 
@@ -385,7 +391,8 @@ SELECT replace(path(parent, name), '/', chr(1)) AS path, * EXCLUDE (parent, name
 # A lower bound for the sequence counters of some parents, from all their recorded children, deleted ones included.
 _SELECT_SEQUENCE_COUNTERS = """
 SELECT parent, max(try_cast(right(name, 10) AS BIGINT)) + 1 FROM changes
-WHERE parent_hash IN (SELECT hash_path(path) FROM (SELECT unnest(?::VARCHAR[]) AS path)) AND zxid <= ? AND kind = 'created'
+WHERE parent_hash IN (SELECT hash_path(path) FROM (SELECT unnest(?::VARCHAR[]) AS path))
+    AND zxid <= ? AND kind = 'created'
     AND regexp_matches(name, '[0-9]{10}$')
 GROUP BY parent
 """
@@ -395,7 +402,8 @@ _CREATE_DIFF = """
 CREATE OR REPLACE TEMP TABLE diff AS
 SELECT replace(path(parent, name), '/', chr(1)) AS path, parent_hash, {states} FROM (
     SELECT *, sort_key(zxid, number) AS sort_key FROM changes WHERE {where} AND kind <> 'gap' AND zxid <= {last:d}
-        AND path_hash IN (SELECT path_hash FROM changes WHERE {where} AND kind <> 'gap' AND zxid > {first:d} AND zxid <= {last:d})
+        AND path_hash IN (SELECT path_hash FROM changes WHERE {where} AND kind <> 'gap'
+            AND zxid > {first:d} AND zxid <= {last:d})
 ) GROUP BY parent, name, parent_hash
 HAVING old_kind <> 'deleted' OR new_kind <> 'deleted' ORDER BY path
 """
@@ -436,7 +444,8 @@ GROUP BY session, parent, if(path_hash IN (SELECT path_hash FROM changes WHERE N
 """
 
 _SELECT_CONTAINERS_AND_TTLS = """
-SELECT path(parent, name), arg_max(znode_kind, sort_key(zxid, number)) AS last_kind, arg_max(ttl_ms, sort_key(zxid, number))
+SELECT path(parent, name), arg_max(znode_kind, sort_key(zxid, number)) AS last_kind,
+    arg_max(ttl_ms, sort_key(zxid, number))
 FROM changes WHERE kind IN ('created', 'deleted')
     AND path_hash IN (SELECT path_hash FROM changes WHERE znode_kind IN ('container', 'ttl'))
 GROUP BY parent, name HAVING last_kind IN ('container', 'ttl')
@@ -960,11 +969,17 @@ class ChangeStore:
         ).fetchall()
         if root_number is None:
             return before
-        condition = f"{_IN_SUBTREE} AND kind <> 'gap' AND zxid <= {zxid:d} AND sort_key(zxid, number) <= sort_key({zxid:d}, {root_number:d})"
+        condition = (
+            f"{_IN_SUBTREE} AND kind <> 'gap' AND zxid <= {zxid:d} "
+            f"AND sort_key(zxid, number) <= sort_key({zxid:d}, {root_number:d})"
+        )
         ((boundary,),) = self._database.execute(
             _SELECT_BEFORE_DELETIONS.format(until=condition, pause=MAX_DELETION_PAUSE_MS), _bind_path(path)
         ).fetchall()
-        first_deletion = f"SELECT zxid, number FROM changes WHERE {condition} AND sort_key(zxid, number) > {boundary:d} ORDER BY ALL LIMIT 1"
+        first_deletion = (
+            f"SELECT zxid, number FROM changes WHERE {condition} "
+            f"AND sort_key(zxid, number) > {boundary:d} ORDER BY ALL LIMIT 1"
+        )
         return min(before, *self._database.execute(first_deletion, _bind_path(path)).fetchall())
 
     def read_write_stats(self, request: ReadWriteStats) -> WriteStats:
@@ -1070,7 +1085,10 @@ class ChangeStore:
             time_ms = _query_int(database, f"SELECT max(time_ms) FROM sorted WHERE zxid <= {zxid:d}")
             database.execute(_DELETE_SUPERSEDED, {"zxid": zxid})
             database.execute("DELETE FROM counters WHERE path_hash NOT IN (SELECT path_hash FROM changes)")
-            values = f"parent_hash: hash_path(''), path_hash: hash_path('/'), zxid: {zxid:d}, number: {GAP_NUMBER}, time_ms: {time_ms:d}, kind: 'gap'"
+            values = (
+                f"parent_hash: hash_path(''), path_hash: hash_path('/'), "
+                f"zxid: {zxid:d}, number: {GAP_NUMBER}, time_ms: {time_ms:d}, kind: 'gap'"
+            )
             database.execute(f"INSERT INTO sorted BY NAME SELECT {values}")
             database.execute("DELETE FROM session_events WHERE zxid <= ?", [zxid])
             database.execute("UPDATE pruned SET zxid = ?", [zxid])

@@ -191,7 +191,7 @@ class FrameRecorder:
         """Return the segment that contains a point in time, or else the next one, or else the last one.
 
         Raises:
-            Refused: Recording is disabled or unavailable, or nothing has been recorded yet.
+            CommandError: Recording is disabled or unavailable, or nothing has been recorded yet.
         """
         if self._recorded_until_ms and at > self._recorded_until_ms - FLUSH_INTERVAL_SECONDS * 1000:
             with contextlib.suppress(StorageError):

@@ -167,7 +167,7 @@ class HistoryCommands:
         return DiffPage(entry_pairs, gaps, cursor)
 
     async def _refresh_access(self, paths: Collection[Path]) -> None:
-        """Recheck read access to the znodes, and raise `Refused` if that is not possible."""
+        """Recheck read access to the znodes, and raise `CommandError` if that is not possible."""
         if not await self._access.refresh(paths, SUBTREE_ACL_CHECK_TIMEOUT_SECONDS):
             message = "Zooscope cannot verify its read access to these znodes right now."
             raise CommandError("not-live", message, "Try again when Zooscope has reconnected.")

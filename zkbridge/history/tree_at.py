@@ -48,7 +48,8 @@ _ORDER_BY = {
     "number": "name",
     "newest": f"coalesce(arg_max(zxid, {_SORT_KEY}) FILTER (kind = 'created'), 0) DESC, name",
     "size": f"""
-        greatest(coalesce(arg_max({DATA_LENGTH}, {_SORT_KEY}) FILTER (kind IN ('created', 'data')), 0), 0) DESC, name""",
+        greatest(coalesce(arg_max({DATA_LENGTH}, {_SORT_KEY}) FILTER (kind IN ('created', 'data')), 0), 0)
+            DESC, name""",
 }
 
 _IS_CHILD = "parent_hash = hash_path($path) AND parent = $path AND name <> ''"
@@ -72,8 +73,10 @@ SELECT unnest([creation, written, acl]) FROM (
 """
 
 _SELECT_PRECEDING_KEYS = f"""
-SELECT max({_SORT_KEY}) {_FROM_CHANGES_UNTIL} AND kind IN ('created', 'deleted') AND number < {MIN_RECONCILED_NUMBER} GROUP BY parent
-UNION SELECT {_SORT_KEY} {_FROM_CHANGES_UNTIL} AND kind = 'deleted' AND number < {MIN_RECONCILED_NUMBER} AND time_ms > $at - {TOMBSTONE_TTL_MS}
+SELECT max({_SORT_KEY}) {_FROM_CHANGES_UNTIL} AND kind IN ('created', 'deleted')
+    AND number < {MIN_RECONCILED_NUMBER} GROUP BY parent
+UNION SELECT {_SORT_KEY} {_FROM_CHANGES_UNTIL} AND kind = 'deleted' AND number < {MIN_RECONCILED_NUMBER}
+    AND time_ms > $at - {TOMBSTONE_TTL_MS}
 """
 
 # The `Counters` of the znodes with the given paths and czxids; see `PastTreeReader._load_details`.
@@ -84,7 +87,8 @@ FROM (
     SELECT creation.path, cversion, aversion, coalesce(pzxid, czxid) AS start, coalesce(pzxid, czxid - 1) AS counted
     FROM (SELECT unnest($paths::VARCHAR[]) AS path, unnest($zxids::BIGINT[]) AS czxid) AS creation
     LEFT JOIN (
-        SELECT path(parent, name) AS path, czxid, arg_max(cversion, time_ms) AS cversion, arg_max(aversion, time_ms) AS aversion,
+        SELECT path(parent, name) AS path, czxid, arg_max(cversion, time_ms) AS cversion,
+            arg_max(aversion, time_ms) AS aversion,
             arg_max(pzxid, time_ms) AS pzxid
         FROM counters WHERE time_ms <= $at GROUP BY parent, name, czxid
     ) AS counters USING (path, czxid)
@@ -147,7 +151,10 @@ class PastTreeReader:
         ]
         if request.include_data and path in states:
             znodes[0] = self._load_details(znodes[0], get_last_write(states[path]), at_ms)
-        deleted = f"SELECT max({_SORT_KEY}) {_FROM_CHANGES_UNTIL} AND {_IS_CHILD} AND kind = 'deleted' AND number < {MIN_RECONCILED_NUMBER}"
+        deleted = (
+            f"SELECT max({_SORT_KEY}) {_FROM_CHANGES_UNTIL} AND {_IS_CHILD} "
+            f"AND kind = 'deleted' AND number < {MIN_RECONCILED_NUMBER}"
+        )
         deletion_keys = self._query(
             f"{deleted} AND time_ms > $at - {TOMBSTONE_TTL_MS} GROUP BY name LIMIT {MAX_RECENT_DELETIONS}",
             path=path,
@@ -219,7 +226,10 @@ class PastTreeReader:
         key = _ListingKey(request.path, request.at_ms, request.order, request.text)
         if key not in self._listings:
             where = _IS_CHILD if request.order == "size" else f"{_IS_CHILD} AND {_CREATES_OR_DELETES}"
-            query = f"SELECT name {_FROM_CHANGES_UNTIL} AND {where} GROUP BY name HAVING {_EXISTS} ORDER BY {_ORDER_BY[request.order]}"
+            query = (
+                f"SELECT name {_FROM_CHANGES_UNTIL} AND {where} "
+                f"GROUP BY name HAVING {_EXISTS} ORDER BY {_ORDER_BY[request.order]}"
+            )
             names = [name for (name,) in self._query(query, path=request.path, at=request.at_ms)]
             if request.order == "number":
                 names.sort(key=sequence_sort_key)
@@ -282,7 +292,10 @@ class PastTreeReader:
         )
         # Without stored counters, count all child changes, including those in the transaction that created the znode.
         cversion, aversion, pzxid = counter_records[0] if counter_records else (0, 0, znode.czxid - 1)
-        query = f"SELECT count(*), max(zxid) {_FROM_CHANGES_UNTIL} AND {_IS_CHILD} AND {_CREATES_OR_DELETES} AND zxid > $pzxid"
+        query = (
+            f"SELECT count(*), max(zxid) {_FROM_CHANGES_UNTIL} AND {_IS_CHILD} "
+            f"AND {_CREATES_OR_DELETES} AND zxid > $pzxid"
+        )
         ((child_changes, last_zxid),) = self._query(
             f"{query} AND number < {MIN_RECONCILED_NUMBER}", path=past_znode.path, at=at_ms, pzxid=pzxid
         )

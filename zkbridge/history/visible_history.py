@@ -72,7 +72,7 @@ class _Filter:
 
 
 class VisibleHistory:
-    """Offer the read methods of `ChangeRecorder`, filtered by the visibility policy. They raise `Refused` like the originals.
+    """Offer the read methods of `ChangeRecorder`, filtered by the visibility policy.
 
     Args:
         recheck: Rereads znodes and their ancestors, because no event reports a changed ACL.
