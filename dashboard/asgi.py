@@ -21,7 +21,7 @@ from dashboard.core import clusters
 from dashboard.core.database_threads import DatabaseThreadMiddleware
 from dashboard.core.proxies import ReverseProxyMiddleware
 from dashboard.core.static_files import StaticFiles
-from dashboard.decoding.decoders import DecodingService
+from dashboard.decoding.service import DecodingService
 from dashboard.live.hub import ClusterBoard, Hub
 from dashboard.live.origins import OriginMiddleware
 from dashboard.live.routing import websocket_urlpatterns

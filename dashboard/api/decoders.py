@@ -14,9 +14,9 @@ from dashboard.api.znodes import read_unredacted_znode, validate_path
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from dashboard.core.sharing import CapacityError
-from dashboard.decoding.decoders import DecodingService
 from dashboard.decoding.encodings import ENCODINGS
 from dashboard.decoding.layers import AUTO
+from dashboard.decoding.service import DecodingService
 from dashboard.decoding.worker_pool import WorkerError
 from zkbridge.protocol.base import Problem
 

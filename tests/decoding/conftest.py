@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from dashboard.decoding.decoders import DecodingService
+from dashboard.decoding.service import DecodingService
 
 InstallPlugins = Callable[..., None]
 

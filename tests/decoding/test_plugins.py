@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from dashboard.decoding.builtin import BUILTIN_DECODERS
-from dashboard.decoding.decoders import DecodingService
 from dashboard.decoding.layers import Decoded
+from dashboard.decoding.service import DecodingService
 from tests.decoding.conftest import InstallPlugins
 from tests.decoding.samples import PLAIN
 

@@ -14,7 +14,7 @@ import pytest
 
 from dashboard.core.sharing import CapacityError, Claimant
 from dashboard.decoding import messages, worker_pool
-from dashboard.decoding.decoders import DecodingService
+from dashboard.decoding.service import DecodingService
 from tests.decoding.samples import GZIP, PLAIN
 
 

@@ -19,7 +19,7 @@ from django.contrib.auth.models import User
 from django.core.exceptions import ImproperlyConfigured
 
 from dashboard.asgi import create_application
-from dashboard.decoding.decoders import DecodingService
+from dashboard.decoding.service import DecodingService
 from dashboard.live.consumer import CLOSE_FORBIDDEN
 from dashboard.live.hub import TOPIC_GRACE_SECONDS, ClusterBoard, Hub
 from dashboard.models import Grant

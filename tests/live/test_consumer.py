@@ -22,7 +22,7 @@ from dashboard.accounts.permissions import OPERATORS
 from dashboard.asgi import create_application
 from dashboard.core import csrf
 from dashboard.core.sharing import FairPool
-from dashboard.decoding.decoders import DecodingService
+from dashboard.decoding.service import DecodingService
 from dashboard.live import consumer
 from dashboard.live.consumer import CLOSE_FORBIDDEN
 from dashboard.live.hub import Hub

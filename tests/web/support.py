@@ -16,7 +16,7 @@ from django.test import AsyncClient
 from msgspec.structs import replace
 
 from dashboard.accounts import access_links
-from dashboard.decoding.decoders import DecodingService
+from dashboard.decoding.service import DecodingService
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster

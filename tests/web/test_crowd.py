@@ -15,7 +15,7 @@ from django.conf import settings
 from dashboard.accounts import access_links
 from dashboard.asgi import create_application
 from dashboard.core.addresses import parse_networks
-from dashboard.decoding.decoders import DecodingService
+from dashboard.decoding.service import DecodingService
 from dashboard.live import hub as hubs
 from dashboard.live.hub import Hub
 from tests.live.conftest import bridge, hub, socket_path

@@ -11,7 +11,7 @@ import msgspec
 import pytest
 
 from dashboard.core.sharing import FairQueue
-from dashboard.decoding.decoders import DecodingService
+from dashboard.decoding.service import DecodingService
 from tests.decoding.samples import GZIP, PLAIN
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
 from zkbridge.protocol.editing import ZnodeContents

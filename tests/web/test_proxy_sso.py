@@ -23,7 +23,7 @@ from dashboard import asgi
 from dashboard.accounts import access_links, permissions, sso, users
 from dashboard.core import addresses
 from dashboard.core.errors import RequestError
-from dashboard.decoding.decoders import DecodingService
+from dashboard.decoding.service import DecodingService
 from dashboard.live import consumer
 from dashboard.live.hub import Hub
 from dashboard.models import AuditEntry, SsoAccount
