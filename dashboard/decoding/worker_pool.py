@@ -24,7 +24,7 @@ IDLE_TIMEOUT_SECONDS = 60.0
 
 _INHERITED_VARIABLES = ("PATH", "LANG", "LC_ALL", "TZ", "TMPDIR", "HOME", "LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH")
 
-ResponseT = TypeVar("Answer", messages.DecodeResult, messages.DecoderList)
+ResponseT = TypeVar("ResponseT", messages.DecodeResult, messages.DecoderList)
 
 
 class WorkerError(Exception):

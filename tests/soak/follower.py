@@ -23,7 +23,7 @@ _CONNECTION_ERRORS = (OSError, TimeoutError, ConnectionClosed, InvalidHandshake,
 
 
 class Follower:
-    """An async context manager that follows topics, and collects protocol violations and those of invariants F and G."""
+    """Follow topics as an async context manager. Collect protocol violations and those of invariants F and G."""
 
     def __init__(self, stack: Stack, topics: list[str], logbook: Logbook | None = None) -> None:
         self.topics = list(topics)

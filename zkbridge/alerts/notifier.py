@@ -32,7 +32,7 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.alert_rules import DEFAULT_RULES, WEBHOOK_RECEIVER, Rule
 from zkbridge.protocol.base import CommandError, Ms
 
-T = TypeVar("Done")
+T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
