@@ -40,7 +40,7 @@ SEGMENT_CACHE_SECONDS = 3.0
 
 OVERVIEW_CACHE_SECONDS = 1.0
 
-T = TypeVar("Found")
+T = TypeVar("T")
 
 
 class RecordingCache:

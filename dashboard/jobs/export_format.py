@@ -26,7 +26,7 @@ MAX_ACL_BYTES = 1_000_000
 
 NO_ACL = msgspec.Raw(b"null")
 
-T = TypeVar("Kept")
+T = TypeVar("T")
 
 _CONTROL_CHARACTERS = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 _TRAILER_START = re.compile(rb'\s*\{\s*"end"')

@@ -115,7 +115,7 @@ def _normalize_acl(acl: Sequence[AclEntry], ignore_digests: bool) -> set[tuple[s
     return {(ace.scheme, mask_digest(ace).id if ignore_digests else ace.id, frozenset(ace.perms)) for ace in acl}
 
 
-T = TypeVar("Each")
+T = TypeVar("T")
 
 
 async def merge_by_path(

@@ -44,7 +44,7 @@ POLL_INTERVAL_SECONDS = 0.02
 
 TIMEOUT_SCALE_VARIABLE = "ZOOSCOPE_TIMEOUT_SCALE"
 
-T = TypeVar("Found")
+T = TypeVar("T")
 Value = TypeVar("Value", bound=Message)
 
 
