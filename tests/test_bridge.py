@@ -1,20 +1,104 @@
-"""The bridge as a whole."""
+"""The assembly of the bridge, with and without the lab."""
 
 from __future__ import annotations
 
 import asyncio
+import os
+import subprocess
+import sys
 from pathlib import Path
 
-from zkbridge.bridge import Bridge
+import pytest
+
+from zkbridge.bridge import Bridge, BridgeConfig
+from zkbridge.lab.description import LabDescription, LabInfo
+from zkbridge.lab.extension import LabExtension
 from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.model.hidden import PathFilter
+from zkbridge.protocol.calls import COMMANDS
+from zkbridge.runtime.connection import ConnectionConfig
+
+ROOT = Path(__file__).parent.parent
+
+# Load what the processes of "zooscope serve" load, and print the lab modules among them.
+LIST_LAB_MODULES = """
+import sys
+from pathlib import Path
+
+import django
+from django.core.management import load_command_class
+
+django.setup()
+for name in ("serve", "bridge", "web", "trace"):
+    load_command_class("dashboard", name)
+
+import dashboard.asgi
+import dashboard.urls
+from zkbridge.bridge import Bridge, BridgeConfig
+from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.runtime.connection import ConnectionConfig
+
+Bridge(BridgeConfig("demo", Path("socket"), ConnectionConfig(parse_connect_string("host"))))
+print([name for name in sys.modules if name.startswith("zkbridge.lab")])
+"""
 
 
-async def test_it_ends_though_it_is_woken_in_the_same_moment(tmp_path: Path) -> None:
-    """The end of its session wakes what looks at rights; that went on for ever then, and so did the process."""
-    bridge = Bridge(parse_connect_string("host"), tmp_path / "socket", "demo", None)
-    checking = asyncio.create_task(bridge._checking())
+@pytest.fixture
+def config(tmp_path: Path) -> BridgeConfig:
+    return BridgeConfig("demo", tmp_path / "socket", ConnectionConfig(parse_connect_string("host")))
+
+
+def test_serve_loads_no_lab_module(tmp_path: Path) -> None:
+    environment = os.environ | {"DJANGO_SETTINGS_MODULE": "dashboard.settings", "ZOOSCOPE_HOME": str(tmp_path)}
+    result = subprocess.run(
+        [sys.executable, "-c", LIST_LAB_MODULES], cwd=ROOT, env=environment, capture_output=True, text=True, timeout=60
+    )
+    assert result.stdout == "[]\n", result.stderr
+
+
+async def test_every_command_has_a_handler_in_the_lab(config: BridgeConfig, tmp_path: Path) -> None:
+    description = LabDescription("demo", 1_000, "host", (), str(tmp_path / "records"), str(tmp_path / "supervisor"))
+    assert Bridge(config, LabExtension(description)).services.dispatcher.handlers.keys() == COMMANDS.keys()
+
+
+async def test_only_lab_commands_lack_a_handler_without_the_lab(config: BridgeConfig) -> None:
+    handlers = Bridge(config).services.dispatcher.handlers
+    prefixes = {name.partition(".")[0] for name in COMMANDS.keys() - handlers.keys()}
+    assert prefixes == {"node", "server", "link", "lab", "scenario", "workload", "phone", "classroom"}
+    assert "node.dismiss" in handlers
+
+
+def test_lab_profile_omits_hidden_groups() -> None:
+    info = LabInfo(2_000, "/app/hush/locks", "/registry")
+    assert info.to_profile(PathFilter([], ["/app/hush"])) == info.to_profile()
+    profile = info.to_profile(PathFilter(["/app/hush"]))
+    assert (profile.election, profile.registry) == ("", "/registry")
+
+
+async def test_failed_task_stops_the_bridge_after_shutdown_and_cleanup(config: BridgeConfig) -> None:
+    steps = []
+
+    async def fail() -> None:
+        raise RuntimeError
+
+    async def shut_down() -> None:
+        steps.append("shutdown")
+
+    services = Bridge(config).services
+    services.tasks = [fail]
+    services.on_shutdown = [shut_down]
+    services.on_cleanup.connect(lambda: steps.append("cleanup"))
+    with pytest.raises(ExceptionGroup):
+        await services.run_until(asyncio.Event())
+    assert steps == ["shutdown", "cleanup"]
+
+
+async def test_acl_recheck_is_canceled_even_if_it_is_woken_at_the_same_time(config: BridgeConfig) -> None:
+    """Closing the session wakes the task. If that swallowed the cancellation, the process would never exit."""
+    published = Bridge(config).features.znodes.published
+    task = asyncio.create_task(published._recheck_acls())
     await asyncio.sleep(0.01)
-    bridge._looked_at.set()
-    checking.cancel()
-    await asyncio.wait([checking], timeout=0.5)
-    assert checking.cancelled()
+    published._needs_acl_check.set()
+    task.cancel()
+    await asyncio.wait([task], timeout=0.5)
+    assert task.cancelled()

@@ -21,12 +21,11 @@ from zkbridge.alerts.apprise import (
     validate_targets,
 )
 from zkbridge.alerts.notifier import MonitoringConfig, MonitoringService
-from zkbridge.cluster_state import ClusterState
-from zkbridge.mirror.change_log import ChangeLog
-from zkbridge.mirror.tree import Tree
+from zkbridge.bridge import Features
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Delivery
+from zkbridge.runtime.context import Context
 
 pytest.importorskip("apprise")
 
@@ -85,8 +84,8 @@ async def test_send_test_goes_to_every_target_of_a_receiver() -> None:
             AppriseTarget("ops", reachable_url),
         ),
     )
-    cluster_state = ClusterState(Tree(), ChangeLog(), "x", None, 0.0, {})
-    service = MonitoringService(config, cluster_state, NO_FILTER, lambda: 0.0)
+    monitor = Features(Context("x", 0.0), {}).alerts.monitor
+    service = MonitoringService(config, monitor, NO_FILTER, lambda: 0.0)
     assert service.receivers == ["ops"]
     assert await service.send_test("stale", Rule("stale"), "bob") == {"ops": "delivery failed", "URL 2": ""}
     assert len(receiver.received) == 2

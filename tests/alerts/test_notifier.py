@@ -14,14 +14,13 @@ import pytest
 from zkbridge.alerts.deduplication import AlertSnapshot
 from zkbridge.alerts.notifier import MonitoringConfig, MonitoringService
 from zkbridge.alerts.store import AlertStore, get_alert_directory
-from zkbridge.cluster_state import ClusterState
-from zkbridge.mirror.change_log import ChangeLog
-from zkbridge.mirror.tree import Tree
+from zkbridge.bridge import Features
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alert
 from zkbridge.protocol.topics import parse_topic
+from zkbridge.runtime.context import Context
 
 RULES = {"stale": Rule("stale", for_seconds=0, clear_for=0)}
 
@@ -33,16 +32,19 @@ class BridgeRun:
         self, directory: Path, hidden: PathFilter = NO_FILTER, now: float = 1_000_000.0, has_history: bool = True
     ) -> None:
         self.now = now
-        self.cluster_state = ClusterState(Tree(), ChangeLog(), "x", None, self.now, RULES)
+        context = Context("x", self.now)
+        self.inputs = context.inputs
+        self.topics = context.topics
+        self.features = Features(context, RULES)
         storage = {"history": str(directory)} if has_history else {"book": str(directory / "book")}
         config = MonitoringConfig("zoo", RULES, webhook="http://127.0.0.1:1/", **storage)
-        self.service = MonitoringService(config, self.cluster_state, hidden, lambda: self.now)
+        self.service = MonitoringService(config, self.features.alerts.monitor, hidden, lambda: self.now)
         self.service.open()
 
     async def set_session_state(self, state: Any) -> None:
-        self.cluster_state.on_session(SessionStatus(state, self.now, 1), self.now)
+        self.inputs.session.send(SessionStatus(state, self.now, 1), self.now)
         self.now += 1_500
-        self.cluster_state.tick(self.now)
+        self.inputs.tick.send(self.now)
         await self.service.process()
 
     @property
@@ -69,13 +71,13 @@ async def test_queued_messages_survive_a_restart(tmp_path: Path, has_history: bo
     first.stop()
     second = BridgeRun(tmp_path, has_history=has_history)
     assert second.messages == first.messages
-    value = msgspec.to_builtins(second.cluster_state.value(parse_topic("alerts"), second.now))
+    value = msgspec.to_builtins(second.topics.value(parse_topic("alerts"), second.now))
     assert value["firing"]["stale:"]["unknown"]
     await second.set_session_state("live")
     assert second.queued_states == ["firing", "resolved"]
     second.stop()
     third = BridgeRun(tmp_path, has_history=has_history)
-    assert not msgspec.to_builtins(third.cluster_state.value(parse_topic("alerts"), third.now)).get("firing")
+    assert not msgspec.to_builtins(third.topics.value(parse_topic("alerts"), third.now)).get("firing")
     assert third.messages == second.messages
     third.stop()
 
@@ -115,7 +117,7 @@ async def test_charts_recorded_without_hidden_paths_are_not_shown(tmp_path: Path
     now = 1_000_000.0
     for hidden in (NO_FILTER, PathFilter(["/secret"]), NO_FILTER):
         run = BridgeRun(tmp_path, hidden, now)
-        assert bool(run.cluster_state.alert_monitor.charts.value("10m").rows) == (now > 1_000_000.0 and not hidden)
+        assert bool(run.features.alerts.monitor.charts.value("10m").rows) == (now > 1_000_000.0 and not hidden)
         for _ in range(5):
             await run.set_session_state("live")
         assert run.service._time_series_store is not None
@@ -132,9 +134,9 @@ async def test_shutdown_saves_exactly_the_undelivered_messages(
     await first.set_session_state("stale")
     assert first.service._webhook is not None
     first.service._webhook._queue.clear()  # As if it had been delivered since the last save.
-    first.cluster_state.on_session(SessionStatus("live", first.now, 1), first.now)
+    first.inputs.session.send(SessionStatus("live", first.now, 1), first.now)
     first.now += 1_500
-    first.cluster_state.tick(first.now)
+    first.inputs.tick.send(first.now)
     first.stop()
     second = BridgeRun(tmp_path, has_history=False)
     assert second.queued_states == ["resolved"]
@@ -200,10 +202,10 @@ async def test_edited_rules_survive_a_restart_until_reset(
     first.stop()
     second = BridgeRun(tmp_path)
     assert second.service.edited_rules is not None and second.service.edited_rules.by == "bob"
-    assert list(second.cluster_state.alert_monitor.alerts.rules) == ["lost"]
+    assert list(second.features.alerts.monitor.alerts.rules) == ["lost"]
     assert second.messages == first.messages
     await second.service.change_rules(None, "bob")
-    assert list(second.cluster_state.alert_monitor.alerts.rules) == ["stale"]
+    assert list(second.features.alerts.monitor.alerts.rules) == ["stale"]
     second.stop()
 
 

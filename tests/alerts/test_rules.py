@@ -8,7 +8,6 @@ import msgspec
 
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.alerts.topic import AlertEvent
-from zkbridge.cluster_state import ClusterState
 from zkbridge.model.observations import Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.alerts import Alerts
@@ -20,10 +19,7 @@ class MonitoredCluster(SimulatedCluster):
     """A simulated cluster with custom alert rules."""
 
     def __init__(self, rules: dict[str, Rule], **options: Any) -> None:
-        super().__init__(**options)
-        self.cluster_state = ClusterState(self.tree, self.log, "demo", self.lab, self.now, rules)
-        if options.get("live", True):
-            self.cluster_state.on_session(SessionStatus("live", self.now, 1), self.now)
+        super().__init__(rules=rules, **options)
 
     @property
     def alerts(self) -> Alerts:
@@ -36,7 +32,7 @@ class MonitoredCluster(SimulatedCluster):
         return [alert.message for alert in self.alerts.firing.values()]
 
     def events(self) -> list[AlertEvent]:
-        return self.cluster_state.alert_monitor.alerts.drain_events()
+        return self.features.alerts.monitor.alerts.drain_events()
 
     def report_probes(self, **fields: Any) -> None:
         """Report a round of probes that includes metrics."""
@@ -52,19 +48,19 @@ class MonitoredCluster(SimulatedCluster):
             )
             for server_id in ("1", "2", "3")
         ]
-        self.cluster_state.on_probes(tuple(probes), self.now)
+        self.inputs.probes.send(tuple(probes), self.now)
 
     def run_seconds(self, count: int, **fields: Any) -> None:
         for _ in range(count):
             self.now += 1_000
             self.report_probes(**fields)
-            self.cluster_state.tick(self.now)
+            self.inputs.tick.send(self.now)
 
 
 def test_no_quorum_alert_records_its_start_and_end() -> None:
     cluster = MonitoredCluster({"quorum": Rule("no-quorum", "critical", for_seconds=3, clear_for=2)}).start_nodes(0)
     cluster.probe(s1="", s3="")
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     started_at = cluster.now
     cluster.advance(2_000)
     assert cluster.messages == [] and cluster.alerts.rules["quorum"].state == "pending"
@@ -135,7 +131,7 @@ def test_latency_is_unknown_without_metrics() -> None:
     cluster.run_seconds(2, latency=80.5)
     assert cluster.messages == [], "the servers may still report recent latency"
     for server_id in ("1", "2", "3"):
-        cluster.cluster_state.on_details(ServerMetricsReport(server_id, cluster.now), cluster.now)
+        cluster.inputs.server_metrics.send(ServerMetricsReport(server_id, cluster.now), cluster.now)
     cluster.run_seconds(2, latency=80.5)
     assert (
         "Server 1 has a latency of 80.5 ms on average since its role last changed, more than 50 ms." in cluster.messages
@@ -157,7 +153,7 @@ def test_recent_latency_is_preferred_to_the_lifetime_average() -> None:
         count = count + requests
         total = total + requests * latency_ms
         cluster.run_seconds(5, latency=0.4, outstanding=outstanding)
-        cluster.cluster_state.on_details(
+        cluster.inputs.server_metrics.send(
             ServerMetricsReport("1", cluster.now, "mntr", requests=MetricSummary(count, total)), cluster.now
         )
         cluster.run_seconds(1, latency=0.4, outstanding=outstanding)
@@ -196,7 +192,7 @@ def test_members_rule_fires_below_the_minimum() -> None:
     cluster.delete("/workers/b")
     cluster.advance(1_500)
     assert cluster.messages == ["/workers has 1 member, fewer than 2."]
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.advance(2_000)
     (alert,) = cluster.alerts.firing.values()
     assert alert.unknown and cluster.alerts.rules["workers"].state == "firing"
@@ -204,16 +200,16 @@ def test_members_rule_fires_below_the_minimum() -> None:
 
 def test_stale_rule_follows_the_bridge_connection() -> None:
     cluster = MonitoredCluster({"stale": Rule("stale", for_seconds=2, clear_for=0)})
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.advance(4_000)
     assert cluster.messages == ["Zooscope has lost its connection to the ensemble, so its data is stale."]
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     cluster.advance(1_500)
     assert cluster.messages == []
     unconnected = MonitoredCluster({"stale": Rule("stale", for_seconds=2, clear_for=0)}, live=False)
     unconnected.advance(5_000)
     assert unconnected.messages == [] and unconnected.alerts.rules["stale"].state == "unknown"
-    unconnected.cluster_state.on_session(
+    unconnected.inputs.session.send(
         SessionStatus("connecting", unconnected.now, problem=Problem("x", "No such host.")), unconnected.now
     )
     unconnected.advance(4_000)
@@ -239,9 +235,9 @@ def test_idle_cluster_does_not_invalidate_the_topic() -> None:
         "outside-quorum",
         "separate-installations",
     }
-    before = cluster.cluster_state.stamp(parse_topic("alerts"))
+    before = cluster.topics.stamp(parse_topic("alerts"))
     cluster.advance(20_000)
-    assert cluster.cluster_state.stamp(parse_topic("alerts")) == before
+    assert cluster.topics.stamp(parse_topic("alerts")) == before
 
 
 def test_restored_alert_fires_until_an_evaluation_resolves_it() -> None:
@@ -249,10 +245,10 @@ def test_restored_alert_fires_until_an_evaluation_resolves_it() -> None:
     before = MonitoredCluster(rules).start_nodes(0)
     before.probe(s1="")
     before.advance(4_000)
-    firing = before.cluster_state.alert_monitor.alerts.list_firing()
+    firing = before.features.alerts.monitor.alerts.list_firing()
     orphaned = msgspec.structs.replace(firing[0], rule="removed")
     after = MonitoredCluster(rules, live=False)
-    after.cluster_state.restore([*firing, orphaned], after.now)
+    after.features.alerts.monitor.restore([*firing, orphaned], after.now)
     assert after.messages == ["Server 1 is down: connection refused."]
     after.advance(5_000)
     (alert,) = after.alerts.firing.values()

@@ -10,8 +10,7 @@ import pytest
 from zkbridge.alerts.deduplication import AlertSnapshot
 from zkbridge.alerts.notifier import MonitoringConfig, MonitoringService
 from zkbridge.alerts.sender_election import SenderElection
-from zkbridge.cluster_state import ClusterState
-from zkbridge.mirror.change_log import ChangeLog
+from zkbridge.bridge import Features
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import NO_FILTER
@@ -19,6 +18,7 @@ from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.alert_rules import Rule
 from zkbridge.protocol.topics import parse_topic
+from zkbridge.runtime.context import Context
 from zkbridge.zookeeper.connection import ReplyCallback
 from zkbridge.zookeeper.requests import ZooKeeperRequest
 from zkbridge.zookeeper.session import Session
@@ -77,16 +77,21 @@ class Bridge:
 
     def __init__(self, ensemble: FakeEnsemble, now: float = 1_000_000.0) -> None:
         self.now = now
-        self.cluster_state = ClusterState(Tree(), ChangeLog(), "x", None, now, RULES)
+        context = Context("x", now)
+        self.inputs = context.inputs
+        self.topics = context.topics
+        self.features = Features(context, RULES)
         config = MonitoringConfig("zoo", RULES, webhook="http://127.0.0.1:1/")
         self.election = FakeElection(ensemble, self)
-        self.service = MonitoringService(config, self.cluster_state, NO_FILTER, lambda: self.now, self.election)
+        self.service = MonitoringService(
+            config, self.features.alerts.monitor, NO_FILTER, lambda: self.now, self.election
+        )
 
     async def observe(self, *states: Any) -> None:
         for state in states:
-            self.cluster_state.on_session(SessionStatus(state, self.now, 1), self.now)
+            self.inputs.session.send(SessionStatus(state, self.now, 1), self.now)
             self.now += 1_500
-            self.cluster_state.tick(self.now)
+            self.inputs.tick.send(self.now)
             await self.service.process()
 
     @property
@@ -181,7 +186,7 @@ async def test_topic_reports_which_instance_sends() -> None:
     first, second = await start_bridges(ensemble)
     await first.observe("stale")
     for bridge, sender in ((first, "this"), (second, "another")):
-        value = msgspec.to_builtins(bridge.cluster_state.value(parse_topic("alerts"), bridge.now))
+        value = msgspec.to_builtins(bridge.topics.value(parse_topic("alerts"), bridge.now))
         assert value["sender"] == sender and ("webhook" in value) == (sender == "this")
 
 

@@ -26,7 +26,7 @@ def start_cluster(*cases: Case) -> SimulatedCluster:
     for case in cases:
         for path, (owner, data) in case.before.items():
             cluster.put(path, data, owner, notify=False)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     return cluster.advance(20_000)
 
 
@@ -47,7 +47,7 @@ def get_group(cluster: SimulatedCluster, case: Case) -> Group:
 def probe_sessions(cluster: SimulatedCluster, *sessions: ClientConnection) -> None:
     """Report a probe of a standalone server with these connections."""
     probe = Probe(Member("1", "127.0.0.1", 2181), cluster.now, "standalone", sessions=sessions)
-    cluster.cluster_state.on_probes((probe,), cluster.now)
+    cluster.inputs.probes.send((probe,), cluster.now)
 
 
 LEADER_CASES = [case for case in CASES if any(name.startswith("*") for name in case.members)]
@@ -144,7 +144,7 @@ def flap(cluster: SimulatedCluster, changes: int) -> None:
         cluster.put("/kafka/controller", owner=(A, B)[number % 2])
         cluster.now += 10
         if number % 20 == 0:
-            cluster.cluster_state.tick(cluster.now)
+            cluster.inputs.tick.send(cluster.now)
 
 
 def test_cost_of_a_leader_change_does_not_grow_with_history() -> None:
@@ -195,7 +195,7 @@ def test_large_application_is_not_evaluated_on_every_change() -> None:
     cluster = start_cluster(patroni)
     for number in range(900):
         cluster.put(f"{patroni.path}/members/m{number}", b"{}", owner=100 + number, notify=False)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
 
     def write(times: int) -> None:
         for number in range(times):
@@ -279,7 +279,7 @@ def test_name_from_unreadable_data_is_removed_from_all_topics() -> None:
     cluster.advance(20_000)
     topics = ("summary", "groups", "timeline", "diagram", "sessions")
     assert all("secret-8" in str(cluster.value(topic)) for topic in topics[:4])
-    assert candidates[1] in cluster.cluster_state.used
+    assert candidates[1] in cluster.features.events.detector.data_sources
     znode = cluster.tree.get(candidates[1])
     assert znode is not None
     cluster.tree.apply({candidates[1]: msgspec.structs.replace(znode, data=b"", is_unreadable=True)})
@@ -294,7 +294,7 @@ def test_problem_is_dropped_when_its_source_becomes_unreadable() -> None:
     config = f"{patroni.path}/config"
     cluster.put(config, b'{"pause": true}')
     assert get_group(cluster, patroni).problems == ["Patroni is paused: it will not fail over."]
-    assert config in cluster.cluster_state.used
+    assert config in cluster.features.events.detector.data_sources
     cluster.tree.apply({config: Znode(is_unreadable=True)})
     cluster.notify_changes([ChangeEntry("acl", config, cluster.now)])
     assert get_group(cluster, patroni).problems == []

@@ -27,7 +27,7 @@ def start_without_leader(case: Case) -> SimulatedCluster:
             cluster.put(path, data, owner, notify=False)
         elif cluster.tree.get(parent := path.rpartition("/")[0]) is None:
             cluster.put(parent, b"", 0, notify=False)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     return cluster
 
 
@@ -65,7 +65,7 @@ def test_leader_znode_never_becomes_a_member(case: Case, has_data: bool) -> None
                     "standalone",
                     sessions=(make_session_seen(A, cluster.now),),
                 )
-                cluster.cluster_state.on_probes((probe,), cluster.now)
+                cluster.inputs.probes.send((probe,), cluster.now)
                 cluster.advance(200)
                 present, missing = list_names(cluster, case)
                 assert not present & FIXED_NAMES, steps

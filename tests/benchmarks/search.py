@@ -22,7 +22,6 @@ from websockets.asyncio.client import unix_connect
 
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.running import Rounds, main
-from zkbridge.bridge import search
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.znode import Znode, join, pack
 from zkbridge.protocol.base import Message, Ms
@@ -31,6 +30,7 @@ from zkbridge.protocol.search import Search
 from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.runtime.server import StreamServer
 from zkbridge.runtime.subscriptions import Values
+from zkbridge.znodes.publishing import run_searches
 from zkbridge.znodes.search import SearchStep, SearchTopics
 
 SECONDS = 6.0
@@ -193,7 +193,7 @@ async def meanwhile(tree: Tree, searching: bool) -> tuple[float, float, float, f
                 ticking.sent, ticking.stamps = due, ticking.stamps + 1
                 server.wake()
 
-        tasks = [asyncio.create_task(search(sought, next_look, server.wake)), asyncio.create_task(change())]
+        tasks = [asyncio.create_task(run_searches(sought, next_look, server.wake)), asyncio.create_task(change())]
         reader = await asyncio.create_subprocess_exec(
             sys.executable,
             "-m",

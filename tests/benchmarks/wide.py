@@ -10,11 +10,12 @@ import time
 from tests.benchmarks.figures import Figure, percentile
 from tests.benchmarks.forest import wide
 from tests.benchmarks.running import Rounds, main
-from zkbridge.cluster_state import ClusterState
+from zkbridge.bridge import Features
 from zkbridge.mirror.change_log import ChangeEntry, ChangeKind, ChangeLog
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode, name_of, pack
+from zkbridge.runtime.context import Context
 from zkbridge.runtime.subscriptions import INTERVAL, HubSubscriptions, Values
 from zkbridge.znodes.children_topic import ORDERS
 
@@ -40,11 +41,14 @@ class Board:
             if zxid
         }
         top = {"wide": pack(Znode(num_children=CHILDREN))}
-        self.cluster_state = ClusterState(self.tree, self.log, "bench", None, self.now)
+        context = Context("bench", self.now, self.tree, self.log)
+        self.inputs = context.inputs
+        self.topics = context.topics
+        Features(context)
         self.tree.adopt(FreshTree(pack(Znode(num_children=1)), {"/": top, "/wide": children}, set()), 1, CHILDREN)
-        self.cluster_state.on_session(SessionStatus("live", self.now, 1, CHILDREN), self.now)
+        self.inputs.session.send(SessionStatus("live", self.now, 1, CHILDREN), self.now)
         self.zxid = CHILDREN
-        self.subscriptions = HubSubscriptions(Values(self.cluster_state))
+        self.subscriptions = HubSubscriptions(Values(self.topics))
         self.subscriptions.subscribe(f"children?path=%2Fwide&offset={CHILDREN // 2 - 100}&order={order}")
 
     def frames(self) -> float:
@@ -69,8 +73,8 @@ class Board:
             entries.append(ChangeEntry(kind, path, self.now, self.zxid))
         changes = [self.log.append(entry) for entry in entries]
         began = time.process_time()
-        self.cluster_state.on_changes(changes, self.now)
-        self.cluster_state.tick(self.now)
+        self.inputs.changes.send(changes, self.now)
+        self.inputs.tick.send(self.now)
         return (time.process_time() - began) * 1000 + self.frames()
 
 

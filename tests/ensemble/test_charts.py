@@ -50,9 +50,9 @@ class MeasuredCluster(SimulatedCluster):
         self.requests = MetricSummary(self.requests.count + 10, self.requests.total_ms + 4 + self.random.random())
         for server_id in self.servers:
             totals = self.requests if self.reports_totals else None
-            self.cluster_state.on_details(ServerMetricsReport(server_id, self.now, requests=totals), self.now)
-        self.cluster_state.on_probes(tuple(probes), self.now)
-        self.cluster_state.tick(self.now)
+            self.inputs.server_metrics.send(ServerMetricsReport(server_id, self.now, requests=totals), self.now)
+        self.inputs.probes.send(tuple(probes), self.now)
+        self.inputs.tick.send(self.now)
 
     def charts(self, span: str = "10m") -> Charts:
         value = self.value(f"charts?span={span}")
@@ -96,7 +96,7 @@ def test_down_server_and_lost_connection_leave_gaps() -> None:
     for _ in range(3):
         cluster.advance_one_second()
     cluster.down = {"1"}
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     for _ in range(3):
         cluster.advance_one_second()
     cells = cluster.cells()
@@ -146,7 +146,7 @@ def test_long_span_changes_only_when_a_bucket_closes() -> None:
     stamps = set()
     for _ in range(120):
         cluster.advance_one_second()
-        stamps.add(cluster.cluster_state.stamp(parse_topic("charts?span=24h")))
+        stamps.add(cluster.topics.stamp(parse_topic("charts?span=24h")))
     assert len(stamps) <= 3
 
 

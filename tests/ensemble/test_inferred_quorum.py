@@ -23,7 +23,7 @@ class ExternalCluster(SimulatedCluster):
         self.times_out = False  # Whether unresponsive servers time out instead of refusing connections.
 
     def poll(self, epoch: int = 10, **modes: str) -> None:
-        self.cluster_state.on_probes(
+        self.inputs.probes.send(
             tuple(
                 Probe(
                     member,
@@ -42,10 +42,10 @@ class ExternalCluster(SimulatedCluster):
         for _ in range(count):
             self.now += 1_000
             self.poll(epoch, **modes)
-            self.cluster_state.tick(self.now)
+            self.inputs.tick.send(self.now)
 
     def set_session_state(self, state: str) -> None:
-        self.cluster_state.on_session(SessionStatus(state, self.now, 1), self.now)  # type: ignore[arg-type]
+        self.inputs.session.send(SessionStatus(state, self.now, 1), self.now)  # type: ignore[arg-type]
 
     @property
     def ensemble(self) -> Ensemble:
@@ -166,7 +166,7 @@ def test_charts_have_no_series_for_provisional_ids() -> None:
     cluster = ExternalCluster()
     poll_with_provisional_ids(cluster)
     cluster.poll_for(3, **UP)
-    charts = cluster.cluster_state.value(parse_topic("charts?span=10m"), cluster.now)
+    charts = cluster.topics.value(parse_topic("charts?span=10m"), cluster.now)
     assert isinstance(charts, Charts)
     assert {line.server for line in charts.lines} == {"", "1", "2", "3"}
 
@@ -181,17 +181,17 @@ def test_failed_commit_test_reports_a_stopped_leader_as_lost() -> None:
     cluster = ExternalCluster()
     stop_leader(cluster)
     stopped_at = cluster.now
-    assert [server.id for server in cluster.cluster_state.doubted] == ["1", "3"]
+    assert [server.id for server in cluster.features.ensemble.state.followers_of_unresponsive_leader()] == ["1", "3"]
     assert cluster.headline == "Server 2 stopped responding: connection refused (1)."
     assert cluster.value("status").state == "live"
-    cluster.cluster_state.on_pulse(False, cluster.now)
+    cluster.inputs.commit_test.send(False, cluster.now)
     status = cluster.value("status")
     assert (status.state, status.since) == ("no-quorum", stopped_at)
     assert status.problem.message == "Enough servers are up, but there is no leader. Writes fail until one is elected."
     assert cluster.headline.endswith("Writes are blocked until the ensemble elects a new leader.")
     for _ in range(7):
         cluster.poll_for(1, s1="follower", s3="follower")
-        cluster.cluster_state.on_pulse(False, cluster.now)
+        cluster.inputs.commit_test.send(False, cluster.now)
     assert cluster.alert_messages[0] == (
         "The ensemble has no leader: enough servers are up, but writes fail until one is elected."
     )
@@ -211,16 +211,16 @@ def test_failed_commit_test_reports_a_stopped_leader_as_lost() -> None:
 def test_passed_commit_test_keeps_an_unreachable_leader() -> None:
     cluster = ExternalCluster()
     stop_leader(cluster)
-    cluster.cluster_state.on_pulse(True, cluster.now)
+    cluster.inputs.commit_test.send(True, cluster.now)
     for _ in range(10):
         cluster.poll_for(1, s1="follower", s3="follower")
-        cluster.cluster_state.on_pulse(True, cluster.now)
+        cluster.inputs.commit_test.send(True, cluster.now)
     assert cluster.value("status").state == "live" and cluster.ensemble.quorum.has_quorum
     second = cluster.ensemble.servers["2"]
     assert cluster.ensemble.leader == "2" and second.role == "leading" and cluster.ensemble.epoch == 10
     assert second.reason == "the other servers follow it, but it does not respond to Zooscope: connection refused"
     assert cluster.alert_messages == [] and [term.leader for term in cluster.value("servers").terms.values()] == ["2"]
-    cluster.cluster_state.on_pulse(False, cluster.now)
+    cluster.inputs.commit_test.send(False, cluster.now)
     assert cluster.ensemble.leader == "" and cluster.ensemble.servers["2"].role == "down"
     cluster.poll_for(3, 11, s1="leader", s3="follower")
     assert cluster.ensemble.leader == "1"
@@ -318,22 +318,22 @@ def test_slow_leader_is_lost_only_after_commit_tests_keep_failing() -> None:
     cluster = ExternalCluster()
     cluster.times_out = True
     stop_leader(cluster)
-    cluster.cluster_state.on_pulse(False, cluster.now)
+    cluster.inputs.commit_test.send(False, cluster.now)
     assert cluster.value("status").state == "live" and "no quorum" not in cluster.displayed_text()
     for _ in range(6):
         cluster.poll_for(1, s1="follower", s3="follower")
-        cluster.cluster_state.on_pulse(False, cluster.now)
+        cluster.inputs.commit_test.send(False, cluster.now)
     assert cluster.value("status").state == "no-quorum"
 
 
 def test_paused_lab_servers_count_as_certainly_down() -> None:
     cluster = SimulatedCluster().start_nodes(1)
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     for server in "12":
         cluster.report(f"server-{server}", "spawned", pid=int(server))
         cluster.report(f"server-{server}", "asked", action="server.pause", by="ada")
     timed_out = [Probe(Member(server_id, "127.0.0.1", 2181), cluster.now, timed_out=True) for server_id in "12"]
-    cluster.cluster_state.on_probes(
+    cluster.inputs.probes.send(
         (*timed_out, Probe(Member("3", "127.0.0.1", 2183), cluster.now, "follower")), cluster.now
     )
     assert cluster.ensemble.quorum.message == "needs 2 of 3, has 1" and not cluster.ensemble.quorum.uncertain

@@ -25,7 +25,7 @@ def test_session_on_an_unreachable_server_is_not_reported_as_disconnected() -> N
     cluster.put("/app/worker", owner=7)
     reachable = Probe(Member("1", "a", 2181), cluster.now, "leader", zxid=1 << 32, sessions=())
     unreachable = Probe(Member("2", "b", 2181, address_certainty="guess"), cluster.now, timed_out=True)
-    cluster.cluster_state.on_probes((reachable, unreachable), cluster.now)
+    cluster.inputs.probes.send((reachable, unreachable), cluster.now)
     sessions = cluster.value("sessions")
     assert not sessions.connections
     assert sessions.sessions["0x7"].connected is None

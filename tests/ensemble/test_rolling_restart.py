@@ -11,7 +11,7 @@ from zkbridge.protocol.ensemble import RollingRestart
 
 def start_restart(cluster: SimulatedCluster, *, force: bool = False) -> SimulatedCluster:
     cluster.probe()
-    cluster.cluster_state.restart_plan.start(cluster.ensemble, "ann", cluster.now, force=force)
+    cluster.features.ensemble.restart_plan.start(cluster.ensemble, "ann", cluster.now, force=force)
     return cluster
 
 
@@ -52,15 +52,15 @@ def test_followers_restart_before_the_leader() -> None:
 
 def test_restart_waits_while_another_server_is_not_serving() -> None:
     cluster = start_restart(SimulatedCluster(lab=False))
-    cluster.cluster_state.restart_plan.skip("1", cluster.ensemble, cluster.now)
+    cluster.features.ensemble.restart_plan.skip("1", cluster.ensemble, cluster.now)
     assert progress(cluster).next == "3"
     cluster.advance(2_000).probe(s1="mute")
     assert progress(cluster).message == "Server 1 is not serving. Restarting server 3 now would lose the quorum."
     cluster.advance(2_000).probe(s1="follower")
     assert progress(cluster).safe
     with pytest.raises(CommandError, match="is not pending"):
-        cluster.cluster_state.restart_plan.skip("1", cluster.ensemble, cluster.now)
-    cluster.cluster_state.restart_plan.end(cluster.now)
+        cluster.features.ensemble.restart_plan.skip("1", cluster.ensemble, cluster.now)
+    cluster.features.ensemble.restart_plan.end(cluster.now)
     assert progress(cluster).ended_at == cluster.now
 
 

@@ -14,7 +14,7 @@ def roles(cluster: ExternalCluster) -> list[str]:
 def run_with_leader_report(cluster: ExternalCluster, seconds: int, synced_followers: int, **modes: str) -> None:
     for _ in range(seconds):
         cluster.poll_for(1, **modes)
-        cluster.cluster_state.on_details(
+        cluster.inputs.server_metrics.send(
             ServerMetricsReport("2", cluster.now, "mntr", followers=synced_followers), cluster.now
         )
 
@@ -59,8 +59,8 @@ def test_server_that_resets_connections_is_not_down_but_alerts_if_it_lasts() -> 
             Probe(cluster.members["2"], cluster.now, "leader"),
         ]
         limited = Probe(cluster.members["3"], cluster.now, reason="it resets connections", at_connection_limit=True)
-        cluster.cluster_state.on_probes((*others, limited), cluster.now)
-        cluster.cluster_state.tick(cluster.now)
+        cluster.inputs.probes.send((*others, limited), cluster.now)
+        cluster.inputs.tick.send(cluster.now)
     assert roles(cluster)[2] == "unknown"
     assert cluster.alert_messages == [
         "Server 3 stopped responding and may be outside the quorum: it resets connections."
@@ -119,7 +119,7 @@ def test_unreachable_leader_is_not_assumed_to_lead_a_later_epoch() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(2, s1="follower", s2="leader")
     cluster.poll_for(1, 11, s1="follower")
-    cluster.cluster_state.on_pulse(True, cluster.now)
+    cluster.inputs.commit_test.send(True, cluster.now)
     assert cluster.ensemble.leader == ""
     assert cluster.value("servers").leaderless_since is None
 
@@ -134,7 +134,7 @@ def test_standalone_servers_are_not_counted_as_a_quorum_before_the_configuration
 
 def test_separate_installations_raise_a_critical_alert_and_a_status_problem() -> None:
     cluster = ExternalCluster()
-    cluster.cluster_state.on_foreign_addresses([("other", 2181)])
+    cluster.inputs.foreign_addresses.send([("other", 2181)])
     cluster.poll_for(5, **UP)
     assert cluster.value("alerts").firing["separate-installations:"].severity == "critical"
     assert "other:2181" in cluster.value("status").problem.message
@@ -156,7 +156,7 @@ def test_loss_of_quorum_has_one_start_time() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(3, **UP)
     cluster.poll_for(1, s1="follower", s3="follower")
-    cluster.cluster_state.on_pulse(False, cluster.now)
+    cluster.inputs.commit_test.send(False, cluster.now)
     started = cluster.now
     cluster.poll_for(2, s1="follower", s3="follower")
     cluster.set_session_state("stale")
@@ -167,7 +167,9 @@ def test_loss_of_quorum_has_one_start_time() -> None:
 def test_loss_of_quorum_keeps_its_start_time_across_a_restart() -> None:
     cluster = ExternalCluster(live=False)
     started = cluster.now - 60_000
-    cluster.cluster_state.restore([Alert("no-quorum", "critical", started, started + 3_000, "No quorum.")], cluster.now)
+    cluster.features.alerts.monitor.restore(
+        [Alert("no-quorum", "critical", started, started + 3_000, "No quorum.")], cluster.now
+    )
     cluster.set_session_state("stale")
     cluster.poll_for(8, s1="looking")
     assert loss_start_times(cluster) == {started}

@@ -23,7 +23,7 @@ def test_server_metrics_are_published() -> None:
     cluster = SimulatedCluster()
     cluster.probe()
     missing = MissingMetrics("AdminServer", "its port is not known", "admin_port")
-    cluster.cluster_state.on_details(
+    cluster.inputs.server_metrics.send(
         ServerMetricsReport(
             "2",
             cluster.now,
@@ -62,7 +62,7 @@ def test_start_time_ignores_jitter() -> None:
     cluster = SimulatedCluster()
     cluster.probe()
     for jitter_ms in (0, 40, -70, 900):
-        cluster.cluster_state.on_details(
+        cluster.inputs.server_metrics.send(
             ServerMetricsReport("2", cluster.now, "mntr", serving_since=cluster.now - 60_000 + jitter_ms), cluster.now
         )
     assert servers(cluster).details["2"].serving == cluster.now - 60_000
@@ -71,7 +71,7 @@ def test_start_time_ignores_jitter() -> None:
 def test_metrics_of_a_down_server_are_discarded() -> None:
     cluster = SimulatedCluster()
     cluster.probe()
-    cluster.cluster_state.on_details(ServerMetricsReport("2", cluster.now, "mntr", 7), cluster.now)
+    cluster.inputs.server_metrics.send(ServerMetricsReport("2", cluster.now, "mntr", 7), cluster.now)
     cluster.probe(s2="")
     assert servers(cluster).details.keys() == {"1", "3"}
     cluster.probe(s2="follower")
@@ -82,7 +82,7 @@ def test_metrics_of_a_down_server_are_discarded() -> None:
 def test_election_gap_is_measured_from_the_kill() -> None:
     cluster = SimulatedCluster()
     cluster.probe()
-    cluster.cluster_state.on_details(
+    cluster.inputs.server_metrics.send(
         ServerMetricsReport("3", cluster.now, "mntr", elections=MetricSummary(1, 300.0), outages=MetricSummary(0, 0.0)),
         cluster.now,
     )
@@ -91,7 +91,7 @@ def test_election_gap_is_measured_from_the_kill() -> None:
     cluster.report("server-2", "exited", signal=9)
     killed_at = cluster.now
     cluster.advance(600)
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.probe(s2="", s3="looking", s1="looking")
     assert servers(cluster).leaderless_since == cluster.now
     cluster.now += 500
@@ -101,7 +101,7 @@ def test_election_gap_is_measured_from_the_kill() -> None:
     report = ServerMetricsReport(
         "3", cluster.now, "mntr", leading_since=killed_at + 900, elections=elections, outages=outages
     )
-    cluster.cluster_state.on_details(report, cluster.now)
+    cluster.inputs.server_metrics.send(report, cluster.now)
     value = servers(cluster)
     old, new = value.terms.values()
     assert (old.leader, old.epoch, old.reason, old.first_observed) == ("2", 5, "its process was killed", True)
@@ -146,12 +146,12 @@ def test_hierarchical_quorum_requires_a_majority_of_groups() -> None:
 
 def test_loss_of_a_hierarchical_quorum_is_reported() -> None:
     cluster = SimulatedCluster()
-    cluster.cluster_state.on_probes(grouped_probes(cluster.now, s2="leader"), cluster.now)
+    cluster.inputs.probes.send(grouped_probes(cluster.now, s2="leader"), cluster.now)
     cluster.advance(500)
-    cluster.cluster_state.on_probes(
+    cluster.inputs.probes.send(
         grouped_probes(cluster.now, s2="looking", s3="looking", s4="looking", s1="", s5=""), cluster.now
     )
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     assert cluster.value("ensemble").quorum.has_quorum is False
     assert servers(cluster).quorum.headline == "3 of 5 up: no quorum"
 

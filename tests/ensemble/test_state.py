@@ -188,7 +188,7 @@ def test_follower_with_the_last_zxid_of_the_previous_epoch_is_in_sync() -> None:
 
 def test_outdated_probe_makes_a_server_unknown() -> None:
     cluster = SimulatedCluster().start_nodes(1)
-    cluster.cluster_state.tick(cluster.now + 6_000)
+    cluster.inputs.tick.send(cluster.now + 6_000)
     cluster.now += 6_000
     assert {server.role for server in cluster.ensemble.servers.values()} == {"unknown"}
     assert cluster.ensemble.leader == ""
@@ -232,5 +232,5 @@ def test_server_removed_from_the_configuration_is_dropped() -> None:
 
 def test_ipv6_address_is_shown_in_brackets() -> None:
     cluster = SimulatedCluster(lab=False)
-    cluster.cluster_state.on_probes((Probe(Member("1", "fd00::1", 2181), cluster.now, "standalone"),), cluster.now)
+    cluster.inputs.probes.send((Probe(Member("1", "fd00::1", 2181), cluster.now, "standalone"),), cluster.now)
     assert cluster.ensemble.servers["1"].address == "[fd00::1]:2181"

@@ -40,7 +40,7 @@ def summarize_shuffled_failover(order: random.Random) -> str:
         by_source[source].pop(0)()
         if not by_source[source]:
             del by_source[source]
-        cluster.cluster_state.tick(cluster.now)
+        cluster.inputs.tick.send(cluster.now)
     return cluster.advance(100).headline
 
 
@@ -90,7 +90,7 @@ def test_initial_entry_closes_once_the_mirror_is_live() -> None:
     cluster = SimulatedCluster(live=False)
     cluster.probe()
     assert cluster.summary_entries[0].open
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     assert not cluster.summary_entries[0].open
     cluster.start_node("node-1")
     cluster.advance(12_000)
@@ -102,7 +102,7 @@ def test_initial_entry_closes_once_the_mirror_is_live() -> None:
 def test_initial_entry_includes_a_registry_of_persistent_services() -> None:
     cluster = SimulatedCluster(lab=False, live=False)
     cluster.put("/base/db/one", b'{"name":"db","id":"one","address":"10.0.0.9","port":5432}', notify=False)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     assert cluster.summary == ["1 member is in /base/db."]
     assert cluster.diagram.nodes == {}
     assert cluster.value("groups").groups["/base/db"].members[0].session == ""
@@ -117,7 +117,7 @@ def kill_two_servers(cluster: SimulatedCluster) -> list[str]:
         cluster.advance(300)
         cluster.probe(**modes)
         if server == "3":
-            cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+            cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
         headlines.append(cluster.headline)
         cluster.advance(1700)
         headlines.append(cluster.headline)
@@ -251,8 +251,8 @@ def apply_step(cluster: SimulatedCluster, step: str, node_id: str, number: int) 
         case "probe":
             cluster.probe(**{f"s{min(number, 3)}": "" if step.endswith("down") else "follower"})
         case "stale" | "live":
-            cluster.cluster_state.on_session(SessionStatus(step, cluster.now, number), cluster.now)  # type: ignore[arg-type]
+            cluster.inputs.session.send(SessionStatus(step, cluster.now, number), cluster.now)  # type: ignore[arg-type]
         case "dismiss":
-            cluster.cluster_state.dismiss(node_id, cluster.now)
+            cluster.features.overview.dismiss(node_id)
         case _:
             cluster.advance(number * 700)

@@ -30,17 +30,17 @@ class Harness:
     def __init__(self, directory: Path, cluster: SimulatedCluster) -> None:
         self.cluster = cluster
         self.problems = list[Problem | None]()
-        values = Values(cluster.cluster_state)
-        lab = cluster.lab is not None
+        values = Values(cluster.topics)
+        lab = cluster.features.context.profile.is_detailed
         self.recorder = FrameRecorder(
             HistoryConfig(str(directory), 1 << 30),
             values,
             NO_FILTER,
             lambda: cluster.now,
             self.problems.append,
-            cluster.cluster_state.marks.collect,
-            lab=lab,
-            list_sources=cluster.cluster_state.list_sources,
+            cluster.features.history.markers.collect,
+            is_detailed=lab,
+            list_sources=cluster.features.history.list_sources,
         )
 
     async def advance(self, ms: float) -> None:
@@ -123,7 +123,7 @@ async def test_full_segment_is_followed_by_another_without_a_gap(
 async def test_disabled_recorder_reports_that_it_is_disabled(tmp_path: Path) -> None:
     cluster = SimulatedCluster()
     disabled = FrameRecorder(
-        HistoryConfig(), Values(cluster.cluster_state), NO_FILTER, lambda: cluster.now, lambda problem: None, lab=True
+        HistoryConfig(), Values(cluster.topics), NO_FILTER, lambda: cluster.now, lambda problem: None, is_detailed=True
     )
     assert not (await disabled.overview(ReadOverview())).enabled
     with pytest.raises(CommandError, match="Recording is disabled"):
@@ -137,7 +137,7 @@ async def test_recording_waits_for_the_first_connection(tmp_path: Path) -> None:
     await asyncio.sleep(0.2)
     assert not harness.recorder._segment_start_ms
     connected_at = harness.cluster.now + 1_000
-    harness.cluster.advance(1_000).cluster_state.on_session(SessionStatus("live", connected_at, 1), connected_at)
+    harness.cluster.advance(1_000).inputs.session.send(SessionStatus("live", connected_at, 1), connected_at)
     async with asyncio.timeout(20 * TIMEOUT_SCALE):
         while not harness.recorder._segment_start_ms:
             harness.cluster.advance(10)
@@ -187,7 +187,7 @@ async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_
 
     cluster.tree.apply({"/locks": Znode(is_unreadable=True), member: None})
     cluster.advance(1_000)
-    cluster.cluster_state.on_protected(Revocation(["/locks"], [member]), cluster.now)
+    cluster.inputs.revocation.send(Revocation(["/locks"], [member]), cluster.now)
     harness.recorder.on_protected(["/locks"])
     await harness.advance(1_000)
     frames = await harness.frames(before)
@@ -228,7 +228,7 @@ async def test_application_alert_does_not_reveal_a_path_that_was_protected_later
     for _ in range(40):
         await harness.advance(2_000)
     before = cluster.now
-    alerts = cluster.cluster_state.alert_monitor.alerts
+    alerts = cluster.features.alerts.monitor.alerts
     assert "secret-name" in repr(alerts.value().firing)
     if has_ended:
         cluster.put(paths[-1], b'{"leader":1,"isr":[1]}')
@@ -237,7 +237,7 @@ async def test_application_alert_does_not_reveal_a_path_that_was_protected_later
         assert "secret-name" in repr(alerts.value().resolved)
 
     pruned = [change.path for change in cluster.tree.apply({"/apps": Znode(is_unreadable=True), paths[1]: None})]
-    cluster.cluster_state.on_protected(Revocation(["/apps"], pruned), cluster.now)
+    cluster.inputs.revocation.send(Revocation(["/apps"], pruned), cluster.now)
     harness.recorder.on_protected(["/apps"])
     await harness.advance(1_000)
     await harness.advance(1_000)

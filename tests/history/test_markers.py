@@ -9,7 +9,7 @@ from zkbridge.protocol.classroom import Classroom, Phone
 
 
 def collect_markers(cluster: SimulatedCluster) -> list[tuple[str, str]]:
-    return [(marker.kind, marker.message) for marker in cluster.cluster_state.marks.collect(cluster.now)]
+    return [(marker.kind, marker.message) for marker in cluster.features.history.markers.collect(cluster.now)]
 
 
 def test_failover_marks_the_kill_the_expiry_and_the_new_leader() -> None:
@@ -37,10 +37,12 @@ def test_each_classroom_leader_is_marked_once() -> None:
     cluster = SimulatedCluster()
     maple = Phone("in", cluster.now, 0)
     otter = Phone("in", cluster.now, 1, watches="maple")
-    cluster.cluster_state.on_class(Classroom("open", 4_000, {"maple": maple, "otter": otter}, "maple"))
-    cluster.cluster_state.on_class(Classroom("open", 4_000, {"otter": otter}))
+    cluster.lab.classroom_reported.send(Classroom("open", 4_000, {"maple": maple, "otter": otter}, "maple"))
+    cluster.lab.classroom_reported.send(Classroom("open", 4_000, {"otter": otter}))
     successor = Phone("in", cluster.now, 1, fired_at=cluster.now + 4_000, fired_by="maple")
     for _ in range(2):
-        cluster.cluster_state.on_class(Classroom("open", 4_000, {"otter": successor}, "otter"))
-    markers = [(marker.at - cluster.now, marker.message) for marker in cluster.cluster_state.marks.collect(cluster.now)]
+        cluster.lab.classroom_reported.send(Classroom("open", 4_000, {"otter": successor}, "otter"))
+    markers = [
+        (marker.at - cluster.now, marker.message) for marker in cluster.features.history.markers.collect(cluster.now)
+    ]
     assert markers == [(0, "maple leads /class"), (4_000, "otter leads /class")]

@@ -83,9 +83,9 @@ def test_a_killed_node_is_silent_then_dead_then_dismissed() -> None:
     dead = cluster.diagram.nodes["node-1"]
     assert (dead.state, dead.znode, dead.detection_ms, dead.slot) == ("dead", "/election/c_0000000000", 4200.0, 0)
     assert dead.actions == ["start", "dismiss"]
-    assert cluster.cluster_state.dismiss("node-1", cluster.now)
+    assert cluster.features.overview.dismiss("node-1")
     assert "node-1" not in cluster.diagram.nodes
-    assert not cluster.cluster_state.dismiss("node-1", cluster.now)
+    assert not cluster.features.overview.dismiss("node-1")
     assert cluster.diagram.nodes["node-2"].slot == 1
     cluster.start_node("node-4")
     assert cluster.diagram.nodes["node-4"].slot == 0
@@ -96,7 +96,7 @@ def test_expiry_reported_by_the_leader_overrides_the_estimate() -> None:
     kill(cluster, "node-1")
     expires_at = cluster.now + 3_333
     session = cluster.sessions["node-1"]
-    cluster.cluster_state.on_probes(
+    cluster.inputs.probes.send(
         (
             Probe(
                 Member("2", "127.0.0.1", 2182),
@@ -120,7 +120,7 @@ def test_expiry_estimate_uses_the_last_heartbeat() -> None:
     last_seen = cluster.now + 400
     sessions = (make_session_seen(cluster.sessions["node-2"], last_seen),)
     probe = Probe(Member("2", "127.0.0.1", 2182), last_seen, "leader", zxid=LEADER_ZXID, sessions=sessions)
-    cluster.cluster_state.on_probes((probe,), cluster.now)
+    cluster.inputs.probes.send((probe,), cluster.now)
     node = cluster.diagram.nodes["node-2"]
     assert (node.state, node.since, node.last_seen_at) == ("paused", paused_at - 3, last_seen)
     assert node.expires_at is not None and node.expires_at >= last_seen + SESSION_TIMEOUT_MS
@@ -132,7 +132,7 @@ def test_node_without_recent_heartbeats_is_silent() -> None:
     last_seen = cluster.now - SESSION_TIMEOUT_MS * 0.8
     sessions = (make_session_seen(cluster.sessions["node-2"], last_seen),)
     probe = Probe(Member("2", "127.0.0.1", 2182), cluster.now, "leader", zxid=LEADER_ZXID, sessions=sessions)
-    cluster.cluster_state.on_probes((probe,), cluster.now)
+    cluster.inputs.probes.send((probe,), cluster.now)
     node = cluster.diagram.nodes["node-2"]
     assert (node.state, node.since, node.cause) == ("silent", last_seen, "unresponsive")
     assert node.actions == ["stop", "kill", "pause"]
@@ -279,7 +279,7 @@ def test_only_watches_that_servers_listed_are_drawn() -> None:
     assert drawn_watches(cluster) == {}
     first_server = {first: [8, 9], "/elsewhere": [10]}
     second_server = {second: [9], third: [9]}
-    cluster.cluster_state.on_watches(ListedWatches(cluster.now, cluster.zxid, (first_server, second_server)))
+    cluster.inputs.watches.send(ListedWatches(cluster.now, cluster.zxid, (first_server, second_server)))
     assert drawn_watches(cluster) == {"0x8": ["0x7"], "0x9": ["0x7", "0x8"]}
     assert cluster.value("diagram?group=%2Flocks").watches_listed_at is None
     cluster.advance(10_000)
@@ -300,8 +300,8 @@ def test_traced_watches_override_listed_ones() -> None:
         10: {"data_watches": {second}, "disconnected_at": cluster.now},
     }
     for session, fields in traces.items():
-        cluster.cluster_state.on_client(ClientTrace(session, "h:1", cluster.now, cluster.now, **fields))  # type: ignore[arg-type]
-    cluster.cluster_state.on_watches(ListedWatches(cluster.now, cluster.zxid, ({second: [8, 10]},)))
+        cluster.features.tracing.client_traced.send(ClientTrace(session, "h:1", cluster.now, cluster.now, **fields))  # type: ignore[arg-type]
+    cluster.inputs.watches.send(ListedWatches(cluster.now, cluster.zxid, ({second: [8, 10]},)))
     assert drawn_watches(cluster) == {"0x8": ["0x7"], "0x9": ["0x7", "0x8", "0xa"]}
     assert [node.traced for node in cluster.value("diagram?group=%2Flocks").nodes.values()] == [False, True, True, True]
 
@@ -309,9 +309,7 @@ def test_traced_watches_override_listed_ones() -> None:
 def test_listed_watches_are_matched_with_the_chroot() -> None:
     cluster = SimulatedCluster(lab=False)
     first, _ = create_contenders(cluster, 7, 8)
-    cluster.cluster_state.on_watches(
-        ListedWatches(cluster.now, cluster.zxid, ({f"/app{first}": [8], first: [7]},), "/app")
-    )
+    cluster.inputs.watches.send(ListedWatches(cluster.now, cluster.zxid, ({f"/app{first}": [8], first: [7]},), "/app"))
     assert drawn_watches(cluster) == {"0x8": ["0x7"]}
 
 
@@ -344,7 +342,7 @@ def test_cause_of_departure_is_refined_by_server_evidence() -> None:
         leader = Probe(
             Member("2", "h", 2182), cluster.now, "leader", zxid=LEADER_ZXID, sessions=connections, expiries=expiries
         )
-        cluster.cluster_state.on_probes((leader,), cluster.now)
+        cluster.inputs.probes.send((leader,), cluster.now)
         return str(cluster.value("diagram?group=%2Flocks").nodes["0x7"].cause)
 
     started_at = cluster.now
@@ -423,7 +421,7 @@ def test_slots_never_move(steps: list[tuple[str, int]]) -> None:
             cluster.expire(name)
             alive.discard(name)
         elif step == "d" and name in slots and name not in alive:
-            cluster.cluster_state.dismiss(name, cluster.now)
+            cluster.features.overview.dismiss(name)
         elif step == "s":
             cluster.advance(300)
         diagram = cluster.diagram
@@ -471,21 +469,21 @@ def test_participant_state_follows_the_classroom_topic() -> None:
         nodes = cluster.value("diagram?group=%2Fclass").nodes.values()
         return {node.znode: (node.state, node.cause) for node in nodes}
 
-    cluster.cluster_state.on_class(Classroom("open", SESSION_TIMEOUT_MS, phones, "ember"))
+    cluster.lab.classroom_reported.send(Classroom("open", SESSION_TIMEOUT_MS, phones, "ember"))
     sessions = tuple(make_session_seen(0x500 + n, last_seen) for n in range(2))
     probe = Probe(Member("2", "127.0.0.1", 2182), cluster.now, "leader", zxid=LEADER_ZXID, sessions=sessions)
-    cluster.cluster_state.on_probes((probe,), cluster.now)
+    cluster.inputs.probes.send((probe,), cluster.now)
     assert states() == dict.fromkeys(paths.values(), ("alive", ""))
 
-    before = cluster.cluster_state.stamp(parse_topic("diagram?group=%2Fclass"))
+    before = cluster.topics.stamp(parse_topic("diagram?group=%2Fclass"))
     crashed = phones | {"ember": Phone("silent", cluster.now, 0, reason="crashed")}
-    cluster.cluster_state.on_class(Classroom("open", SESSION_TIMEOUT_MS, crashed, "ember"))
-    assert cluster.cluster_state.stamp(parse_topic("diagram?group=%2Fclass")) != before, "subscribers must be notified"
+    cluster.lab.classroom_reported.send(Classroom("open", SESSION_TIMEOUT_MS, crashed, "ember"))
+    assert cluster.topics.stamp(parse_topic("diagram?group=%2Fclass")) != before, "subscribers must be notified"
     assert states() == {paths["ember"]: ("silent", "crashed"), paths["basil"]: ("alive", "")}
 
     cluster.delete(paths["ember"])
     departed = phones | {"ember": Phone("gone", cluster.now, 0, reason="crashed")}
-    cluster.cluster_state.on_class(Classroom("open", SESSION_TIMEOUT_MS, departed, "basil"))
+    cluster.lab.classroom_reported.send(Classroom("open", SESSION_TIMEOUT_MS, departed, "basil"))
     assert states()[paths["ember"]][0] == "dead"
-    cluster.cluster_state.on_class(Classroom("open", SESSION_TIMEOUT_MS, {"basil": phones["basil"]}, "basil"))
+    cluster.lab.classroom_reported.send(Classroom("open", SESSION_TIMEOUT_MS, {"basil": phones["basil"]}, "basil"))
     assert list(states()) == [paths["basil"]], "dead participants must not carry over to the next class"

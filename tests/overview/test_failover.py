@@ -18,7 +18,7 @@ TIMEOUT_MS = 30_000
 
 def probe(cluster: SimulatedCluster, *sessions: ClientConnection) -> None:
     result = Probe(Member("1", "127.0.0.1", 2181), cluster.now, "standalone", sessions=sessions)
-    cluster.cluster_state.on_probes((result,), cluster.now)
+    cluster.inputs.probes.send((result,), cluster.now)
 
 
 def end_session(cluster: SimulatedCluster) -> None:
@@ -38,7 +38,7 @@ def get_timing(cluster: SimulatedCluster) -> FailoverTiming | None:
 
 
 def report(cluster: SimulatedCluster, **fields: object) -> None:
-    cluster.cluster_state.on_transactions([Transaction(1, cluster.now, A, **fields)], "", cluster.now)  # type: ignore[arg-type]
+    cluster.inputs.transactions.send([Transaction(1, cluster.now, A, **fields)], "", cluster.now)  # type: ignore[arg-type]
 
 
 def test_detection_is_reported_as_not_included_without_evidence() -> None:
@@ -96,7 +96,7 @@ def test_resignation_is_not_presented_as_a_crash() -> None:
 def test_failover_across_a_connection_gap_has_no_timing() -> None:
     cluster = start_cluster(PATRONI)
     end_session(cluster)
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.advance(5_000)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     assert elect_successor(cluster) is None

@@ -27,7 +27,7 @@ def start_herd(cluster: SimulatedCluster, *names: str) -> None:
 
 
 def herd_diagram(cluster: SimulatedCluster) -> Diagram:
-    value = cluster.cluster_state.value(parse_topic(format_topic("diagram", group=HERD)), cluster.now)
+    value = cluster.topics.value(parse_topic(format_topic("diagram", group=HERD)), cluster.now)
     assert isinstance(value, Diagram)
     return value
 
@@ -42,7 +42,7 @@ def test_herd_is_separate_from_the_main_election() -> None:
     nodes = herd_diagram(cluster).nodes
     assert [node.watches for node in nodes.values()] == [[], ["node-4"], ["node-4"]]
     assert [node.place for node in nodes.values()] == [1, 2, 3] and all(node.lab for node in nodes.values())
-    assert [cluster.cluster_state.group_of(node_id) for node_id in ("node-1", "node-5", "node-9")] == [
+    assert [cluster.features.overview.get_group_of(node_id) for node_id in ("node-1", "node-5", "node-9")] == [
         "/election",
         HERD,
         "/election",

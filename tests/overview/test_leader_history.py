@@ -56,7 +56,7 @@ def test_history_is_independent_of_startup_order(order: tuple[str, ...]) -> None
         elif action == "leader":
             cluster.put(f"{DB}/leader", b"pg1", owner=1)
         else:
-            cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+            cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     assert get_terms(cluster)[-1] == ("pg1", 0, None)
 
 
@@ -75,12 +75,12 @@ def test_new_session_at_the_same_path_starts_a_new_term() -> None:
 def test_leader_znode_ctime_fills_a_connection_gap(same: bool) -> None:
     cluster = create_patroni(SimulatedCluster(lab=False))
     cluster.put(f"{DB}/leader", b"pg1", owner=1)
-    cluster.advance(1_000).cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.advance(1_000).inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.advance(1_000)
     if not same:
         cluster.tree.apply({f"{DB}/leader": None})
         cluster.tree.apply({f"{DB}/leader": Znode(owner=2, data=b"pg2", ctime=int(START_MS) + 1_500)})
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     assert get_terms(cluster) == ([("pg1", 0, None)] if same else [("pg1", 0, 1_000), ("pg2", 1_500, None)])
 
 
@@ -91,7 +91,7 @@ def test_initial_term_start_comes_from_a_non_sequential_leader_znode() -> None:
     for path, session in {f"{DB}/initialize": 0, **ephemerals}.items():
         cluster.put(path, owner=session, notify=False)
     cluster.now += 60_000
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     assert get_terms(cluster) == [("pg1", 0, None)]
     assert [since for _, since, _ in get_terms(cluster, "/app/leader")] == [60_000]
     history = cluster.value("groups").leader_history
@@ -101,8 +101,8 @@ def test_initial_term_start_comes_from_a_non_sequential_leader_znode() -> None:
 def test_ordered_group_starts_an_inferred_term_after_a_gap() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/app/leader/c_0000000001", b"first", owner=3)
-    cluster.advance(1_000).cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
-    cluster.advance(1_000).cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.advance(1_000).inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.advance(1_000).inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     assert get_terms(cluster, "/app/leader") == [("first", 0, 1_000), ("first", 2_000, None)]
     assert [term.since_or_earlier for term in cluster.value("groups").leader_history["/app/leader"]] == [False, True]
 
@@ -164,9 +164,9 @@ def test_member_is_missing_until_its_name_returns() -> None:
 
 def test_departure_during_a_gap_has_no_timestamp() -> None:
     cluster = create_patroni(SimulatedCluster(lab=False))
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.tree.apply({f"{DB}/members/pg1": None})
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     assert get_missing(cluster) == [("pg1", None)]
 
 
@@ -200,9 +200,9 @@ def test_recreated_application_does_not_inherit_history(deletion: str) -> None:
     cluster.put(f"{DB}/leader", b"pg1", owner=1)
     cluster.advance(60_000)
     if deletion == "during a gap":
-        cluster.cluster_state.on_session(SessionStatus("connecting", cluster.now, 1), cluster.now)
+        cluster.inputs.session.send(SessionStatus("connecting", cluster.now, 1), cluster.now)
         cluster.delete(*ALL_PATHS, notify=False)
-        cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+        cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     else:
         for paths in [ALL_PATHS] if deletion == "in one transaction" else [[path] for path in ALL_PATHS]:
             cluster.delete(*paths)
@@ -255,7 +255,7 @@ def test_history_matches_the_leader_whenever_the_bridge_was_connected(steps: lis
         elif action in ("cut", "mend") and is_connected is (action == "cut"):
             is_connected = action == "mend"
             state = "live" if is_connected else "stale"
-            cluster.cluster_state.on_session(SessionStatus(state, cluster.now, 1 + is_connected), cluster.now)  # type: ignore[arg-type]
+            cluster.inputs.session.send(SessionStatus(state, cluster.now, 1 + is_connected), cluster.now)  # type: ignore[arg-type]
         if changed and is_connected:
             cluster.notify_changes(changed)
         cluster.advance(500)

@@ -18,7 +18,7 @@ def stop(cluster: SimulatedCluster, node_id: str) -> None:
 
 def without_leader() -> SimulatedCluster:
     cluster = SimulatedCluster().start_nodes(3)
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.probe(0, s1="looking", s2="", s3="")
     return cluster.advance(250)
 
@@ -57,7 +57,7 @@ def test_node_is_not_marked_silent_without_a_leader() -> None:
         "looking",
         sessions=(make_session_seen(cluster.sessions["node-2"], cluster.now - 5_000),),
     )
-    cluster.cluster_state.on_probes((probe,), cluster.now)
+    cluster.inputs.probes.send((probe,), cluster.now)
     assert cluster.diagram.nodes["node-2"].state == "alive"
 
 
@@ -68,7 +68,7 @@ def test_delayed_probe_does_not_mark_a_node_silent() -> None:
     sessions = (make_session_seen(cluster.sessions["node-2"], probed_at - 1_200),)
     probe = Probe(Member("2", "127.0.0.1", 2182), probed_at, "leader", zxid=5 << 32, sessions=sessions)
     cluster.now += 2_000
-    cluster.cluster_state.on_probes((probe,), cluster.now)
+    cluster.inputs.probes.send((probe,), cluster.now)
     assert cluster.diagram.nodes["node-2"].state == "alive"
 
 
@@ -81,7 +81,7 @@ def test_most_recent_heartbeat_across_servers_wins() -> None:
         Probe(Member("1", "127.0.0.1", 2181), cluster.now, "leader", zxid=5 << 32, sessions=recent),
         Probe(Member("2", "127.0.0.1", 2182), cluster.now, "follower", zxid=5 << 32, sessions=earlier),
     )
-    cluster.cluster_state.on_probes(probes, cluster.now)
+    cluster.inputs.probes.send(probes, cluster.now)
     assert cluster.diagram.nodes["node-2"].state == "alive"
 
 

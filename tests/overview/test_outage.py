@@ -17,7 +17,7 @@ def lose_quorum(cluster: SimulatedCluster) -> SimulatedCluster:
         cluster.advance(20_000 if server == "2" else 0)
     for node in cluster.sessions:
         cluster.report(node, "suspended")
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     return cluster.advance(500)
 
 
@@ -37,7 +37,7 @@ def restore_quorum(cluster: SimulatedCluster, *, expired_node: str = "", exited_
         else:
             session = format_hex(cluster.sessions[node])
             cluster.report(node, "connected", session=session, server="127.0.0.1:2182")
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     return cluster
 
 
@@ -92,7 +92,7 @@ def test_simultaneous_server_kills_share_one_clause_and_mark() -> None:
         for node in cluster.sessions:
             cluster.report(node, "suspended")
         cluster.probe(**modes)
-        cluster.cluster_state.on_session(
+        cluster.inputs.session.send(
             SessionStatus("stale" if modes["s1"] == "" else "live", cluster.now, 1), cluster.now
         )
         cluster.advance(90)

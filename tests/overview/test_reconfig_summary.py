@@ -14,7 +14,7 @@ def probe(cluster: SimulatedCluster, epoch: int = 5, **modes: str) -> None:
     cluster.last_probe_ms = cluster.now
     cluster.epoch = epoch
     cluster.modes = {server.removeprefix("s"): mode for server, mode in modes.items()}
-    cluster.cluster_state.on_probes(
+    cluster.inputs.probes.send(
         tuple(
             Probe(
                 Member(server_id, "127.0.0.1", 2180 + int(server_id), voter=mode != "observer"),

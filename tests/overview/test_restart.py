@@ -41,7 +41,7 @@ def go_live(cluster: SimulatedCluster, *present_nodes: int) -> SimulatedCluster:
     cluster.advance(400)
     for number in present_nodes:
         cluster.put(f"/election/c_000000000{number}", owner=SESSIONS[number], notify=False)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     return cluster
 
 
@@ -149,11 +149,11 @@ def test_history_supplies_the_expiry_time_of_a_dead_node() -> None:
     # The expiry time is not known yet.
     assert (silent.start, silent.end) == (START_MS - 40_000, START_MS - 40_000)
     assert (node.state, node.ended_at, node.detection_ms) == ("dead", START_MS - 40_000, None)
-    [path] = cluster.cluster_state.unseen
-    cluster.cluster_state.recalled(path, START_MS - 36_010, "0x7")
+    [path] = cluster.features.events.correlator.undated_deletions
+    cluster.features.events.date_deletion(path, START_MS - 36_010, "0x7")
     silent = get_span(cluster, "node-1", "silent")
     node = cluster.diagram.nodes["node-1"]
     assert (silent.start, silent.end) == (START_MS - 40_000, START_MS - 36_010)
     assert (node.znode, node.number, node.detection_ms) == ("/election/c_0000000001", 1, 3990)
-    assert not cluster.cluster_state.unseen
+    assert not cluster.features.events.correlator.undated_deletions
     assert len(cluster.summary) == 1

@@ -112,7 +112,7 @@ def successor_is_paused_and_resumed(cluster: SimulatedCluster) -> list[str]:
 
 
 def leader_and_successor_die_during_a_gap(cluster: SimulatedCluster) -> list[str]:
-    cluster.start_nodes(5).cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.start_nodes(5).inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     kill(cluster, "node-1")
     kill(cluster, "node-2")
     cluster.advance(6000)
@@ -120,7 +120,7 @@ def leader_and_successor_die_during_a_gap(cluster: SimulatedCluster) -> list[str
         *cluster.expire("node-1", notify=False, inferred=True),
         *cluster.expire("node-2", notify=False, inferred=True),
     ]
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     cluster.notify_changes(entries)
     return latest_entries(cluster)
 
@@ -239,7 +239,7 @@ def test_short_term_of_an_external_leader_is_reported_with_its_departure() -> No
     cluster.probe()
     for number in range(3):
         cluster.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, notify=False)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     cluster.advance(5000)
     cluster.delete("/app/leader/c_0000000000")
     cluster.advance(1500)

@@ -326,10 +326,10 @@ def leading_server_killed_and_all_clients_reconnect(cluster: SimulatedCluster) -
 
 def bridge_server_killed(cluster: SimulatedCluster) -> str:
     cluster.start_nodes(2).report("server-1", "exited", signal=9)
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.advance(200)
     cluster.probe(s1="")
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     return cluster.advance(10_000).headline
 
 
@@ -338,12 +338,12 @@ def two_servers_killed_including_bridge_server(cluster: SimulatedCluster) -> str
     for server in ("1", "2"):
         cluster.report(f"server-{server}", "asked", action="server.kill")
         cluster.report(f"server-{server}", "exited", signal=9)
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.advance(200)
     cluster.probe(s1="", s2="", s3="looking")
     cluster.advance(8_000)
     cluster.probe(6, s1="follower", s2="follower", s3="leader")
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     return cluster.advance(10_000).headline
 
 
@@ -376,7 +376,7 @@ def quorum_lost(cluster: SimulatedCluster) -> str:
     cluster.start_nodes(2).probe(s1="")
     cluster.advance(400)
     cluster.probe(s2="", s3="looking")
-    cluster.cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     return cluster.headline
 
 
@@ -394,14 +394,14 @@ def ensemble_elects(cluster: SimulatedCluster) -> str:
 
 
 def gap(cluster: SimulatedCluster) -> str:
-    cluster.start_nodes(3).cluster_state.on_session(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.start_nodes(3).inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     return cluster.headline
 
 
 def gap_without_changes(cluster: SimulatedCluster) -> str:
     gap(cluster)
     cluster.advance(3200)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     return cluster.advance(20_000).headline
 
 
@@ -411,7 +411,7 @@ def gap_with_changes(cluster: SimulatedCluster) -> str:
     entries = cluster.delete(
         cluster.candidates["node-2"], cluster.registry_entries["node-2"], notify=False, inferred=True
     )
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     cluster.notify_changes(entries)
     return cluster.advance(20_000).summary[-2]
 
@@ -426,7 +426,7 @@ def died_in_a_gap(cluster: SimulatedCluster) -> str:
     kill(cluster, "node-1")
     cluster.advance(6000)
     entries = cluster.expire("node-1", notify=False, inferred=True)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     cluster.notify_changes(entries)
     return cluster.advance(20_000).headline
 
@@ -938,7 +938,7 @@ def test_each_group_is_reported_by_name() -> None:
         for number in range(2):
             data = f"{group[1:4]}-{number}:80".encode()
             cluster.put(f"{group}/c_{number:010d}", data, owner=len(group) * 10 + number, notify=False)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     cluster.advance(5_000)
     assert (
         "app-0:80 leads /app/leader (1)" in cluster.headline and "job-0:80 leads /jobs/leader (2)" in cluster.headline
@@ -954,7 +954,7 @@ def test_each_group_is_reported_by_name() -> None:
 def test_initial_entry_shows_the_connection_problem() -> None:
     cluster = SimulatedCluster(lab=False, live=False)
     problem = Problem("refused", "127.0.0.1:2181 refused the connection.")
-    cluster.cluster_state.on_session(SessionStatus("connecting", cluster.now, problem=problem), cluster.now)
+    cluster.inputs.session.send(SessionStatus("connecting", cluster.now, problem=problem), cluster.now)
     assert cluster.headline == "Zooscope is connecting to demo. 127.0.0.1:2181 refused the connection."
     assert cluster.summary_entries[0].open
 
@@ -1016,7 +1016,7 @@ def test_external_cluster_is_summarized_from_the_tree_alone() -> None:
     for number in range(3):
         cluster.put(f"/app/leader/c_{number:010d}", f"host-{number}:80".encode(), owner=number + 7, notify=False)
         cluster.put(f"/app/live/m{number}", owner=number + 7, notify=False)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     cluster.advance(5000)
     assert cluster.summary == [
         "host-0:80 leads /app/leader (1); 2 more are in line. 3 sessions own ephemeral znodes in /app/live. The "
@@ -1078,7 +1078,7 @@ def test_initial_entry_lists_leaderless_applications_first() -> None:
             cluster.put(f"/service/{name}/leader", b"pg1", owner=owner, notify=False)
     for owner in (1, 2):
         cluster.put(f"/legacy/{owner}", owner=owner, notify=False)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     cluster.advance(5000)
     assert cluster.headline == (
         "stock has no primary. pg1 is the primary of billing (1). pg1 is the primary of mail (2). There are "

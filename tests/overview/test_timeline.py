@@ -75,9 +75,9 @@ def test_spans_follow_a_node_lifecycle() -> None:
 def test_a_gap_is_a_span_on_the_ensembles_lane() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     disconnected_at = cluster.now
-    cluster.cluster_state.on_session(SessionStatus("stale", disconnected_at, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("stale", disconnected_at, 1), cluster.now)
     cluster.advance(2000)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 2), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
     gap = next(span for span in cluster.timeline.spans.values() if span.kind == "gap")
     assert (gap.lane, gap.start, gap.end) == (ENSEMBLE_LANE, disconnected_at, cluster.now)
     assert [event.kind for event in lane_events(cluster, ENSEMBLE_LANE)[-2:]] == ["gap", "reconnected"]
@@ -123,7 +123,7 @@ def test_a_node_that_joined_while_the_tree_was_first_read_has_its_span() -> None
     cluster.advance(100)
     cluster.report("node-1", "joined", path="/election/c_0000000000")
     entry_count = len(cluster.summary)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     cluster.advance(2_000)
     spans = {(span.lane, span.kind) for span in cluster.timeline.spans.values()}
     assert ("node-1", "alive") in spans and len(cluster.summary) <= entry_count + 1, cluster.summary

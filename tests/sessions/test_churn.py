@@ -27,7 +27,7 @@ def poll(
     for server in servers:
         is_leader = server == LEADER
         counters = SessionCounters(is_leader, opened, closed if is_leader else 0, 0, local)
-        cluster.cluster_state.on_details(
+        cluster.inputs.server_metrics.send(
             ServerMetricsReport(server, cluster.now, serving_since=start, session_counters=counters), cluster.now
         )
     cluster.advance(5_000)
@@ -35,12 +35,12 @@ def poll(
 
 def close_sessions(cluster: MonitoredCluster, count: int) -> None:
     transactions = [Transaction(number, cluster.now, number, closes_session=True) for number in range(1, count + 1)]
-    cluster.cluster_state.on_transactions(transactions, "", cluster.now)
+    cluster.inputs.transactions.send(transactions, "", cluster.now)
     cluster.advance(1_000)
 
 
 def start_streaming(cluster: MonitoredCluster) -> None:
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1, uses_transaction_stream=True), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, uses_transaction_stream=True), cluster.now)
 
 
 def test_rule_has_no_data_without_the_leaders_counters(cluster: MonitoredCluster) -> None:
@@ -106,7 +106,7 @@ def test_own_probe_sessions_are_not_counted(cluster: MonitoredCluster, source: s
     else:
         start_streaming(cluster)
     cluster.advance(1_000)
-    cluster.cluster_state.session_topics.churn.add_probe_session(cluster.now)
+    cluster.features.sessions.churn.add_probe_session(cluster.now)
     if source == "counters":
         poll(cluster, closed=3)
     else:

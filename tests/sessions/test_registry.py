@@ -272,7 +272,7 @@ def test_several_znodes_in_one_group_count_as_one_role() -> None:
 
 def test_own_session_is_listed_and_cannot_be_expired() -> None:
     cluster = SimulatedCluster().start_nodes(1)
-    cluster.cluster_state.on_session(SessionStatus("live", cluster.now, 1, session=C, timeout_ms=6_000), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, session=C, timeout_ms=6_000), cluster.now)
     own = session_list(cluster).sessions[format_hex(C)]
     assert own.own and own.name == "Zooscope" and own.connected and own.timeout == 6_000
     refusal = expiry_preview(cluster, C).refusal
@@ -442,7 +442,7 @@ def test_timeline_is_updated_when_polling_reveals_the_end_cause() -> None:
     cluster = SimulatedCluster(lab=False)
     paths = [cluster.create_sequential("/locks", "lock-", b"", session) for session in (A, A, B)]
     leader = probe("2", (A, cluster.now), mode="leader", expiries={A: cluster.now + 4_000, B: 0}, now=cluster.now)
-    cluster.cluster_state.on_probes((leader,), cluster.now)
+    cluster.inputs.probes.send((leader,), cluster.now)
     cluster.now += 900
     cluster.delete(*paths[:2])
 
@@ -450,11 +450,11 @@ def test_timeline_is_updated_when_polling_reveals_the_end_cause() -> None:
         return {event.label for event in cluster.timeline.events.values()}
 
     assert any("session ended" in label for label in labels()), labels()
-    before = cluster.cluster_state.stamp(parse_topic("timeline"))
+    before = cluster.topics.stamp(parse_topic("timeline"))
     leader = probe("2", mode="leader", expiries={B: 0}, now=cluster.now)
-    cluster.cluster_state.on_probes((leader,), cluster.now)
+    cluster.inputs.probes.send((leader,), cluster.now)
     assert any("closed its session" in label for label in labels()), labels()
-    assert cluster.cluster_state.stamp(parse_topic("timeline")) > before
+    assert cluster.topics.stamp(parse_topic("timeline")) > before
 
 
 def test_request_rate_is_averaged_over_a_window() -> None:

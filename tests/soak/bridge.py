@@ -25,12 +25,12 @@ from typing import Any
 
 import msgspec
 
-import zkbridge.bridge
-from zkbridge.bridge import Bridge
+from zkbridge.bridge import Bridge, BridgeConfig
 from zkbridge.history.change_recorder import HistoryConfig
 from zkbridge.model import connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.protocol.base import Ms
+from zkbridge.runtime.connection import ConnectionConfig
 from zkbridge.zookeeper.learner import StreamItem
 from zkbridge.zookeeper.session import SessionListener
 
@@ -112,21 +112,22 @@ class BridgeInstrumentation:
     """Hook into a bridge to dump its state, drop events and suspend its self-check."""
 
     def __init__(self, bridge: Bridge, dump: Path, drop: int, self_check: bool) -> None:
-        self._mirror = bridge._mirror
-        self._tree = bridge._tree
-        self._log = bridge._log
-        self._recorder = bridge._recorder
+        connection = bridge.services.connection
+        self._mirror = connection.mirror
+        self._tree = bridge.features.context.tree
+        self._log = bridge.features.context.change_log
+        self._recorder = bridge.features.history.change_recorder
         self._dump = dump
         self._self_check_enabled = asyncio.Event()
         if self_check:
             self._self_check_enabled.set()
         self._lossy: LossyListener | LossyStream | None = None
-        learner = bridge._learner
+        learner = connection.learner
         if drop and learner is not None:
             learner._on_items = self._lossy = LossyStream(learner._on_items, drop)
         elif drop:
-            assert bridge._session.listener is not None
-            bridge._session.listener = self._lossy = LossyListener(bridge._session.listener, drop)
+            assert connection.session.listener is not None
+            connection.session.listener = self._lossy = LossyListener(connection.session.listener, drop)
         step = self._mirror.run_self_check_step
         self._mirror.run_self_check_step = lambda: step() if self._self_check_enabled.is_set() else None  # type: ignore[method-assign]
         original_check = self._mirror.check_requested
@@ -174,19 +175,15 @@ def main() -> None:
     args = parser.parse_args()
 
     async def run() -> None:
-        zkbridge.bridge.clock = clock = Clock()
+        clock = Clock()
         asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, clock.shift)
-        bridge = Bridge(
-            args.hosts,
-            args.socket,
-            "soak",
-            None,
-            kept=HistoryConfig(args.history, 1 << 30),
-            learner="plain" if args.history else "",
-        )
-        bridge._resumes = True  # As in the lab.
-        if bridge._learner is not None:
-            bridge._learner._max_replay_seconds = math.inf  # As in the lab.
+        connection_config = ConnectionConfig(args.hosts, learner="plain" if args.history else "")
+        config = BridgeConfig("soak", args.socket, connection_config, history=HistoryConfig(args.history, 1 << 30))
+        bridge = Bridge(config, clock=clock)
+        connection = bridge.services.connection
+        connection.resumes_stream = True  # As in the lab.
+        if connection.learner is not None:
+            connection.learner._max_replay_seconds = math.inf  # As in the lab.
         BridgeInstrumentation(bridge, args.dump, args.drop, not args.no_self_check).listen()
         await bridge.run()
 

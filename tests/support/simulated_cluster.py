@@ -1,23 +1,27 @@
-"""A `ClusterState` that is driven by simulated znodes, process records and probes, with a manual clock."""
+"""The bridge's features, driven by simulated znodes, process records and probes, with a manual clock."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
-from zkbridge.cluster_state import ClusterState
+from zkbridge.bridge import Features
 from zkbridge.events.sentence import format_plain
+from zkbridge.lab.description import LabInfo
+from zkbridge.lab.feature import LabFeature
 from zkbridge.lab.scenarios.script import compile_result
 from zkbridge.mirror.change_log import ChangeEntry, ChangeLog
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.observations import ClientConnection, LabInfo, Member, Probe, SessionStatus, format_hex
+from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.model.znode import Znode, join, parent_of
+from zkbridge.protocol.alert_rules import DEFAULT_RULES, Rule
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.events import Summary, SummaryEntry, Timeline
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.scenarios import RunState, Scenario, ScenarioRun, Scenarios, Step
 from zkbridge.protocol.topics import parse_topic
+from zkbridge.runtime.context import ClusterProfile, Context
 
 START_MS = 1_000_000_000_000.0
 SESSION_TIMEOUT_MS = 4_000
@@ -27,7 +31,7 @@ TICK_MS = 1_000
 class SimulatedCluster:
     """Simulate a lab with three servers, in which server 2 is the leader."""
 
-    def __init__(self, *, lab: bool = True, live: bool = True) -> None:
+    def __init__(self, *, lab: bool = True, live: bool = True, rules: Mapping[str, Rule] = DEFAULT_RULES) -> None:
         self.now = START_MS
         self.zxid = 0x500000000
         self.last_probe_ms = 0.0
@@ -35,8 +39,13 @@ class SimulatedCluster:
         self.tree = Tree()
         self.log = ChangeLog()
         self.tree.apply({"/": Znode()})
-        self.lab = LabInfo(TICK_MS) if lab else None
-        self.cluster_state = ClusterState(self.tree, self.log, "demo", self.lab, self.now)
+        lab_info = LabInfo(TICK_MS)
+        context = Context("demo", self.now, self.tree, self.log, lab_info.to_profile() if lab else ClusterProfile())
+        self.inputs = context.inputs
+        self.topics = context.topics
+        self.features = Features(context, rules)
+        if lab:
+            self.lab = LabFeature(self.features, lab_info)
         self.scenarios = Scenarios({}, [])
         self.connection_count = 0
         self.sessions: dict[str, int] = {}
@@ -45,7 +54,7 @@ class SimulatedCluster:
         self.sequence_numbers: dict[str, int] = {}
         self.modes = {"1": "follower", "2": "leader", "3": "follower"}
         if live:
-            self.cluster_state.on_session(SessionStatus("live", self.now, 1), self.now)
+            self.inputs.session.send(SessionStatus("live", self.now, 1), self.now)
 
     def advance(self, ms: float) -> SimulatedCluster:
         end = self.now + ms
@@ -53,7 +62,7 @@ class SimulatedCluster:
             self.now = min(end, self.now + 250)
             if self.now - self.last_probe_ms >= 1_000 and self.last_probe_ms:
                 self.probe(self.epoch)
-            self.cluster_state.tick(self.now)
+            self.inputs.tick.send(self.now)
         return self
 
     def put(
@@ -99,7 +108,7 @@ class SimulatedCluster:
         return entries
 
     def notify_changes(self, entries: Sequence[ChangeEntry]) -> None:
-        self.cluster_state.on_changes([self.log.append(entry) for entry in entries], self.now)
+        self.inputs.changes.send([self.log.append(entry) for entry in entries], self.now)
 
     def create_sequential(self, parent: str, prefix: str, data: bytes, owner: int) -> str:
         number = self.sequence_numbers.get(parent, 0)
@@ -110,7 +119,7 @@ class SimulatedCluster:
 
     def report(self, node_id: str, kind: str, at: float | None = None, **fields: Any) -> None:
         """Add a record to the lab's process log."""
-        self.cluster_state.on_record(ProcessRecord(at or self.now, node_id, kind, **fields), self.now)  # type: ignore[arg-type]
+        self.inputs.record.send(ProcessRecord(at or self.now, node_id, kind, **fields), self.now)  # type: ignore[arg-type]
 
     def start_node(self, node_id: str) -> None:
         self.report(node_id, "spawned", pid=1000 + len(self.sessions))
@@ -168,7 +177,7 @@ class SimulatedCluster:
         self.last_probe_ms = self.now
         self.epoch = epoch
         self.modes.update({server.removeprefix("s"): mode for server, mode in modes.items()})
-        self.cluster_state.on_probes(
+        self.inputs.probes.send(
             tuple(
                 Probe(
                     Member(server_id, "127.0.0.1", 2180 + int(server_id)),
@@ -192,10 +201,10 @@ class SimulatedCluster:
             steps.append(Step("Do it", self.now, "done", 0.0, text, spans))
         run = ScenarioRun("run", "shown", "Shown", state, "ada", started_ms, steps, group=group)
         self.scenarios = Scenarios({"shown": scenario}, ["shown"], run)
-        self.cluster_state.on_scenarios(self.scenarios, self.now)
+        self.lab.scenarios_reported.send(self.scenarios, self.now)
 
     def value(self, topic: str) -> Any:
-        return self.cluster_state.value(parse_topic(topic), self.now)
+        return self.topics.value(parse_topic(topic), self.now)
 
     @property
     def diagram(self) -> Diagram:

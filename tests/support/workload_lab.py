@@ -15,20 +15,22 @@ from typing import Any
 
 from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
-from zkbridge.cluster_state import ClusterState
+from zkbridge.bridge import Features
 from zkbridge.events.sentence import format_plain
 from zkbridge.lab.client import LabClient
+from zkbridge.lab.description import LabInfo
+from zkbridge.lab.feature import LabFeature
 from zkbridge.lab.servers import TICK_TIME_MS
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.launcher import run_dir
 from zkbridge.launcher.process_log import ProcessLogReader
 from zkbridge.launcher.run_dir import ProcessRegistry, signal_processes
-from zkbridge.model.observations import LabInfo
 from zkbridge.protocol.events import Summary
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import parse_topic
 from zkbridge.protocol.workload import Workload
+from zkbridge.runtime.context import Context
 from zkbridge.zookeeper.command_client import CommandClient
 
 SUPERVISOR_SCRIPT = """
@@ -77,10 +79,14 @@ class WorkloadLab:
         path, endpoint = self.process.stdout.readline().split()
         self.path = Path(path)
         self.supervisor = LabClient(endpoint)
-        self.cluster_state = ClusterState(mirrored.tree, mirrored.log, "demo", LabInfo(TICK_TIME_MS), clock())
+        lab_info = LabInfo(TICK_TIME_MS)
+        context = Context("demo", clock(), mirrored.tree, mirrored.log, lab_info.to_profile())
+        self.inputs = context.inputs
+        self.topics = context.topics
+        LabFeature(Features(context), lab_info)
         self.injected_faults: list[tuple[str, str, str]] = []
         self._tail = ProcessLogReader(self.path / "records.jsonl")
-        mirrored.mirror.on_session = lambda facts: self.cluster_state.on_session(facts, clock())
+        mirrored.mirror.on_session = lambda facts: self.inputs.session.send(facts, clock())
         mirrored.mirror.on_changes = self._on_changes
         client = CommandClient(
             mirrored.session, lambda: Status("live" if mirrored.mirror.is_live else "stale", 0, "tested", 1), clock
@@ -89,33 +95,33 @@ class WorkloadLab:
 
     def _on_changes(self, changes: list[Any]) -> None:
         self.read_records()
-        self.cluster_state.on_changes(changes, clock())
+        self.inputs.changes.send(changes, clock())
 
     def read_records(self) -> None:
         for record in self._tail.read_new():
-            self.cluster_state.on_record(record, clock())
+            self.inputs.record.send(record, clock())
 
     async def run(self) -> None:
         while True:
             self.read_records()
-            self.cluster_state.tick(clock())
+            self.inputs.tick.send(clock())
             await asyncio.sleep(0.05)
 
     @property
     def diagram(self) -> Diagram:
-        value = self.cluster_state.value(parse_topic("diagram"), clock())
+        value = self.topics.value(parse_topic("diagram"), clock())
         assert isinstance(value, Diagram)
         return value
 
     @property
     def workload(self) -> Workload:
-        value = self.cluster_state.value(parse_topic("workload"), clock())
+        value = self.topics.value(parse_topic("workload"), clock())
         assert isinstance(value, Workload)
         return value
 
     @property
     def summary_lines(self) -> list[str]:
-        summary = self.cluster_state.value(parse_topic("summary"), clock())
+        summary = self.topics.value(parse_topic("summary"), clock())
         assert isinstance(summary, Summary)
         return [format_plain(summary.entries[entry_id].parts) for entry_id in summary.order]
 

@@ -45,7 +45,7 @@ class FakeEnsemble:
     def publish(self) -> None:
         for client in self.clients:
             trace = msgspec.json.decode(msgspec.json.encode(client.session.state), type=ClientTrace)
-            self.cluster.cluster_state.on_client(trace)
+            self.cluster.features.tracing.client_traced.send(trace)
         self.cluster.advance(1)
         self.reported_mistakes += [
             client.message for client in self.cluster.value("tracing").clients if client.verdict == "wrong"

@@ -70,9 +70,9 @@ def test_deleted_child_leaves_a_tombstone_for_ten_seconds() -> None:
     assert [(tombstone.name, tombstone.kind, tombstone.owner_name) for tombstone in tombstones.values()] == [
         ("c_0000000001", "ephemeral", "node-2")
     ]
-    before = cluster.cluster_state.stamp(topic)
-    assert cluster.advance(9_500).cluster_state.stamp(topic) == before
-    assert cluster.advance(1_000).cluster_state.stamp(topic) > before
+    before = cluster.topics.stamp(topic)
+    assert cluster.advance(9_500).topics.stamp(topic) == before
+    assert cluster.advance(1_000).topics.stamp(topic) > before
     assert children_of(cluster, path="/election").deleted == {}
 
 

@@ -113,10 +113,10 @@ def test_unreadable_znode_has_no_stat_or_data() -> None:
     assert "no read access" in locked.summary
 
 
-def test_supplied_data_is_truncated_to_the_preview_size() -> None:
+def test_data_is_truncated_to_the_preview_size() -> None:
     cluster = SimulatedCluster(lab=False)
-    cluster.put("/big", b"ab")
-    value = cluster.cluster_state.value(parse_topic("znode?path=%2Fbig"), cluster.now, b"x" * 70_000)
+    cluster.put("/big", b"x" * 70_000)
+    value = cluster.topics.value(parse_topic("znode?path=%2Fbig"), cluster.now)
     assert isinstance(value, Znode)
     assert (value.preview, len(b64decode(value.data))) == (65_536, 65_536)
 
@@ -129,7 +129,7 @@ def test_redacted_znodes_and_rows_are_flagged() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/app/keys/one", b"")
     cluster.put("/app/open", b"x")
-    source = RedactionMarker(cluster.cluster_state, PathFilter([], ["/app/keys"]))
+    source = RedactionMarker(cluster.topics, PathFilter([], ["/app/keys"]))
     for path, redacted in (("/app", False), ("/app/keys", True), ("/app/keys/one", True)):
         znode = source.value(parse_topic(format_topic("znode", path=path)), cluster.now)
         assert isinstance(znode, Znode) and znode.redacted is redacted

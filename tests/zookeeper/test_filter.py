@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.hidden import PathFilter
-from zkbridge.model.observations import LabInfo, Member, Probe, ServerMetricsReport
+from zkbridge.model.observations import Member, Probe, ServerMetricsReport
 from zkbridge.model.znode import Znode, join, pack, parent_of, unpack
 from zkbridge.protocol import prefixes
 from zkbridge.zookeeper.filter import NONEXISTENT_PATH, SessionFilter
@@ -174,13 +174,8 @@ def test_nested_hidden_paths_are_merged() -> None:
 def test_counts_that_include_hidden_znodes_are_removed() -> None:
     probe = Probe(Member("1", "h", 1), 1.0, "standalone", zxid=1, znodes=7)
     details = ServerMetricsReport("1", 1.0, "mntr", 71, 72, 73, open_files=74)
-    lab = LabInfo(2_000, "/app/hush/locks", "/registry")
     redacting, hidden = PathFilter([], ["/keys"]), PathFilter(["/app/hush"])
-    assert (
-        redacting.filter_probes((probe,)) == (probe,)
-        and redacting.filter_details(details) == details
-        and redacting.filter_lab_info(lab) == lab
-    )
+    assert redacting.filter_probes((probe,)) == (probe,) and redacting.filter_details(details) == details
     assert hidden.filter_probes((probe,))[0].znodes is None
     filtered_details = hidden.filter_details(details)
     assert (
@@ -190,5 +185,3 @@ def test_counts_that_include_hidden_znodes_are_removed() -> None:
         filtered_details.open_files,
     ) == (None, None, None, 74)
     assert [missing.source for missing in filtered_details.missing_metrics] == ["hidden"]
-    filtered_lab = hidden.filter_lab_info(lab)
-    assert filtered_lab is not None and (filtered_lab.election, filtered_lab.registry) == ("", "/registry")

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Container, Iterable, Mapping
+from collections import Counter
+from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
 
 from zkbridge.alerts.rules import RuleInputs
 from zkbridge.alerts.topic import AlertsTopic
@@ -10,12 +11,14 @@ from zkbridge.ensemble.time_series import SPANS, TimeSeries, server_samples
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol import topics
 from zkbridge.protocol.alert_rules import Rule
-from zkbridge.protocol.base import Message, Ms, Problem
+from zkbridge.protocol.alerts import Alert, Delivery, Sender
+from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.sessions import SessionChurn
 from zkbridge.protocol.status import CURRENT_STATES
 from zkbridge.protocol.topics import Topic
+from zkbridge.runtime.signals import Signal
 
 CHANGE_RATE_SERIES = ("rate", "")
 
@@ -23,8 +26,10 @@ CHANGE_RATE_SERIES = ("rate", "")
 class AlertMonitor:
     """Feed measurements to the charts and the alert rules.
 
-    Methods that return a list return the invalidation keys of the topics that changed. See
-    `zkbridge.alerts.rules.RuleInputs` for the arguments.
+    See `zkbridge.alerts.rules.RuleInputs` for the arguments.
+
+    Attributes:
+        restored: Sent with the alerts that were firing when the previous run ended.
     """
 
     def __init__(
@@ -38,15 +43,19 @@ class AlertMonitor:
     ) -> None:
         self.charts = TimeSeries()
         self.alerts = AlertsTopic(rules)
+        self.alerts_changed: Signal[[]] = Signal()
+        self.charts_changed: Signal[[]] = Signal()
+        self.restored: Signal[[Sequence[Alert]]] = Signal()
+        self._chart_versions: Counter[str] = Counter()
         self._list_groups = list_groups
         self._count_members = count_members
         self._lifetime_latency_servers = lifetime_latency_servers
         self._restarting_servers = restarting_servers
         self._unidentified_servers = unidentified_servers
 
-    def on_probe_round(self, ensemble: Ensemble, now_ms: Ms) -> list[str]:
+    def on_probe_round(self, ensemble: Ensemble, now_ms: Ms) -> None:
         """Add the results of a round of probes to the charts."""
-        return self._chart_keys(
+        self._invalidate_charts(
             self.charts.add(
                 server_samples(ensemble.servers.values(), self._lifetime_latency_servers, self._unidentified_servers),
                 now_ms,
@@ -61,7 +70,7 @@ class AlertMonitor:
         rate: int,
         churn: SessionChurn | None,
         now_ms: Ms,
-    ) -> list[str]:
+    ) -> None:
         """Sample the charts and evaluate the rules. ``rate`` is the number of changes in the past second."""
         servers = ensemble.servers.values() if ensemble is not None else ()
         samples = server_samples(servers, self._lifetime_latency_servers, self._unidentified_servers)
@@ -69,7 +78,7 @@ class AlertMonitor:
             samples[CHANGE_RATE_SERIES] = float(rate)
         if churn is not None and churn.complete:
             samples["sessions", ""] = float(churn.ended)
-        changed_topics = self._chart_keys(self.charts.add(samples, now_ms))
+        self._invalidate_charts(self.charts.add(samples, now_ms))
         inputs = RuleInputs(
             session,
             ensemble,
@@ -81,26 +90,46 @@ class AlertMonitor:
             self._unidentified_servers,
             self._restarting_servers,
         )
-        return [*changed_topics, "alerts"] if self.alerts.evaluate(inputs, now_ms) else changed_topics
+        if self.alerts.evaluate(inputs, now_ms):
+            self.alerts_changed.send()
 
-    def set_storage_problem(self, problem: Problem | None) -> list[str]:
+    def set_storage_problem(self, problem: Problem | None) -> None:
         """Set the reason why chart data cannot be saved, or None if it can."""
         self.charts.problem = problem
-        return self._chart_keys(list(SPANS))
+        self._invalidate_charts(SPANS)
 
-    def value(self, topic: Topic) -> Message:
-        """Return the value of ``alerts`` or ``charts``. An unknown span raises a topic error."""
-        return self.alerts.value() if topic.name == "alerts" else self.charts.value(parse_span(topic))
+    def set_webhook_delivery(self, delivery: Delivery) -> None:
+        if self.alerts.set_webhook_delivery(delivery):
+            self.alerts_changed.send()
 
-    @staticmethod
-    def _chart_keys(spans: list[str]) -> list[str]:
-        return [f"charts {span_name}" for span_name in spans]
+    def set_apprise_delivery(self, delivery: Delivery) -> None:
+        if self.alerts.set_apprise_delivery(delivery):
+            self.alerts_changed.send()
+
+    def set_sender(self, sender: Sender) -> None:
+        if self.alerts.set_sender(sender):
+            self.alerts_changed.send()
+
+    def set_rules(self, rules: Mapping[str, Rule], edited_at: Ms | None, now_ms: Ms) -> None:
+        """Replace the rules. ``edited_at`` is None for those of the configuration file."""
+        self.alerts.set_rules(rules, now_ms, edited_at)
+        self.alerts_changed.send()
+
+    def restore(self, alerts: Sequence[Alert], now_ms: Ms) -> None:
+        """Restore the alerts that were firing when the previous run ended."""
+        self.alerts.restore(alerts, now_ms)
+        self.restored.send(alerts)
+        self.alerts_changed.send()
+
+    def get_chart_version(self, topic: Topic) -> int:
+        """Return the version of one span of ``charts``. Long spans change less often than short ones."""
+        return self._chart_versions[topic.parameters.get("span", SPANS[0])]
+
+    def _invalidate_charts(self, spans: Collection[str]) -> None:
+        if spans:
+            self._chart_versions.update(spans)
+            self.charts_changed.send()
 
 
 def parse_span(topic: Topic) -> str:
     return topics.get_choice_parameter(topic, "span", SPANS)
-
-
-def get_invalidation_key(topic: Topic) -> str:
-    """Return the key under which a topic is invalidated. Each span of ``charts`` has its own."""
-    return f"charts {topic.parameters.get('span', SPANS[0])}" if topic.name == "charts" else topic.name

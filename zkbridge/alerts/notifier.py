@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Collection, Coroutine, Mapping
+from collections.abc import Callable, Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, TypeVar
@@ -22,11 +22,11 @@ from zkbridge.alerts.deduplication import (
     to_firing_event,
     without_hidden,
 )
+from zkbridge.alerts.evaluator import AlertMonitor
 from zkbridge.alerts.sender_election import SenderElection
 from zkbridge.alerts.store import AlertStore
 from zkbridge.alerts.topic import AlertEvent
 from zkbridge.alerts.webhook import Outbox, Webhook
-from zkbridge.cluster_state import ClusterState
 from zkbridge.history.time_series_store import TimeSeriesStore, get_time_series_directory
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.alert_rules import DEFAULT_RULES, WEBHOOK_RECEIVER, Rule
@@ -67,21 +67,21 @@ class MonitoringConfig(msgspec.Struct, frozen=True):
 class MonitoringService:
     """Route alert transitions to their receivers.
 
-    Call `open` once, then run all of `create_coroutines`. Without an ``election``, this bridge is always the sender.
+    Call `open` once, then run all of `run`. Without an ``election``, this bridge is always the sender.
     """
 
     def __init__(
         self,
         config: MonitoringConfig,
-        cluster_state: ClusterState,
+        monitor: AlertMonitor,
         hidden: PathFilter,
         clock: Callable[[], Ms],
         election: SenderElection | None = None,
     ) -> None:
         self._cluster = config.cluster
-        self._cluster_state = cluster_state
+        self._monitor = monitor
         self._clock = clock
-        self._alerts = cluster_state.alert_monitor.alerts
+        self._alerts = monitor.alerts
         self._time_series_store: TimeSeriesStore | None = None
         self._alert_store: AlertStore | None = None
         self._webhook: Webhook | None = None
@@ -100,18 +100,21 @@ class MonitoringService:
         # The default executor also runs DNS lookups, each of which can block a thread for many seconds.
         self._executor = ThreadPoolExecutor(1, "alerts")
         if config.history:
-            charts = cluster_state.alert_monitor.charts
+            charts = monitor.charts
             directory = get_time_series_directory(config.history, config.cluster, has_hidden_paths=bool(hidden.hidden))
             self._time_series_store = TimeSeriesStore(
-                directory, charts.take_pending_rows, cluster_state.kept, lambda rows: charts.load(rows, clock())
+                directory,
+                charts.take_pending_rows,
+                monitor.set_storage_problem,
+                lambda rows: charts.load(rows, clock()),
             )
             self._alert_store = AlertStore(get_time_series_directory(config.history, config.cluster))
         elif config.book:
             self._alert_store = AlertStore(Path(config.book))
         if config.webhook:
-            self._webhook = Webhook(config.webhook, cluster_state.delivers, clock)
+            self._webhook = Webhook(config.webhook, monitor.set_webhook_delivery, clock)
         self._outboxes: list[Outbox] = [self._webhook] if self._webhook is not None else []
-        self._outboxes += create_apprise_outboxes(config.notices, cluster_state.notifies, clock)
+        self._outboxes += create_apprise_outboxes(config.notices, monitor.set_apprise_delivery, clock)
         if election is not None:
             for outbox in self._outboxes:
                 outbox.can_send = lambda: election.is_sender and election.elected_znode == self._sender_znode
@@ -119,7 +122,7 @@ class MonitoringService:
     def open(self) -> None:
         """Load the chart data and the alert state of the previous run."""
         if self._time_series_store is not None:
-            self._cluster_state.alert_monitor.charts.is_persisted = True
+            self._monitor.charts.is_persisted = True
             self._time_series_store.load()
         if self._alert_store is not None:
             self._resume(self._alert_store.open())
@@ -186,7 +189,7 @@ class MonitoringService:
             rules, edited_at = (
                 (edited_rules.rules, edited_rules.at) if edited_rules is not None else (self._configured_rules, None)
             )
-            self._cluster_state.use_rules(rules, edited_at, self._clock())
+            self._monitor.set_rules(rules, edited_at, self._clock())
 
     def _resume(self, snapshot: AlertSnapshot | None) -> None:
         """Continue from the snapshot that a previous run saved on disk."""
@@ -204,7 +207,7 @@ class MonitoringService:
 
     def _restore(self, snapshot: AlertSnapshot) -> None:
         """Restore the snapshot's firing alerts and queued webhook messages."""
-        self._cluster_state.restore(
+        self._monitor.restore(
             [alert for alert in snapshot.firing if self._deduplicator.is_firing(get_alert_key(alert))], self._clock()
         )
         if self._webhook is not None:
@@ -213,11 +216,13 @@ class MonitoringService:
                 if queued.get("id") not in queued_ids:
                     self._webhook.enqueue(queued)
 
-    def create_coroutines(self) -> list[Coroutine[Any, Any, None]]:
-        """Return the background jobs, which the caller must run until shutdown."""
-        coroutines = [self._time_series_store.run()] if self._time_series_store is not None else []
-        coroutines += [self._election.run()] if self._election is not None else []
-        return [*coroutines, *(outbox.run() for outbox in self._outboxes), self._process_periodically()]
+    async def run(self) -> None:
+        """Run the background jobs until canceled."""
+        async with asyncio.TaskGroup() as group:
+            for job in (self._time_series_store, self._election, *self._outboxes):
+                if job is not None:
+                    group.create_task(job.run())
+            group.create_task(self._process_periodically())
 
     async def process(self) -> None:
         """Send notifications for new transitions.
@@ -233,7 +238,7 @@ class MonitoringService:
             self._resume(await self._run_in_thread(self._alert_store.open))
         self._collect_events()
         if self._election is not None:
-            self._cluster_state.sent_by(self._election.sender)
+            self._monitor.set_sender(self._election.sender)
             if not self._election.is_sender:
                 await self._stand_by(self._election)
                 return

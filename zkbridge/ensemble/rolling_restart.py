@@ -21,15 +21,15 @@ ALERT_SUPPRESSION_MS = 120_000.0
 
 
 class RestartPlan:
-    """The state of a rolling restart. With ``lab``, Zooscope restarts the servers instead of prompting the user.
+    """The state of a rolling restart. With ``is_automatic``, Zooscope restarts the servers instead of prompting the user.
 
     Attributes:
         value: The current or most recent rolling restart, or None if there has been none.
         restarting: The servers whose alerts are suppressed because they went down less than `ALERT_SUPPRESSION_MS` ago.
     """
 
-    def __init__(self, *, lab: bool) -> None:
-        self._lab = lab
+    def __init__(self, *, is_automatic: bool) -> None:
+        self.is_automatic = is_automatic
         self.value: RollingRestart | None = None
         self.restarting = set[str]()
 
@@ -120,7 +120,7 @@ class RestartPlan:
             message = (
                 f"Waiting for {'server' if len(restarting) == 1 else 'servers'} {format_list(restarting)} to rejoin."
             )
-            if self._lab:
+            if self.is_automatic:
                 message = f"{_format_servers(restarting, 'is', 'are')} restarting."
         elif not next_id:
             restarted = [server_id for server_id, entry in progress.servers.items() if entry.state == "restarted"]
@@ -137,7 +137,7 @@ class RestartPlan:
         return msgspec.structs.replace(progress, next=next_id, safe=False, message=message)
 
     def _instruction(self, server_id: str, ensemble: Ensemble) -> str:
-        if self._lab:
+        if self.is_automatic:
             return f"Server {server_id} is being restarted."
         if server_id != ensemble.leader or len(ensemble.servers) == 1:
             return f"Restart server {server_id} now."

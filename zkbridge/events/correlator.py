@@ -86,8 +86,8 @@ class EventCorrelator:
     Args:
         started_at: When the bridge started. Older records are replayed from a previous run.
         get_ephemerals: Returns the ephemerals that a session owns now.
-        find_application: Returns the path of the application that contains a znode, or ''. It is None in the lab,
-            where events describe individual znodes instead of applications.
+        find_application: Returns the path of the application that contains a znode, or ''. If it is None,
+            events describe individual znodes instead of applications.
     """
 
     def __init__(
@@ -101,7 +101,7 @@ class EventCorrelator:
         self.log = log
         self.started_at = started_at
         self.get_ephemerals = get_ephemerals
-        self.is_lab = find_application is None
+        self.is_detailed = find_application is None
         self._find_application = find_application or (lambda path: "")
         # The lab's nodes and servers, by ID.
         self.processes: dict[str, Process] = {}
@@ -194,7 +194,7 @@ class EventCorrelator:
     def get_application(self, group: Path) -> Group | None:
         """Return the group if it is a recognized application outside the lab."""
         group_state = self.groups.get(group)
-        return None if self.is_lab or group_state is None or not group_state.kind else group_state
+        return None if self.is_detailed or group_state is None or not group_state.kind else group_state
 
     def _is_recognized_member(self, path: Path) -> bool:
         """Return whether the znode is a member of a group with a recognized layout."""
@@ -835,7 +835,7 @@ class EventCorrelator:
         deletion = self.log.get(("left", session))
         if reported_cause in ("closed", "expired"):
             self.losses.record_closure(session, "expired" if reported_cause == "expired" else "released")
-        if reported_cause in ("closed", "expired") and not self.is_lab:  # Lab nodes report more precise causes.
+        if reported_cause in ("closed", "expired") and not self.is_detailed:  # Lab nodes report more precise causes.
             if session_end is None and deletion is not None:
                 session_end = self._add(
                     ev.SessionEnded,

@@ -191,7 +191,7 @@ def is_implied(event: Event, correlator: EventCorrelator) -> bool:
         case ev.EphemeralDeleted():
             # Outside the lab, the summary reports the end of the session and its effects, not each deletion.
             has_reported_cause = isinstance(cause, ev.MemberUnregistered) or (
-                cause is not None and not correlator.is_lab
+                cause is not None and not correlator.is_detailed
             )
             return event.was_replaced or has_reported_cause
         case ev.LeaderLost():

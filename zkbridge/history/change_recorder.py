@@ -51,13 +51,12 @@ from zkbridge.history.messages import (
 from zkbridge.history.values import MAX_INLINE_BYTES
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
-from zkbridge.model.observations import format_hex, parse_hex
+from zkbridge.model.observations import OWN_SESSION_NAME, format_hex, parse_hex
 from zkbridge.model.transactions import AclState, Transaction, TransactionGap
 from zkbridge.model.znode import TTL_OWNER, PackedZnode, join, kind_of, name_of, pack, parent_of, unpack
 from zkbridge.protocol.base import CommandError, Ms, Path, Problem
 from zkbridge.protocol.editing import HIDDEN_DIGEST_SUFFIX, OPEN_ACL, AclEntry
 from zkbridge.protocol.znodes import Change, MissingValue
-from zkbridge.sessions.registry import OWN_SESSION_NAME
 from zkbridge.zookeeper.session import ZooKeeperError
 
 FLUSH_INTERVAL_SECONDS = 0.5
@@ -514,7 +513,6 @@ class ChangeRecorder:
                 logger.exception("history recording failed")
                 self._report_failure(PROCESS_EXITED_REASON)
             await asyncio.sleep(RETRY_DELAY_SECONDS)
-        await asyncio.Event().wait()
 
     async def _record(self) -> None:
         """Start the history process and feed it. Raise `_ProcessExitedError` when it exits."""

@@ -55,11 +55,11 @@ from zkbridge.history.purge import open_purged
 from zkbridge.history.time_series_store import StorageDirectory, StorageError
 from zkbridge.history.tree_at import PastTreeReader
 from zkbridge.history.values import HAS_DIGEST, MAX_INLINE_BYTES, VALUES_FILE, ValueStore
+from zkbridge.model.observations import OWN_SESSION_NAME
 from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import displayed_kind, join, name_of, owner_of, parent_of, unpack
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.znodes import MissingValue
-from zkbridge.sessions.registry import OWN_SESSION_NAME
 
 CHANGES_FILE = "changes.duckdb"
 

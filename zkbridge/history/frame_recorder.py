@@ -49,12 +49,12 @@ SECOND_MS = 1_000
 METRICS_INTERVAL_MS = 10_000
 
 # Fields, in any topic, whose changes do not trigger a frame.
-LAB_METRIC_FIELDS = frozenset(
+DETAILED_METRIC_FIELDS = frozenset(
     ("cpu", "memory", "free", "open_files", "received", "checked", "requests", "recent", "outstanding")
     + ("latency", "latency_min", "latency_max")
 )
 
-METRIC_FIELDS = LAB_METRIC_FIELDS | frozenset(
+METRIC_FIELDS = DETAILED_METRIC_FIELDS | frozenset(
     ("zxid", "behind", "rate", "rates", "znodes", "watches", "ephemerals", "data_size", "connections")
 )
 
@@ -97,6 +97,7 @@ class FrameRecorder:
     Args:
         report_problem: Called with the problem when recording fails, and with None when it recovers.
         collect_markers: Returns the markers that are new since its last call.
+        is_detailed: Whether to record every frame, instead of at most one per second.
         list_sources: Returns the znodes whose data or child names the topics show now.
     """
 
@@ -109,7 +110,7 @@ class FrameRecorder:
         report_problem: Callable[[Problem | None], None],
         collect_markers: Callable[[Ms], Sequence[RecordedMark]] = lambda now: (),
         *,
-        lab: bool,
+        is_detailed: bool,
         list_sources: Callable[[], Collection[str]] = tuple,
     ) -> None:
         self._config = config
@@ -117,7 +118,7 @@ class FrameRecorder:
         self._clock = clock
         self._report_problem = report_problem
         self._collect_markers = collect_markers
-        self._lab = lab
+        self._is_detailed = is_detailed
         self._list_sources = list_sources
         # The sources of the open segment.
         self._sources: set[str] = set()
@@ -125,7 +126,7 @@ class FrameRecorder:
         # Znodes that have become unreadable, and that the store has not withheld yet.
         self._protected: set[str] = set()
         self._withhold_lock = asyncio.Lock()
-        self._poll_interval_ms = INTERVAL if lab else SECOND_MS
+        self._poll_interval_ms = INTERVAL if is_detailed else SECOND_MS
         rules = _encode([sorted(hidden.hidden), sorted(hidden.redacted)]).decode()
         self._store = FrameStore(
             Path(config.directory) / "recording",
@@ -154,7 +155,7 @@ class FrameRecorder:
         # The final chunks of closed segments, waiting for the next flush.
         self._chunks: list[Chunk] = []
         self._problem: Problem | None = None
-        if lab and config:
+        if is_detailed and config:
             values.computed = self._on_topic_computed
 
     def on_changes(self, changes: Sequence[Change]) -> None:
@@ -237,7 +238,6 @@ class FrameRecorder:
             finally:
                 self._recorded_until_ms = 0
             await asyncio.sleep(RETRY_DELAY_SECONDS)
-        await asyncio.Event().wait()
 
     async def _record(self) -> None:
         self._stamps = {}
@@ -323,7 +323,7 @@ class FrameRecorder:
         if len(extra_groups) > MAX_EXTRA_GROUPS:
             extra_groups = set()
         # Topic keys must match what encodeURIComponent produces in the browser.
-        names = ("diagram", "timeline") if self._lab else ("diagram",)
+        names = ("diagram", "timeline") if self._is_detailed else ("diagram",)
         keys = {
             *RECORDED_TOPICS,
             *(f"{name}?group=" + quote(path, safe="!*'()") for name in names for path in extra_groups),
@@ -346,7 +346,7 @@ class FrameRecorder:
         value = computed.json
         if not self._recorded_until_ms or topic.key not in self._topics or computed.trouble is not None:
             return
-        if not self._lab and topic.name in TRANSIENT_FIELDS:
+        if not self._is_detailed and topic.name in TRANSIENT_FIELDS:
             value = _omit_fields(value, *TRANSIENT_FIELDS[topic.name])
         previous = self._latest.get(topic.key)
         patch = create_patch(previous, value) if previous is not None else value
@@ -354,7 +354,9 @@ class FrameRecorder:
             is_recent = 0 <= now - self._recorded_at_ms[topic.key] < METRICS_INTERVAL_MS
             if not patch or (
                 is_recent
-                and not _has_non_metric_change(previous, patch, LAB_METRIC_FIELDS if self._lab else METRIC_FIELDS)
+                and not _has_non_metric_change(
+                    previous, patch, DETAILED_METRIC_FIELDS if self._is_detailed else METRIC_FIELDS
+                )
             ):
                 return
         self._advance_time(int(now))

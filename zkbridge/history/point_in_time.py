@@ -95,7 +95,7 @@ class PointInTimeCommands:
         groups = self._detect_groups(
             tree, at_ms, is_complete=all(directory.total <= MAX_CHILDREN_SCANNED for directory in directories)
         )
-        value = znode_topic.build_znode(path, None, tree, groups, owner_name)
+        value = znode_topic.build_znode(path, tree, groups, owner_name)
         if not value.exists or value.locked:
             return value
         is_live = await self._access.refresh([path], ACL_CHECK_TIMEOUT_SECONDS)

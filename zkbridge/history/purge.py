@@ -12,7 +12,7 @@ from pathlib import Path
 
 import duckdb
 
-from zkbridge.sessions.registry import OWN_SESSION_NAME
+from zkbridge.model.observations import OWN_SESSION_NAME
 
 _CHANGE_TABLES = ("sorted", "recent")
 

@@ -433,7 +433,7 @@ class _TreeReplayer:
     # Frames
 
     def _emit_znode(self, path: Path) -> None:
-        value = znode_topic.build_znode(path, None, self._tree, self._detector, self._owner_name)
+        value = znode_topic.build_znode(path, self._tree, self._detector, self._owner_name)
         if value.exists and (missing := get_last_write(self._states[path]).missing):
             value = msgspec.structs.replace(value, data="", preview=0, missing_reason=missing)
         self._emit(format_topic("znode", path=path), msgspec.to_builtins(value))

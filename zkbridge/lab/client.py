@@ -17,7 +17,7 @@ from zkbridge.lab import credentials, description
 from zkbridge.lab.description import LabDescription
 from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.model.connect_string import ConnectString, ConnectStringError, parse_connect_string
-from zkbridge.model.observations import LabInfo, Member, ResourceUsage
+from zkbridge.model.observations import Member, ResourceUsage
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.classroom import Classroom
@@ -206,7 +206,6 @@ class BridgeLab:
 
     def __init__(self, lab: LabDescription, on_hosts: Callable[[ConnectString], None]) -> None:
         self.client = LabClient(lab.endpoint)
-        self.facts = LabInfo(lab.tick_ms, max_nodes=lab.max_nodes, has_network_faults=lab.network)
         self._records_path = lab.records
         self._members = lab.members
         self._on_hosts = on_hosts
@@ -271,7 +270,6 @@ class BridgeLab:
                 logger.info("The classroom process is not responding: %r", error)
             on_change(Classroom())
             await asyncio.sleep(RECONNECT_DELAY_SECONDS)
-        await asyncio.Event().wait()
 
     def usage(self) -> ResourceUsage:
         """Measure the current resource usage of the lab's processes."""

@@ -7,7 +7,10 @@ from pathlib import Path
 
 import msgspec
 
+from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member
+from zkbridge.protocol.classroom import CLASSROOM_PATH
+from zkbridge.runtime.context import ClusterProfile
 
 FILE_NAME = "lab.json"
 
@@ -35,6 +38,27 @@ class LabDescription(msgspec.Struct, frozen=True):
     trace_socket: str = ""
     # The socket of the classroom process (see `zkbridge.lab.classroom.participants`). Empty if there is none.
     classroom_socket: str = ""
+
+
+class LabInfo(msgspec.Struct, frozen=True):
+    """The settings of a lab, which do not change while it runs."""
+
+    tick_ms: int
+    election: str = "/election"
+    registry: str = "/service_registry"
+    max_nodes: int = 0
+    has_network_faults: bool = False
+
+    def to_profile(self, hidden: PathFilter = NO_FILTER) -> ClusterProfile:
+        """Describe the lab to the bridge's features, without the groups that are hidden."""
+        return ClusterProfile(
+            is_managed=True,
+            is_detailed=True,
+            tick_ms=self.tick_ms,
+            election="" if hidden.hides(self.election) else self.election,
+            registry="" if hidden.hides(self.registry) else self.registry,
+            separate_group=CLASSROOM_PATH,
+        )
 
 
 class NoLabError(Exception):

@@ -6,7 +6,8 @@ from collections.abc import Iterable, Mapping
 
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.events import process
-from zkbridge.model.observations import LabInfo, ResourceUsage
+from zkbridge.lab.description import LabInfo
+from zkbridge.model.observations import ResourceUsage
 from zkbridge.model.process_log import ProcessRecord, format_record_slowdown, server_id_of
 from zkbridge.model.quorum import ENSEMBLE, describe_quorum_loss, directed_links, server_pairs
 from zkbridge.protocol.base import Ms
@@ -26,9 +27,7 @@ _UNDO_METHODS: dict[str, str] = {
 class LabTopicState:
     """Build the ``lab`` topic from fault records. ``processes`` maps names to the lab's processes."""
 
-    def __init__(
-        self, ensemble_state: EnsembleState, processes: Mapping[str, process.Process], lab: LabInfo | None
-    ) -> None:
+    def __init__(self, ensemble_state: EnsembleState, processes: Mapping[str, process.Process], lab: LabInfo) -> None:
         self._ensemble_state = ensemble_state
         self._processes = processes
         self._lab = lab
@@ -128,8 +127,8 @@ class LabTopicState:
             {f"{link.origin}>{link.to}": link for link in links.values()},
             {name: Process(memory, round(cpu, 3)) for name, (memory, cpu) in usage.processes.items()} if usage else {},
             nodes=sum(lab_process.is_running for lab_process in nodes),
-            max_nodes=self._lab.max_nodes if self._lab else 0,
-            network=self._lab.has_network_faults if self._lab else False,
+            max_nodes=self._lab.max_nodes,
+            network=self._lab.has_network_faults,
             machine=Machine(usage.total_bytes, usage.free_bytes, usage.cores) if usage else None,
             ended={name: ended[name] for name in newest},
             quorum_warnings=self.get_quorum_warnings(),

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 import msgspec
 
-from zkbridge.model.observations import LabInfo, Probe, ServerMetricsReport
+from zkbridge.model.observations import Probe, ServerMetricsReport
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Path
@@ -47,16 +47,6 @@ class PathFilter:
             return details
         missing = (*details.missing_metrics, MissingMetrics("hidden", "server counts include hidden znodes"))
         return msgspec.structs.replace(details, watches=None, ephemerals=None, data_size=None, missing_metrics=missing)
-
-    def filter_lab_info(self, lab: LabInfo | None) -> LabInfo | None:
-        """Remove the paths of the lab's election and registry if they are hidden."""
-        if lab is None:
-            return None
-        return msgspec.structs.replace(
-            lab,
-            election="" if self.hides(lab.election) else lab.election,
-            registry="" if self.hides(lab.registry) else lab.registry,
-        )
 
 
 NO_FILTER = PathFilter()

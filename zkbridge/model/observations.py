@@ -18,6 +18,9 @@ from zkbridge.protocol.status import SERVED_STATES
 
 _HEXADECIMAL = re.compile(r"0x[0-9a-fA-F]{1,16}")
 
+# The display name of the sessions that Zooscope opens.
+OWN_SESSION_NAME = "Zooscope"
+
 
 def format_hex(number: int) -> str:
     """Format a 64-bit number as '0x…', using two's complement for negative numbers."""
@@ -201,16 +204,6 @@ class ServerMetricsReport(msgspec.Struct, frozen=True):
     snapshot_at: Ms | None = None  # On the server's clock.
     missing_metrics: tuple[MissingMetrics, ...] = ()
     session_counters: SessionCounters | None = None
-
-
-class LabInfo(msgspec.Struct, frozen=True):
-    """The settings of a lab, which do not change while it runs."""
-
-    tick_ms: int
-    election: str = "/election"
-    registry: str = "/service_registry"
-    max_nodes: int = 0
-    has_network_faults: bool = False
 
 
 class ResourceUsage(msgspec.Struct, frozen=True):

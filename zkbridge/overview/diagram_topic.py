@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 import msgspec
 
@@ -15,14 +15,14 @@ from zkbridge.events.member_slots import GroupSlots, Slot, is_succession_order
 from zkbridge.events.process import Process
 from zkbridge.events.types import Event
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.observations import LabInfo, ListedWatches, format_hex, parse_hex
+from zkbridge.model.observations import ListedWatches, format_hex, parse_hex
 from zkbridge.model.process_log import ProcessRecord, is_node
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.overview.failover import last_failover
 from zkbridge.protocol.base import Hex, Ms, Path, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom, Phone
 from zkbridge.protocol.events import Lane
-from zkbridge.protocol.groups import Diagram, Failover, Fired, Group, Node, NodeState
+from zkbridge.protocol.groups import Diagram, Failover, Fired, Node, NodeState
 from zkbridge.sessions.registry import MAX_REPORT_AGE_MS, SessionRegistry, TrackedSession
 from zkbridge.tracing.topic import TracingTopic
 
@@ -339,7 +339,7 @@ class DiagramTopic:
         tree: TreeReader,
         correlator: EventCorrelator,
         detector: ApplicationDetector,
-        lab: LabInfo | None,
+        fixed_main_group: Path | None,
         sessions: SessionRegistry,
         describe_link: Callable[[str], str],
         tracing: TracingTopic,
@@ -347,9 +347,9 @@ class DiagramTopic:
         self._tree = tree
         self._correlator = correlator
         self._detector = detector
-        self._lab = lab
+        self._fixed_main_group = fixed_main_group
         self._renderer = DiagramRenderer(tree, correlator, detector, sessions, describe_link, tracing)
-        self._main = GroupSlots(lab.election if lab else "")
+        self._main = GroupSlots(fixed_main_group or "")
         self._others: OrderedDict[str, GroupSlots] = OrderedDict()
         # The group that the current scenario acts on, unless that is the main group.
         self._scenario_group: Path = ""
@@ -369,33 +369,27 @@ class DiagramTopic:
                 group_slots.rename(record.session, record.who)
             if process.is_dismissed:
                 group_slots.dismiss(record.who)
-        if self._lab is not None and not process.is_dismissed and process.election in ("", self._main.path):
+        if (
+            self._fixed_main_group is not None
+            and not process.is_dismissed
+            and process.election in ("", self._main.path)
+        ):
             self._main.get_or_create(record.who)
 
     def _all_group_slots(self) -> tuple[GroupSlots, ...]:
         return (self._main, *self._others.values())
 
-    def refresh(self, now: Ms) -> dict[Path, Group | None]:
-        """Reread the changed groups and assign slots to new members.
-
-        Returns:
-            The changed groups, with None for those that were removed.
-        """
-        changed_groups = {path: group for path, (_, group) in self._detector.refresh(now).items()}
+    def on_groups(self, changed_groups: Collection[Path], now: Ms) -> None:
+        """Choose the main group, and assign slots to the new members of the changed groups."""
+        changed_paths = set(changed_groups)
         main_path = self._choose_main_group()
         if main_path != self._main.path:
             self._others.pop(main_path, None)
             self._main = GroupSlots(main_path)
-            changed_groups.setdefault(main_path, self._detector.get(main_path))
+            changed_paths.add(main_path)
         for group_slots in self._all_group_slots():
-            if group_slots.path in changed_groups:
+            if group_slots.path in changed_paths:
                 group_slots.update(self._detector.get(group_slots.path), self._correlator, now)
-        return changed_groups
-
-    def rescan(self, now: Ms) -> dict[Path, Group | None]:
-        """Detect all groups again after the whole tree was reread."""
-        self._detector.rescan()
-        return self.refresh(now)
 
     def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
         """Remove the members whose znodes may no longer be named."""
@@ -516,8 +510,8 @@ class DiagramTopic:
         )
 
     def _choose_main_group(self) -> str:
-        if self._lab is not None:
-            return self._lab.election
+        if self._fixed_main_group is not None:
+            return self._fixed_main_group
         if self._main.path and self._detector.get(self._main.path) is not None:
             return self._main.path
         return self._detector.main_group()

@@ -275,7 +275,7 @@ class SummaryBuilder:
         ]
         if age_ms <= LEADERLESS_HEADLINE_MS and any(application.state == "broken" for application in applications):
             return 3
-        if self._correlator.is_lab or age_ms > SETTLE_MS:
+        if self._correlator.is_detailed or age_ms > SETTLE_MS:
             return 0
         if chain.counts[ev.ServerDown] + chain.counts[ev.RollingRestartFinished]:
             return 2
@@ -896,7 +896,7 @@ class SummaryBuilder:
             znodes = format_count(initial.znode_count, "znode")
             sentence.separate().text(f"The tree has {znodes}; no election, lock or other group was detected.")
         elif omitted_count := sum(bool(group.kind) for group in groups[_MAX_DESCRIBED_GROUPS:]):
-            noun = "more group" if correlator.is_lab else "more application"
+            noun = "more group" if correlator.is_detailed else "more application"
             sentence.text(f" There {'is' if omitted_count == 1 else 'are'} {format_count(omitted_count, noun)}.")
         if quorum is None or quorum.size < 2:
             sentence.text(" The ensemble is a single server." if quorum is not None and quorum.size else "")

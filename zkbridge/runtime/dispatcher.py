@@ -35,7 +35,7 @@ class Dispatcher:
     """
 
     def __init__(self, *, allow_changes: bool) -> None:
-        self._allow_changes = allow_changes
+        self.allow_changes = allow_changes
         self.handlers: dict[str, Callable[[Any], Awaitable[Any]]] = {}
 
     def register(self, command: Command[ParamsT, ResultT], handler: Callable[[ParamsT], Awaitable[ResultT]]) -> None:
@@ -82,7 +82,7 @@ class Dispatcher:
             raise CommandError(
                 "no-such-method", f"Unknown action {method[:80]!r}.", f"Available actions: {', '.join(self.handlers)}."
             )
-        if command.mutates and not self._allow_changes:
+        if command.mutates and not self.allow_changes:
             raise CommandError(
                 "not-permitted",
                 "This cluster is read-only because Zooscope was started without --allow-changes.",

@@ -1,18 +1,102 @@
-"""Where the publisher gets the values of topics from."""
+"""The registry in which features declare their topics."""
 
 from __future__ import annotations
 
-from typing import Protocol
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass
+from typing import Any, Protocol, TypeVar
 
-from zkbridge.protocol.base import Message, Ms
-from zkbridge.protocol.topics import Topic
+from zkbridge.protocol.base import Message, Ms, Path
+from zkbridge.protocol.classroom import Classroom
+from zkbridge.protocol.lab import Lab
+from zkbridge.protocol.scenarios import Scenarios
+from zkbridge.protocol.topics import Topic, parse_topic
+from zkbridge.protocol.workload import Workload
+from zkbridge.runtime.signals import Signal
+
+MessageT = TypeVar("MessageT", bound=Message)
+
+# Clients can subscribe to an extension's topics on any cluster. They get these values if it is not loaded.
+PLACEHOLDERS: dict[str, Message] = {
+    "lab": Lab({}, {}, {}),
+    "workload": Workload(""),
+    "scenario": Scenarios({}, []),
+    "classroom": Classroom(),
+}
 
 
 class TopicSource(Protocol):
-    """Where values come from: the cluster state, or something in front of it."""
+    """Provide topic values: the registry, or a wrapper around it."""
 
     def value(self, topic: Topic, now: Ms) -> Message:
-        """The topic's value at ``now``."""
+        """Compute the topic's value. Raise `InvalidTopicError` if its parameters are invalid."""
 
     def stamp(self, topic: Topic) -> int:
-        """Rises when the value of the topic may have changed."""
+        """Return a number that rises whenever the topic's value may have changed."""
+
+
+@dataclass(frozen=True)
+class _Declaration:
+    compute: Callable[[Topic, Ms], Message]
+    depends_on: Sequence[Signal[Any]]
+    version: Callable[[Topic], int]
+    reveals: Callable[[Topic], Collection[Path]]
+
+
+class TopicRegistry:
+    """Compute topics on demand, and track when each may have changed.
+
+    Attributes:
+        changed: Wakes the publisher. It is sent along with every signal that a topic depends on.
+    """
+
+    def __init__(self) -> None:
+        self.changed: Signal[[]] = Signal()
+        self._declarations: dict[str, _Declaration] = {}
+        self._dependencies: set[Signal[Any]] = set()
+
+    def register(
+        self,
+        name: str,
+        compute: Callable[[Topic, Ms], Message],
+        *,
+        depends_on: Sequence[Signal[Any]] = (),
+        version: Callable[[Topic], int] = lambda topic: 0,
+        reveals: Callable[[Topic], Collection[Path]] = lambda topic: (),
+    ) -> None:
+        """Declare a topic. It is recomputed only while it has a subscriber, and only after a dependency has changed.
+
+        Args:
+            name: A key of `zkbridge.protocol.topics.TOPIC_PARAMETERS`.
+            compute: Returns the value for the topic's parameters and the current time.
+            depends_on: The signals after which the value may differ.
+            version: For a dependency that varies with the parameters, returns a number that rises when it changes.
+                The feature must then send `changed` itself.
+            reveals: Returns the znodes whose data or children the value shows. Their ACLs are rechecked periodically.
+        """
+        if name in self._declarations:
+            raise ValueError(f"The topic {name} is already registered.")
+        self._declarations[name] = _Declaration(compute, depends_on, version, reveals)
+        for signal in set(depends_on) - self._dependencies:
+            signal.connect(lambda *args: self.changed.send())
+        self._dependencies.update(depends_on)
+
+    def value(self, topic: Topic, now: Ms) -> Message:
+        declaration = self._declarations.get(topic.name)
+        return declaration.compute(topic, now) if declaration else PLACEHOLDERS[topic.name]
+
+    def stamp(self, topic: Topic) -> int:
+        declaration = self._declarations.get(topic.name)
+        if declaration is None:
+            return 0
+        return declaration.version(topic) + sum(signal.count for signal in declaration.depends_on)
+
+    def get_revealed_paths(self, topic: Topic) -> Collection[Path]:
+        declaration = self._declarations.get(topic.name)
+        return declaration.reveals(topic) if declaration else ()
+
+    def read(self, key: str, value_type: type[MessageT], now_ms: Ms) -> MessageT:
+        """Compute a topic for use inside the bridge."""
+        value = self.value(parse_topic(key), now_ms)
+        assert isinstance(value, value_type)
+        return value

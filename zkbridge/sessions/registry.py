@@ -15,7 +15,7 @@ from zkbridge.applications.detector import ApplicationDetector
 from zkbridge.ensemble.state import EnsembleState
 from zkbridge.events.correlator import EventCorrelator
 from zkbridge.mirror.tree import TreeReader
-from zkbridge.model.observations import ClientConnection, Probe, SessionStatus, format_hex, parse_hex
+from zkbridge.model.observations import OWN_SESSION_NAME, ClientConnection, Probe, SessionStatus, format_hex, parse_hex
 from zkbridge.model.process_log import is_node
 from zkbridge.model.text import format_count
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
@@ -32,7 +32,7 @@ from zkbridge.protocol.sessions import (
     Sessions,
 )
 from zkbridge.protocol.topics import InvalidTopicError, Topic
-from zkbridge.runtime.invalidation import Stamps
+from zkbridge.runtime.signals import Signal
 from zkbridge.sessions import expiry_impact
 from zkbridge.sessions.churn import ChurnTracker
 
@@ -374,7 +374,6 @@ GROUP_COUNT_WARNING_THRESHOLD = 3
 
 ORDERS = ("name", "server", "client", "requests", "watches", "owned", "expires", "timeout", "newest", "id")
 FILTERS = ("all", "unconnected", "owning", "members")
-OWN_SESSION_NAME = "Zooscope"
 
 OWN_SESSION_PROBLEM = Problem(
     "invalid-state",
@@ -420,11 +419,8 @@ class WatchCounts(msgspec.Struct, frozen=True):
         return self.sessions.get(tracked.session, 0)
 
 
-TOPICS = ("sessions", "session")
-
-
 class SessionTopics:
-    """Compute the ``sessions`` and ``session`` topics, and invalidate them when their inputs change."""
+    """Compute the ``sessions`` and ``session`` topics, and send ``changed`` when their inputs change."""
 
     def __init__(
         self,
@@ -432,7 +428,6 @@ class SessionTopics:
         registry: SessionRegistry,
         correlator: EventCorrelator,
         detector: ApplicationDetector,
-        stamps: Stamps,
         chroot: str = "",
         has_hidden_paths: bool = False,
     ) -> None:
@@ -442,7 +437,7 @@ class SessionTopics:
         self._registry = registry
         self._correlator = correlator
         self._detector = detector
-        self._stamps = stamps
+        self.changed: Signal[[]] = Signal()
         self._facts = SessionStatus("connecting", 0)
         self._is_dirty = False  # Whether ephemeral znodes or session names changed since the last tick.
         self._rows: list[SessionRow] = []
@@ -453,20 +448,18 @@ class SessionTopics:
     def on_session(self, facts: SessionStatus) -> None:
         """Apply the state of the bridge's own session."""
         if facts.session != self._facts.session:
-            self._stamps.touch(*TOPICS)
+            self.changed.send()
         self._facts = facts
         self._registry.set_own_session(facts.session, facts.timeout_ms, facts.server, facts.is_serving)
 
     def on_probes(self, probes: tuple[Probe, ...], now: Ms) -> None:
         self._registry.add_probes(probes, self._tree.owners, now)
         self.on_session(self._facts)
-        self._stamps.touch(*TOPICS)
-        if any(ended.at == now for ended in self._registry.ended.values()):
-            self._stamps.touch("timeline")  # The cause of a session's end may have just become known.
+        self.changed.send()
 
     def on_watches(self, counts: WatchCounts) -> None:
         self._watches = counts
-        self._stamps.touch(*TOPICS)
+        self.changed.send()
 
     def on_change(self, owner: str = "?") -> None:
         """Note a change to a znode. ``owner`` is '' if the znode is not ephemeral."""
@@ -476,9 +469,9 @@ class SessionTopics:
         if self._is_dirty:
             self._is_dirty = False
             self._registry.add_owners(self._tree.owners, now)
-            self._stamps.touch(*TOPICS)
+            self.changed.send()
         if self._registry.prune(now):
-            self._stamps.touch("sessions")
+            self.changed.send()
 
     def value(self, topic: Topic) -> Sessions | ExpiryPreview:
         """Compute the value of either topic. Raise `InvalidTopicError` if its parameters are invalid."""
@@ -570,7 +563,7 @@ class SessionTopics:
         return {row.tracked.session: self._build_session(row, format_hex(row.tracked.session)) for row in rows}
 
     def _all_rows(self) -> list[SessionRow]:
-        stamp = self._stamps.topic("sessions")
+        stamp = self.changed.count
         if self._rows_stamp != stamp:
             self._rows_stamp = stamp
             roles = expiry_impact.roles_by_session(self._detector.groups())

@@ -26,9 +26,9 @@ MAX_CACHED_PREVIEWS = 200
 
 
 def build_znode(
-    path: str, data: bytes | None, tree: TreeReader, detector: ApplicationDetector, node_name_of: Callable[[int], str]
+    path: str, tree: TreeReader, detector: ApplicationDetector, node_name_of: Callable[[int], str]
 ) -> Znode:
-    """Compute the topic's value. If ``data`` is None, use the truncated data that the mirror holds."""
+    """Compute the topic's value from the truncated data that the mirror holds."""
     znode = tree.get(path)
     if znode is None:
         return Znode(path, False)
@@ -40,7 +40,7 @@ def build_znode(
             sequential=get_sequence_number(name_of(path)) is not None,
             summary="This znode exists, but Zooscope has no read access to it.",
         )
-    preview = (znode.data if data is None else data)[:MAX_PREVIEW_BYTES]
+    preview = znode.data[:MAX_PREVIEW_BYTES]
     owner_name = node_name_of(znode.owner) if znode.kind == "ephemeral" else ""
     parent_group = detector.group_for_children(parent_of(path)) if path != "/" else None
     is_member = (

@@ -13,12 +13,14 @@ from django.core.management.base import CommandError, CommandParser
 from dashboard.core import clusters
 from dashboard.management import start
 from dashboard.management.base import ZooscopeCommand
-from zkbridge.bridge import Bridge, ReadAlong
+from zkbridge.bridge import Bridge, BridgeConfig, Extension
 from zkbridge.launcher import options
 from zkbridge.model import connect_string
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.clusters import Cluster, ConfigError
+from zkbridge.runtime.connection import ConnectionConfig
 from zkbridge.runtime.server import CannotListen
+from zkbridge.tracing.feature import ProxyConfig
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.secret_files import SettingError
 from zkbridge.zookeeper.tls import TlsContext
@@ -73,34 +75,34 @@ class Command(ZooscopeCommand):
         try:
             if cluster:
                 start.reject_cluster_options(arguments, "--cluster")
-            found = self._named(cluster) if cluster else start.one(**arguments)
-            where = connect_string.parse_connect_string(found.zookeeper)
+            selected = self._named(cluster) if cluster else start.one(**arguments)
+            hosts = connect_string.parse_connect_string(selected.zookeeper)
             if not cluster and socket is None:
                 raise CommandError("--zookeeper requires --socket, the Unix socket to listen on.")
-            path = Path(socket or found.socket).absolute()
-            described = _read_lab_description(lab) if lab is not None else None
-            tls = TlsContext(found.tls) if found.tls is not None else None
-            start.attempt(found)
+            extension = _load_lab_extension(lab) if lab is not None else None
+            tls = TlsContext(selected.tls) if selected.tls is not None else None
+            start.attempt(selected)
+            config = BridgeConfig(
+                name=selected.title,
+                socket=Path(socket or selected.socket).absolute(),
+                connection=ConnectionConfig(
+                    hosts=hosts,
+                    tls=tls,
+                    credentials=ClusterCredentials(selected),
+                    admin_port=selected.admin_port,
+                    learner=selected.learner,
+                    preview_bytes=selected.preview_bytes,
+                ),
+                hidden=PathFilter(selected.hidden, selected.redacted),
+                allow_changes=selected.allow_changes,
+                monitoring=start.monitoring(selected, data_dir),
+                history=start.kept(selected, data_dir),
+                tracing_proxy=ProxyConfig(trace[0], Path(trace[1])) if trace is not None else None,
+                remote=clusters.resolve_redis_url(selected).bridges,
+            )
 
             async def main() -> None:
-                identity, seen = ClusterCredentials(found), start.monitoring(found, data_dir)
-                await Bridge(
-                    where,
-                    path,
-                    found.title,
-                    described,
-                    found.preview_bytes,
-                    tls,
-                    identity,
-                    PathFilter(found.hidden, found.redacted),
-                    found.admin_port,
-                    seen,
-                    found.allow_changes,
-                    start.kept(found, data_dir),
-                    found.learner,
-                    ReadAlong(trace[0], Path(trace[1])) if trace is not None else None,
-                    clusters.resolve_redis_url(found).bridges,
-                ).run()
+                await Bridge(config, extension).run()
 
             asyncio.run(main())
         except (
@@ -119,11 +121,12 @@ class Command(ZooscopeCommand):
         return known[name]
 
 
-def _read_lab_description(run_dir: Path) -> Any:
+def _load_lab_extension(run_dir: Path) -> Extension:
     # Imported here so that a production bridge does not load the lab.
     from zkbridge.lab import description
+    from zkbridge.lab.extension import LabExtension
 
     try:
-        return description.read(run_dir)
+        return LabExtension(description.read(run_dir))
     except description.NoLabError as error:
         raise CommandError(str(error)) from None

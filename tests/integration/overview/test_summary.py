@@ -14,31 +14,37 @@ import pytest
 from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
 from tests.support.nodes import Nodes
-from zkbridge.cluster_state import ClusterState
+from zkbridge.bridge import Features
 from zkbridge.events.sentence import format_plain
+from zkbridge.lab.description import LabInfo
+from zkbridge.lab.feature import LabFeature
 from zkbridge.lab.servers import TICK_TIME_MS
 from zkbridge.launcher.process_log import ProcessLogReader, ProcessLogWriter
-from zkbridge.model.observations import LabInfo
 from zkbridge.model.process_log import ProcessRecord
 from zkbridge.protocol.events import Summary, Timeline
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import parse_topic
+from zkbridge.runtime.context import Context
 from zkbridge.zookeeper.probes import ServerProbes
 
 pytestmark = pytest.mark.ensemble
 
 
 class ObservedCluster:
-    """A `ClusterState` that receives the same inputs as in the bridge."""
+    """The bridge's features, which receive the same inputs as in the bridge."""
 
     def __init__(self, harness: MirrorHarness, ensemble: RunningEnsemble, nodes: Nodes) -> None:
         self.harness = harness
         self.nodes = nodes
-        self.cluster_state = ClusterState(harness.tree, harness.log, "demo", LabInfo(TICK_TIME_MS), clock())
+        lab_info = LabInfo(TICK_TIME_MS)
+        context = Context("demo", clock(), harness.tree, harness.log, lab_info.to_profile())
+        self.inputs = context.inputs
+        self.topics = context.topics
+        LabFeature(Features(context), lab_info)
         self._reader = ProcessLogReader(nodes.records)
         self._writer = ProcessLogWriter(nodes.records)
         self._exited: set[str] = set()
-        harness.mirror.on_session = lambda status: self.cluster_state.on_session(status, clock())
+        harness.mirror.on_session = lambda status: self.inputs.session.send(status, clock())
         harness.mirror.on_changes = self._on_changes
         members = {(member.host, member.port): member for member in ensemble.plan.members}
         self.server_probes = ServerProbes(
@@ -47,11 +53,11 @@ class ObservedCluster:
 
     def _on_changes(self, changes: list) -> None:  # type: ignore[type-arg]
         self.read_records()
-        self.cluster_state.on_changes(changes, clock())
+        self.inputs.changes.send(changes, clock())
 
     def read_records(self) -> None:
         for record in self._reader.read_new():
-            self.cluster_state.on_record(record, clock())
+            self.inputs.record.send(record, clock())
 
     async def run(self) -> None:
         while True:
@@ -69,7 +75,7 @@ class ObservedCluster:
                         )
                     )
             self.read_records()
-            self.cluster_state.tick(clock())
+            self.inputs.tick.send(clock())
             await asyncio.sleep(0.02)
 
     def send_signal(self, name: str, action: str, signal_number: signal.Signals) -> None:
@@ -78,7 +84,7 @@ class ObservedCluster:
 
     @property
     def summary(self) -> list[str]:
-        value = self.cluster_state.value(parse_topic("summary"), clock())
+        value = self.topics.value(parse_topic("summary"), clock())
         assert isinstance(value, Summary)
         return [format_plain(value.entries[entry_id].parts) for entry_id in value.order]
 
@@ -107,7 +113,7 @@ async def observe(ensemble: RunningEnsemble, nodes: Nodes) -> AsyncIterator[Obse
         tasks = [
             asyncio.create_task(observed.run()),
             asyncio.create_task(
-                observed.server_probes.run(lambda probes: observed.cluster_state.on_probes(probes, clock()))
+                observed.server_probes.run(lambda probes: observed.inputs.probes.send(probes, clock()))
             ),
         ]
         await harness.wait_until_live()
@@ -129,12 +135,12 @@ async def test_standalone_server_is_never_described_as_leader(tmp_path: Path) ->
         async with observe(standalone, Nodes(standalone.hosts, tmp_path)) as observed:
             standalone.kill("1")
             await observed.wait_for_headline(r".* Nothing can be read or written \(2\)\.")
-            status = observed.cluster_state.value(parse_topic("status"), clock())
+            status = observed.topics.value(parse_topic("status"), clock())
             assert isinstance(status, Status) and status.problem is not None
             assert status.problem.message == "The only server is not serving requests."
             standalone.launch("1")
             await observed.wait_for_headline(r".* resumed serving.*")
-            timeline = observed.cluster_state.value(parse_topic("timeline"), clock())
+            timeline = observed.topics.value(parse_topic("timeline"), clock())
             assert isinstance(timeline, Timeline)
             texts = [*observed.summary[1:], *(event.label for event in timeline.events.values())]
             assert not [text for text in texts if re.search("lead|elect", text)], texts

@@ -15,14 +15,14 @@ from tests.integration.conftest import Factory
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
 from tests.support.mirror_harness import clock, running_mirror
-from zkbridge.cluster_state import ClusterState
-from zkbridge.mirror.change_log import ChangeLog
+from zkbridge.bridge import Features
 from zkbridge.model.observations import format_hex
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.editing import AclEntry, Operation
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import MAX_PATH_DEPTH
+from zkbridge.runtime.context import Context
 from zkbridge.sessions.commands import SessionExpiryCommands
 from zkbridge.znodes.batch_writes import BatchWriteCommands
 from zkbridge.znodes.commands import ZnodeCommands
@@ -39,8 +39,8 @@ class Commands:
         self.session = mirrored.session
         self._mirrored = mirrored
         client = CommandClient(self.session, lambda: Status("live", 0, "tested", 1), clock)
-        state = ClusterState(mirrored.tree, ChangeLog(), "tested", None, clock(), chroot=self.session.hosts.chroot)
-        self._sessions = state.session_topics
+        features = Features(Context("tested", clock(), mirrored.tree, chroot=self.session.hosts.chroot))
+        self._sessions = features.sessions.topics
         expiry_commands = SessionExpiryCommands(
             client,
             self._sessions,

@@ -154,9 +154,8 @@ class EngineHarness:
             self.write,
             lock=lock,
         )
-        options: dict[str, Any] = {"lab": True} | engine_options
         scenario = Scenario("one", "One", "It shows one thing.", body, questions, min_nodes=2)
-        self.engine = ScenarioEngine([scenario], context, self.published.append, **options)
+        self.engine = ScenarioEngine([scenario], context, self.published.append, **engine_options)
         for record in self.records:
             self.engine.on_record(record)
         self.engine.tick()

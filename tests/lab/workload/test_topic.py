@@ -135,7 +135,7 @@ def test_topic_changes_at_most_twice_a_second() -> None:
     for number in range(2, 102):
         cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult()))
         cluster.advance(50)
-        stamps.add(cluster.cluster_state.stamp(parse_topic("workload")))
+        stamps.add(cluster.topics.stamp(parse_topic("workload")))
     assert len(stamps) <= 11
 
 
@@ -198,7 +198,7 @@ def test_summary_reports_stop_and_clear() -> None:
 
 def test_summary_reports_a_workload_that_was_already_running() -> None:
     cluster = WorkloadCluster()
-    cluster.cluster_state._workload._reported_run = ""
+    cluster.lab.workload._reported_run = ""
     cluster.put(f"/tasks/{task_name(6)}", encode_json(Task(20)))
     cluster.advance(1_000)
     assert cluster.headline == (

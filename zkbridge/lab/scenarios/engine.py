@@ -95,7 +95,6 @@ class ScenarioEngine:
 
     Args:
         publish: Receives the topic's value after each change.
-        lab: Whether the cluster is a lab.
         hidden: Whether the cluster has hidden znodes, which scenarios would reveal.
     """
 
@@ -105,14 +104,12 @@ class ScenarioEngine:
         context: ScenarioContext,
         publish: Callable[[Scenarios], None],
         *,
-        lab: bool,
         hidden: bool = False,
     ) -> None:
-        self._scenarios = {scenario.name: scenario for scenario in scenarios} if lab else {}
+        self._scenarios = {scenario.name: scenario for scenario in scenarios}
         self._context = context
         self._publish = publish
         self._has_hidden_znodes = hidden
-        self._is_lab = lab
         self._finished_runs: deque[FinishedRun] = deque(maxlen=MAX_FINISHED_RUNS)
         self._current_run: ScenarioRun | None = None
         self._driver: LabDriver | None = None
@@ -159,7 +156,7 @@ class ScenarioEngine:
             and (lock := self._context.lock()) is not None
         ):
             self._recover(lock)
-        if self._is_lab and not 0 <= now - self._catalog_updated_at < AVAILABILITY_INTERVAL_MS:
+        if not 0 <= now - self._catalog_updated_at < AVAILABILITY_INTERVAL_MS:
             self._catalog_updated_at = now
             conditions = self._read_conditions()
             self._catalog = {
@@ -461,7 +458,7 @@ def build_engine(
     tick_ms: int,
     hidden: bool,
 ) -> ScenarioEngine:
-    """Create the engine and connect it to the classroom. ``tick_ms`` is the servers' tickTime, or 0 outside a lab."""
+    """Create the engine and connect it to the classroom. ``tick_ms`` is the servers' tickTime."""
     audience = Audience(value, dispatch)
 
     def on_change(scenarios: Scenarios) -> None:
@@ -481,4 +478,4 @@ def build_engine(
         lock=lock,
         drop_connection=drop_connection,
     )
-    return ScenarioEngine((*SCENARIOS, own_client.SCENARIO), context, on_change, lab=tick_ms > 0, hidden=hidden)
+    return ScenarioEngine((*SCENARIOS, own_client.SCENARIO), context, on_change, hidden=hidden)

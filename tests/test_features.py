@@ -21,7 +21,7 @@ from zkbridge.protocol.topics import TOPIC_PARAMETERS, InvalidTopicError, parse_
 
 
 def stamp(world: SimulatedCluster, topic: str) -> int:
-    return world.cluster_state.stamp(parse_topic(topic))
+    return world.topics.stamp(parse_topic(topic))
 
 
 # Searches are not the cluster state's: zkbridge.search runs them over the same tree.
@@ -96,8 +96,8 @@ def test_an_idle_scene_rests() -> None:
 def test_a_new_reading_touches_everything() -> None:
     world = SimulatedCluster().start_nodes(1)
     before = stamp(world, "children?path=%2Fx"), stamp(world, "groups")
-    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
-    world.cluster_state.on_session(SessionStatus("live", world.now, 2), world.now)
+    world.inputs.session.send(SessionStatus("stale", world.now, 1), world.now)
+    world.inputs.session.send(SessionStatus("live", world.now, 2), world.now)
     after = stamp(world, "children?path=%2Fx"), stamp(world, "groups")
     assert all(new > old for old, new in zip(before, after, strict=True))
 
@@ -138,7 +138,7 @@ def test_status_counts_changes_a_second() -> None:
 def test_status_is_what_the_session_says_while_the_quorum_holds() -> None:
     world = SimulatedCluster().start_nodes(1)
     problem = Problem("lost", "The connection broke.")
-    world.cluster_state.on_session(SessionStatus("stale", world.now, 1, zxid=0x51, problem=problem), world.now)
+    world.inputs.session.send(SessionStatus("stale", world.now, 1, zxid=0x51, problem=problem), world.now)
     status = world.value("status")
     assert (status.state, status.zxid, status.problem, status.lab) == ("stale", "0x51", problem, True)
 
@@ -149,13 +149,13 @@ def test_status_says_that_changes_are_not_recorded_unless_there_is_something_wor
         Problem("not-recorded", "Changes are not being recorded: no space left on device."),
     )
     before = stamp(world, "status")
-    world.cluster_state.recorded(full)
+    world.features.ensemble.set_storage_problem("changes", full)
     assert world.value("status").problem == full and stamp(world, "status") > before
     worse = Problem("restored", "The ensemble has lost changes.")
-    world.cluster_state.on_session(SessionStatus("live", world.now, 1, problem=worse), world.now)
+    world.inputs.session.send(SessionStatus("live", world.now, 1, problem=worse), world.now)
     assert world.value("status").problem == worse
-    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
-    world.cluster_state.recorded(None)
+    world.inputs.session.send(SessionStatus("live", world.now, 1), world.now)
+    world.features.ensemble.set_storage_problem("changes", None)
     assert world.value("status").problem is None
 
 
@@ -165,7 +165,7 @@ def test_no_quorum_needs_both_a_session_that_is_not_served_and_the_servers_word(
     assert world.value("status").state == "live"
     lost = world.now
     world.advance(500)
-    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
+    world.inputs.session.send(SessionStatus("stale", world.now, 1), world.now)
     status = world.value("status")
     assert (status.state, status.since) == ("no-quorum", lost + 500)
     assert status.problem is not None
@@ -186,7 +186,7 @@ def test_before_the_first_connection_only_a_diagnosis_says_no_quorum(problem: Pr
     world = SimulatedCluster(lab=False, live=False)
     world.modes = {"1": "looking", "2": "", "3": ""}
     world.probe()
-    world.cluster_state.on_session(SessionStatus("connecting", world.now, problem=problem), world.now)
+    world.inputs.session.send(SessionStatus("connecting", world.now, problem=problem), world.now)
     world.advance(10_000)
     status = world.value("status")
     assert (status.state, status.problem is None) == (state, problem is None)
@@ -196,10 +196,10 @@ def test_a_connect_string_that_names_one_follower_loses_no_quorum() -> None:
     world = SimulatedCluster(lab=False, live=False)
     world.modes = {"1": "follower"}
     world.probe()
-    world.cluster_state.on_session(SessionStatus("live", world.now, 1), world.now)
+    world.inputs.session.send(SessionStatus("live", world.now, 1), world.now)
     world.advance(10_000)
     assert world.ensemble.quorum.has_quorum
-    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
+    world.inputs.session.send(SessionStatus("stale", world.now, 1), world.now)
     world.advance(5_000)
     assert world.value("status").state == "stale"
     assert not any("quorum" in sentence for sentence in world.summary[1:])
@@ -207,9 +207,9 @@ def test_a_connect_string_that_names_one_follower_loses_no_quorum() -> None:
 
 def test_servers_that_were_not_asked_lately_prove_nothing() -> None:
     world = SimulatedCluster().start_nodes(1)
-    world.cluster_state.on_session(SessionStatus("stale", world.now, 1), world.now)
+    world.inputs.session.send(SessionStatus("stale", world.now, 1), world.now)
     world.now += 60_000
-    world.cluster_state.tick(world.now)
+    world.inputs.tick.send(world.now)
     assert world.value("status").state == "stale"
 
 
@@ -260,9 +260,7 @@ def test_changes_have_the_authors_that_the_leader_told() -> None:
         return [(one.zxid, one.certain, one.session) for one in world.value("changes").changes.values()][1:]
 
     def hear(zxid: int, kind: Literal["data", "deleted"], session: int) -> None:
-        world.cluster_state.on_transactions(
-            [Transaction(zxid, 0, session, (Write(kind, "/app/a"),))], "/app", world.now
-        )
+        world.inputs.transactions.send([Transaction(zxid, 0, session, (Write(kind, "/app/a"),))], "/app", world.now)
 
     hear(written, "data", 0x100000000000001)
     hear(written + 2, "deleted", 0x200000000000002)
@@ -273,7 +271,7 @@ def test_changes_have_the_authors_that_the_leader_told() -> None:
     world.log.append(ChangeEntry("deleted", "/a", world.now, written + 7))
     hear(written + 7, "deleted", 0)
     assert told()[2] == (format_hex(written + 7), True, ""), "a server did it, as its TTL was over"
-    world.cluster_state.on_transactions([TransactionGap(written + 7, written + 20)], "/app", world.now)
+    world.inputs.transactions.send([TransactionGap(written + 7, written + 20)], "/app", world.now)
     world.log.append(ChangeEntry("deleted", "/a", world.now, written + 15, is_zxid_certain=False))
     assert told()[3] == (format_hex(written + 15), False, ""), "this one was missed, and is none of those before"
 
@@ -298,7 +296,7 @@ def test_precise_diagnosis_is_not_replaced_by_failed_probes() -> None:
     world = SimulatedCluster(lab=False)
     world.probe()
     expired = Problem("certificate-expired", "The certificate has expired.")
-    world.cluster_state.on_session(SessionStatus("stale", world.now, 1, problem=expired), world.now)
+    world.inputs.session.send(SessionStatus("stale", world.now, 1, problem=expired), world.now)
     world.probe(s1="", s2="", s3="")
     assert world.advance(10_000).value("status").problem == expired
 

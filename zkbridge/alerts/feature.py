@@ -1,0 +1,98 @@
+"""Wire the ``alerts`` and ``charts`` topics, the commands on alert rules, and notifications."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from zkbridge.alerts.commands import AlertCommands
+from zkbridge.alerts.evaluator import AlertMonitor, parse_span
+from zkbridge.alerts.notifier import MonitoringConfig, MonitoringService
+from zkbridge.alerts.sender_election import SenderElection
+from zkbridge.ensemble.feature import EnsembleFeature
+from zkbridge.events.feature import EventsFeature, RevocationFilter
+from zkbridge.mirror.unlisted import Revocation
+from zkbridge.model.znode import parent_of
+from zkbridge.protocol.alert_rules import Rule
+from zkbridge.protocol.alerts import Alert
+from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.ensemble import Ensemble
+from zkbridge.runtime.context import Context
+from zkbridge.runtime.services import Services
+from zkbridge.sessions.feature import SessionsFeature
+
+
+class AlertsFeature:
+    def __init__(
+        self,
+        context: Context,
+        events: EventsFeature,
+        ensemble: EnsembleFeature,
+        sessions: SessionsFeature,
+        rules: Mapping[str, Rule],
+    ) -> None:
+        self._context = context
+        self._detector = events.detector
+        self._ensemble = ensemble
+        self._churn = sessions.churn
+        self.monitor = AlertMonitor(
+            rules,
+            self._count_members,
+            events.detector.groups,
+            ensemble.state.latencies.without_totals,
+            ensemble.state.provisional_ids,
+            ensemble.restart_plan.restarting,
+        )
+
+        ensemble.probed.connect(self.monitor.on_probe_round)
+        ensemble.sampled.connect(self._evaluate)
+        context.inputs.revocation.connect(self._on_revocation)
+        self.monitor.restored.connect(self._on_restored)
+        self.monitor.charts_changed.connect(context.topics.changed.send)
+
+        context.topics.register(
+            "alerts",
+            lambda topic, now_ms: self.monitor.alerts.value(),
+            depends_on=[self.monitor.alerts_changed, context.inputs.revocation],
+        )
+        context.topics.register(
+            "charts",
+            lambda topic, now_ms: self.monitor.charts.value(parse_span(topic)),
+            version=self.monitor.get_chart_version,
+        )
+
+    def attach(self, services: Services, config: MonitoringConfig) -> None:
+        connection = services.connection
+        election = None
+        if config.election:
+            election = SenderElection(
+                config.election, connection.session, connection.mirror, self._context.tree, services.clock
+            )
+        service = MonitoringService(config, self.monitor, self._context.hidden, services.clock, election)
+        AlertCommands(service, self.monitor.alerts, self._context.hidden).register(services.dispatcher)
+        services.on_startup.connect(service.open)
+        services.tasks.append(service.run)
+        services.on_cleanup.connect(service.close)
+
+    def _count_members(self, path: Path) -> int | None:
+        """Return the size of the group at ``path``, or None if an ACL keeps Zooscope from listing it."""
+        tree = self._context.tree
+        nearest = path
+        while nearest != "/" and tree.get(nearest) is None:
+            nearest = parent_of(nearest)
+        znode = tree.get(nearest)
+        return None if znode is not None and znode.is_unreadable else self._detector.count_members(path)
+
+    def _evaluate(self, ensemble: Ensemble | None, now_ms: Ms) -> None:
+        is_quorum_lost = self._ensemble.state.quorum_lost_at is not None
+        rate = self._ensemble.change_rates.last_second(now_ms)
+        self.monitor.on_tick(self._context.session, ensemble, is_quorum_lost, rate, self._churn.value, now_ms)
+
+    def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
+        self.monitor.alerts.retain(RevocationFilter(self._context.tree, revocation).allows, now_ms)
+
+    def _on_restored(self, alerts: Sequence[Alert]) -> None:
+        """Continue an outage that began before the bridge restarted."""
+        rules = self.monitor.alerts.rules
+        for alert in alerts:
+            if alert.rule in rules and rules[alert.rule].kind == "no-quorum":
+                self._ensemble.state.resume_loss(alert.since)

@@ -1,0 +1,179 @@
+"""Wire the change recorder, the frame recorder, and the commands that query them."""
+
+from __future__ import annotations
+
+import contextlib
+from functools import partial
+
+from zkbridge.alerts.feature import AlertsFeature
+from zkbridge.ensemble.feature import EnsembleFeature
+from zkbridge.events.feature import EventsFeature, RevocationFilter
+from zkbridge.history.change_recorder import ChangeRecorder, HistoryConfig
+from zkbridge.history.frame_recorder import FrameRecorder
+from zkbridge.history.markers import MarkerCollector
+from zkbridge.history.messages import MIN_RECONCILED_NUMBER, ReadChanges
+from zkbridge.history.playback_queries import PlaybackCommands
+from zkbridge.history.point_in_time import PointInTimeCommands
+from zkbridge.history.queries import ACL_CHECK_TIMEOUT_SECONDS, HistoryCommands, ValueAccess
+from zkbridge.history.session_activity import SessionActivityCommands
+from zkbridge.history.tree_playback import TreePlaybackCommands
+from zkbridge.history.usage import UsageCommands
+from zkbridge.history.visible_history import VisibleHistory
+from zkbridge.mirror.unlisted import Revocation
+from zkbridge.model.observations import SessionStatus, format_hex
+from zkbridge.protocol.base import CommandError, Ms, Path
+from zkbridge.runtime.connection import Connection
+from zkbridge.runtime.context import Context
+from zkbridge.runtime.services import Services
+from zkbridge.runtime.signals import Phase
+from zkbridge.runtime.subscriptions import Values
+from zkbridge.sessions.feature import SessionsFeature
+from zkbridge.zookeeper.learner import Learner
+
+
+class HistoryFeature:
+    change_recorder: ChangeRecorder
+    _frame_recorder: FrameRecorder
+
+    def __init__(
+        self,
+        context: Context,
+        events: EventsFeature,
+        ensemble: EnsembleFeature,
+        sessions: SessionsFeature,
+        alerts: AlertsFeature,
+    ) -> None:
+        self._context = context
+        self._events = events
+        self._ensemble = ensemble
+        self._sessions = sessions
+        self._has_read_tree = False
+        self.markers = MarkerCollector(events.correlator, alerts.monitor.alerts)
+        context.inputs.revocation.connect(self._on_revocation)
+
+    def attach(self, services: Services, config: HistoryConfig, values: Values) -> None:
+        """Record changes, and the topic ``values`` that subscribers receive."""
+        self._attach_change_recorder(services, config)
+        self._attach_frame_recorder(services, config, values)
+        self._register_commands(services)
+
+    def list_sources(self) -> set[Path]:
+        """Return the znodes whose data or child names the groups and the sessions currently show."""
+        detector = self._events.detector
+        paths = {*detector.data_sources, *detector.member_parents, *(group.path for group in detector.groups())}
+        # Nothing is shown of an unreadable znode. Listing it would restrict the recording after every restart.
+        return {path for path in paths if path not in self._context.tree.unreadable}
+
+    def _attach_change_recorder(self, services: Services, config: HistoryConfig) -> None:
+        connection = services.connection
+        mirror = connection.mirror
+        recorder = self.change_recorder = ChangeRecorder(
+            config,
+            self._context.tree,
+            mirror,
+            self._context.hidden,
+            services.clock,
+            observed_until=lambda: services.clock() if connection.is_streaming() else mirror.current_as_of,
+            session_name=self._events.get_session_name,
+            report_problem=partial(self._ensemble.set_storage_problem, "changes"),
+            wait_for_pending_events=mirror.wait_until_applied,
+            is_streaming=connection.is_streaming,
+            describe_client=self._describe_client,
+            resume_state=lambda: (
+                connection.learner.checkpoint if connection.learner and connection.resumes_stream else b""
+            ),
+        )
+        inputs = self._context.inputs
+        # The recorder stores the names that sessions had before the change.
+        inputs.changes.connect(lambda changes, now_ms: recorder.on_changes(changes), Phase.EARLY)
+        inputs.transactions.connect(
+            lambda transactions, chroot, now_ms: recorder.on_transactions(transactions, chroot, mirror.may_read),
+            Phase.EARLY,
+        )
+        connection.user_wrote.connect(
+            lambda username, zxid: recorder.attribute_to_user(username, zxid, connection.session.id)
+        )
+        connection.before_streaming.append(partial(self._resume_stream, connection))
+        services.tasks += [recorder.run, self._date_earlier_deletions]
+
+    def _attach_frame_recorder(self, services: Services, config: HistoryConfig, values: Values) -> None:
+        recorder = self._frame_recorder = FrameRecorder(
+            config,
+            values,
+            self._context.hidden,
+            services.clock,
+            partial(self._ensemble.set_storage_problem, "frames"),
+            self.markers.collect,
+            is_detailed=self._context.profile.is_detailed,
+            list_sources=self.list_sources,
+        )
+        inputs = self._context.inputs
+        inputs.changes.connect(lambda changes, now_ms: recorder.on_changes(changes))
+        inputs.revocation.connect(lambda revocation, now_ms: recorder.on_protected(revocation.protected))
+        inputs.session.connect(self._withhold_unreadable)
+        services.tasks.append(recorder.run)
+
+    def _register_commands(self, services: Services) -> None:
+        connection = services.connection
+        dispatcher = services.dispatcher
+        tree = self._context.tree
+        hidden = self._context.hidden
+        events = self._events
+        sessions = self._sessions.topics
+        access = ValueAccess(tree, hidden, connection.mirror.recheck)
+        history = VisibleHistory(
+            self.change_recorder, tree, connection.visibility, connection.mirror.recheck, events.get_session_name
+        )
+        for commands in (
+            HistoryCommands(history, access),
+            PointInTimeCommands(history, access, events.create_detector, events.get_session_name),
+            TreePlaybackCommands(
+                self.change_recorder,
+                connection.client,
+                hidden,
+                events.create_detector,
+                events.get_session_name,
+                events.get_name_sources,
+            ),
+            PlaybackCommands(
+                self._frame_recorder, lambda: access.refresh(events.detector.data_sources, ACL_CHECK_TIMEOUT_SECONDS)
+            ),
+            UsageCommands(history, tree, hidden, services.clock, sessions.known_sessions, self._context.chroot),
+            SessionActivityCommands(history, sessions, hidden),
+        ):
+            commands.register(dispatcher)
+
+    def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
+        visible = RevocationFilter(self._context.tree, revocation)
+        self.markers.retain(visible.allows_event, visible.allows)
+
+    def _withhold_unreadable(self, status: SessionStatus, now_ms: Ms) -> None:
+        """Apply the current ACLs to the recording once, because they may have changed since the previous run."""
+        if self._context.tree.generation and not self._has_read_tree:
+            self._has_read_tree = True
+            self._frame_recorder.on_protected(self._context.tree.unreadable)
+
+    def _describe_client(self, session: int) -> tuple[str, str]:
+        """Return a session's client address and the user who expired it. Each is '' if it is not known."""
+        tracked = self._sessions.registry.sessions.get(session)
+        address = tracked.client if tracked is not None else ""
+        return address, self._events.correlator.expiry_requested_by(format_hex(session))
+
+    async def _resume_stream(self, connection: Connection, learner: Learner) -> None:
+        """Make the leader replay the transactions since the previous run."""
+        if not connection.resumes_stream:
+            return
+        previous = await self.change_recorder.wait_for_resume_info()
+        if previous.resume_state:
+            to_absolute = connection.session.hosts.to_absolute
+            learner.resume(previous.resume_state, {to_absolute(path): owner for path, owner in previous.owners.items()})
+
+    async def _date_earlier_deletions(self) -> None:
+        """Look up when the znodes that disappeared before this bridge started were deleted."""
+        await self.change_recorder.reconciled.wait()
+        for path in self._events.correlator.undated_deletions:
+            with contextlib.suppress(CommandError):
+                result = await self.change_recorder.read(ReadChanges(path, kind="deleted", latest=True, limit=1))
+                for row in result.rows:
+                    if row.number < MIN_RECONCILED_NUMBER:  # A reconciled row has only the time of its discovery.
+                        self._events.date_deletion(path, row.time_ms, format_hex(row.zxid))

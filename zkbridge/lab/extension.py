@@ -1,0 +1,218 @@
+"""Plug a running lab into a bridge: its process log, its commands and its background tasks."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import math
+from collections.abc import Callable
+from functools import partial
+from typing import IO
+
+from zkbridge.bridge import Features
+from zkbridge.lab.bridge_commands import LabCommands
+from zkbridge.lab.classroom.commands import register_classroom_commands
+from zkbridge.lab.client import BridgeLab
+from zkbridge.lab.description import LabDescription, LabInfo
+from zkbridge.lab.feature import LabFeature
+from zkbridge.lab.scenarios.engine import build_engine
+from zkbridge.lab.server_commands import LabServerCommands
+from zkbridge.lab.workload.commands import WorkloadCommands
+from zkbridge.model.connect_string import ConnectString
+from zkbridge.model.hidden import PathFilter
+from zkbridge.model.observations import Member
+from zkbridge.model.process_log import ProcessRecord
+from zkbridge.model.seen_clients import ClientTrace
+from zkbridge.protocol.base import Ms
+from zkbridge.protocol.ensemble import ServerSpec
+from zkbridge.protocol.znodes import Change
+from zkbridge.runtime.connection import Connection, ConnectionConfig, ReadCheck
+from zkbridge.runtime.context import ClusterProfile, Context
+from zkbridge.runtime.services import Services
+from zkbridge.runtime.signals import Phase, Signal
+from zkbridge.tracing import feed
+from zkbridge.zookeeper.learner import Learner
+from zkbridge.zookeeper.session import Session
+
+PROCESS_LOG_POLL_INTERVAL_SECONDS = 0.025
+USAGE_INTERVAL_SECONDS = 2.0
+WATCH_POLL_INTERVAL_SECONDS = 1.0
+
+logger = logging.getLogger(__name__)
+
+
+class LabConnection(Connection):
+    """A connection that also reads the lab's process log, and uses what the lab knows about its servers.
+
+    Attributes:
+        log_drained: Sent when a read of the process log has found no more records.
+    """
+
+    resumes_stream = True
+
+    def __init__(
+        self, context: Context, config: ConnectionConfig, clock: Callable[[], Ms], description: LabDescription
+    ) -> None:
+        self.lab = BridgeLab(description, self.set_hosts)
+        self.log_drained: Signal[[]] = Signal()
+        super().__init__(context, config, clock)
+
+    def get_members(self) -> tuple[Member, ...]:
+        return self.lab.annotate_members(self._discovery.members)
+
+    def write_record(self, record: ProcessRecord) -> None:
+        """Append a record to the process log and apply it at once. Raise `OSError` on failure."""
+        self.lab.write(record)
+        self.read_records()
+
+    def read_records(self) -> None:
+        records = self.lab.read_new()
+        for record in records:
+            if not (record.path and self._context.hidden.hides(record.path)):
+                self._inputs.record.send_robust(record, self.clock())
+        if not records:
+            self.log_drained.send()
+
+    async def poll_records(self) -> None:
+        while True:
+            await asyncio.sleep(PROCESS_LOG_POLL_INTERVAL_SECONDS)
+            self.read_records()
+
+    def _on_changes(self, changes: list[Change]) -> None:
+        self.read_records()  # A process's own report can be the cause of these changes.
+        super()._on_changes(changes)
+
+    def _get_configured_hosts(self) -> ConnectString:
+        return self.session.hosts
+
+    def _create_read_check(self) -> ReadCheck:
+        return lambda acl: True  # The bridge of a lab authenticates as the superuser.
+
+    def _create_learner(self, may_read: ReadCheck) -> Learner:
+        return Learner(
+            self._find_leader,
+            self._on_transactions,
+            may_read,
+            on_problem=self._inputs.stream_problem.send_robust,
+            create_sasl_exchange=self.lab.read_quorum_login,
+            max_replay_seconds=math.inf,
+        )
+
+    def _get_quorum_host(self, leader: Member, spec: ServerSpec) -> str:
+        return leader.host  # Only the servers can resolve the host names in their configuration.
+
+
+class LabExtension:
+    """The lab's implementation of `zkbridge.bridge.Extension`."""
+
+    _connection: LabConnection
+
+    def __init__(self, description: LabDescription) -> None:
+        self._description = description
+        self._info = LabInfo(
+            description.tick_ms, max_nodes=description.max_nodes, has_network_faults=description.network
+        )
+
+    def get_profile(self, hidden: PathFilter) -> ClusterProfile:
+        return self._info.to_profile(hidden)
+
+    def create_connection(self, context: Context, config: ConnectionConfig, clock: Callable[[], Ms]) -> Connection:
+        self._connection = LabConnection(context, config, clock, self._description)
+        return self._connection
+
+    def attach(self, features: Features, services: Services) -> None:
+        feature = LabFeature(features, self._info)
+        connection = self._connection
+        # Replay the process log before the other features restore their state.
+        services.on_startup.connect(connection.read_records, Phase.EARLY)
+        services.on_cleanup.connect(connection.lab.close)
+        services.tasks += [
+            connection.poll_records,
+            partial(self._measure_usage, feature),
+            partial(self._poll_watches, features),
+            partial(connection.lab.follow_classroom, feature.classroom_reported.send_robust),
+            partial(self._follow_node_traces, features),
+        ]
+        self._attach_commands(features, services)
+        self._attach_scenarios(features, services, feature)
+
+    def _attach_commands(self, features: Features, services: Services) -> None:
+        connection = self._connection
+        lab = connection.lab
+        servers = LabServerCommands(
+            features.ensemble.reconfig_commands, lab.client, connection.read_ensemble, self._report_progress
+        )
+        LabCommands(
+            features.context.topics,
+            lambda node_id: features.overview.find_node(node_id, services.clock()),
+            lab.client,
+            connection.write_record,
+            services.clock,
+            servers,
+        ).register(services.dispatcher)
+        register_classroom_commands(services.dispatcher, lab.classroom)
+        workload = WorkloadCommands(connection.client, self._description.guarded, features.context.hidden)
+        workload.register(services.dispatcher)
+        services.tasks.append(workload.run)
+
+    def _attach_scenarios(self, features: Features, services: Services, feature: LabFeature) -> None:
+        connection = self._connection
+        context = features.context
+        config = connection.config
+        engine = build_engine(
+            context.topics.value,
+            services.dispatcher.dispatch,
+            services.clock,
+            lambda: Session(connection.session.hosts, services.clock, tls=config.tls, credentials=config.credentials),
+            connection.get_members,
+            lambda scenarios: feature.scenarios_reported.send(scenarios, services.clock()),
+            connection.write_record,
+            self._lock_scenarios,
+            features.tracing.drop_connection,
+            tick_ms=self._description.tick_ms,
+            hidden=bool(context.hidden),
+        )
+        engine.register(services.dispatcher)
+        context.inputs.record.connect(lambda record, now_ms: engine.on_record(record), Phase.LATE)
+        context.inputs.tick.connect(lambda now_ms: engine.tick(), Phase.LATE)
+        connection.log_drained.connect(engine.on_log_replayed)
+        services.on_shutdown.append(engine.close)
+
+    def _report_progress(self, process_name: str, step: str) -> None:
+        """Record a step of a membership change. The change continues even if that fails."""
+        with contextlib.suppress(OSError):
+            self._connection.write_record(ProcessRecord(self._connection.clock(), process_name, "shaped", action=step))
+
+    def _lock_scenarios(self) -> IO[bytes] | None:
+        lock = self._connection.lab.lock_scenarios()
+        self._connection.read_records()  # Another bridge may have just finished its run.
+        return lock
+
+    async def _measure_usage(self, feature: LabFeature) -> None:
+        while True:
+            feature.usage_measured.send_robust(self._connection.lab.usage())
+            await asyncio.sleep(USAGE_INTERVAL_SECONDS)
+
+    async def _poll_watches(self, features: Features) -> None:
+        """List the servers' watches while the diagram shows a client that does not report its own.
+
+        Other clusters are queried only on request, because a server has to scan all its watches.
+        """
+        while True:
+            await asyncio.sleep(WATCH_POLL_INTERVAL_SECONDS)
+            if features.overview.diagram.needs_watch_lists:
+                try:
+                    await self._connection.watch_reader.get_listing(max_age_ms=0)
+                except Exception:
+                    logger.exception("Cannot list the watches of the lab's servers")
+
+    async def _follow_node_traces(self, features: Features) -> None:
+        """Receive the requests of the lab's nodes from the relay, if the lab has one."""
+        socket = self._connection.lab.trace_socket
+        if socket is None:
+            return
+        node_traced: Signal[[ClientTrace]] = Signal()
+        node_traced.connect(lambda client: features.tracing.topic.on_lab_node(features.tracing.filter_trace(client)))
+        node_traced.connect(lambda client: features.overview.diagram_changed.send())
+        await feed.follow_feed(socket, feed.ProxyCommand, node_traced.send_robust)

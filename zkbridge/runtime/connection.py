@@ -1,0 +1,292 @@
+"""The bridge's connection to one cluster, which turns what it observes into `zkbridge.runtime.signals.Inputs`."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, field
+from typing import Literal
+
+import msgspec
+
+from zkbridge.mirror.mirror import Mirror
+from zkbridge.mirror.unlisted import Revocation
+from zkbridge.model.connect_string import ConnectString
+from zkbridge.model.dynamic_config import parse_config
+from zkbridge.model.members import with_admin_port
+from zkbridge.model.observations import ListedWatches, Member, Probe, ServerMetricsReport, SessionStatus, format_hex
+from zkbridge.model.process_log import ProcessRecord
+from zkbridge.model.transactions import Transaction, TransactionGap
+from zkbridge.model.visibility import Visibility
+from zkbridge.protocol.base import Ms, Problem, Sources
+from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES, Cluster
+from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.ensemble import Ensemble, ServerSpec
+from zkbridge.protocol.status import Status
+from zkbridge.protocol.znodes import Change
+from zkbridge.runtime.context import Context
+from zkbridge.runtime.signals import Signal
+from zkbridge.zookeeper.auth import ClusterCredentials
+from zkbridge.zookeeper.command_client import CommandClient
+from zkbridge.zookeeper.discovery import Discovery
+from zkbridge.zookeeper.filter import SessionFilter
+from zkbridge.zookeeper.learner import LeaderAddress, Learner, LearnerError
+from zkbridge.zookeeper.probes import ServerProbes
+from zkbridge.zookeeper.requests import CONFIG_PATH
+from zkbridge.zookeeper.server_metrics import MetricsReader
+from zkbridge.zookeeper.session import Session
+from zkbridge.zookeeper.tls import TlsContext
+from zkbridge.zookeeper.watches import WatchListing, WatchReader
+
+TICK_INTERVAL_SECONDS = 0.2
+
+ReadCheck = Callable[[tuple[AclEntry, ...]], bool]
+
+logger = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True)
+class ConnectionConfig:
+    """How to reach a cluster.
+
+    Attributes:
+        admin_port: The AdminServer port of every server, or 0.
+        learner: How to connect to the leader's quorum port, or '' to use watch mode.
+        preview_bytes: How much of each znode's data the mirror holds.
+    """
+
+    hosts: ConnectString
+    tls: TlsContext | None = None
+    credentials: ClusterCredentials = field(default_factory=lambda: ClusterCredentials(Cluster("")))
+    admin_port: int = 0
+    learner: Literal["", "plain", "tls"] = ""
+    preview_bytes: int = DEFAULT_PREVIEW_BYTES
+
+
+class Connection:
+    """Own the session, the mirror, the learner and the server probes.
+
+    An extension that knows more about the servers can subclass it.
+
+    Attributes:
+        client: Runs the requests of commands.
+        resumes_stream: Whether the leader is asked to replay the transactions since the previous run.
+        before_streaming: Awaited before the learner connects.
+        user_wrote: Sent with the username and the zxid after a command has written to ZooKeeper.
+        hosts_changed: Sent when ``session.hosts`` has changed.
+    """
+
+    resumes_stream = False
+
+    def __init__(self, context: Context, config: ConnectionConfig, clock: Callable[[], Ms]) -> None:
+        self.config = config
+        self.clock = clock
+        self.before_streaming: list[Callable[[Learner], Awaitable[None]]] = []
+        self.user_wrote: Signal[[str, int]] = Signal()
+        self.hosts_changed: Signal[[]] = Signal()
+        self.visibility = Visibility(context.hidden, context.tree)
+        self._context = context
+        self._inputs = context.inputs
+        self._filter = SessionFilter(context.hidden, config.hosts)
+        self._is_closing = False
+        self._logged_problem: Problem | None = None
+        self._logged_state = ""
+
+        self.session = Session(
+            config.hosts, clock, tls=config.tls, credentials=config.credentials, hidden=context.hidden
+        )
+        may_read = self._create_read_check()
+        self.learner = self._create_learner(may_read)
+        self.mirror = Mirror(
+            self.session,
+            context.tree,
+            context.change_log,
+            clock,
+            preview_bytes=config.preview_bytes,
+            hidden_parents=context.hidden.parents,
+            is_stream_available=self.is_streaming,
+            may_read=may_read,
+            on_changes=self._on_changes,
+            on_session=self._on_session,
+            on_protected=self._on_revocation,
+        )
+        self._discovery = Discovery(
+            lambda: self.mirror.config,
+            self._get_configured_hosts,
+            self.session,
+            context.tree,
+            config.tls,
+            config.credentials,
+            on_probe_session=self.report_probe_session,
+        )
+        # The addresses of a managed cluster cannot lead to another installation, so they need no verification.
+        self._verifies_servers = not context.profile.is_managed
+        if self._verifies_servers:
+            self.session.admission_check = self._discovery.check_admission
+        self._probes = ServerProbes(
+            self.get_members,
+            clock,
+            needs_fast_probes=lambda: not self.mirror.is_live,
+            tls=config.tls,
+            session=self.session,
+            confirm=self._discovery.confirm if self._verifies_servers else None,
+        )
+        self._metrics_reader = MetricsReader(lambda: self._probes.responding_modes, clock, tls=config.tls)
+        self.watch_reader = WatchReader(
+            self.get_members, clock, config.tls, lambda: self.session.zxid, self._on_watches
+        )
+        self.client = CommandClient(
+            self.session,
+            lambda: context.topics.read("status", Status, clock()),
+            clock,
+            lambda: [(member.host, member.port) for member in self._probes.responding_modes],
+            config.tls,
+            self.user_wrote.send,
+        )
+
+    async def run(self) -> None:
+        """Send inputs until canceled."""
+        async with asyncio.TaskGroup() as group:
+            group.create_task(self.session.run())
+            group.create_task(self.mirror.run())
+            group.create_task(self._probes.run(self._on_probes))
+            group.create_task(self._metrics_reader.run(self._on_server_metrics))
+            group.create_task(self._send_ticks())
+            if self._verifies_servers:
+                group.create_task(self._discovery.run(self._on_discovery))
+            if self.learner is not None:
+                group.create_task(self._stream_transactions(self.learner))
+
+    async def close(self) -> None:
+        self._is_closing = True
+        await self.session.close()
+
+    def is_streaming(self) -> bool:
+        """Return whether the leader is sending its transactions."""
+        return self.learner is not None and self.learner.is_streaming
+
+    def get_members(self) -> tuple[Member, ...]:
+        return with_admin_port(self._discovery.members, self.config.admin_port or None)
+
+    def read_ensemble(self) -> Ensemble:
+        """Return the state of the servers as the UI shows it."""
+        return self._context.topics.read("ensemble", Ensemble, self.clock())
+
+    def write_record(self, record: ProcessRecord) -> None:
+        """Report a user's request before it runs. A subclass that stores the record may raise `OSError`."""
+        self._inputs.record.send_robust(record, self.clock())
+
+    def report_probe_session(self) -> None:
+        self._inputs.probe_session.send_robust(self.clock())
+
+    def set_hosts(self, hosts: ConnectString) -> None:
+        """Use these servers for all future connections, and keep the chroot."""
+        self.session.hosts = msgspec.structs.replace(self.session.hosts, servers=hosts.servers)
+        self.hosts_changed.send()
+
+    def _get_configured_hosts(self) -> ConnectString:
+        return self.config.hosts
+
+    def _create_read_check(self) -> ReadCheck:
+        return self.config.credentials.make_read_check()
+
+    def _create_learner(self, may_read: ReadCheck) -> Learner | None:
+        if not self.config.learner:
+            return None
+        tls = self.config.tls if self.config.learner == "tls" else None
+        return Learner(
+            self._find_leader,
+            self._on_transactions,
+            may_read,
+            on_problem=self._inputs.stream_problem.send_robust,
+            tls=tls,
+        )
+
+    def _get_quorum_host(self, leader: Member, spec: ServerSpec) -> str:
+        return spec.host
+
+    def _find_leader(self) -> LeaderAddress:
+        """Return the address of the leader's quorum port. Raise `LearnerError` if there is none."""
+        if "standalone" in self._probes.responding_modes.values():
+            raise LearnerError(
+                "learner-refused",
+                "The server is in standalone mode, so it has no quorum port to stream transactions from.",
+                "Set standaloneEnabled=false on the server, or remove Zooscope's learner setting.",
+            )
+        # With leaderServes=no, or behind a firewall, the leader is known only by inference.
+        inferred = (member for member in self.get_members() if member.id == self.read_ensemble().leader)
+        leader = self._probes.leader or next(inferred, None)
+        if leader is None:
+            raise LearnerError("no-leader", "The leader is unknown, so Zooscope cannot stream transactions from it.")
+        spec = parse_config(self.mirror.config or "").specs.get(leader.id)
+        if spec is None:
+            raise LearnerError(
+                "learner-unreachable",
+                "The leader's quorum port is unknown.",
+                f"Give Zooscope read access to {CONFIG_PATH}.",
+            )
+        return LeaderAddress(self._get_quorum_host(leader, spec), spec.quorum)
+
+    async def _send_ticks(self) -> None:
+        while True:
+            await asyncio.sleep(TICK_INTERVAL_SECONDS)
+            self._inputs.overhead.send_robust(self.mirror.overhead, self.clock())
+            self._inputs.tick.send_robust(self.clock())
+
+    async def _stream_transactions(self, learner: Learner) -> None:
+        for prepare in self.before_streaming:
+            await prepare(learner)
+        await learner.run()
+
+    def _on_changes(self, changes: list[Change]) -> None:
+        self._inputs.changes.send_robust(changes, self.clock())
+
+    def _on_revocation(self, revocation: Revocation) -> None:
+        protected_until = revocation.protected_until
+        self._context.change_log.retain(lambda path: self.visibility.allows(Sources([path]), protected_until))
+        self._inputs.revocation.send_robust(revocation, self.clock())
+
+    def _on_session(self, status: SessionStatus) -> None:
+        if self._is_closing:  # Closing the bridge's own session must not fire an alert.
+            return
+        self._inputs.session.send_robust(status, self.clock())
+        self._log_session(status)
+
+    def _on_probes(self, probes: tuple[Probe, ...]) -> None:
+        self._inputs.probes.send_robust(self._context.hidden.filter_probes(probes), self.clock())
+
+    def _on_server_metrics(self, report: ServerMetricsReport) -> None:
+        if report.observers and self.is_streaming():  # The leader counts the bridge's learner as an observer.
+            report = msgspec.structs.replace(report, observers=report.observers - 1)
+        self._inputs.server_metrics.send_robust(self._context.hidden.filter_details(report), self.clock())
+
+    def _on_transactions(self, transactions: Sequence[Transaction | TransactionGap]) -> None:
+        assert self.learner is not None
+        visible = [self._filter.filter_transaction(transaction) for transaction in transactions]
+        # Features receive the transactions first, so that they know the authors of the changes that follow.
+        self._inputs.transactions.send_robust(visible, self._context.chroot, self.clock())
+        self.mirror.on_transactions(visible, self.learner.complete_zxid)
+
+    def _on_watches(self, listing: WatchListing) -> None:
+        watchers = tuple(server.watchers for server in listing.servers if server.watchers is not None)
+        self._inputs.watches.send_robust(ListedWatches(listing.at, listing.zxid, watchers, self._context.chroot))
+
+    def _on_discovery(self) -> None:
+        """Keep the bridge's sessions away from other installations, and report those."""
+        usable_addresses = self._discovery.usable_addresses
+        if usable_addresses != self.session.hosts.servers:
+            self.set_hosts(ConnectString(usable_addresses))
+        self._inputs.foreign_addresses.send_robust(self._discovery.foreign_addresses)
+
+    def _log_session(self, status: SessionStatus) -> None:
+        """Log each problem and each recovery once, however many connection attempts there are."""
+        problem = status.problem
+        if problem is not None and (self._logged_problem is None or problem.code != self._logged_problem.code):
+            logger.warning("%s %s", problem.message, problem.hint)
+        self._logged_problem = problem
+        if status.state not in (self._logged_state, "catching-up"):  # Catching up is too frequent to log.
+            self._logged_state = status.state
+            if status.is_serving:
+                location = f"{status.server}, session {format_hex(status.session)}, epoch {status.epoch}"
+                logger.info("%s on %s: %d znodes", status.state, location, len(self._context.tree))

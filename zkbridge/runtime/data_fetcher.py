@@ -1,0 +1,44 @@
+"""Read the full data of znodes in the background, because the mirror holds only the first bytes."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+
+from zkbridge.protocol.base import Path
+from zkbridge.runtime.services import Services
+from zkbridge.runtime.signals import Signal
+from zkbridge.zookeeper.session import ZooKeeperError
+
+logger = logging.getLogger(__name__)
+
+
+class DataFetcher:
+    """Fetch each requested path once at a time. A failed read is not retried until it is requested again.
+
+    Args:
+        on_data: Receives the path, the znode's mzxid and its data.
+    """
+
+    def __init__(self, services: Services, on_data: Callable[[Path, int, bytes], None]) -> None:
+        self.in_flight: set[Path] = set()
+        self.finished: Signal[[]] = Signal()
+        self._services = services
+        self._on_data = on_data
+
+    def request(self, path: Path) -> None:
+        if path not in self.in_flight:
+            self.in_flight.add(path)
+            self._services.spawn(self._fetch(path))
+
+    async def _fetch(self, path: Path) -> None:
+        try:
+            result = await self._services.connection.mirror.read(path)
+            if result is not None:
+                znode, data = result
+                self._on_data(path, znode.mzxid, data)
+        except (ZooKeeperError, TimeoutError) as error:
+            logger.info("Cannot read a znode's data: %s", error)
+        finally:
+            self.in_flight.discard(path)
+        self.finished.send_robust()

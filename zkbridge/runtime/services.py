@@ -1,0 +1,59 @@
+"""What features use to perform I/O, and the lifecycle of their background tasks."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any
+
+from zkbridge.runtime.connection import Connection
+from zkbridge.runtime.dispatcher import Dispatcher
+from zkbridge.runtime.signals import Signal
+
+SHUTDOWN_TIMEOUT_SECONDS = 0.8
+
+TaskFunction = Callable[[], Coroutine[Any, Any, None]]
+
+
+class Services:
+    """Give features the connection and the dispatcher, and run their tasks.
+
+    Attributes:
+        on_startup: Sent before the bridge accepts connections.
+        tasks: Run concurrently until the bridge stops. If one raises an exception, the bridge exits.
+        on_shutdown: Awaited concurrently when the bridge stops, before the tasks are canceled.
+        on_cleanup: Sent after the tasks have ended.
+    """
+
+    def __init__(self, connection: Connection, dispatcher: Dispatcher) -> None:
+        self.connection = connection
+        self.dispatcher = dispatcher
+        self.clock = connection.clock
+        self.on_startup: Signal[[]] = Signal()
+        self.tasks: list[TaskFunction] = [connection.run]
+        self.on_shutdown: list[Callable[[], Awaitable[None]]] = [connection.close]
+        self.on_cleanup: Signal[[]] = Signal()
+        self._spawned: set[asyncio.Task[None]] = set()
+
+    def spawn(self, coroutine: Coroutine[Any, Any, None]) -> None:
+        """Start a short task whose failure must not stop the bridge."""
+        task = asyncio.create_task(coroutine)
+        self._spawned.add(task)
+        task.add_done_callback(self._spawned.discard)
+
+    async def run_until(self, stopping: asyncio.Event) -> None:
+        """Run the tasks until ``stopping`` is set or one of them fails, then shut down."""
+        try:
+            async with asyncio.TaskGroup() as group:
+                running = [group.create_task(function()) for function in self.tasks]
+                try:
+                    await stopping.wait()
+                finally:
+                    with contextlib.suppress(TimeoutError):
+                        async with asyncio.timeout(SHUTDOWN_TIMEOUT_SECONDS):
+                            await asyncio.gather(*(close() for close in self.on_shutdown), return_exceptions=True)
+                    for task in (*running, *self._spawned):
+                        task.cancel()
+        finally:
+            self.on_cleanup.send()

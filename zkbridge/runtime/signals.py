@@ -1,0 +1,100 @@
+"""Typed, synchronous signals, and the inputs that the bridge's features receive through them."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Sequence
+from enum import IntEnum
+from operator import itemgetter
+from typing import Generic, ParamSpec
+
+from zkbridge.mirror.unlisted import Revocation
+from zkbridge.model.observations import ListedWatches, MirrorOverhead, Probe, ServerMetricsReport, SessionStatus
+from zkbridge.model.process_log import ProcessRecord
+from zkbridge.model.transactions import Transaction, TransactionGap
+from zkbridge.protocol.base import Ms, Path, Problem
+from zkbridge.protocol.znodes import Change
+
+P = ParamSpec("P")
+
+logger = logging.getLogger(__name__)
+
+
+class Phase(IntEnum):
+    """When a receiver runs. Within a phase, receivers run in the order in which they were connected."""
+
+    EARLY = 0
+    NORMAL = 1
+    LATE = 2
+
+
+class Signal(Generic[P]):
+    """Call receivers in a fixed order, like a Django signal.
+
+    Attributes:
+        count: How often the signal has been sent. A topic that depends on it is stale once this has risen.
+    """
+
+    def __init__(self) -> None:
+        self.count = 0
+        self._receivers: list[tuple[Phase, Callable[P, object]]] = []
+        self._failure_count = 0
+
+    def connect(self, receiver: Callable[P, object], phase: Phase = Phase.NORMAL) -> None:
+        self._receivers.append((phase, receiver))
+        self._receivers.sort(key=itemgetter(0))
+
+    def send(self, *args: P.args, **kwargs: P.kwargs) -> None:
+        """Call the receivers. An exception propagates, and skips the remaining receivers."""
+        self.count += 1
+        for _, receiver in self._receivers:
+            receiver(*args, **kwargs)
+
+    def send_robust(self, *args: P.args, **kwargs: P.kwargs) -> None:
+        """Call every receiver and log exceptions, so that a bug in one feature stops neither the sender nor the rest."""
+        self.count += 1
+        for _, receiver in self._receivers:
+            try:
+                receiver(*args, **kwargs)
+            except Exception:
+                self._failure_count += 1
+                # Log only the 1st, 2nd, 4th, 8th, ... failure, because a receiver can fail many times a second.
+                if self._failure_count.bit_count() == 1:
+                    logger.exception(
+                        "Updating the cluster state failed. Data may be incomplete until the bridge is restarted."
+                    )
+
+
+class Inputs:
+    """Everything that the bridge observes about a cluster. Hidden znodes have already been removed.
+
+    An `Ms` argument is the current time. `zkbridge.runtime.connection` sends these signals in production.
+    """
+
+    def __init__(self) -> None:
+        # The tree and the change log already contain these changes.
+        self.changes: Signal[[Sequence[Change], Ms]] = Signal()
+        # Znodes have become unreadable, so everything derived from them must be discarded.
+        self.revocation: Signal[[Revocation, Ms]] = Signal()
+        # The state of the bridge's own session.
+        self.session: Signal[[SessionStatus, Ms]] = Signal()
+        # The responses of all servers in one round.
+        self.probes: Signal[[tuple[Probe, ...], Ms]] = Signal()
+        self.server_metrics: Signal[[ServerMetricsReport, Ms]] = Signal()
+        # Whether the ensemble could commit a test transaction.
+        self.commit_test: Signal[[bool, Ms]] = Signal()
+        # The bridge has opened a short-lived session to test a server.
+        self.probe_session: Signal[[Ms]] = Signal()
+        # The addresses in the connect string that lead to other installations.
+        self.foreign_addresses: Signal[[Sequence[tuple[str, int]]]] = Signal()
+        # Transactions from the leader, and the chroot that their paths still include.
+        self.transactions: Signal[[Sequence[Transaction | TransactionGap], Path, Ms]] = Signal()
+        # Why the transaction stream is unavailable, or None once it is available.
+        self.stream_problem: Signal[[Problem | None]] = Signal()
+        self.watches: Signal[[ListedWatches]] = Signal()
+        # The mirror's cumulative load on the ensemble.
+        self.overhead: Signal[[MirrorOverhead, Ms]] = Signal()
+        # A process's report about itself, or a user's request that is about to run.
+        self.record: Signal[[ProcessRecord, Ms]] = Signal()
+        # Sent a few times per second.
+        self.tick: Signal[[Ms]] = Signal()

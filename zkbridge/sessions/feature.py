@@ -1,0 +1,90 @@
+"""Wire the ``sessions`` and ``session`` topics, and the commands on sessions and watches."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from zkbridge.ensemble.feature import EnsembleFeature
+from zkbridge.events.feature import EventsFeature
+from zkbridge.model.observations import Probe, SessionStatus
+from zkbridge.protocol.base import Ms
+from zkbridge.protocol.ensemble import Ensemble
+from zkbridge.protocol.znodes import Change
+from zkbridge.runtime.context import Context
+from zkbridge.runtime.services import Services
+from zkbridge.sessions.commands import SessionExpiryCommands
+from zkbridge.sessions.registry import SessionRegistry, SessionTopics
+from zkbridge.sessions.watches_query import WatchCommands
+
+
+class SessionsFeature:
+    def __init__(self, context: Context, events: EventsFeature, ensemble: EnsembleFeature) -> None:
+        self._context = context
+        self._events = events
+        self.registry = SessionRegistry(ensemble.state, events.correlator)
+        self.topics = SessionTopics(
+            context.tree, self.registry, events.correlator, events.detector, context.chroot, bool(context.hidden.hidden)
+        )
+        self.churn = self.topics.churn
+
+        inputs = context.inputs
+        inputs.changes.connect(self._on_changes)
+        inputs.session.connect(self._on_session)
+        inputs.probes.connect(self._on_probes)
+        inputs.tick.connect(self.topics.tick)
+        inputs.server_metrics.connect(lambda report, now_ms: self.churn.add_counters(report))
+        inputs.transactions.connect(
+            lambda transactions, chroot, now_ms: self.churn.add_transactions(transactions, now_ms)
+        )
+        inputs.probe_session.connect(self.churn.add_probe_session)
+        inputs.revocation.connect(self._mark_dirty)
+        inputs.record.connect(self._mark_dirty)
+        events.tree_reloaded.connect(self._mark_dirty)
+        ensemble.sampled.connect(self._update_churn)
+
+        for name in ("sessions", "session"):
+            context.topics.register(
+                name,
+                lambda topic, now_ms: self.topics.value(topic),
+                depends_on=[self.topics.changed],
+                reveals=events.get_data_sources,
+            )
+
+    def attach(self, services: Services) -> None:
+        connection = services.connection
+        SessionExpiryCommands(
+            connection.client,
+            self.topics,
+            self._context.tree,
+            connection.write_record,
+            connection.mirror.catch_up,
+            connection.get_members,
+            hidden=self._context.hidden,
+            tls=connection.config.tls,
+            identity=connection.config.credentials,
+        ).register(services.dispatcher)
+        watch_commands = WatchCommands(connection.client, connection.watch_reader, self.topics, connection.visibility)
+        watch_commands.register(services.dispatcher)
+
+    def _mark_dirty(self, *_: object) -> None:
+        self.topics.on_change()
+
+    def _on_changes(self, changes: Sequence[Change], now_ms: Ms) -> None:
+        for change in changes:
+            self.topics.on_change(change.owner)
+
+    def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
+        self.topics.on_session(status)
+        self.churn.set_streaming(status.uses_transaction_stream and status.is_serving, now_ms)
+
+    def _on_probes(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
+        self.topics.on_probes(probes, now_ms)
+        if any(ended.at == now_ms for ended in self.registry.ended.values()):
+            self._events.events_changed.send()  # The cause of a session's end may have just become known.
+        if not self._context.profile.is_managed:  # Managed processes report their own names.
+            self._events.detector.name_members_by_host(self.registry.host)
+
+    def _update_churn(self, ensemble: Ensemble | None, now_ms: Ms) -> None:
+        # The "sessions" topic picks up the new value with the next round of probes.
+        servers = ensemble.servers.values() if ensemble is not None else ()
+        self.churn.update([server.id for server in servers if server.role not in ("down", "looking")], now_ms)

@@ -1,0 +1,95 @@
+"""Wire the ``tracing`` topic, and the feed from the tracing proxy."""
+
+from __future__ import annotations
+
+import pathlib
+from dataclasses import dataclass
+
+from zkbridge.events.feature import EventsFeature
+from zkbridge.model.hidden import NO_FILTER
+from zkbridge.model.observations import parse_hex
+from zkbridge.model.seen_clients import ClientTrace
+from zkbridge.model.visibility import Visibility
+from zkbridge.protocol.base import Hex, Ms, Path
+from zkbridge.runtime.context import Context
+from zkbridge.runtime.services import Services
+from zkbridge.runtime.signals import Signal
+from zkbridge.tracing import feed
+from zkbridge.tracing.topic import TracingTopic
+
+
+@dataclass(frozen=True)
+class ProxyConfig:
+    """The address that traced clients connect to, and the Unix socket on which the proxy reports their requests."""
+
+    address: str
+    socket: pathlib.Path
+
+
+class TracingFeature:
+    """Track the clients that connect through the tracing proxy.
+
+    Attributes:
+        client_traced: The input from the proxy.
+        changed: Sent when the assessment of a client has changed, or the proxy has reconnected.
+    """
+
+    _services: Services
+
+    def __init__(self, context: Context, events: EventsFeature) -> None:
+        self._context = context
+        self._proxy: ProxyConfig | None = None
+        self.topic = TracingTopic(context.tree, events.correlator, events.detector, Visibility(NO_FILTER, context.tree))
+        self.client_traced: Signal[[ClientTrace]] = Signal()
+        self.changed: Signal[[]] = Signal()
+
+        inputs = context.inputs
+        self.client_traced.connect(self.topic.on_client)
+        inputs.revocation.connect(lambda revocation, now_ms: self.topic.on_protected(revocation.protected_until))
+        inputs.tick.connect(self._on_tick)
+        context.topics.register(
+            "tracing",
+            lambda topic, now_ms: self.topic.value(),
+            depends_on=[inputs.changes, inputs.revocation, self.client_traced, self.changed],
+            reveals=lambda topic: self.topic.parents,
+        )
+
+    def attach(self, services: Services, proxy: ProxyConfig | None) -> None:
+        self._services = services
+        self._proxy = proxy
+        if proxy is None:
+            return
+
+        def build_hosts_command() -> feed.ProxyCommand:
+            return feed.ProxyCommand(services.connection.session.hosts.normalized)
+
+        def on_connect() -> feed.ProxyCommand:
+            self.topic.reset(proxy.address + self._context.chroot)
+            self.changed.send()
+            return build_hosts_command()
+
+        def on_client(client: ClientTrace) -> None:
+            self.client_traced.send_robust(self.filter_trace(client))
+
+        services.connection.hosts_changed.connect(
+            lambda: services.spawn(feed.send_command(proxy.socket, build_hosts_command()))
+        )
+        services.tasks.append(lambda: feed.follow_feed(proxy.socket, on_connect, on_client))
+
+    def filter_trace(self, client: ClientTrace) -> ClientTrace:
+        """Make a trace's paths relative to the chroot, and drop those that are hidden or outside it."""
+
+        def to_visible_path(path: Path) -> Path | None:
+            relative = self._services.connection.session.hosts.to_relative(path)
+            return None if relative is None or self._context.hidden.hides(relative) else relative
+
+        return client.map_paths(to_visible_path)
+
+    async def drop_connection(self, session: Hex) -> None:
+        """Close the connection of a traced client."""
+        if self._proxy is not None:
+            await feed.send_command(self._proxy.socket, feed.ProxyCommand(disconnect_session=parse_hex(session)))
+
+    def _on_tick(self, now_ms: Ms) -> None:
+        if self._context.session.state == "live" and self.topic.assess_clients():
+            self.changed.send()

@@ -1,0 +1,141 @@
+"""Wire the ``children``, ``znode``, ``changes`` and ``search`` topics, and the commands on znodes and subtrees."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from zkbridge.events.feature import EventsFeature
+from zkbridge.mirror.unlisted import Revocation
+from zkbridge.model.observations import OWN_SESSION_NAME, SessionStatus, parse_hex
+from zkbridge.model.process_log import ProcessRecord
+from zkbridge.protocol.base import Ms, Problem
+from zkbridge.protocol.topics import Topic
+from zkbridge.protocol.znodes import Change, Changes, Znode
+from zkbridge.runtime.context import Context
+from zkbridge.runtime.services import Services
+from zkbridge.runtime.signals import Phase
+from zkbridge.znodes.batch_writes import BatchWriteCommands
+from zkbridge.znodes.changes_topic import ChangeAuthors, build_changes
+from zkbridge.znodes.children_topic import ChildrenTopic
+from zkbridge.znodes.commands import ZnodeCommands
+from zkbridge.znodes.impersonation import ImpersonationCommand
+from zkbridge.znodes.path_versions import PathVersions
+from zkbridge.znodes.publishing import PublishedTopics
+from zkbridge.znodes.search_query import SearchCommand
+from zkbridge.znodes.subtree_reader import SubtreeReadCommands
+from zkbridge.znodes.write_outcome import WriteOutcomeCommand
+from zkbridge.znodes.znode_topic import build_znode
+
+
+class ZnodesFeature:
+    published: PublishedTopics
+
+    def __init__(self, context: Context, events: EventsFeature) -> None:
+        self._context = context
+        self._detector = events.detector
+        self._correlator = events.correlator
+        self._children = ChildrenTopic(
+            context.tree, context.change_log, events.detector, events.correlator.name_of_session
+        )
+        self._authors = ChangeAuthors()
+        self._versions = PathVersions()
+        self._uses_transaction_stream = False
+
+        inputs = context.inputs
+        # A tombstone needs its owner's name as it was before the correlator processed the deletion.
+        inputs.changes.connect(self._on_changes, Phase.EARLY)
+        inputs.revocation.connect(self._on_revocation)
+        inputs.session.connect(self._on_session)
+        inputs.transactions.connect(
+            lambda transactions, chroot, now_ms: self._authors.add_transactions(transactions, chroot)
+        )
+        inputs.stream_problem.connect(self._on_stream_problem)
+        inputs.tick.connect(self._on_tick)
+        events.tree_reloaded.connect(self._on_tree_reloaded)
+        events.node_reported.connect(self._on_node_reported)
+
+        # These two are versioned per path. The signals above already wake the publisher.
+        context.topics.register(
+            "children", lambda topic, now_ms: self._children.value(topic), version=self._get_version, reveals=_get_paths
+        )
+        context.topics.register("znode", self._build_znode, version=self._get_version, reveals=_get_paths)
+        context.topics.register(
+            "changes",
+            self._build_changes,
+            depends_on=[
+                inputs.changes,
+                inputs.revocation,
+                inputs.transactions,
+                inputs.stream_problem,
+                events.tree_reloaded,
+            ],
+            reveals=events.get_data_sources,
+        )
+
+    def attach(self, services: Services) -> None:
+        self.published = PublishedTopics(self._context, services)
+        connection = services.connection
+        client = connection.client
+        dispatcher = services.dispatcher
+        tree = self._context.tree
+        hidden = self._context.hidden
+        subtrees = SubtreeReadCommands(client, tree, connection.mirror.catch_up, hidden)
+        subtrees.register(dispatcher)
+        ZnodeCommands(client, hidden, allow_changes=dispatcher.allow_changes).register(dispatcher)
+        ImpersonationCommand(client, hidden, connection.config.tls).register(dispatcher)
+        WriteOutcomeCommand(client).register(dispatcher)
+        SearchCommand(client, tree, connection.config.preview_bytes, subtrees.catch_up).register(dispatcher)
+        BatchWriteCommands(client).register(dispatcher)
+
+    def _get_version(self, topic: Topic) -> int:
+        return self._versions.get(topic.parameters["path"])
+
+    def _build_znode(self, topic: Topic, now_ms: Ms) -> Znode:
+        return build_znode(
+            topic.parameters["path"], self._context.tree, self._detector, self._correlator.name_of_session
+        )
+
+    def _build_changes(self, topic: Topic, now_ms: Ms) -> Changes:
+        return build_changes(topic, self._context.change_log, self._context.tree, self._authors, self._get_author_name)
+
+    def _get_author_name(self, session: int) -> str:
+        if session and session == self._context.session.session:
+            return OWN_SESSION_NAME
+        return self._correlator.name_of_session(session)
+
+    def _on_changes(self, changes: Sequence[Change], now_ms: Ms) -> None:
+        for change in changes:
+            if change.kind != "gap":
+                # The grandparent's list shows the parent's number of children.
+                self._versions.invalidate(change.path, 2 if change.kind in ("created", "deleted") else 1)
+                self._children.on_change(change)
+
+    def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
+        self._children.clear_deleted()
+        self._on_tree_reloaded()
+
+    def _on_tree_reloaded(self) -> None:
+        self._children.clear_cache()
+        self._versions.invalidate_all()
+
+    def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
+        if status.uses_transaction_stream != self._uses_transaction_stream:
+            self._uses_transaction_stream = status.uses_transaction_stream
+            self._versions.invalidate_all()  # Only the stream reveals which znodes are containers or have a TTL.
+
+    def _on_stream_problem(self, problem: Problem | None) -> None:
+        self._authors.problem = problem
+
+    def _on_node_reported(self, record: ProcessRecord) -> None:
+        """Invalidate the node's ephemeral znodes, whose rows show its name."""
+        session = parse_hex(self._correlator.get_process(record.who).session)
+        for path in self._context.tree.owners.get(session, ()):
+            self._versions.invalidate(path, 1)
+
+    def _on_tick(self, now_ms: Ms) -> None:
+        for parent in self._children.expire_deleted(now_ms):
+            self._versions.invalidate(parent)
+
+
+def _get_paths(topic: Topic) -> list[str]:
+    return [topic.parameters["path"]]

@@ -1,0 +1,116 @@
+"""The wrappers that every topic passes through on its way to subscribers, and their background tasks."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+from collections.abc import Callable, Collection
+
+from zkbridge.protocol.base import Path
+from zkbridge.protocol.topics import Topic
+from zkbridge.runtime.context import Context
+from zkbridge.runtime.data_fetcher import DataFetcher
+from zkbridge.runtime.services import Services
+from zkbridge.runtime.subscriptions import Values
+from zkbridge.znodes.acl_recheck import AclRecheck
+from zkbridge.znodes.search import SearchStep, SearchTopics
+from zkbridge.znodes.znode_topic import PreviewLoader, RedactionMarker
+
+ACL_POLL_INTERVAL_SECONDS = 1.0
+
+# After this long, a topic that waits for its ACL check is published without data.
+ACL_CHECK_TIMEOUT_SECONDS = 2.0
+
+SEARCH_PROGRESS_INTERVAL_SECONDS = 0.03
+
+
+async def run_searches(
+    has_work: asyncio.Event, next_step: Callable[[], SearchStep | None], on_progress: Callable[[], None]
+) -> None:
+    """Run search steps whenever ``has_work`` is set.
+
+    Each step runs in a thread, because a single znode can take long. The tree is accessed only between steps.
+    """
+    while True:
+        await has_work.wait()
+        has_work.clear()
+        reported_at = 0.0
+        while (step := next_step()) is not None:
+            await asyncio.to_thread(step.run, time.thread_time)
+            step.finish()
+            await asyncio.sleep(step.duration_seconds / 2)  # Leave time for the bridge's other work.
+            if time.monotonic() - reported_at > SEARCH_PROGRESS_INTERVAL_SECONDS:
+                reported_at = time.monotonic()
+                on_progress()
+        on_progress()
+
+
+class PublishedTopics:
+    """Add redaction marks, full znode data and the ``search`` topic, and hold topics back until their ACLs are checked.
+
+    Attributes:
+        values: The topics as subscribers receive them.
+    """
+
+    def __init__(self, context: Context, services: Services) -> None:
+        self._context = context
+        self._services = services
+        self._has_search_work = asyncio.Event()
+        self._needs_acl_check = asyncio.Event()
+
+        fetcher = DataFetcher(services, self._on_data)
+        source = RedactionMarker(context.topics, context.hidden) if context.hidden.redacted else context.topics
+        self._previews = PreviewLoader(source, fetcher.request)
+        self._searches = SearchTopics(
+            self._previews, context.tree, services.connection.config.preview_bytes, self._has_search_work.set
+        )
+        self._acl_recheck = AclRecheck(self._searches, self._get_revealed_paths, self._needs_acl_check.set)
+        self.values = Values(self._acl_recheck, self._release, self._acl_recheck.ready)
+
+        context.inputs.changes.connect(lambda changes, now_ms: self._searches.on_changes(changes))
+        context.inputs.revocation.connect(lambda *_: self._has_search_work.set())
+        context.inputs.session.connect(lambda *_: self._has_search_work.set())
+        services.tasks.append(
+            lambda: run_searches(self._has_search_work, self._searches.next_step, self._on_search_progress)
+        )
+        services.tasks.append(self._recheck_acls)
+
+    def _on_data(self, path: Path, mzxid: int, data: bytes) -> None:
+        self._previews.store(path, mzxid, data)
+        self._context.topics.changed.send()
+
+    def _on_search_progress(self) -> None:
+        self._context.topics.changed.send()
+        self._needs_acl_check.set()
+
+    def _release(self, topic: Topic) -> None:
+        self._acl_recheck.release(topic)
+        self._searches.release(topic)
+
+    def _get_revealed_paths(self, topic: Topic) -> Collection[Path]:
+        if topic.name == "search":
+            return [path for path in self._searches.displayed_paths(topic) if path in self._context.tree]
+        return self._context.topics.get_revealed_paths(topic)
+
+    async def _recheck_acls(self) -> None:
+        """Reread the displayed znodes periodically, because an ACL change fires no watch."""
+        while True:
+            with contextlib.suppress(TimeoutError):
+                # Before Python 3.12, asyncio.wait_for can swallow a cancellation.
+                async with asyncio.timeout(ACL_POLL_INTERVAL_SECONDS):
+                    await self._needs_acl_check.wait()
+            self._needs_acl_check.clear()
+            due_paths = self._acl_recheck.due_paths(self._services.clock())
+            matches = self._searches.unverified
+            if not due_paths and not matches:
+                continue
+            paths = due_paths | {path for path in matches if path in self._context.tree}
+            succeeded = False
+            with contextlib.suppress(TimeoutError):  # Reloading the tree can take long.
+                async with asyncio.timeout(ACL_CHECK_TIMEOUT_SECONDS):
+                    succeeded = await self._services.connection.mirror.check_requested(paths)
+            self._acl_recheck.finish_check(due_paths, succeeded=succeeded)
+            if succeeded:
+                self._searches.mark_verified(matches)
+            self._context.topics.changed.send()
