@@ -180,7 +180,7 @@ class UsageMeter:
             except psutil.Error:
                 continue
             now = time.monotonic()
-            cpu_seconds = times.user + times.application
+            cpu_seconds = times.user + times.system
             previous_time, previous_cpu_seconds = self._cpu_samples.get(name, (now, cpu_seconds))
             self._cpu_samples[name] = (now, cpu_seconds)
             usage[name] = (
