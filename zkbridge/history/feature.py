@@ -24,7 +24,7 @@ from zkbridge.model.observations import SessionStatus, format_hex
 from zkbridge.protocol.base import CommandError, Ms, Path
 from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context
-from zkbridge.runtime.services import Services
+from zkbridge.runtime.services import Services, log_exceptions
 from zkbridge.runtime.signals import Phase
 from zkbridge.runtime.subscriptions import Values
 from zkbridge.sessions.feature import SessionsFeature
@@ -172,7 +172,7 @@ class HistoryFeature:
         """Look up when the znodes that disappeared before this bridge started were deleted."""
         await self.change_recorder.reconciled.wait()
         for path in self._events.correlator.undated_deletions:
-            with contextlib.suppress(CommandError):
+            with log_exceptions("Cannot look up an earlier deletion"), contextlib.suppress(CommandError):
                 result = await self.change_recorder.read(ReadChanges(path, kind="deleted", latest=True, limit=1))
                 for row in result.rows:
                     if row.number < MIN_RECONCILED_NUMBER:  # A reconciled row has only the time of its discovery.

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import logging
 import math
 from collections.abc import Callable
 from functools import partial
@@ -29,7 +28,7 @@ from zkbridge.protocol.ensemble import ServerSpec
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.connection import Connection, ConnectionConfig, ReadCheck
 from zkbridge.runtime.context import ClusterProfile, Context
-from zkbridge.runtime.services import Services
+from zkbridge.runtime.services import Services, log_exceptions
 from zkbridge.runtime.signals import Phase, Signal
 from zkbridge.tracing import feed
 from zkbridge.zookeeper.learner import Learner
@@ -38,8 +37,6 @@ from zkbridge.zookeeper.session import Session
 PROCESS_LOG_POLL_INTERVAL_SECONDS = 0.025
 USAGE_INTERVAL_SECONDS = 2.0
 WATCH_POLL_INTERVAL_SECONDS = 1.0
-
-logger = logging.getLogger(__name__)
 
 
 class LabConnection(Connection):
@@ -191,7 +188,8 @@ class LabExtension:
 
     async def _measure_usage(self, feature: LabFeature) -> None:
         while True:
-            feature.usage_measured.send_robust(self._connection.lab.usage())
+            with log_exceptions("Cannot measure the resource usage of the lab"):
+                feature.usage_measured.send(self._connection.lab.usage())
             await asyncio.sleep(USAGE_INTERVAL_SECONDS)
 
     async def _poll_watches(self, features: Features) -> None:
@@ -202,10 +200,8 @@ class LabExtension:
         while True:
             await asyncio.sleep(WATCH_POLL_INTERVAL_SECONDS)
             if features.overview.diagram.needs_watch_lists:
-                try:
+                with log_exceptions("Cannot list the watches of the lab's servers"):
                     await self._connection.watch_reader.get_listing(max_age_ms=0)
-                except Exception:
-                    logger.exception("Cannot list the watches of the lab's servers")
 
     async def _follow_node_traces(self, features: Features) -> None:
         """Receive the requests of the lab's nodes from the relay, if the lab has one."""

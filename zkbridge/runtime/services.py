@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable, Callable, Coroutine
+import logging
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from typing import Any
 
 from zkbridge.runtime.connection import Connection
@@ -14,6 +15,17 @@ from zkbridge.runtime.signals import Signal
 SHUTDOWN_TIMEOUT_SECONDS = 0.8
 
 TaskFunction = Callable[[], Coroutine[Any, Any, None]]
+
+logger = logging.getLogger(__name__)
+
+
+@contextlib.contextmanager
+def log_exceptions(message: str) -> Iterator[None]:
+    """Log an exception instead of raising it, in a task whose failure is no reason to stop the bridge."""
+    try:
+        yield
+    except Exception:
+        logger.exception(message)
 
 
 class Services:
