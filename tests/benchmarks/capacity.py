@@ -55,7 +55,7 @@ def climb(origins: list[str], servers: list[int], cookies: list[str]) -> list[St
     processes = [psutil.Process(server) for server in servers]
 
     def used() -> float:
-        return sum(times.user + times.application for times in (process.cpu_times() for process in processes))
+        return sum(times.user + times.system for times in (process.cpu_times() for process in processes))
 
     def memory() -> int:
         return sum(int(process.memory_info().rss) for process in processes)

@@ -79,7 +79,7 @@ async def watch(stack: Any, pids: list[int], topics: Sequence[str]) -> list[floa
 
 def cpu(process: psutil.Process) -> float:
     times = process.cpu_times()
-    return float(times.user + times.application)
+    return float(times.user + times.system)
 
 
 if __name__ == "__main__":

@@ -60,7 +60,7 @@ class Processes:
 
     def _used(self) -> float:
         times = [process.cpu_times() for process in self._running]
-        return sum(one.user + one.application for one in times)
+        return sum(one.user + one.system for one in times)
 
 
 def open_whole(processes: Processes, cookies: list[str]) -> tuple[float, float]:

@@ -76,7 +76,7 @@ def crowd(server: int, origin: str, cookies: list[str], count: int, kind: str, *
     assert told, f"{count} pages could not be opened"
     seen = msgspec.json.decode(told, type=Seen)
     seen.opening = float(opening.split()[1])
-    seen.server = after.user + after.application - before.user - before.application
+    seen.server = after.user + after.system - before.user - before.system
     return seen
 
 
