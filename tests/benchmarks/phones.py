@@ -191,7 +191,7 @@ def lesson(room: Class, viewers: str) -> list[Figure]:
         Figure(f"from a fired watch to the last of {PHONES} phones", late, "ms", 150),
         Figure(f"{ASLEEP} phones asleep, until all others are in a chain again", settled, "s", 20),
         # It is drawn by the cores that also carry the phones, without a graphics card.
-        Figure("  the wall meanwhile, 99 of 100 frames after the one before", percentile(frames, 99), "ms", 100),
+        Figure("  the wall meanwhile, 99 of 100 frames after the one before", percentile(frames, 0.99), "ms", 100),
     ]
 
 
