@@ -134,8 +134,8 @@ check: .venv/.zooscope-test $(NODE)
 	nice .venv/bin/python -m mypy
 	cd static && nice npm run --silent check
 
-bench: NEEDS += chromium
-bench: .venv/.zooscope-test .venv/.java .venv/.chromium $(DIST)
+bench: NEEDS += chromium redis
+bench: .venv/.zooscope-test .venv/.java .venv/.chromium .venv/.redis $(DIST)
 	.venv/bin/python -m tests.benchmarks $(ONLY)
 
 screenshots: NEEDS += chromium
