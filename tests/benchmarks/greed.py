@@ -102,7 +102,9 @@ def many_topics(page: int) -> list[str]:
 
 
 def slow_searches(page: int) -> list[str]:
-    return [format_topic("search", q=f"(.?){{{400 - 2 * page - n}}}Q", mode="regex", **{"in": "data"}) for n in range(2)]
+    return [
+        format_topic("search", q=f"(.?){{{400 - 2 * page - n}}}Q", mode="regex", **{"in": "data"}) for n in range(2)
+    ]
 
 
 @contextlib.asynccontextmanager

@@ -29,7 +29,7 @@ def rounds() -> Rounds:
         door = Route("node-1", "server-1", node_address(1, 1), port, "client")
         plan.write_bytes(msgspec.json.encode(RelayPlan((door,))))
         command = [sys.executable, "-m", "zkbridge.lab.relay", "--plan", str(plan), "--socket", str(socket)]
-        relay = subprocess.Popen(command)
+        relay = subprocess.Popen([*command, "--seen", str(Path(folder, "trace.sock"))])
         try:
             wait_for("the relay listens", socket.exists)
             while True:
