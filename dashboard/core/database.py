@@ -64,7 +64,8 @@ def _get_database_name() -> str:
 
 def _format_uninitialized() -> str:
     return (
-        f"The database {_get_database_name()} has not been initialized. For a new installation, run '{CLI_COMMAND} migrate'. "
+        f"The database {_get_database_name()} has not been initialized. "
+        f"For a new installation, run '{CLI_COMMAND} migrate'. "
         "For an existing one, check ZOOSCOPE_STATE_DIR and DATABASE_URL."
     )
 

@@ -102,8 +102,8 @@ def test_reference_matches_close_codes_and_limits() -> None:
     rules = SECTIONS["Rules"]
     assert f"{MAX_BROWSER_FRAME_BYTES:,} bytes" in rules
     assert (
-        f"more than {browser_connection.MAX_UNACKED_FRAMES} frames or {browser_connection.MAX_UNACKED_BYTES // 1024} KiB"
-        in rules
+        f"more than {browser_connection.MAX_UNACKED_FRAMES} frames "
+        f"or {browser_connection.MAX_UNACKED_BYTES // 1024} KiB" in rules
     )
     assert (
         f"all but {browser_connection.CAUGHT_UP_FRAMES} frames" in rules

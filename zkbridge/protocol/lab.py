@@ -12,7 +12,8 @@ from zkbridge.protocol.ensemble import PeerType
 MAX_NODES_PER_CALL = 40
 MAX_FAULT_SECONDS = 3_600
 
-# The lab undoes a fault after this long. By default, a pause or a link fault lasts 60 s, and a stopped server stays down.
+# The lab undoes a fault after this long. By default, a pause or a link fault lasts 60 s, and a stopped server
+# stays down.
 FaultSeconds = Annotated[float, msgspec.Meta(ge=1, le=MAX_FAULT_SECONDS)]
 
 # 'node-2', 'server-1', or 'ensemble' for all servers.

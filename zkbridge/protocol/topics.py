@@ -107,11 +107,11 @@ def check_path(path: str) -> None:
         raise _make_error("bad-path", f"The path {path[:80]!r} has an empty segment ('//' or a '/' at its end).")
     if segment:
         raise _make_error("bad-path", f"The path {path[:80]!r} has the relative segment {segment[1]!r}.")
-    invalid_character = _INVALID_CHARACTER.search(path)
-    if invalid_character:
+    match = _INVALID_CHARACTER.search(path)
+    if match:
         raise _make_error(
             "bad-path",
-            f"The path has the character U+{ord(invalid_character.group()):04X} at position {invalid_character.start()}.",
+            f"The path has the character U+{ord(match.group()):04X} at position {match.start()}.",
         )
 
 

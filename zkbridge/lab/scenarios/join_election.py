@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import msgspec
 
 from zkbridge.lab.scenarios.script import (
@@ -39,9 +41,9 @@ async def play(script: Script) -> None:
             new_id = str((await driver.call("node.add"))["id"])
             node = await driver.wait_until(
                 f"{new_id} joins the election",
-                lambda new_id=new_id: _find_placed_node(driver, new_id),
+                partial(_find_placed_node, driver, new_id),
                 EXPIRY_TIMEOUT_SECONDS,
-            )  # type: ignore[misc]
+            )
             watch_record = (
                 await driver.wait_until(
                     f"{new_id} reports which znode it watches",
