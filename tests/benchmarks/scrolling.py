@@ -21,7 +21,7 @@ from tests.benchmarks.forest import plant, wide
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
-from tests.browser.scrolling import EMPTY, Frames, open_parent, scroll, twist
+from tests.browser.scrolling import EMPTY_LIST_HTML, ScrollRecording, measure_expand, scroll, toggle_row
 from tests.support.ensemble import wait_for
 from tests.support.stack import ROOT, Stack
 
@@ -62,10 +62,10 @@ def figures(stack: Stack, browser: Browser) -> list[Figure]:
     context = browser.new_context(viewport=DESKTOP_VIEWPORT)  # type: ignore[arg-type]
     try:
         empty, page = context.new_page(), context.new_page()
-        empty.set_content(EMPTY)
+        empty.set_content(EMPTY_LIST_HTML)
         page.goto(stack.links["viewer"])
         anew(stack, page)
-        first = open_parent(page, "/wide", WITHIN)
+        first = measure_expand(page, "/wide", WITHIN)
         again = opened_again(page)
         still = [figure for words in SPEEDS for figure in scrolled(page, empty, words, "")]
         with changing(stack.hosts):
@@ -98,9 +98,9 @@ def anew(stack: Stack, page: Page) -> None:
 
 def opened_again(page: Page) -> float:
     page.evaluate("document.querySelector('.tree-rows').scrollTop = 0")
-    twist(page, "/wide")
+    toggle_row(page, "/wide")
     page.wait_for_timeout(KEPT * 1000)
-    return open_parent(page, "/wide", WITHIN)
+    return measure_expand(page, "/wide", WITHIN)
 
 
 def scrolled(page: Page, empty: Page, words: str, more: str) -> list[Figure]:
@@ -115,7 +115,7 @@ def scrolled(page: Page, empty: Page, words: str, more: str) -> list[Figure]:
     goal = 17.0 if words in READ else None
     where = f"scrolling at {words}{more}"
 
-    def late(frames: Frames) -> float:
+    def late(frames: ScrollRecording) -> float:
         return percentile(frames.intervals, 0.95)
 
     return [

@@ -1,4 +1,5 @@
-"""The whole page in a real Chromium, on a real demo: `make demo` as people get it.
+"""End-to-end tests that drive the UI in Chromium against a running demo (``make demo``).
 
-One demo serves all these tests. The files run in the order of their names, from looking on to breaking things.
+The tests share one demo and depend on running order. The number in each file name sorts the read-only tests first and
+the destructive tests last. `page` has the page object, and `conftest` has the fixtures.
 """

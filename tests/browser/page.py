@@ -194,7 +194,9 @@ class Page:
         """Add a node. Tests call this before killing one, so that later tests find the same number."""
         initial_count = len(self.nodes_in_state("alive", "leader"))
         self.button("Add node").click()
-        self.wait_until("one more", lambda: len(self.nodes_in_state("alive", "leader")) > initial_count, 20)
+        self.wait_until(
+            "the new node has joined", lambda: len(self.nodes_in_state("alive", "leader")) > initial_count, 20
+        )
 
     def marker_numbers(self) -> dict[str, set[str]]:
         """Return the numbered markers that each panel shows."""

@@ -1,4 +1,4 @@
-"""Measures what people see of a long list: how soon its rows appear, and each frame while it scrolls."""
+"""Measure how quickly a long list renders, and inspect each frame while it scrolls."""
 
 from __future__ import annotations
 
@@ -7,32 +7,32 @@ from typing import Any
 import msgspec
 from playwright.sync_api import Page as Tab
 
-OPENING = """([name, forbidden]) => new Promise((done, fail) => {
-  let began = 0;
-  addEventListener("pointerdown", (event) => { began = event.timeStamp; }, { capture: true, once: true });
-  const look = () => {
+# Resolves to the milliseconds from the pointer press until the child rows are painted.
+MEASURE_EXPAND_SCRIPT = """([name, timeoutMs]) => new Promise((resolve, reject) => {
+  let start = 0;
+  addEventListener("pointerdown", (event) => { start = event.timeStamp; }, { capture: true, once: true });
+  const poll = () => {
     const rows = [...document.querySelectorAll(".tree-rows [role=treeitem][aria-level='2']")];
-    if (began && rows.length > 10 && !rows.some((row) => row.classList.contains("waiting"))) {
-      // What is drawn in the next frame is on the screen when a task runs after it.
-      requestAnimationFrame(() => setTimeout(() => done(performance.now() - began)));
-    } else if (began && performance.now() - began > forbidden) fail(new Error(`${rows.length} rows`));
-    else requestAnimationFrame(look);
+    if (start && rows.length > 10 && !rows.some((row) => row.classList.contains("waiting"))) {
+      // A task that is queued from an animation frame runs after that frame is painted.
+      requestAnimationFrame(() => setTimeout(() => resolve(performance.now() - start)));
+    } else if (start && performance.now() - start > timeoutMs) reject(new Error(`${rows.length} rows`));
+    else requestAnimationFrame(poll);
   };
-  look();
+  poll();
 })"""
-"""ms from pressing the pointer until the rows below are painted."""
 
-WATCH = """(selector) => {
+RECORD_FRAMES_SCRIPT = """(selector) => {
   const list = document.querySelector(selector);
   const read = (row) => {
     const name = row.querySelector(".nm")?.textContent.trim() ?? null;
-    // A child that is gone keeps its name in the list, and has no place among those that are there.
+    // A deleted child stays in the list, but has no position.
     const place = row.hasAttribute("aria-posinset") ? Number(row.getAttribute("aria-posinset")) : null;
     const number = Number(/^n([0-9]{6})$/.exec(name)?.[1] ?? -1);
     return { level: row.getAttribute("aria-level"), name, place, number };
   };
-  // Places, names and the numbers that `wide` gives its children, none of which is ever deleted: each after the other.
-  const follow = (rows) => {
+  // Positions and the numbers from `wide` must be consecutive (those children are never deleted). Names must ascend.
+  const isOrdered = (rows) => {
     let place = null, name = null, number = -1;
     for (const row of rows) {
       if (row.place === 1) place = name = null, number = -1;
@@ -45,94 +45,103 @@ WATCH = """(selector) => {
     }
     return true;
   };
-  const seen = (window.seen = { at: [], top: [], waiting: 0, uncovered: 0, disordered: 0, ends: false });
-  const look = (now) => {
-    if (seen.ends) return;
-    seen.at.push(now);
-    seen.top.push(list.scrollTop);
+  const recording = (window.recording = { at: [], top: [], waiting: 0, uncovered: 0, disordered: 0, stopped: false });
+  const recordFrame = (now) => {
+    if (recording.stopped) return;
+    recording.at.push(now);
+    recording.top.push(list.scrollTop);
     const rows = [...list.querySelectorAll(".row")];
     if (rows.length) {
       const view = list.getBoundingClientRect();
       const boxes = rows.map((row) => row.getBoundingClientRect());
       const inView = [];
-      rows.forEach((row, at) => {
-        const { top, bottom } = boxes[at];
+      rows.forEach((row, index) => {
+        const { top, bottom } = boxes[index];
         if (bottom > view.top && top < view.bottom) inView.push({ row, ...read(row), top, bottom });
       });
-      const pairs = inView.slice(1).map((below, at) => [inView[at], below]);
-      if (inView.some(({ row }) => row.classList.contains("waiting"))) seen.waiting += 1;
+      const pairs = inView.slice(1).map((below, index) => [inView[index], below]);
+      if (inView.some(({ row }) => row.classList.contains("waiting"))) recording.waiting += 1;
       const covered = inView.length && inView[0].top <= view.top && inView.at(-1).bottom >= view.bottom;
-      if (!covered || pairs.some(([above, below]) => Math.abs(below.top - above.bottom) > 1)) seen.uncovered += 1;
-      if (!follow(inView.filter(({ level }) => level === "2"))) seen.disordered += 1;
+      if (!covered || pairs.some(([above, below]) => Math.abs(below.top - above.bottom) > 1)) recording.uncovered += 1;
+      if (!isOrdered(inView.filter(({ level }) => level === "2"))) recording.disordered += 1;
     }
-    requestAnimationFrame(look);
+    requestAnimationFrame(recordFrame);
   };
-  requestAnimationFrame(look);
+  requestAnimationFrame(recordFrame);
 }"""
 
-REST = """(selector) => new Promise((done) => {
+# The browser scrolls before the page renders, so on a busy machine the last step is drawn after the gesture ends.
+WAIT_FOR_SCROLL_END_SCRIPT = """(selector) => new Promise((resolve) => {
   const list = document.querySelector(selector);
   let top = list.scrollTop, since = null, frames = 0;
-  const look = (now) => {
+  const poll = (now) => {
     if (since === null || list.scrollTop !== top) [top, since, frames] = [list.scrollTop, now, 0];
     else frames += 1;
-    if (frames >= 3 && now - since >= 100) done();
-    else requestAnimationFrame(look);
+    if (frames >= 3 && now - since >= 100) resolve();
+    else requestAnimationFrame(poll);
   };
-  requestAnimationFrame(look);
+  requestAnimationFrame(poll);
 })"""
-"""The browser scrolls before the page has drawn. On a busy machine, the page draws the last step after the scrolling
-has ended."""
 
-EMPTY = """<!doctype html><body style="margin: 0"><div class="tree-rows" style="height: 700px; overflow-y: auto">
+# A baseline page that scrolls equally far but renders no rows.
+EMPTY_LIST_HTML = """<!doctype html><body style="margin: 0">
+<div class="tree-rows" style="height: 700px; overflow-y: auto">
 <div style="height: 2800000px"></div></div>"""
-"""A page that scrolls equally far and draws nothing."""
 
 
-class Frames(msgspec.Struct):
-    """The results, frame by frame."""
+class ScrollRecording(msgspec.Struct):
+    """Per-frame measurements of one scroll gesture.
+
+    Attributes:
+        at: The timestamp of each frame, in milliseconds.
+        top: The scroll position in each frame, in pixels.
+        waiting: The number of frames with a visible row that has not loaded yet.
+        uncovered: The number of frames in which part of the viewport has no row.
+        disordered: The number of frames with a missing, duplicated or misplaced row.
+    """
 
     at: list[float]
     top: list[float]
     waiting: int
-    """Frames with visible rows whose content has not come yet."""
     uncovered: int
-    """Frames in which a part of the visible area has no row."""
     disordered: int
-    """Frames in which the visible rows are not in order: one is missing, doubled, or in a wrong place."""
 
     @property
     def intervals(self) -> list[float]:
-        """ms from each frame to the next."""
+        """The milliseconds between consecutive frames."""
         return [after - before for before, after in zip(self.at, self.at[1:], strict=False)]
 
     @property
-    def moved(self) -> float:
-        """Pixels."""
+    def distance_px(self) -> float:
         return self.top[-1] - self.top[0]
 
 
-def open_parent(tab: Tab, name: str, within: float) -> float:
-    """Click to open a child of the root. Returns the ms until its rows are painted. Raises playwright's Error after
-    ``within`` ms."""
-    tab.evaluate(f"window.opening = ({OPENING})({[name, within]}); 0")
-    twist(tab, name)
+def measure_expand(tab: Tab, name: str, timeout_ms: float) -> float:
+    """Expand a top-level znode, and return the milliseconds until its children are painted.
+
+    Raises:
+        playwright.sync_api.Error: If that takes longer than ``timeout_ms``.
+    """
+    tab.evaluate(f"window.opening = ({MEASURE_EXPAND_SCRIPT})({[name, timeout_ms]}); 0")
+    toggle_row(tab, name)
     return float(tab.evaluate("window.opening"))
 
 
-def twist(tab: Tab, name: str) -> None:
-    """Click the button that opens and closes a child of the root."""
+def toggle_row(tab: Tab, name: str) -> None:
+    """Expand or collapse a top-level znode."""
     row = tab.locator(".tree-rows .row").filter(has=tab.locator(".nm").get_by_text(name, exact=True))
     row.locator("[data-twist]").click()
 
 
-def scroll(tab: Tab, distance: int, speed: int) -> Frames:
-    """Scroll the list by this many pixels, at this many a second, as a wheel does. Negative is up. Returns when the
-    list stands still."""
+def scroll(tab: Tab, distance: int, speed: int) -> ScrollRecording:
+    """Scroll with the mouse wheel, and wait until the list stops moving.
+
+    ``distance`` is in pixels (negative scrolls up), and ``speed`` is in pixels per second.
+    """
     box = tab.locator(".tree-rows").bounding_box()
     assert box is not None
     session = tab.context.new_cdp_session(tab)
-    tab.evaluate(WATCH, ".tree-rows")
+    tab.evaluate(RECORD_FRAMES_SCRIPT, ".tree-rows")
     session.send(
         "Input.synthesizeScrollGesture",
         {
@@ -145,6 +154,6 @@ def scroll(tab: Tab, distance: int, speed: int) -> Frames:
         },
     )
     session.detach()
-    seen: dict[str, Any] = tab.evaluate("window.seen.ends = true, window.seen")
-    tab.evaluate(REST, ".tree-rows")
-    return msgspec.convert(seen, Frames)
+    recording: dict[str, Any] = tab.evaluate("window.recording.stopped = true, window.recording")
+    tab.evaluate(WAIT_FOR_SCROLL_END_SCRIPT, ".tree-rows")
+    return msgspec.convert(recording, ScrollRecording)

@@ -1,4 +1,4 @@
-"""Each page with a screen reader, with the keyboard and on a phone."""
+"""Accessibility of every page: screen readers, keyboard navigation and phone layout."""
 
 from __future__ import annotations
 
@@ -11,35 +11,38 @@ from tests.browser.conftest import ROOT, OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 
-AXE = ROOT / "static/node_modules/axe-core/axe.min.js"
-COLOURS = {"runOnly": ["color-contrast"]}
-# One rule is held by `NAMES` instead: it wants every digit that is drawn in a node or a row in what that is called.
-NAMED = {"label-content-name-mismatch": {"enabled": False}}
-FAULTS = """async ([within, which]) => {
-    // What still appears has not its own contrast yet.
-    const lasting = (one) => one.effect.getComputedTiming().endTime === Infinity;
-    await Promise.allSettled(document.getAnimations().filter((one) => !lasting(one)).map((one) => one.finished));
-    const {violations} = await axe.run(within, {resultTypes: ['violations'], ...which});
+AXE_PATH = ROOT / "static/node_modules/axe-core/axe.min.js"
+CONTRAST_ONLY_OPTIONS = {"runOnly": ["color-contrast"]}
+# `CHECK_LABELS_SCRIPT` replaces this rule, which requires every digit drawn in a node or row to be in its label.
+DISABLED_RULES = {"label-content-name-mismatch": {"enabled": False}}
+RUN_AXE_SCRIPT = """async ([selector, options]) => {
+    // Wait for transitions, because an element that is fading in does not have its final contrast.
+    const isInfinite = (item) => item.effect.getComputedTiming().endTime === Infinity;
+    await Promise.allSettled(document.getAnimations().filter((item) => !isInfinite(item)).map((item) => item.finished));
+    const {violations} = await axe.run(selector, {resultTypes: ['violations'], ...options});
     return violations.filter(({impact}) => impact === 'serious' || impact === 'critical')
-        .map(({id, nodes}) => [id, ...nodes.map((one) => one.html.slice(0, 200) + one.failureSummary)].join(' '));
+        .map(({id, nodes}) => [id, ...nodes.map((item) => item.html.slice(0, 200) + item.failureSummary)].join(' '));
 }"""
-# Who speaks to the page says what they read: a name begins with the one that is seen, or has a button's words in it.
-NAMES = """() => {
+# Voice control users say what they see, so a label must start with the visible name or contain the button's text.
+CHECK_LABELS_SCRIPT = """() => {
     const words = (text) => text.toLowerCase().match(/[\\p{L}\\p{N}_-]{2,}/gu) ?? [];
-    const pieces = (one) => one.nodeType === Node.TEXT_NODE ? one.data : [...one.childNodes].map(pieces).join(' ');
-    const faults = [];
-    for (const one of document.querySelectorAll('[aria-label]:is(button, a, [role=button], [role=treeitem])')) {
-        const name = one.getAttribute('aria-label').toLowerCase();
-        const seen = one.querySelector('.nm, .name');
-        const text = seen ? seen.textContent.replace(/^\\//, '') : one.matches('svg *') ? '' : pieces(one);
-        const begins = seen && !text.endsWith('…');
-        const said = begins ? name.startsWith(text.toLowerCase()) : words(text).every((word) => name.includes(word));
-        if (!said) faults.push(`'${text}' is called '${name}'`);
+    const textOf = (element) => element.nodeType === Node.TEXT_NODE
+        ? element.data : [...element.childNodes].map(textOf).join(' ');
+    const violations = [];
+    for (const element of document.querySelectorAll('[aria-label]:is(button, a, [role=button], [role=treeitem])')) {
+        const name = element.getAttribute('aria-label').toLowerCase();
+        const nameElement = element.querySelector('.nm, .name');
+        const text = nameElement ? nameElement.textContent.replace(/^\\//, '')
+            : element.matches('svg *') ? '' : textOf(element);
+        const mustBePrefix = nameElement && !text.endsWith('…');
+        const isValid = mustBePrefix
+            ? name.startsWith(text.toLowerCase()) : words(text).every((word) => name.includes(word));
+        if (!isValid) violations.push(`'${text}' is labeled '${name}'`);
     }
-    return faults;
+    return violations;
 }"""
-PHONE: ViewportSize = {"width": 390, "height": 844}
-PAGES = [
+PHONE_VIEWPORT: ViewportSize = {"width": 390, "height": 844}
+LIVE_PAGES = [
     "/?znode=%2Felection",
     "/znodes?znode=%2Fservice_registry",
     "/servers",
@@ -49,151 +52,169 @@ PAGES = [
     "/lab",
     "/classroom",
 ]
-STANDING = ".node .hit, .row[aria-label], h1:not(.sr)"
-PLAIN = ["/tokens", "/audit"]
+CONTENT_SELECTOR = ".node .hit, .row[aria-label], h1:not(.sr)"
+STATIC_PAGES = ["/tokens", "/audit"]
 
 
-# What has the keyboard now, '' while that is the document; and whether it can be seen: by a ring around it or around
-# what it stands in, in a drawing by what lies in it.
-STANDS = """() => {
-    const one = document.activeElement;
-    if (!one || one === document.body) return ['', true];
-    const ringed = (it) => {
-        const {outlineStyle, outlineWidth} = getComputedStyle(it);
+# Returns the focused element's HTML ('' for the document) and whether the focus is visible: as an outline on the
+# element or a close ancestor, or as a highlighted stroke in an SVG.
+INSPECT_FOCUS_SCRIPT = """() => {
+    const focused = document.activeElement;
+    if (!focused || focused === document.body) return ['', true];
+    const hasOutline = (element) => {
+        const {outlineStyle, outlineWidth} = getComputedStyle(element);
         return outlineStyle !== 'none' && parseFloat(outlineWidth) >= 1.5;
     };
-    const drawn = one.ownerSVGElement ? [...one.querySelectorAll('*')] : [];
-    const ink = getComputedStyle(document.documentElement).getPropertyValue('--worker');
-    const probe = Object.assign(document.createElement('i'), {style: `color: ${ink}`});
+    const shapes = focused.ownerSVGElement ? [...focused.querySelectorAll('*')] : [];
+    const cssColor = getComputedStyle(document.documentElement).getPropertyValue('--worker');
+    const probe = Object.assign(document.createElement('i'), {style: `color: ${cssColor}`});
     document.body.append(probe);
-    const worker = getComputedStyle(probe).color;
+    const focusColor = getComputedStyle(probe).color;
     probe.remove();
-    const around = [one, one.parentElement, one.parentElement?.parentElement].filter(Boolean);
-    const seen = around.some(ringed) || drawn.some((it) => getComputedStyle(it).stroke === worker)
-        || [...one.querySelectorAll('.active')].some(ringed);
-    return [one.outerHTML.slice(0, 160), seen];
+    const candidates = [focused, focused.parentElement, focused.parentElement?.parentElement].filter(Boolean);
+    const isVisible = candidates.some(hasOutline)
+        || shapes.some((element) => getComputedStyle(element).stroke === focusColor)
+        || [...focused.querySelectorAll('.active')].some(hasOutline);
+    return [focused.outerHTML.slice(0, 160), isVisible];
 }"""
 
 
-def unseen_stops(page: Page) -> list[str]:
-    """Elements that get the focus by Tab but do not show it."""
-    unseen, stops = [], 0
+def find_invisible_focus(page: Page) -> list[str]:
+    """Tab through the page, and report the elements that have no visible focus indicator."""
+    violations = []
+    tab_stops = 0
     for _ in range(40):
         page.tab.keyboard.press("Tab")
-        stands, seen = page.tab.evaluate(STANDS)
-        if not stands:
+        focused_html, is_visible = page.tab.evaluate(INSPECT_FOCUS_SCRIPT)
+        if not focused_html:
             break
-        stops += 1
-        if not seen:
-            unseen.append(f"the focus is not visible on {stands}")
-    assert stops > 5
-    return unseen
+        tab_stops += 1
+        if not is_visible:
+            violations.append(f"the focus is not visible on {focused_html}")
+    assert tab_stops > 5
+    return violations
 
 
-def faults(page: Page, within: str = "html", *, colours: bool = True) -> list[str]:
-    """The faults that axe finds on the page. ``colours``: also texts with too little contrast, in both themes."""
-    page.tab.evaluate(AXE.read_text())
+def find_accessibility_violations(page: Page, selector: str = "html", *, check_contrast: bool = True) -> list[str]:
+    """Return the serious axe violations and label mismatches. Contrast is checked in both themes."""
+    page.tab.evaluate(AXE_PATH.read_text())
     page.tab.emulate_media(color_scheme="dark")
-    rules = {"rules": NAMED | {"color-contrast": {"enabled": colours}}}
-    found = page.tab.evaluate(NAMES) + page.tab.evaluate(FAULTS, [within, rules])
-    if colours:
+    rules = {"rules": DISABLED_RULES | {"color-contrast": {"enabled": check_contrast}}}
+    violations = page.tab.evaluate(CHECK_LABELS_SCRIPT) + page.tab.evaluate(RUN_AXE_SCRIPT, [selector, rules])
+    if check_contrast:
         page.tab.emulate_media(color_scheme="light")
-        found += [f"light: {fault}" for fault in page.tab.evaluate(FAULTS, [within, COLOURS])]
-    return found
+        violations += [
+            f"light: {fault}" for fault in page.tab.evaluate(RUN_AXE_SCRIPT, [selector, CONTRAST_ONLY_OPTIONS])
+        ]
+    return violations
 
 
-def shown(page: Page, path: str) -> Page:
+def open_and_wait(page: Page, path: str) -> Page:
     """Open ``path`` and wait for its content."""
-    if path in PLAIN:
+    if path in STATIC_PAGES:
         page.tab.goto(page.base_url + path)
     else:
         page.open(path)
-        page.wait_until("what is asked for stands", lambda: page.find(STANDING).count())
+        page.wait_until("the content has rendered", lambda: page.find(CONTENT_SELECTOR).count())
     return page
 
 
 @pytest.mark.parametrize(
-    "path", [PAGES[0], *(pytest.param(path, marks=pytest.mark.thorough) for path in (*PAGES[1:], *PLAIN))]
+    "path",
+    [LIVE_PAGES[0], *(pytest.param(path, marks=pytest.mark.thorough) for path in (*LIVE_PAGES[1:], *STATIC_PAGES))],
 )
-def test_every_page(operator: Page, path: str) -> None:
-    shown(operator, path)
+def test_page_is_accessible(operator: Page, path: str) -> None:
+    open_and_wait(operator, path)
     assert operator.find("main:visible, [role=main]:visible").count() == 1
     assert operator.tab.get_by_role("heading", level=1).count() == 1
-    assert faults(operator) == []
-    assert unseen_stops(operator) == []
-    operator.tab.set_viewport_size(PHONE)
-    operator.wait_until("it fits a phone", lambda: operator.tab.evaluate("document.documentElement.scrollWidth") <= 390)
+    assert find_accessibility_violations(operator) == []
+    assert find_invisible_focus(operator) == []
+    operator.tab.set_viewport_size(PHONE_VIEWPORT)
+    operator.wait_until(
+        "the page fits a phone", lambda: operator.tab.evaluate("document.documentElement.scrollWidth") <= 390
+    )
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("path", [*PAGES, *PLAIN])
-def test_every_page_on_a_phone(open_page: OpenPage, operator_state: StorageState, path: str) -> None:
-    phone = shown(open_page(operator_state, PHONE, has_touch=True), path)
-    assert faults(phone, colours=False) == []
+@pytest.mark.parametrize("path", [*LIVE_PAGES, *STATIC_PAGES])
+def test_page_is_accessible_on_phone(open_page: OpenPage, operator_state: StorageState, path: str) -> None:
+    phone = open_and_wait(open_page(operator_state, PHONE_VIEWPORT, has_touch=True), path)
+    assert find_accessibility_violations(phone, check_contrast=False) == []
     assert phone.tab.evaluate("document.documentElement.scrollWidth") <= 390
 
 
 @pytest.mark.thorough
-def test_the_door(open_page: OpenPage, demo: Demo) -> None:
+def test_sign_in_and_error_pages_are_accessible(open_page: OpenPage, demo: Demo) -> None:
     page = open_page(None)
     page.expected_errors |= {"401", "403", "404"}
-    found = {}
+    violations = {}
     for path in ("/", "/login", "/invite/nonsense", "/nonsense"):
         page.tab.goto(demo.base_url + path)
-        found[path] = faults(page)
-    assert found == {path: [] for path in found}
+        violations[path] = find_accessibility_violations(page)
+    assert violations == {path: [] for path in violations}
 
 
-def create(page: Page) -> None:
+def open_create_dialog(page: Page) -> None:
     page.open(znode_url("/election"))
     page.button("Create child…").click()
 
 
-def remove(page: Page) -> None:
+def open_delete_dialog(page: Page) -> None:
     page.open(znode_url("/election"))
     page.find(".insp").get_by_role("button", name="Actions").click()
     page.tab.get_by_role("menuitem", name="Delete").first.click()
 
 
-def kill(page: Page) -> None:
+def open_kill_dialog(page: Page) -> None:
     page.open()
     page.node(page.any_follower()).click()
     page.find(".act .do button", "Kill").first.click()
 
 
-def keys(page: Page) -> None:
+def open_shortcuts_dialog(page: Page) -> None:
     page.open()
     page.tab.keyboard.press("?")
 
 
-def share(page: Page) -> None:
+def open_share_dialog(page: Page) -> None:
     page.open()
     page.button("Share").click()
 
 
-def members(page: Page) -> None:
+def open_reconfigure_dialog(page: Page) -> None:
     page.open("/servers")
     page.button("Reconfigure…").click()
 
 
 @pytest.mark.parametrize(
-    "opens",
-    [create, *(pytest.param(one, marks=pytest.mark.thorough) for one in (kill, members, remove, keys, share))],
-    ids=lambda one: one.__name__,
+    "open_dialog",
+    [
+        open_create_dialog,
+        *(
+            pytest.param(opener, marks=pytest.mark.thorough)
+            for opener in (
+                open_kill_dialog,
+                open_reconfigure_dialog,
+                open_delete_dialog,
+                open_shortcuts_dialog,
+                open_share_dialog,
+            )
+        ),
+    ],
+    ids=lambda opener: opener.__name__,
 )
-def test_every_sheet(operator: Page, opens: Callable[[Page], None]) -> None:
-    """Nothing hinders in it; the keyboard stays in it, and is where it was when it closes."""
+def test_dialog_is_accessible_and_traps_and_restores_focus(operator: Page, open_dialog: Callable[[Page], None]) -> None:
     page = operator
-    opens(page)
-    sheet = page.find("dialog[open]")
-    expect(sheet).to_be_visible()
-    assert faults(page, "dialog[open]") == []
+    open_dialog(page)
+    dialog = page.find("dialog[open]")
+    expect(dialog).to_be_visible()
+    assert find_accessibility_violations(page, "dialog[open]") == []
     focused = "document.activeElement"
-    inside = f"document.querySelector('dialog[open]').contains({focused}) || {focused} === document.body"
+    is_focus_trapped = f"document.querySelector('dialog[open]').contains({focused}) || {focused} === document.body"
     for _ in range(20):
         page.tab.keyboard.press("Tab")
-        assert page.tab.evaluate(inside), page.tab.evaluate("document.activeElement.outerHTML.slice(0, 200)")
+        assert page.tab.evaluate(is_focus_trapped), page.tab.evaluate("document.activeElement.outerHTML.slice(0, 200)")
     page.tab.keyboard.press("Escape")
-    expect(sheet).to_have_count(0)
-    if opens is not remove:
-        assert page.tab.evaluate("document.activeElement !== document.body") or opens is keys
+    expect(dialog).to_have_count(0)
+    if open_dialog is not open_delete_dialog:
+        assert page.tab.evaluate("document.activeElement !== document.body") or open_dialog is open_shortcuts_dialog

@@ -1,4 +1,4 @@
-"""Coming in, and looking at what there is."""
+"""Read-only use of the overview and the znode tree."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tests.benchmarks.forest import fell, plant
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 
-HOSTILE = [
+HOSTILE_NAMES = [
     "<img src=x onerror=alert(1)>",
     "<script>alert(1)<\u2215script>",
     '"><svg onload=alert(1)>',
@@ -28,14 +28,14 @@ HOSTILE = [
 ]
 
 
-def test_the_page_is_live_and_shows_who_leads(operator: Page, demo: Demo) -> None:
+def test_overview_shows_leader_and_quorum(operator: Page, demo: Demo) -> None:
     operator.open()
     operator.wait_until(
-        "all nodes are on the stage", lambda: len(operator.nodes_in_state("alive", "leader")) == demo.node_count
+        "the diagram shows all nodes", lambda: len(operator.nodes_in_state("alive", "leader")) == demo.node_count
     )
     with demo.zookeeper() as client:
         first = min(client.get_children("/election"), key=lambda name: int(name[-10:]))
-    leader = operator.wait_until("somebody leads", operator.leader)
+    leader = operator.wait_until("a node is the leader", operator.leader)
     assert first in operator.nodes()[leader]["label"]
     expect(operator.row(first)).to_contain_text(leader)
     expect(operator.row(first).locator(".crown")).to_be_visible()
@@ -45,16 +45,16 @@ def test_the_page_is_live_and_shows_who_leads(operator: Page, demo: Demo) -> Non
     expect(operator.find(".slot-stage")).to_contain_text("needs 2 of 3, can lose 1")
 
 
-def test_a_viewer_sees_the_same_and_can_do_nothing(viewer: Page, demo: Demo) -> None:
+def test_viewer_sees_leader_but_no_actions(viewer: Page, demo: Demo) -> None:
     viewer.open()
-    leader = viewer.wait_until("somebody leads", viewer.leader)
+    leader = viewer.wait_until("a node is the leader", viewer.leader)
     expect(viewer.button("Add node")).to_have_count(0)
     viewer.node(leader).click()
     expect(viewer.find(".insp")).to_contain_text(leader)
     expect(viewer.find(".act button")).to_have_count(0)
 
 
-def test_a_znode_is_shown_with_its_data_and_its_stat_in_words(operator: Page, demo: Demo) -> None:
+def test_inspector_shows_live_data_and_stat(operator: Page, demo: Demo) -> None:
     operator.open()
     with demo.zookeeper() as client:
         client.ensure_path("/shown")
@@ -80,12 +80,12 @@ def test_a_znode_is_shown_with_its_data_and_its_stat_in_words(operator: Page, de
 
 
 @pytest.mark.thorough
-def test_data_longer_than_any_frame_of_a_page(operator: Page, demo: Demo) -> None:
+def test_inspector_shows_data_larger_than_one_frame(operator: Page, demo: Demo) -> None:
     operator.open()
     with demo.zookeeper() as client:
         client.create("/long", b"0123456789abcde\n" * 12_800)
         operator.row("/long").click()
-        # First what a frame holds of it, then, decoded, all of it.
+        # The WebSocket frame carries only the start of the data. The decoded value arrives later, in full.
         expect(operator.find(".insp .zn")).to_contain_text("200 KiB (204,800 bytes)")
         operator.button("more line").click()
         expect(operator.find(".insp .code > span")).to_have_count(12_800 + 1)
@@ -94,7 +94,7 @@ def test_data_longer_than_any_frame_of_a_page(operator: Page, demo: Demo) -> Non
 
 
 @pytest.mark.thorough
-def test_go_to_a_path(operator: Page, demo: Demo) -> None:
+def test_search_box_navigates_to_path(operator: Page, demo: Demo) -> None:
     operator.open()
     with demo.zookeeper() as client:
         client.ensure_path("/wide/inside")
@@ -104,14 +104,14 @@ def test_go_to_a_path(operator: Page, demo: Demo) -> None:
                 batch.create(f"/wide/item-{number:04}", b"")
             batch.commit()
     operator.tab.keyboard.press("/")
-    box = operator.tab.get_by_role("combobox", name="Search znodes")
-    expect(box).to_be_focused()
-    for typed, words in (("/wide//x", "//"), ("/wide/none", "/wide/none does not exist")):
-        box.fill(typed)
-        box.press("Enter")
-        expect(operator.find(".goto-said")).to_contain_text(words)
-    box.fill("/wide/item-0777")
-    box.press("Enter")
+    search_box = operator.tab.get_by_role("combobox", name="Search znodes")
+    expect(search_box).to_be_focused()
+    for query, message in (("/wide//x", "//"), ("/wide/none", "/wide/none does not exist")):
+        search_box.fill(query)
+        search_box.press("Enter")
+        expect(operator.find(".goto-said")).to_contain_text(message)
+    search_box.fill("/wide/item-0777")
+    search_box.press("Enter")
     expect(operator.row("item-0777")).to_be_visible()
     expect(operator.row("item-0777")).to_have_attribute("aria-selected", "true")
     assert operator.find(".slot-tree .row").count() < 80
@@ -120,9 +120,11 @@ def test_go_to_a_path(operator: Page, demo: Demo) -> None:
 
 
 @pytest.mark.thorough
-def test_a_link_and_a_reload_open_the_tree_at_their_znode(operator: Page, demo: Demo) -> None:
+def test_deep_link_scrolls_to_znode_after_reload(operator: Page, demo: Demo) -> None:
     with demo.zookeeper() as client:
-        plant(client, [("/linked", b""), ("/linked/to", b""), *((f"/linked/to/{at:04}", b"") for at in range(1000))])
+        plant(
+            client, [("/linked", b""), ("/linked/to", b""), *((f"/linked/to/{index:04}", b"") for index in range(1000))]
+        )
     operator.open(znode_url("/linked/to/0500"))
     row = operator.row("0500")
     for width, height in ((1600, 900), (1280, 720), (390, 844)):
@@ -130,12 +132,12 @@ def test_a_link_and_a_reload_open_the_tree_at_their_znode(operator: Page, demo: 
         operator.tab.reload()
         expect(row).to_have_attribute("aria-selected", "true")
         expect(row).to_be_in_viewport(ratio=1)
-        row.click(trial=True)  # nothing covers it
+        row.click(trial=True)  # Fails if another element covers the row.
     with demo.zookeeper() as client:
         fell(client, "/linked")
 
 
-def test_a_link_to_what_is_shown_is_copied_also_without_https(operator: Page) -> None:
+def test_copy_link_works_without_clipboard_api(operator: Page) -> None:
     operator.open(znode_url("/election"))
     operator.tab.evaluate("""() => {
         Object.defineProperty(navigator, 'clipboard', {value: undefined});
@@ -148,48 +150,56 @@ def test_a_link_to_what_is_shown_is_copied_also_without_https(operator: Page) ->
 
 
 @pytest.mark.thorough
-def test_a_name_has_the_first_claim_on_a_narrow_column(operator: Page, demo: Demo) -> None:
+def test_name_takes_priority_in_narrow_row(operator: Page, demo: Demo) -> None:
     operator.open()
-    long, longer = "name-of-28-characters-or-so-", "x" * 100
+    long_name = "name-of-28-characters-or-so-"
+    longer_name = "x" * 100
     with demo.zookeeper() as client:
-        plant(client, [(f"/{long}", b""), *((f"/{long}/{at}", b"") for at in range(1000)), (f"/{longer}", b"123")])
-    for name, whole in ((long, True), (longer, False)):
+        plant(
+            client,
+            [
+                (f"/{long_name}", b""),
+                *((f"/{long_name}/{index}", b"") for index in range(1000)),
+                (f"/{longer_name}", b"123"),
+            ],
+        )
+    for name, should_fit in ((long_name, True), (longer_name, False)):
         row = operator.row(f"/{name}")
         row.scroll_into_view_if_needed()
-        name_is_whole, said = row.evaluate(SHOWN)
-        assert name_is_whole == whole
-        assert said == [], "a number is whole, or is not there"
+        name_fits, clipped_widths = row.evaluate(MEASURE_ROW_SCRIPT)
+        assert name_fits == should_fit
+        assert clipped_widths == [], "a number must be fully visible or hidden"
     with demo.zookeeper() as client:
-        fell(client, f"/{long}")
-        client.delete(f"/{longer}")
+        fell(client, f"/{long_name}")
+        client.delete(f"/{longer_name}")
 
 
-SHOWN = """(row) => {
-    const name = row.querySelector('.nm'), beside = row.querySelector('.rt');
-    const box = beside.getBoundingClientRect();
+MEASURE_ROW_SCRIPT = """(row) => {
+    const name = row.querySelector('.nm'), details = row.querySelector('.rt');
+    const box = details.getBoundingClientRect();
     const range = document.createRange();
-    range.selectNodeContents(beside);
-    const inSight = ({width, top, bottom}) => width && top < box.bottom && bottom > box.top;
-    const cut = [...range.getClientRects()].filter((one) => inSight(one) && one.left < box.left - 1);
-    // What is drawn of a long name always fits: how wide is all of it?
-    const whole = name.appendChild(document.createElement('span'));
-    whole.style.cssText = 'position: absolute; white-space: pre';
-    whole.textContent = name.textContent;
-    const {width} = whole.getBoundingClientRect();
-    whole.remove();
-    return [width <= name.clientWidth + 1, cut.map(({width}) => width)];
+    range.selectNodeContents(details);
+    const isVisible = ({width, top, bottom}) => width && top < box.bottom && bottom > box.top;
+    const clipped = [...range.getClientRects()].filter((rect) => isVisible(rect) && rect.left < box.left - 1);
+    // A long name is truncated to fit, so measure an untruncated copy.
+    const copy = name.appendChild(document.createElement('span'));
+    copy.style.cssText = 'position: absolute; white-space: pre';
+    copy.textContent = name.textContent;
+    const {width} = copy.getBoundingClientRect();
+    copy.remove();
+    return [width <= name.clientWidth + 1, clipped.map(({width}) => width)];
 }"""
 
 
 @pytest.mark.thorough
-def test_escape_closes_one_thing_at_a_time(operator: Page) -> None:
+def test_escape_closes_one_layer_at_a_time(operator: Page) -> None:
     operator.open(znode_url("/election"))
     selected = operator.find(".insp .zn-name", "election")
     expect(selected).to_be_visible()
     press = operator.tab.keyboard.press
     menu = operator.find(".menu")
     operator.button("Actions", exact=True).click()
-    menu.locator(".menu-title").click()  # takes the keyboard out of the menu
+    menu.locator(".menu-title").click()  # Moves the focus out of the menu.
     press("Escape")
     expect(menu).to_have_count(0)
     expect(selected).to_be_visible()
@@ -203,31 +213,33 @@ def test_escape_closes_one_thing_at_a_time(operator: Page) -> None:
     expect(selected).to_have_count(0)
 
 
-def test_hostile_names_and_data_are_text(operator: Page, demo: Demo) -> None:
+def test_hostile_names_and_data_are_escaped(operator: Page, demo: Demo) -> None:
     root = "/hostile"
     with demo.zookeeper() as client:
         client.ensure_path(root)
-        for name in HOSTILE:
+        for name in HOSTILE_NAMES:
             client.create(f"{root}/{name}", f"<script>alert(1)</script>{name}".encode())
     operator.open(znode_url(root))
     operator.row(root).locator("[data-twist]").click()
     rows = operator.find(".slot-tree .row[aria-level='2']")
-    operator.wait_until("all are listed", lambda: len(set(rows.locator(".nm").all_inner_texts())) >= len(HOSTILE))
+    operator.wait_until(
+        "all children are listed", lambda: len(set(rows.locator(".nm").all_inner_texts())) >= len(HOSTILE_NAMES)
+    )
     texts = rows.locator(".nm").all_inner_texts()
-    assert HOSTILE[0] in texts
+    assert HOSTILE_NAMES[0] in texts
     assert "a\\u202Egpj.exe" in texts
     assert "zero\\u200Bwidth" in texts
-    for name in (HOSTILE[0], HOSTILE[2], "__proto__"):
+    for name in (HOSTILE_NAMES[0], HOSTILE_NAMES[2], "__proto__"):
         operator.row(name).click()
         expect(operator.find(".insp .zn .code")).to_contain_text("<script>alert(1)</script>")
     assert operator.find("#app img, #app script, #app iframe").count() == 0
-    operator.open(znode_url(f"{root}/{HOSTILE[0]}"))
-    expect(operator.find(".insp .zn-name")).to_contain_text(HOSTILE[0])
+    operator.open(znode_url(f"{root}/{HOSTILE_NAMES[0]}"))
+    expect(operator.find(".insp .zn-name")).to_contain_text(HOSTILE_NAMES[0])
     with demo.zookeeper() as client:
         client.delete(root, recursive=True)
 
 
-def test_the_keyboard_reaches_a_node_and_its_actions(operator: Page) -> None:
+def test_node_actions_are_reachable_by_keyboard(operator: Page) -> None:
     operator.open()
     name = operator.any_follower()
     tab = operator.tab
@@ -257,7 +269,7 @@ def test_the_keyboard_reaches_a_node_and_its_actions(operator: Page) -> None:
 
 
 @pytest.mark.thorough
-def test_the_keyboard_goes_through_the_tree(operator: Page) -> None:
+def test_tree_supports_keyboard_navigation(operator: Page) -> None:
     operator.open()
     tree = operator.tab.get_by_role("tree")
     tree.focus()
@@ -270,11 +282,11 @@ def test_the_keyboard_goes_through_the_tree(operator: Page) -> None:
     operator.tab.keyboard.press("ArrowLeft")
     operator.tab.keyboard.press("ArrowLeft")
     expect(operator.row("/election")).to_have_attribute("aria-expanded", "false")
-    assert operator.find(".conn").get_attribute("data-state") == "live", "letters in the tree reached the page's keys"
+    assert operator.find(".conn").get_attribute("data-state") == "live", "type-ahead triggered a global shortcut"
 
 
 @pytest.mark.thorough
-def test_pause_holds_the_page(operator: Page, demo: Demo) -> None:
+def test_pause_freezes_updates_until_resumed(operator: Page, demo: Demo) -> None:
     operator.open()
     with demo.zookeeper() as client:
         client.ensure_path("/held")
@@ -284,7 +296,7 @@ def test_pause_holds_the_page(operator: Page, demo: Demo) -> None:
         expect(operator.button("Add node")).to_have_count(0)
         client.create("/held-2")
         client.sync("/")
-        # What comes now would have been drawn by then.
+        # A live page would render the new znode within this time.
         operator.tab.wait_for_timeout(500)
         expect(operator.row("/held-2")).to_have_count(0)
         operator.button("Back to live").click()

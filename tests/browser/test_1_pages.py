@@ -1,4 +1,4 @@
-"""Pages that need no live picture, on a phone."""
+"""Phone layout of the server-rendered pages."""
 
 from __future__ import annotations
 
@@ -7,39 +7,40 @@ from playwright.sync_api import StorageState, expect
 from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 
-PHONE = {"width": 390, "height": 844}
+PHONE_VIEWPORT = {"width": 390, "height": 844}
 
-CREATE = """async ([address, token]) => (await fetch(address, {
+# Authenticates with an API token and no cookies, as a script would.
+CREATE_ZNODE_SCRIPT = """async ([url, token]) => (await fetch(url, {
     method: 'POST',
     credentials: 'omit',
     headers: {Authorization: `Bearer ${token}`, 'Content-Type': 'application/json'},
     body: JSON.stringify({path: '/pages', kind: 'ephemeral'}),
 })).status"""
-"""What a script does."""
 
-AMONG_LABELS = """() => [...document.querySelectorAll('td[data-label] *')]
-    .filter((one) => one.getBoundingClientRect().left < one.closest('td').getBoundingClientRect().left + 100)
-    .map((one) => one.outerHTML)"""
-"""What stands in the column of the labels."""
+# Returns the cell contents that intrude into the label column.
+FIND_LABEL_OVERLAPS_SCRIPT = """() => [...document.querySelectorAll('td[data-label] *')]
+    .filter((element) =>
+        element.getBoundingClientRect().left < element.closest('td').getBoundingClientRect().left + 100)
+    .map((element) => element.outerHTML)"""
 
 
-def test_what_a_row_says_stands_beside_its_labels(
+def test_table_values_do_not_overlap_labels_on_phone(
     operator_state: StorageState, demo: Demo, open_page: OpenPage
 ) -> None:
-    page = open_page(operator_state, viewport=PHONE)
+    page = open_page(operator_state, viewport=PHONE_VIEWPORT)
     page.tab.goto(demo.base_url + "/tokens")
     page.find("[name=name]").fill("pages")
     page.find("[value='znode.create']").check()
     page.find(".pages-form button[type=submit]").click()
     token = page.find("#secret").inner_text()
-    assert page.tab.evaluate(CREATE, [f"{demo.base_url}/api/znodes", token]) == 201
-    # A token that has ended says so in words and with a time, and the log names the token under who showed it.
+    assert page.tab.evaluate(CREATE_ZNODE_SCRIPT, [f"{demo.base_url}/api/znodes", token]) == 201
+    # Test cells with several parts: an expired token has a word and a time, and an audit entry has a user and a token.
     page.tab.evaluate("""() => document.querySelector('[data-label=Expires]').prepend('expired ')""")
-    assert page.tab.evaluate(AMONG_LABELS) == []
+    assert page.tab.evaluate(FIND_LABEL_OVERLAPS_SCRIPT) == []
     page.tab.goto(demo.base_url + "/audit")
     expect(page.find(".audit-table small").first).to_contain_text("API token")
-    assert page.tab.evaluate(AMONG_LABELS) == []
-    assert page.tab.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
-    menu = page.find(".top .nav a").all_text_contents()
+    assert page.tab.evaluate(FIND_LABEL_OVERLAPS_SCRIPT) == []
+    assert page.tab.evaluate("document.documentElement.scrollWidth") <= PHONE_VIEWPORT["width"]
+    nav_labels = page.find(".top .nav a").all_text_contents()
     page.tab.goto(demo.base_url + "/")
-    expect(page.find(".top .nav a")).to_have_text(menu)
+    expect(page.find(".top .nav a")).to_have_text(nav_labels)

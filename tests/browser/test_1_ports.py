@@ -1,4 +1,4 @@
-"""Another web server on the same host: browsers send it the cookies, and these change nothing."""
+"""Cookies are not isolated by port. Another server on the same host receives them, but cannot write with them."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from tests.browser.page import Page
 from tests.support.ensemble import TIMEOUT_SCALE
 
 
-class Other(ThreadingHTTPServer):
-    """Keeps the cookies that it is sent."""
+class CookieCapturingServer(ThreadingHTTPServer):
+    """Record the most recent Cookie header."""
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
@@ -27,7 +27,7 @@ class Other(ThreadingHTTPServer):
 
 
 class _Handler(BaseHTTPRequestHandler):
-    server: Other
+    server: CookieCapturingServer
 
     def do_GET(self) -> None:
         self.server.cookies = self.headers.get("Cookie") or self.server.cookies
@@ -39,8 +39,8 @@ class _Handler(BaseHTTPRequestHandler):
 
 
 @pytest.fixture
-def other() -> Iterator[Other]:
-    with Other() as server:
+def other_server() -> Iterator[CookieCapturingServer]:
+    with CookieCapturingServer() as server:
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
         yield server
@@ -48,43 +48,52 @@ def other() -> Iterator[Other]:
         thread.join()
 
 
-def ask(
-    page: Page, cookies: str, path: str, body: bytes | None = None, kind: str = "", token: str = ""
+def send_request(
+    page: Page, cookies: str, path: str, body: bytes | None = None, content_type: str = "", token: str = ""
 ) -> tuple[int, str]:
-    """Status and answer of a request that looks as if ``page`` had sent it."""
-    headers = {"Cookie": cookies, "Origin": page.origin, "X-CSRFToken": token, "Content-Type": kind}
+    """Send a request that impersonates ``page``, and return the status and body."""
+    headers = {"Cookie": cookies, "Origin": page.origin, "X-CSRFToken": token, "Content-Type": content_type}
     try:
-        with urlopen(Request(page.base_url + path, body, headers), timeout=20 * TIMEOUT_SCALE) as answer:
-            return answer.status, answer.read().decode()
+        with urlopen(Request(page.base_url + path, body, headers), timeout=20 * TIMEOUT_SCALE) as response:
+            return response.status, response.read().decode()
     except HTTPError as error:
         with error:
             return error.code, error.read().decode()
 
 
 @pytest.mark.thorough
-@pytest.mark.skip_in_ha_deployment("cookies are sent only with HTTPS, which the other web server here does not have")
-def test_a_page_at_another_port_gets_nothing_that_suffices(operator: Page, other: Other) -> None:
+@pytest.mark.skip_in_ha_deployment("the cookies are Secure, and the other server does not use HTTPS")
+def test_cookies_leaked_to_another_port_do_not_authorize_writes(
+    operator: Page, other_server: CookieCapturingServer
+) -> None:
     operator.open()
     tab = operator.tab.context.new_page()
-    tab.goto(f"http://127.0.0.1:{other.server_port}{urlsplit(operator.base_url).path}/")
-    assert "zooscope_" in other.cookies and tab.evaluate("localStorage.length") == 0
-    read = "".join(ask(operator, other.cookies, path)[1] for path in ("/", "/tokens", "/login", "/api/me"))
-    found = {"", *re.findall(r"[\w-]{32,}", other.cookies + read)}
-    changes = {
+    tab.goto(f"http://127.0.0.1:{other_server.server_port}{urlsplit(operator.base_url).path}/")
+    assert "zooscope_" in other_server.cookies and tab.evaluate("localStorage.length") == 0
+    responses = "".join(
+        send_request(operator, other_server.cookies, path)[1] for path in ("/", "/tokens", "/login", "/api/me")
+    )
+    candidate_tokens = {"", *re.findall(r"[\w-]{32,}", other_server.cookies + responses)}
+    write_requests = {
         "/api/znodes": (json.dumps({"path": "/ports", "kind": "ephemeral"}).encode(), "application/json"),
         "/api/tokens": (json.dumps({"name": "ports"}).encode(), "application/json"),
         "/tokens": (urlencode({"name": "ports", "days": "1"}).encode(), "application/x-www-form-urlencoded"),
     }
-    for path, (body, kind) in changes.items():
-        assert {ask(operator, other.cookies, path, body, kind, token)[0] for token in found} == {403}, path
-    # Nor can it have the browser send one.
-    send = "address => fetch(address, {method: 'POST', mode: 'no-cors', credentials: 'include'})"
-    tab.evaluate(send, f"{operator.base_url}/logout")
-    for path, (body, kind) in changes.items():
-        assert ask(operator, other.cookies, path, body, kind, operator.csrf_token)[0] < 400, path
+    for path, (body, content_type) in write_requests.items():
+        assert {
+            send_request(operator, other_server.cookies, path, body, content_type, token)[0]
+            for token in candidate_tokens
+        } == {403}, path
+    # A cross-origin logout from the other page must fail too, so the session still works with the real token.
+    post_script = "url => fetch(url, {method: 'POST', mode: 'no-cors', credentials: 'include'})"
+    tab.evaluate(post_script, f"{operator.base_url}/logout")
+    for path, (body, content_type) in write_requests.items():
+        assert send_request(operator, other_server.cookies, path, body, content_type, operator.csrf_token)[0] < 400, (
+            path
+        )
 
 
-def test_a_browser_that_lost_the_secret_is_told_what_to_do(operator: Page) -> None:
+def test_missing_csrf_token_shows_recovery_instructions(operator: Page) -> None:
     operator.expected_errors = {"403"}
     operator.tab.goto(operator.base_url + "/tokens")
     operator.tab.evaluate("localStorage.clear()")

@@ -1,4 +1,4 @@
-"""Behind nginx, with the file from docs/deploy: TLS, another host name, and a path that it passes on or removes."""
+"""Zooscope behind nginx, configured as in docs/deploy: TLS, another host name, and a path prefix."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ CHROOT = "/behind"
 
 @pytest.fixture
 def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
-    """What `serve` prints, for the origin that passes the path on; and 'other', the origin that removes it."""
+    """Run ``serve`` behind nginx, and yield its login links and the origin that strips the path prefix."""
     with demo.zookeeper() as client:
         client.ensure_path(CHROOT)
     (port,) = free_ports(1)
     nginx = Nginx(tmp_path, port)
-    other = f"https://{HOST}:{nginx.prefix_stripping_port}"
+    stripping_origin = f"https://{HOST}:{nginx.prefix_stripping_port}"
     command = Command(
         tmp_path / "home",
         "serve",
@@ -37,12 +37,16 @@ def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
         "--allow-changes",
         ZOOSCOPE_PORT=str(port),
         ZOOSCOPE_URL=f"https://{HOST}:{nginx.prefix_passing_port}/zooscope/",
-        ZOOSCOPE_ORIGINS=other,
+        ZOOSCOPE_ORIGINS=stripping_origin,
     )
     try:
         command.wait_until_ready()
-        yield {"operator": command.link("Operator"), "viewer": command.link("Viewers"), "other": other}
-        # Without ZOOSCOPE_TRUSTED_PROXIES, the terminal says what is missing.
+        yield {
+            "operator": command.link("Operator"),
+            "viewer": command.link("Viewers"),
+            "stripping_origin": stripping_origin,
+        }
+        # ZOOSCOPE_TRUSTED_PROXIES is not set, so the server must log a hint.
         command.wait_for_output("Ignoring X-Forwarded-For from 127.0.0.1, which is not in ZOOSCOPE_TRUSTED_PROXIES")
     finally:
         command.destroy()
@@ -51,12 +55,14 @@ def links(demo: Demo, tmp_path: Path) -> Iterator[dict[str, str]]:
             client.delete(CHROOT, recursive=True)
 
 
-def test_people_change_and_watch_a_tree_through_nginx(chromium: Browser, links: dict[str, str]) -> None:
-    here, there = links["operator"].partition("/login/link/")[0], f"{links['other']}/zooscope"
+def test_writes_and_live_updates_work_through_nginx(chromium: Browser, links: dict[str, str]) -> None:
+    passing_url = links["operator"].partition("/login/link/")[0]
+    stripping_url = f"{links['stripping_origin']}/zooscope"
     operator, viewer = (
-        Page(chromium.new_context(ignore_https_errors=True, viewport=DESKTOP_VIEWPORT), base) for base in (here, there)
+        Page(chromium.new_context(ignore_https_errors=True, viewport=DESKTOP_VIEWPORT), base)
+        for base in (passing_url, stripping_url)
     )
-    viewer.tab.goto(links["viewer"].replace(here, there))
+    viewer.tab.goto(links["viewer"].replace(passing_url, stripping_url))
     viewer.wait_until_live()
     viewer.find(".nav a:visible", "Znodes").click()
     operator.tab.goto(links["operator"])
@@ -70,6 +76,6 @@ def test_people_change_and_watch_a_tree_through_nginx(chromium: Browser, links: 
     for page in (operator, viewer):
         page.check_links()
         assert not page.errors
-        (cookie,) = [one for one in page.tab.context.cookies() if "csrf" not in one["name"]]
+        (cookie,) = [cookie for cookie in page.tab.context.cookies() if "csrf" not in cookie["name"]]
         assert (cookie["path"], cookie["secure"]) == ("/zooscope", True)
         page.tab.context.close()

@@ -1,4 +1,4 @@
-"""Search znodes: in the whole tree, by path and by data, while the page stays live."""
+"""Searching the tree by path and by data."""
 
 from __future__ import annotations
 
@@ -25,59 +25,59 @@ def znodes(demo: Demo) -> Iterator[None]:
         fell(client, "/haystack")
 
 
-def field(page: Page) -> Locator:
+def focus_search_box(page: Page) -> Locator:
     page.open()
     page.tab.keyboard.press("/")
-    box = page.tab.get_by_role("combobox", name="Search znodes")
-    expect(box).to_be_focused()
-    return box
+    search_box = page.tab.get_by_role("combobox", name="Search znodes")
+    expect(search_box).to_be_focused()
+    return search_box
 
 
-def test_what_is_typed_is_found_and_gone_to(viewer: Page) -> None:
-    box = field(viewer)
-    box.press_sequentially("straw-0042")
+def test_search_finds_and_selects_znode(viewer: Page) -> None:
+    search_box = focus_search_box(viewer)
+    search_box.press_sequentially("straw-0042")
     hits = viewer.find(".found")
     expect(hits).to_have_count(1)
     expect(hits.locator("mark")).to_have_text("straw-0042")
     expect(viewer.find(".seek-told")).to_contain_text("1 in paths, none in the first 1,024 bytes of data.")
-    box.press("ArrowDown")
-    box.press("Enter")
+    search_box.press("ArrowDown")
+    search_box.press("Enter")
     expect(viewer.row("straw-0042")).to_have_attribute("aria-selected", "true")
-    expect(box).to_be_focused()
-    box.press("Escape")
+    expect(search_box).to_be_focused()
+    search_box.press("Escape")
     expect(hits).to_have_count(0)
-    expect(box).to_have_value("")
+    expect(search_box).to_have_value("")
 
 
-def test_a_hit_in_data_is_opened_where_it_is(viewer: Page, demo: Demo) -> None:
-    """At the end of data that are longer than what Zooscope keeps, in JSON that the page lays out."""
+def test_data_match_is_scrolled_into_view(viewer: Page, demo: Demo) -> None:
+    """The match is beyond the cached prefix of the data, in JSON that the UI pretty-prints."""
     rows = ", ".join(f'"row {number}"' for number in range(9_000))
     with demo.zookeeper() as client:
         client.create("/haystack/long", f'{{"rows": [{rows}], "needle":{{"size":7}}}}'.encode())
-    box = field(viewer)
-    box.fill('"needle":{"size"')
+    search_box = focus_search_box(viewer)
+    search_box.fill('"needle":{"size"')
     viewer.button("Search all data").click()
     expect(viewer.find(".found")).to_have_count(1)
-    box.press("Enter")
-    found = viewer.find(".zn .code mark")
-    expect(found).to_have_text(['"needle": {', '"size"'])
-    expect(found.first).to_be_in_viewport()
+    search_box.press("Enter")
+    highlights = viewer.find(".zn .code mark")
+    expect(highlights).to_have_text(['"needle": {', '"size"'])
+    expect(highlights.first).to_be_in_viewport()
 
 
 @pytest.mark.thorough
-def test_globs_expressions_and_data(viewer: Page) -> None:
-    box = field(viewer)
+def test_search_supports_glob_regex_and_text_modes(viewer: Page) -> None:
+    search_box = focus_search_box(viewer)
     hits = viewer.find(".found")
     viewer.button("glob", exact=True).click()
-    box.fill("straw-00?7")
+    search_box.fill("straw-00?7")
     expect(hits).to_have_count(10)
     viewer.button("regex", exact=True).click()
-    box.fill("straw-0(1|2)00$")
+    search_box.fill("straw-0(1|2)00$")
     expect(hits).to_have_count(2)
-    box.fill("straw-(")
+    search_box.fill("straw-(")
     expect(viewer.find(".seek-told")).to_contain_text("missing )")
     viewer.button("text", exact=True).click()
-    box.fill('"worker 77"')
+    search_box.fill('"worker 77"')
     expect(hits).to_have_count(1)
     expect(hits).to_contain_text("/haystack/straw-0077")
     expect(hits.locator("mark")).to_have_text('"worker 77"')
@@ -85,17 +85,17 @@ def test_globs_expressions_and_data(viewer: Page) -> None:
 
 
 @pytest.mark.thorough
-def test_results_stay_live_and_can_be_more_than_are_shown(viewer: Page, demo: Demo) -> None:
-    box = field(viewer)
+def test_results_update_live_and_limit_can_be_raised(viewer: Page, demo: Demo) -> None:
+    search_box = focus_search_box(viewer)
     hits = viewer.find(".found")
-    box.fill("straw-05")
+    search_box.fill("straw-05")
     expect(hits).to_have_count(100)
     with demo.zookeeper() as client:
         client.create("/haystack/new-straw-05", b"")
         expect(hits).to_have_count(101)
         client.delete("/haystack/new-straw-05")
         expect(hits).to_have_count(100)
-    box.fill("straw")
+    search_box.fill("straw")
     expect(viewer.find(".seek-told")).to_contain_text("First 200 in paths")
     viewer.button("Show 1,000").click()
     expect(hits).to_have_count(600)

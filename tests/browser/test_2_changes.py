@@ -1,4 +1,4 @@
-"""Changing znodes: as an operator by hand and by keyboard; none of it is there for a viewer."""
+"""Changing znodes by mouse and keyboard, and the permissions that this requires."""
 
 from __future__ import annotations
 
@@ -15,115 +15,118 @@ from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 from tests.support.ensemble import TIMEOUT_SCALE
 
-HOSTILE = "<img src=x onerror=alert(1)>'\"{{7*7}}<script>alert(1)<\u2215script>a\u202egpj.exe" + "x" * 150
-TOP = "/changes"
+HOSTILE_NAME = "<img src=x onerror=alert(1)>'\"{{7*7}}<script>alert(1)<\u2215script>a\u202egpj.exe" + "x" * 150
+ROOT_PATH = "/changes"
 
 
 @pytest.fixture(scope="module", autouse=True)
-def top(demo: Demo) -> Iterator[None]:
+def root_znode(demo: Demo) -> Iterator[None]:
     with demo.zookeeper() as client:
-        client.ensure_path(TOP)
+        client.ensure_path(ROOT_PATH)
         yield
-        fell(client, TOP)
+        fell(client, ROOT_PATH)
 
 
-def sheet(page: Page) -> Locator:
+def dialog(page: Page) -> Locator:
     return page.find("dialog[open]")
 
 
-def menu(page: Page, item: str) -> None:
-    """Choose from the menu of what is inspected."""
+def choose_action(page: Page, item: str) -> None:
+    """Choose an item from the inspected znode's action menu."""
     page.button("Actions", exact=True).click()
     page.tab.get_by_role("menuitem", name=re.compile(f"^\\s*{re.escape(item)}")).click()
 
 
 @pytest.mark.thorough
-def test_the_buttons_of_a_long_dialog_are_in_sight(operator: Page) -> None:
-    operator.open(znode_url(TOP))
+def test_long_dialog_keeps_buttons_in_viewport(operator: Page) -> None:
+    operator.open(znode_url(ROOT_PATH))
     for width, height in ((1280, 720), (390, 600)):
         operator.tab.set_viewport_size({"width": width, "height": height})
         operator.button("Create child").click()
-        create = sheet(operator).get_by_role("button", name=re.compile("^Create"))
-        expect(create).to_be_in_viewport(ratio=1)
-        sheet(operator).get_by_label("Name", exact=True).fill("typed")
-        create.click(trial=True)
-        sheet(operator).get_by_role("button", name="Cancel").click()
-        sheet(operator).get_by_role("button", name="Close").click()
-        expect(sheet(operator)).to_have_count(0)
+        create_button = dialog(operator).get_by_role("button", name=re.compile("^Create"))
+        expect(create_button).to_be_in_viewport(ratio=1)
+        dialog(operator).get_by_label("Name", exact=True).fill("typed")
+        create_button.click(trial=True)
+        dialog(operator).get_by_role("button", name="Cancel").click()
+        dialog(operator).get_by_role("button", name="Close").click()
+        expect(dialog(operator)).to_have_count(0)
 
 
 @pytest.mark.thorough
-def test_the_reason_of_a_refusal_is_in_sight_above_the_buttons(operator: Page) -> None:
+def test_error_is_shown_above_dialog_buttons(operator: Page) -> None:
     operator.tab.set_viewport_size({"width": 1280, "height": 720})
-    operator.open(znode_url(TOP))
+    operator.open(znode_url(ROOT_PATH))
     operator.button("Create child").click()
-    sheet(operator).get_by_label("Name", exact=True).fill("large")
-    sheet(operator).get_by_role("button", name="file", exact=True).click()
-    large = FilePayload(name="large.txt", mimeType="text/plain", buffer=bytes(1_200_000))
-    sheet(operator).get_by_label("Data file").set_input_files(large)
-    expect(sheet(operator)).to_contain_text("1,200,000 bytes. ZooKeeper accepts about 1 MiB")
+    dialog(operator).get_by_label("Name", exact=True).fill("large")
+    dialog(operator).get_by_role("button", name="file", exact=True).click()
+    large_file = FilePayload(name="large.txt", mimeType="text/plain", buffer=bytes(1_200_000))
+    dialog(operator).get_by_label("Data file").set_input_files(large_file)
+    expect(dialog(operator)).to_contain_text("1,200,000 bytes. ZooKeeper accepts about 1 MiB")
     operator.expected_errors = {"413"}
-    sheet(operator).get_by_role("button", name=re.compile("^Create")).click()
-    reason = sheet(operator).get_by_role("alert")
-    expect(reason).to_contain_text("would reject it (jute.maxbuffer)")
+    dialog(operator).get_by_role("button", name=re.compile("^Create")).click()
+    error = dialog(operator).get_by_role("alert")
+    expect(error).to_contain_text("would reject it (jute.maxbuffer)")
 
-    def is_above() -> bool:
-        told, buttons = reason.bounding_box(), sheet(operator).locator(".answers").bounding_box()
-        return bool(told and buttons) and told["y"] + told["height"] <= buttons["y"]
+    def is_error_above_buttons() -> bool:
+        error_box = error.bounding_box()
+        buttons_box = dialog(operator).locator(".answers").bounding_box()
+        return bool(error_box and buttons_box) and error_box["y"] + error_box["height"] <= buttons_box["y"]
 
-    operator.wait_until("the whole reason", is_above)
+    operator.wait_until("the error is fully above the buttons", is_error_above_buttons)
 
 
-def test_a_znode_is_created_and_deleted_by_keyboard(operator: Page, demo: Demo) -> None:
-    operator.open(znode_url(TOP))
+def test_create_and_delete_znode_by_keyboard(operator: Page, demo: Demo) -> None:
+    operator.open(znode_url(ROOT_PATH))
     tab = operator.tab
     expect(operator.button("Create child")).to_be_visible()
     tab.keyboard.press("n")
     tab.keyboard.type("c_")
-    sheet(operator).get_by_label("sequential", exact=False).check()
-    expect(sheet(operator)).to_contain_text("Expected name: c_0000000000.")
-    sheet(operator).get_by_label("Data", exact=True).fill('{"made": "by hand"}')
-    sheet(operator).get_by_label("Name", exact=True).press("Enter")
+    dialog(operator).get_by_label("sequential", exact=False).check()
+    expect(dialog(operator)).to_contain_text("Expected name: c_0000000000.")
+    dialog(operator).get_by_label("Data", exact=True).fill('{"made": "by hand"}')
+    dialog(operator).get_by_label("Name", exact=True).press("Enter")
     expect(operator.find(".insp .zn-name")).to_contain_text("c_0000000000")
-    expect(operator.find(".insp .code")).to_contain_text("by hand")  # before its value came it is not known to be there
-    expect(sheet(operator)).to_have_count(0)
+    # The UI does not know that the znode exists until its data arrives.
+    expect(operator.find(".insp .code")).to_contain_text("by hand")
+    expect(dialog(operator)).to_have_count(0)
     with demo.zookeeper() as client:
-        assert client.get(f"{TOP}/c_0000000000")[0] == b'{"made": "by hand"}'
+        assert client.get(f"{ROOT_PATH}/c_0000000000")[0] == b'{"made": "by hand"}'
         tab.keyboard.press("Delete")
-        expect(sheet(operator)).to_contain_text("version 0")
-        client.set(f"{TOP}/c_0000000000", b"newer")
-        expect(sheet(operator)).to_contain_text("changed from version 0 to version 1")
-        expect(sheet(operator).get_by_role("button", name="Cancel")).to_be_focused()  # not one Enter too many
+        expect(dialog(operator)).to_contain_text("version 0")
+        client.set(f"{ROOT_PATH}/c_0000000000", b"newer")
+        expect(dialog(operator)).to_contain_text("changed from version 0 to version 1")
+        # Cancel has the focus, so that a stray Enter does not delete the znode.
+        expect(dialog(operator).get_by_role("button", name="Cancel")).to_be_focused()
         tab.keyboard.press("Tab")
         tab.keyboard.press("Enter")
         expect(operator.find(".zn-gone")).to_contain_text(", via Zooscope. Showing its last value.")
-        assert not client.exists(f"{TOP}/c_0000000000")
+        assert not client.exists(f"{ROOT_PATH}/c_0000000000")
         operator.find(".zn-gone button", "Restore").click()
-        expect(sheet(operator).get_by_role("button", name="Restore 1 znode")).to_be_focused()
+        expect(dialog(operator).get_by_role("button", name="Restore 1 znode")).to_be_focused()
         tab.keyboard.press("Escape")
 
 
 @pytest.mark.thorough
-def test_who_may_change_one_path_alone_does_so_there_and_is_told_so_elsewhere(open_page: OpenPage, demo: Demo) -> None:
+def test_path_scoped_user_can_write_only_under_granted_path(open_page: OpenPage, demo: Demo) -> None:
     demo.manage("users", "add", "ann", "--password-file", "-", typed="a long sentence for ann\n")
     for permission in ("znode.create", "znode.set", "znode.delete"):
-        demo.manage("users", "grant", "ann", permission, "--path", TOP)
+        demo.manage("users", "grant", "ann", permission, "--path", ROOT_PATH)
     ann = open_page(None)
     ann.tab.goto(f"{ann.base_url}/login")
     ann.find("#name").fill("ann")
     ann.find("#password").fill("a long sentence for ann")
     ann.find("#password").press("Enter")
     ann.wait_until_live()
-    ann.open(znode_url(f"{TOP}x"))
+    ann.open(znode_url(f"{ROOT_PATH}x"))
     with demo.zookeeper() as client:
-        client.create(f"{TOP}x")
-        expect(ann.find(".insp")).to_contain_text(f"You can change znodes only under {TOP}.")
+        client.create(f"{ROOT_PATH}x")
+        expect(ann.find(".insp")).to_contain_text(f"You can change znodes only under {ROOT_PATH}.")
         expect(ann.find(".account-button")).to_have_text("viewer")
-        client.delete(f"{TOP}x")
-        ann.open(znode_url(TOP))
+        client.delete(f"{ROOT_PATH}x")
+        ann.open(znode_url(ROOT_PATH))
         ann.button("Create child").click()
-        sheet(ann).get_by_label("Name", exact=True).fill("anns")
-        sheet(ann).get_by_role("button", name="Create").click()
+        dialog(ann).get_by_label("Name", exact=True).fill("anns")
+        dialog(ann).get_by_role("button", name="Create").click()
         ann.find(".insp .zn-edit", "Edit").click()
         expect(ann.find("dialog.edit .cm-content").first).to_be_focused(timeout=15_000 * TIMEOUT_SCALE)
         ann.tab.keyboard.type("hers")
@@ -131,44 +134,45 @@ def test_who_may_change_one_path_alone_does_so_there_and_is_told_so_elsewhere(op
         expect(ann.find("dialog.edit .edit-choices")).to_be_visible()
         ann.tab.keyboard.press("ControlOrMeta+s")
         expect(ann.find(".insp .code")).to_contain_text("hers")
-        assert client.get(f"{TOP}/anns")[0] == b"hers"
-        menu(ann, "Delete")
-        sheet(ann).get_by_role("button", name="Delete").click()
+        assert client.get(f"{ROOT_PATH}/anns")[0] == b"hers"
+        choose_action(ann, "Delete")
+        dialog(ann).get_by_role("button", name="Delete").click()
         expect(ann.find(".zn-gone")).to_contain_text("Deleted")
-        assert not client.exists(f"{TOP}/anns")
+        assert not client.exists(f"{ROOT_PATH}/anns")
 
 
 @pytest.mark.thorough
-def test_an_acl_is_shown_in_words_and_changed(operator: Page, demo: Demo) -> None:
+def test_acl_is_described_and_editable(operator: Page, demo: Demo) -> None:
     with demo.zookeeper() as client:
-        client.create(f"{TOP}/acl")
-        operator.open(znode_url(f"{TOP}/acl"))
+        client.create(f"{ROOT_PATH}/acl")
+        operator.open(znode_url(f"{ROOT_PATH}/acl"))
         operator.tab.get_by_role("tab", name="ACL").click()
         expect(operator.find(".acl")).to_contain_text("Anyone has all permissions.")
-        menu(operator, "Edit ACL")
-        form = sheet(operator)
+        choose_action(operator, "Edit ACL")
+        form = dialog(operator)
         form.get_by_role("button", name="Add entry").click()
         form.get_by_label("Username of entry 2").fill("bob")
         form.get_by_label("Password of entry 2").fill("secret")
         form.get_by_role("button", name="Save ACL").click()
         expect(operator.find(".acl")).to_contain_text("User bob can read its data and list its children.")
         expect(operator.find(".acl")).to_contain_text("digest:bob:•••")
-        acl, _ = client.get_acls(f"{TOP}/acl")
-        assert [(one.id.scheme, one.id.id.partition(":")[0], one.perms) for one in acl] == [
+        acl, _ = client.get_acls(f"{ROOT_PATH}/acl")
+        assert [(entry.id.scheme, entry.id.id.partition(":")[0], entry.perms) for entry in acl] == [
             ("world", "anyone", 31),
             ("digest", "bob", 1),
         ]
 
 
 @pytest.mark.thorough
-def test_several_are_picked_and_deleted(operator: Page, demo: Demo) -> None:
+def test_bulk_delete_removes_selected_znodes(operator: Page, demo: Demo) -> None:
     with demo.zookeeper() as client:
         for name in "abc":
-            client.create(f"{TOP}/0-{name}")  # before all that others have deleted, whose rows go meanwhile
-        operator.open(znode_url(TOP))
-        operator.row(TOP).locator("[data-twist]").click()
+            # These names sort first, so they do not move when the rows of znodes deleted by other tests disappear.
+            client.create(f"{ROOT_PATH}/0-{name}")
+        operator.open(znode_url(ROOT_PATH))
+        operator.row(ROOT_PATH).locator("[data-twist]").click()
         operator.row("0-a").click()
-        operator.row("0-b").click(modifiers=["Control"])  # what is merely shown is not picked along
+        operator.row("0-b").click(modifiers=["Control"])  # The inspected znode is not added to the selection.
         expect(operator.find(".bulk")).to_contain_text("1 selected")
         operator.row("0-a").click()
         operator.row("0-c").click(modifiers=["Shift"])
@@ -179,154 +183,161 @@ def test_several_are_picked_and_deleted(operator: Page, demo: Demo) -> None:
         operator.tab.keyboard.press("Escape")
         expect(operator.tab.get_by_role("tree")).to_be_focused()
         operator.tab.keyboard.press("Delete")
-        sheet(operator).get_by_role("button", name="Delete 2 znodes").click()
-        expect(sheet(operator)).to_contain_text("2 of 2 done.")
-        assert [name for name in client.get_children(TOP) if name.startswith("0-")] == ["0-b"]
+        dialog(operator).get_by_role("button", name="Delete 2 znodes").click()
+        expect(dialog(operator)).to_contain_text("2 of 2 done.")
+        assert [name for name in client.get_children(ROOT_PATH) if name.startswith("0-")] == ["0-b"]
 
 
 @pytest.mark.thorough
-def test_picked_subtrees_are_counted_and_no_more_than_that_goes(operator: Page, demo: Demo) -> None:
+def test_bulk_delete_does_not_exceed_confirmed_count(operator: Page, demo: Demo) -> None:
     with demo.zookeeper() as client:
-        for top, many in (("1-a", 30), ("1-b", 20), ("1-c", 0)):
-            client.ensure_path(f"{TOP}/{top}")
-            for number in range(many):
-                client.create(f"{TOP}/{top}/{number}", b"x" * 10)
-        client.create(f"{TOP}/1-a/held", ephemeral=True)
-        operator.open(znode_url(TOP))
-        operator.row(TOP).locator("[data-twist]").click()
-        for top in ("1-a", "1-b", "1-c"):
-            operator.row(top).click(modifiers=["Control"])
+        for name, child_count in (("1-a", 30), ("1-b", 20), ("1-c", 0)):
+            client.ensure_path(f"{ROOT_PATH}/{name}")
+            for number in range(child_count):
+                client.create(f"{ROOT_PATH}/{name}/{number}", b"x" * 10)
+        client.create(f"{ROOT_PATH}/1-a/held", ephemeral=True)
+        operator.open(znode_url(ROOT_PATH))
+        operator.row(ROOT_PATH).locator("[data-twist]").click()
+        for name in ("1-a", "1-b", "1-c"):
+            operator.row(name).click(modifiers=["Control"])
         operator.find(".bulk").get_by_role("button", name="Delete").click()
-        expect(sheet(operator)).to_contain_text("54 znodes with 500 B of data")
-        expect(sheet(operator)).to_contain_text("1 is ephemeral, owned by these sessions")
-        gone = sheet(operator).get_by_role("button", name="Delete 54 znodes")
-        expect(gone).to_be_disabled()
-        sheet(operator).get_by_label("Confirmation").fill("delete 54")
-        client.create(f"{TOP}/1-b/late")  # after it was agreed to: the count no longer moves, and the cap holds
-        gone.click()
-        expect(sheet(operator)).to_contain_text("2 of 3 done; 1 failed.")
-        names = set(client.get_children(TOP))
+        expect(dialog(operator)).to_contain_text("54 znodes with 500 B of data")
+        expect(dialog(operator)).to_contain_text("1 is ephemeral, owned by these sessions")
+        delete_button = dialog(operator).get_by_role("button", name="Delete 54 znodes")
+        expect(delete_button).to_be_disabled()
+        dialog(operator).get_by_label("Confirmation").fill("delete 54")
+        client.create(f"{ROOT_PATH}/1-b/late")  # The count is frozen once confirmed, so this znode exceeds it.
+        delete_button.click()
+        expect(dialog(operator)).to_contain_text("2 of 3 done; 1 failed.")
+        names = set(client.get_children(ROOT_PATH))
         assert "1-b" in names and not {"1-a", "1-c"} & names
 
 
-def test_a_subtree_is_deleted_with_its_path_typed_in(operator: Page, demo: Demo) -> None:
+def test_recursive_delete_requires_typing_the_path(operator: Page, demo: Demo) -> None:
     with demo.zookeeper() as client:
         for number in range(40):
-            client.create(f"{TOP}/deep/{number}", b"x" * 10, makepath=True)
-        operator.open(znode_url(f"{TOP}/deep"))
-        menu(operator, "Delete recursively")
-        expect(sheet(operator)).to_contain_text("41 znodes with 400 B of data")
-        gone = sheet(operator).get_by_role("button", name="Delete 41 znodes")
-        expect(gone).to_be_disabled()
-        sheet(operator).get_by_label("To confirm, type the path").fill(f"{TOP}/deep")
-        gone.click()
-        expect(sheet(operator)).to_contain_text("Deleted all 41 znodes.")
-        assert not client.exists(f"{TOP}/deep")
+            client.create(f"{ROOT_PATH}/deep/{number}", b"x" * 10, makepath=True)
+        operator.open(znode_url(f"{ROOT_PATH}/deep"))
+        choose_action(operator, "Delete recursively")
+        expect(dialog(operator)).to_contain_text("41 znodes with 400 B of data")
+        delete_button = dialog(operator).get_by_role("button", name="Delete 41 znodes")
+        expect(delete_button).to_be_disabled()
+        dialog(operator).get_by_label("To confirm, type the path").fill(f"{ROOT_PATH}/deep")
+        delete_button.click()
+        expect(dialog(operator)).to_contain_text("Deleted all 41 znodes.")
+        assert not client.exists(f"{ROOT_PATH}/deep")
     operator.tab.keyboard.press("Escape")
     operator.open("/znodes")
     operator.find(".tray-button").click()
-    expect(operator.find(".tray")).to_contain_text(f"Delete {TOP}/deep")
+    expect(operator.find(".tray")).to_contain_text(f"Delete {ROOT_PATH}/deep")
 
 
 @pytest.mark.thorough
-def test_a_subtree_is_exported_imported_elsewhere_and_moved(operator: Page, demo: Demo, tmp_path: Path) -> None:
+def test_export_import_and_rename_subtree(operator: Page, demo: Demo, tmp_path: Path) -> None:
     with demo.zookeeper() as client:
-        client.create(f"{TOP}/from/a", b"\x00\xff", makepath=True)
-        client.create(f"{TOP}/from/b", b"text")
-        operator.open(znode_url(f"{TOP}/from"))
-        menu(operator, "Export")
-        with operator.tab.expect_download() as downloading:
-            sheet(operator).get_by_role("link", name="Download").click()
+        client.create(f"{ROOT_PATH}/from/a", b"\x00\xff", makepath=True)
+        client.create(f"{ROOT_PATH}/from/b", b"text")
+        operator.open(znode_url(f"{ROOT_PATH}/from"))
+        choose_action(operator, "Export")
+        with operator.tab.expect_download() as download_info:
+            dialog(operator).get_by_role("link", name="Download").click()
         file = tmp_path / "export.ndjson"
-        downloading.value.save_as(file)
+        download_info.value.save_as(file)
         operator.tab.keyboard.press("Escape")
-        client.create(f"{TOP}/into")
-        operator.open(znode_url(f"{TOP}/into"))
-        menu(operator, "Import here")
-        sheet(operator).get_by_label("Export file to import").set_input_files(file)
-        expect(sheet(operator).get_by_label("To", exact=True)).to_have_value(f"{TOP}/into/from")
-        sheet(operator).get_by_label("To", exact=True).fill(f"{TOP}/into")
-        sheet(operator).get_by_role("button", name="Dry run").click()
-        expect(sheet(operator)).to_contain_text("2 to create")
-        assert client.get_children(f"{TOP}/into") == []
-        sheet(operator).get_by_role("button", name="Create 2 znodes").click()
-        expect(sheet(operator)).to_contain_text("Imported 2 of 2 znodes")
-        assert client.get(f"{TOP}/into/a")[0] == b"\x00\xff"
+        client.create(f"{ROOT_PATH}/into")
+        operator.open(znode_url(f"{ROOT_PATH}/into"))
+        choose_action(operator, "Import here")
+        dialog(operator).get_by_label("Export file to import").set_input_files(file)
+        expect(dialog(operator).get_by_label("To", exact=True)).to_have_value(f"{ROOT_PATH}/into/from")
+        dialog(operator).get_by_label("To", exact=True).fill(f"{ROOT_PATH}/into")
+        dialog(operator).get_by_role("button", name="Dry run").click()
+        expect(dialog(operator)).to_contain_text("2 to create")
+        assert client.get_children(f"{ROOT_PATH}/into") == []
+        dialog(operator).get_by_role("button", name="Create 2 znodes").click()
+        expect(dialog(operator)).to_contain_text("Imported 2 of 2 znodes")
+        assert client.get(f"{ROOT_PATH}/into/a")[0] == b"\x00\xff"
         operator.tab.keyboard.press("Escape")
         operator.tab.keyboard.press("F2")
-        sheet(operator).get_by_label("New name").fill("onto")
-        sheet(operator).get_by_label("To confirm, type the source path").fill(f"{TOP}/into")
-        sheet(operator).get_by_role("button", name="Rename").click()
-        expect(sheet(operator)).to_contain_text("Moved 3 znodes")
-        expect(sheet(operator).get_by_role("heading")).to_contain_text("Rename")
+        dialog(operator).get_by_label("New name").fill("onto")
+        dialog(operator).get_by_label("To confirm, type the source path").fill(f"{ROOT_PATH}/into")
+        dialog(operator).get_by_role("button", name="Rename").click()
+        expect(dialog(operator)).to_contain_text("Moved 3 znodes")
+        expect(dialog(operator).get_by_role("heading")).to_contain_text("Rename")
         expect(operator.find(".insp .zn-name")).to_contain_text("onto")
-        assert sorted(client.get_children(f"{TOP}/onto")) == ["a", "b"]
-        assert not client.exists(f"{TOP}/into")
+        assert sorted(client.get_children(f"{ROOT_PATH}/onto")) == ["a", "b"]
+        assert not client.exists(f"{ROOT_PATH}/into")
 
 
 @pytest.mark.thorough
 @pytest.mark.timeout(180 * TIMEOUT_SCALE)
-def test_a_work_is_stopped_and_says_how_far_it_came(operator: Page, demo: Demo) -> None:
+def test_canceled_job_reports_its_progress(operator: Page, demo: Demo) -> None:
     count = 20_000
     with demo.zookeeper() as client:
-        plant(client, ((f"{TOP}/lots{below}", b"") for below in ("", *(f"/{number:05}" for number in range(count)))))
-        operator.open(znode_url(f"{TOP}/lots"))
-        # A bridge that is seconds behind, as on a machine with much else to do, refuses to count.
+        plant(
+            client,
+            ((f"{ROOT_PATH}/lots{suffix}", b"") for suffix in ("", *(f"/{number:05}" for number in range(count)))),
+        )
+        operator.open(znode_url(f"{ROOT_PATH}/lots"))
+        # Wait for the bridge to catch up. It refuses to count while it lags by seconds, as on a busy machine.
         expect(operator.find(".insp .zn")).to_contain_text("20,000 children", timeout=20_000 * TIMEOUT_SCALE)
-        menu(operator, "Delete recursively")
-        # What comes meanwhile is counted too, until a person begins to agree.
-        expect(sheet(operator)).to_contain_text("20,001 znodes", timeout=20_000 * TIMEOUT_SCALE)
-        sheet(operator).get_by_label("To confirm, type the path").fill(f"{TOP}/lots")
-        sheet(operator).get_by_role("button", name="Delete 20,001 znodes").click()
-        sheet(operator).get_by_role("button", name="Stop").click()
-        expect(sheet(operator)).to_contain_text("before the job was canceled", timeout=30_000 * TIMEOUT_SCALE)
-        said = re.search(r"Deleted ([\d,]+) of 20,001 znodes", sheet(operator).inner_text())
-        client.sync(TOP)
-        left = len(client.get_children(f"{TOP}/lots"))
-        assert said and count - int(said[1].replace(",", "")) == left > 0
+        choose_action(operator, "Delete recursively")
+        # The count keeps updating until the user starts to type the confirmation.
+        expect(dialog(operator)).to_contain_text("20,001 znodes", timeout=20_000 * TIMEOUT_SCALE)
+        dialog(operator).get_by_label("To confirm, type the path").fill(f"{ROOT_PATH}/lots")
+        dialog(operator).get_by_role("button", name="Delete 20,001 znodes").click()
+        dialog(operator).get_by_role("button", name="Stop").click()
+        expect(dialog(operator)).to_contain_text("before the job was canceled", timeout=30_000 * TIMEOUT_SCALE)
+        match = re.search(r"Deleted ([\d,]+) of 20,001 znodes", dialog(operator).inner_text())
+        client.sync(ROOT_PATH)
+        remaining = len(client.get_children(f"{ROOT_PATH}/lots"))
+        assert match and count - int(match[1].replace(",", "")) == remaining > 0
 
 
 @pytest.mark.thorough
-def test_two_subtrees_are_compared(operator: Page, demo: Demo) -> None:
+def test_diff_compares_two_subtrees(operator: Page, demo: Demo) -> None:
     with demo.zookeeper() as client:
-        for path, data in ((f"{TOP}/left/x", b"1"), (f"{TOP}/right/x", b"2"), (f"{TOP}/right/y", b"")):
+        for path, data in (
+            (f"{ROOT_PATH}/left/x", b"1"),
+            (f"{ROOT_PATH}/right/x", b"2"),
+            (f"{ROOT_PATH}/right/y", b""),
+        ):
             client.create(path, data, makepath=True)
-    operator.open(znode_url(f"{TOP}/left"))
-    menu(operator, "Diff")
-    sheet(operator).get_by_label("Other path").fill(f"{TOP}/right")
-    sheet(operator).get_by_role("button", name="Diff").click()
-    expect(sheet(operator)).to_contain_text(f"Left: {TOP}/left")
-    expect(sheet(operator)).to_contain_text(f"Right: {TOP}/right")
-    expect(sheet(operator).locator(".report")).to_contain_text("1 differ")
-    sheet(operator).get_by_role("button", name=f"{TOP}/right/y").click()
-    sheet(operator).locator(".pair-sides").get_by_role("button", name=f"{TOP}/right/y", exact=True).click()
+    operator.open(znode_url(f"{ROOT_PATH}/left"))
+    choose_action(operator, "Diff")
+    dialog(operator).get_by_label("Other path").fill(f"{ROOT_PATH}/right")
+    dialog(operator).get_by_role("button", name="Diff").click()
+    expect(dialog(operator)).to_contain_text(f"Left: {ROOT_PATH}/left")
+    expect(dialog(operator)).to_contain_text(f"Right: {ROOT_PATH}/right")
+    expect(dialog(operator).locator(".report")).to_contain_text("1 differ")
+    dialog(operator).get_by_role("button", name=f"{ROOT_PATH}/right/y").click()
+    dialog(operator).locator(".pair-sides").get_by_role("button", name=f"{ROOT_PATH}/right/y", exact=True).click()
     expect(operator.find(".insp .zn-name")).to_contain_text("y")
 
 
 @pytest.mark.thorough
-def test_all_that_differs_between_two_subtrees_is_copied_at_once(operator: Page, demo: Demo) -> None:
+def test_diff_copies_all_differences(operator: Page, demo: Demo) -> None:
     with demo.zookeeper() as client:
         for path, data in (("old/x", b"1"), ("new/x", b"2"), ("new/y/z", b"3")):
-            client.create(f"{TOP}/{path}", data, makepath=True)
-        operator.open(znode_url(f"{TOP}/old"))
-        menu(operator, "Diff")
-        sheet(operator).get_by_label("Other path").fill(f"{TOP}/new")
-        sheet(operator).get_by_role("button", name="Diff").click()
-        sheet(operator).get_by_role("button", name="Copy all to the left").click()
-        sheet(operator).get_by_role("button", name="Create 2, overwrite 1").click()
-        expect(sheet(operator).get_by_role("button", name="Show in tree")).to_be_visible()
-        assert [client.get(f"{TOP}/old/{path}")[0] for path in ("x", "y/z")] == [b"2", b"3"]
+            client.create(f"{ROOT_PATH}/{path}", data, makepath=True)
+        operator.open(znode_url(f"{ROOT_PATH}/old"))
+        choose_action(operator, "Diff")
+        dialog(operator).get_by_label("Other path").fill(f"{ROOT_PATH}/new")
+        dialog(operator).get_by_role("button", name="Diff").click()
+        dialog(operator).get_by_role("button", name="Copy all to the left").click()
+        dialog(operator).get_by_role("button", name="Create 2, overwrite 1").click()
+        expect(dialog(operator).get_by_role("button", name="Show in tree")).to_be_visible()
+        assert [client.get(f"{ROOT_PATH}/old/{path}")[0] for path in ("x", "y/z")] == [b"2", b"3"]
 
 
-def test_none_of_it_is_there_for_a_viewer(viewer: Page) -> None:
-    viewer.open(znode_url(TOP))
-    expect(viewer.find(".zn-name")).to_contain_text(TOP)
+def test_viewer_has_no_write_controls(viewer: Page) -> None:
+    viewer.open(znode_url(ROOT_PATH))
+    expect(viewer.find(".zn-name")).to_contain_text(ROOT_PATH)
     expect(viewer.find(".action-bar, .root-bar, .pk, .tray-button")).to_have_count(0)
     for key in ("n", "e", "m", "F2", "Delete"):
         viewer.tab.keyboard.press(key)
-    viewer.row(TOP).click(button="right")
+    viewer.row(ROOT_PATH).click(button="right")
     viewer.tab.keyboard.press("Shift+F10")
-    expect(sheet(viewer)).to_have_count(0)
+    expect(dialog(viewer)).to_have_count(0)
     expect(viewer.find(".menu")).to_have_count(0)
     viewer.tab.get_by_role("tab", name="ACL").click()
     expect(viewer.find(".acl")).to_contain_text("Anyone has all permissions.")
@@ -334,35 +345,35 @@ def test_none_of_it_is_there_for_a_viewer(viewer: Page) -> None:
 
 
 @pytest.mark.thorough
-def test_a_hostile_and_long_name_is_text_in_every_sheet(operator: Page, demo: Demo) -> None:
+def test_long_hostile_name_is_escaped_and_fits_every_dialog(operator: Page, demo: Demo) -> None:
     with demo.zookeeper() as client:
-        client.create(f"{TOP}/{HOSTILE}", HOSTILE.encode())
+        client.create(f"{ROOT_PATH}/{HOSTILE_NAME}", HOSTILE_NAME.encode())
     operator.tab.set_viewport_size({"width": 390, "height": 844})
-    operator.open(znode_url(f"{TOP}/{HOSTILE}"))
+    operator.open(znode_url(f"{ROOT_PATH}/{HOSTILE_NAME}"))
     operator.button("Actions", exact=True).click()
     expect(operator.find(".menu")).to_be_visible()
     items = operator.find(".menu [role=menuitem]:not([aria-disabled]) b").all_inner_texts()
-    opens = [item for item in items if item.endswith("…")]
-    assert len(opens) > 3
+    dialog_items = [item for item in items if item.endswith("…")]
+    assert len(dialog_items) > 3
     operator.tab.keyboard.press("Escape")
-    for item in opens:
-        menu(operator, item)
-        expect(sheet(operator)).to_be_visible()
+    for item in dialog_items:
+        choose_action(operator, item)
+        expect(dialog(operator)).to_be_visible()
         operator.tab.wait_for_timeout(50)
-        wide = "(one) => one.scrollWidth > one.clientWidth"
-        assert not sheet(operator).evaluate(wide), f"{item} is wider than a phone"
+        overflows_script = "(element) => element.scrollWidth > element.clientWidth"
+        assert not dialog(operator).evaluate(overflows_script), f"{item} is wider than a phone"
         assert operator.find("#app img, #app script, dialog img").count() == 0
         operator.tab.keyboard.press("Escape")
-        expect(sheet(operator)).to_have_count(0)
+        expect(dialog(operator)).to_have_count(0)
 
 
 @pytest.mark.thorough
-def test_a_finger_opens_the_menu(open_page: OpenPage, operator_state: StorageState) -> None:
+def test_selection_and_menu_work_by_touch(open_page: OpenPage, operator_state: StorageState) -> None:
     page = open_page(operator_state, viewport={"width": 390, "height": 844}, has_touch=True, is_mobile=True)
     page.open("/znodes")
-    box = page.row(TOP).locator(".pk").bounding_box()
+    box = page.row(ROOT_PATH).locator(".pk").bounding_box()
     assert box is not None and box["width"] >= 24
-    page.row(TOP).locator(".pk").tap()
+    page.row(ROOT_PATH).locator(".pk").tap()
     expect(page.find(".bulk")).to_contain_text("1 selected")
     page.find(".root-bar button").tap()
     expect(page.find(".menu")).to_be_visible()

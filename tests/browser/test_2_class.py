@@ -1,4 +1,4 @@
-"""A lesson on the wall: phones take part, a question is asked, it happens, and the wall says who answered correctly."""
+"""Classroom polls: participants join by phone and vote, and the projector view shows the results."""
 
 from __future__ import annotations
 
@@ -14,23 +14,25 @@ from tests.support.ensemble import TIMEOUT_SCALE
 
 pytestmark = pytest.mark.timeout(120 * TIMEOUT_SCALE)
 
-FITS = "() => { const one = document.querySelector('.figure'); return one.scrollHeight <= one.clientHeight; }"
+DIAGRAM_FITS_SCRIPT = (
+    "() => { const el = document.querySelector('.figure'); return el.scrollHeight <= el.clientHeight; }"
+)
 
 
-def phone(open_page: OpenPage, demo: Demo) -> tuple[Page, str]:
-    """A phone that has scanned the code, and its name."""
+def join_class(open_page: OpenPage, demo: Demo) -> tuple[Page, str]:
+    """Open the join link in a phone-sized tab, and return the tab and the participant's name."""
     page = open_page(None, {"width": 390, "height": 844})
     page.tab.goto(demo.viewer_link.replace("/invite/", "/phone/"))
     title = page.find("h1", re.compile("^You (lead|are .*in line)"))
     expect(title).to_be_visible()
-    return page, page.tab.evaluate("fetch('api/phones').then((answer) => answer.json()).then(({name}) => name)")
+    return page, page.tab.evaluate("fetch('api/phones').then((response) => response.json()).then(({name}) => name)")
 
 
-def test_a_class_predicts_who_leads_next(operator: Page, open_page: OpenPage, demo: Demo) -> None:
+def test_poll_shows_votes_and_correct_answer(operator: Page, open_page: OpenPage, demo: Demo) -> None:
     operator.tab.set_viewport_size({"width": 1280, "height": 720})
     operator.open("/classroom")
-    phones = [phone(open_page, demo) for _ in range(3)]
-    (leader, _), (heir, _), (last, _) = phones
+    phones = [join_class(open_page, demo) for _ in range(3)]
+    (leader, _), (successor, _), (last, _) = phones
     names = [name for _, name in phones]
     expect(operator.find(".large .name")).to_have_text(names)
     expect(operator.find(".wall-story")).to_contain_text(
@@ -46,7 +48,7 @@ def test_a_class_predicts_who_leads_next(operator: Page, open_page: OpenPage, de
     expect(operator.find(".asked header")).to_contain_text("0 of 3 have answered.")
     for page, _ in phones:
         page.button("The newest").click()
-    for page in (heir, last):
+    for page in (successor, last):
         page.button("The next lowest number").click()
     expect(operator.find(".asked header")).to_contain_text("3 of 3 have answered.")
     last.tab.reload()
@@ -55,25 +57,25 @@ def test_a_class_predicts_who_leads_next(operator: Page, open_page: OpenPage, de
     operator.button("Close voting", exact=True).click()
     expect(operator.find(".asked .bar")).to_have_text(["1", "2"])
     leader.button(re.compile("^Leave")).click()
-    expect(heir.find("h1")).to_have_text("You lead")
+    expect(successor.find("h1")).to_have_text("You lead")
     expect(operator.find(".wall-story")).to_have_text(
         re.compile(
             rf"{names[0]} left 1\. .* {names[1]} was notified and took over 2\.\s+The other one was not notified\."
         )
     )
     operator.find(".asked button", "The next lowest number").click()
-    expect(heir.find(".phone-result")).to_contain_text("You were right.")
+    expect(successor.find(".phone-result")).to_contain_text("You were right.")
     expect(operator.find(".asked header")).to_contain_text("2 of 3 answered correctly.")
     expect(operator.find(".asked .right")).to_contain_text("The next lowest number")
-    assert operator.tab.evaluate(FITS), "nobody has to scroll"
+    assert operator.tab.evaluate(DIAGRAM_FITS_SCRIPT), "the diagram overflows"
     operator.find(".asked").get_by_role("button", name="Close").click()
     expect(operator.find(".asked")).to_have_count(0)
 
 
 @pytest.mark.thorough
-def test_a_phone_follows_the_lecturer_leaves_and_comes_back(operator: Page, open_page: OpenPage, demo: Demo) -> None:
+def test_participant_can_stop_and_resume_following_lecturer(operator: Page, open_page: OpenPage, demo: Demo) -> None:
     operator.open("/classroom")
-    page, name = phone(open_page, demo)
+    page, name = join_class(open_page, demo)
     operator.button("Start presenting").click()
     page.find("a", "Follow the lecturer").click()
     expect(page.find(".wall")).to_be_visible()
@@ -92,13 +94,13 @@ def test_a_phone_follows_the_lecturer_leaves_and_comes_back(operator: Page, open
 
 
 @pytest.mark.thorough
-def test_a_scenario_asks_the_class_first(operator: Page, open_page: OpenPage, demo: Demo) -> None:
+def test_scenario_polls_class_before_continuing(operator: Page, open_page: OpenPage, demo: Demo) -> None:
     operator.open("/lab")
-    page, _ = phone(open_page, demo)
-    run = operator.button("Run: Kill a node in the middle")
-    expect(run).to_be_enabled(timeout=60_000 * TIMEOUT_SCALE)
+    page, _ = join_class(open_page, demo)
+    run_button = operator.button("Run: Kill a node in the middle")
+    expect(run_button).to_be_enabled(timeout=60_000 * TIMEOUT_SCALE)
     operator.find(".scenario-wish input").uncheck()
-    run.click()
+    run_button.click()
     options = page.find(".phone-options button")
     expect(options).to_have_count(3, timeout=20_000 * TIMEOUT_SCALE)
     options.first.click()
@@ -106,7 +108,7 @@ def test_a_scenario_asks_the_class_first(operator: Page, open_page: OpenPage, de
     expect(operator.button("Close voting", exact=True)).to_be_in_viewport()
     operator.button("Close voting", exact=True).click()
     expect(page.find(".phone-result")).to_be_visible(timeout=40_000 * TIMEOUT_SCALE)
-    # Nothing goes on while the class talks about the answer.
+    # The scenario pauses so that the class can discuss the answer.
     expect(operator.find(".play .play-state")).to_contain_text("waiting for the lecturer")
     operator.open("/classroom")
     expect(operator.find(".asked header")).to_contain_text(re.compile("[01] of 1 answered correctly"))

@@ -1,4 +1,4 @@
-"""The past: who led before the leader was killed, and what happened then."""
+"""Time travel: replaying a leader failover."""
 
 from __future__ import annotations
 
@@ -11,42 +11,42 @@ from tests.browser.page import Page
 
 
 @pytest.mark.thorough
-def test_the_fall_of_a_leader_is_played_again(operator: Page, viewer: Page) -> None:
-    """Somebody kills the leader, goes back to the second before, plays what happened, and comes back by Escape. Who has
-    the link is led to the same moment."""
+def test_failover_can_be_replayed_and_shared_by_link(operator: Page, viewer: Page) -> None:
     for page in (operator, viewer):
-        # On a busy machine the history answers too late, and is asked again.
+        # On a busy machine, history requests time out and are retried.
         page.expected_errors.add("503")
     operator.open()
-    leader = operator.wait_until("somebody leads", operator.leader)
+    leader = operator.wait_until("a node is the leader", operator.leader)
     operator.add_node()
     operator.run_action(operator.node(leader), "Kill", confirm=True)
-    operator.wait_until("another leads", lambda: operator.leader() not in ("", leader))
-    heir = operator.leader()
-    operator.wait_until("it is told", lambda: f"{leader} was killed" in operator.headline())
+    operator.wait_until("another node is the leader", lambda: operator.leader() not in ("", leader))
+    successor = operator.leader()
+    operator.wait_until("the summary reports the kill", lambda: f"{leader} was killed" in operator.headline())
 
-    pill, app = operator.find(".conn .lbl"), operator.find("#app")
+    status_label = operator.find(".conn .lbl")
+    app = operator.find("#app")
     operator.find(".story").get_by_role("button", name=re.compile(r"\d\d:\d\d:\d\d")).click()
     expect(app).to_have_attribute("data-past", "true")
-    # What is told can begin before the kill, with nodes that had just joined. So play until it happens.
+    # The summary can start before the kill, with nodes that had just joined, so play until the kill.
     operator.find(".time-svg").focus()
     operator.tab.keyboard.press("Space")
-    operator.wait_until("the session lives on", lambda: " left" in operator.nodes()[leader]["label"])
+    operator.wait_until("the session countdown appears", lambda: " left" in operator.nodes()[leader]["label"])
     operator.tab.keyboard.press("Space")
     for _ in range(4):
         operator.tab.keyboard.press("Shift+ArrowLeft")
     operator.wait_until(
-        "it is alive", lambda: "left" not in operator.nodes()[leader]["label"] and operator.leader() == leader
+        "the old leader is alive again",
+        lambda: "left" not in operator.nodes()[leader]["label"] and operator.leader() == leader,
     )
     expect(operator.button("Kill")).to_have_count(0)
 
     viewer.tab.goto(operator.tab.url)
-    expect(viewer.find(".conn .lbl")).to_have_text(pill.inner_text())
-    viewer.wait_until("the same leader", lambda: viewer.leader() == leader)
+    expect(viewer.find(".conn .lbl")).to_have_text(status_label.inner_text())
+    viewer.wait_until("the viewer sees the same leader", lambda: viewer.leader() == leader)
 
     operator.tab.keyboard.press("Space")
-    # On a busy machine the recording is some seconds behind, and playing waits for it.
-    operator.wait_until("the other leads again", lambda: operator.leader() == heir, 60)
+    # On a busy machine, the recording lags by a few seconds and playback waits for it.
+    operator.wait_until("playback reaches the failover", lambda: operator.leader() == successor, 60)
     expect(app).to_have_attribute("data-past", "true")
     operator.tab.keyboard.press("Escape")
     operator.wait_until_live()

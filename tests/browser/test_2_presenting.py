@@ -1,4 +1,4 @@
-"""For a room: what is large enough for its last row, what Space does, and what can be seen of the lanes."""
+"""The projector view and small windows: text size, layout, the Space key and timeline lanes."""
 
 from __future__ import annotations
 
@@ -10,80 +10,89 @@ from playwright.sync_api import StorageState, expect
 from tests.browser.conftest import OpenPage
 from tests.browser.page import Page
 
-SIZES = """() => [...document.querySelectorAll('.node :is(.node-name, .znode .digits, .beside .digits)')].map((one) =>
-    parseFloat(getComputedStyle(one).fontSize) * one.getScreenCTM().a)"""
+NODE_FONT_SIZES_SCRIPT = """() =>
+    [...document.querySelectorAll('.node :is(.node-name, .znode .digits, .beside .digits)')]
+        .map((el) => parseFloat(getComputedStyle(el).fontSize) * el.getScreenCTM().a)"""
 
-FIGURE = "() => document.querySelector('.figure').getBoundingClientRect().toJSON()"
+DIAGRAM_BOX_SCRIPT = "() => document.querySelector('.figure').getBoundingClientRect().toJSON()"
 
-SMALL = {"width": 1280, "height": 720}
+PROJECTOR_VIEWPORT = {"width": 1280, "height": 720}
 
-FITS = "() => { const one = document.querySelector('.figure'); return one.scrollHeight <= one.clientHeight; }"
+DIAGRAM_FITS_SCRIPT = (
+    "() => { const el = document.querySelector('.figure'); return el.scrollHeight <= el.clientHeight; }"
+)
 
-TICKS = """() => [...document.querySelectorAll('.axis .tick-words')].map((one) =>
-    parseFloat(getComputedStyle(one).fontSize) * one.getScreenCTM().a)"""
+TICK_FONT_SIZES_SCRIPT = """() => [...document.querySelectorAll('.axis .tick-words')].map((el) =>
+    parseFloat(getComputedStyle(el).fontSize) * el.getScreenCTM().a)"""
 
-HALVES = """() => {
+INSPECT_LANES_SCRIPT = """() => {
     const box = document.querySelector('.lanes-box').getBoundingClientRect();
     const more = document.querySelector('.lanes-more')?.getBoundingClientRect();
     const names = [...document.querySelectorAll('.lanes .lane-name')]
-        .map((one) => [one.textContent, one.getBoundingClientRect()]);
-    const seen = names.filter(([, at]) => at.top >= box.top - 1 && at.bottom <= box.bottom + 3).map(([name]) => name);
-    const hidden = names.filter(([, at]) => at.top >= box.bottom - 5).map(([name]) => name);
+        .map((el) => [el.textContent, el.getBoundingClientRect()]);
+    const seen = names.filter(([, rect]) => rect.top >= box.top - 1 && rect.bottom <= box.bottom + 3)
+        .map(([name]) => name);
+    const hidden = names.filter(([, rect]) => rect.top >= box.bottom - 5).map(([name]) => name);
     const none = getComputedStyle(document.querySelector('.timeline')).visibility === 'hidden';
     return {none, all: names.length, seen, hidden, more: more ? document.querySelector('.lanes-more').textContent : '',
             covers: more ? more.top < box.bottom - 3 : false};
 }"""
 
 
-INSIDE = """one => [...one.querySelectorAll('*')].every((each) =>
-    each.getBoundingClientRect().right <= one.getBoundingClientRect().right + 1)"""
+CONTENT_FITS_SCRIPT = """parent => [...parent.querySelectorAll('*')].every((child) =>
+    child.getBoundingClientRect().right <= parent.getBoundingClientRect().right + 1)"""
 
 
-def whole(lanes: dict[str, Any]) -> bool:
-    """Whether no lane is cut or covered, hidden ones are named, and the ensemble's is visible; or there are none."""
+def are_lanes_legible(lanes: dict[str, Any]) -> bool:
+    """Check that no lane is clipped or covered, hidden lanes are listed, and the ensemble's lane is visible.
+
+    A timeline that is hidden entirely also passes.
+    """
     if lanes["none"]:
         return True
-    in_two = lanes["all"] != len(lanes["seen"]) + len(lanes["hidden"])
-    untold = lanes["hidden"] and not lanes["more"]
-    return "ensemble" in lanes["seen"] and not (in_two or untold or lanes["covers"])
+    has_clipped_lane = lanes["all"] != len(lanes["seen"]) + len(lanes["hidden"])
+    has_unlisted_lane = lanes["hidden"] and not lanes["more"]
+    return "ensemble" in lanes["seen"] and not (has_clipped_lane or has_unlisted_lane or lanes["covers"])
 
 
-def is_held(page: Page, held: bool) -> None:
-    expect(page.find("#app")).to_have_attribute("data-past", str(held).lower())
+def expect_paused(page: Page, is_paused: bool) -> None:
+    expect(page.find("#app")).to_have_attribute("data-past", str(is_paused).lower())
 
 
-def test_all_is_large_enough_for_the_last_row_and_stays_so_over_a_reload(operator: Page) -> None:
+def test_projector_view_enlarges_text_and_survives_reload(operator: Page) -> None:
     operator.open()
     operator.tab.keyboard.press("p")
 
-    def large() -> bool:
-        return min(operator.tab.evaluate(SIZES), default=0) >= 22 and min(operator.tab.evaluate(TICKS), default=0) >= 16
+    def is_text_large() -> bool:
+        return (
+            min(operator.tab.evaluate(NODE_FONT_SIZES_SCRIPT), default=0) >= 22
+            and min(operator.tab.evaluate(TICK_FONT_SIZES_SCRIPT), default=0) >= 16
+        )
 
-    operator.wait_until("large names, numbers and ticks", large)
+    operator.wait_until("the text is enlarged", is_text_large)
     operator.tab.reload()
-    operator.wait_until("the same after a reload", large)
+    operator.wait_until("the text is enlarged after the reload", is_text_large)
 
 
-def fills(page: Page, width: int) -> bool:
-    """Whether the figure is about as wide as the window."""
-    figure = page.tab.evaluate(FIGURE)
-    return figure["left"] < width * 0.1 and width * 0.9 < figure["right"] <= width
+def diagram_fills_width(page: Page, width: int) -> bool:
+    box = page.tab.evaluate(DIAGRAM_BOX_SCRIPT)
+    return box["left"] < width * 0.1 and width * 0.9 < box["right"] <= width
 
 
 @pytest.mark.thorough
-def test_the_figure_fills_the_wall(operator: Page) -> None:
+def test_diagram_fills_projector_width(operator: Page) -> None:
     operator.open()
     operator.tab.keyboard.press("p")
     for width in (1000, 1280, 1366, 1600):
         operator.tab.set_viewport_size({"width": width, "height": 720})
-        operator.wait_until(f"a figure as wide as {width} px", lambda width=width: fills(operator, width))  # type: ignore[misc]
+        operator.wait_until(f"the diagram fills {width} px", lambda width=width: diagram_fills_width(operator, width))  # type: ignore[misc]
 
 
 @pytest.mark.thorough
-def test_its_button_and_the_keys_are_in_the_bar_of_a_small_projector(
+def test_projector_and_shortcut_buttons_are_available_on_small_screen(
     open_page: OpenPage, operator_state: StorageState
 ) -> None:
-    page = open_page(operator_state, viewport=SMALL).open()
+    page = open_page(operator_state, viewport=PROJECTOR_VIEWPORT).open()
     page.button("Projector view").click()
     expect(page.find("#app")).to_have_attribute("data-present", "true")
     page.button("Keyboard shortcuts", exact=True).click()
@@ -91,14 +100,16 @@ def test_its_button_and_the_keys_are_in_the_bar_of_a_small_projector(
 
 
 @pytest.mark.thorough
-def test_what_is_selected_covers_nothing_and_stays_closed(open_page: OpenPage, operator_state: StorageState) -> None:
-    page = open_page(operator_state, viewport=SMALL).open()
+def test_inspector_does_not_cover_diagram_and_stays_closed(open_page: OpenPage, operator_state: StorageState) -> None:
+    page = open_page(operator_state, viewport=PROJECTOR_VIEWPORT).open()
     details = page.find(".insp")
     page.node(page.any_follower()).click()
     for name in ("Overview", "Servers", "Sessions", "Lab"):
         page.find(".top .nav a", name).click()
         expect(details.locator(".title")).to_contain_text("node-")
-        assert page.tab.evaluate(FIGURE)["right"] <= details.evaluate("one => one.getBoundingClientRect().left"), name
+        assert page.tab.evaluate(DIAGRAM_BOX_SCRIPT)["right"] <= details.evaluate(
+            "el => el.getBoundingClientRect().left"
+        ), name
     page.tab.keyboard.press("Escape")
     expect(details).to_be_hidden()
     page.find(".top .nav a", "Overview").click()
@@ -107,45 +118,50 @@ def test_what_is_selected_covers_nothing_and_stays_closed(open_page: OpenPage, o
 
 
 @pytest.mark.thorough
-def test_space_holds_after_a_click_and_presses_what_the_keyboard_led_to(operator: Page) -> None:
+def test_space_pauses_after_click_but_activates_keyboard_focused_button(operator: Page) -> None:
     operator.open()
-    theme = operator.button("Light or dark mode")
-    theme.click()
-    before = operator.find("html").get_attribute("data-theme")
+    theme_button = operator.button("Light or dark mode")
+    theme_button.click()
+    initial_theme = operator.find("html").get_attribute("data-theme")
     operator.tab.keyboard.press("Space")
-    is_held(operator, True)
+    expect_paused(operator, True)
     operator.find(".top .nav a", "Znodes").click()
     operator.tab.keyboard.press("Space")
-    is_held(operator, False)
-    assert operator.find("html").get_attribute("data-theme") == before
+    expect_paused(operator, False)
+    assert operator.find("html").get_attribute("data-theme") == initial_theme
     for _ in range(20):
         operator.tab.keyboard.press("Tab")
-        if theme.evaluate("one => one === document.activeElement"):
+        if theme_button.evaluate("el => el === document.activeElement"):
             break
     operator.tab.keyboard.press("Space")
-    operator.wait_until("another theme", lambda: operator.find("html").get_attribute("data-theme") != before)
-    is_held(operator, False)
+    operator.wait_until("the theme changes", lambda: operator.find("html").get_attribute("data-theme") != initial_theme)
+    expect_paused(operator, False)
 
 
 @pytest.mark.thorough
-def test_no_lane_is_cut_in_half_and_what_is_not_in_sight_is_named(operator: Page) -> None:
+def test_timeline_lanes_are_not_clipped_and_hidden_lanes_are_listed(operator: Page) -> None:
     operator.open()
     while len(operator.nodes_in_state("alive", "leader")) < 4:
         operator.add_node()
     for height in (620, 720, 900):
         operator.tab.set_viewport_size({"width": 1280, "height": height})
-        operator.wait_until("lanes", lambda: operator.tab.evaluate(HALVES)["all"] > 4)
-        operator.wait_until(f"whole lanes at {height} px", lambda: whole(operator.tab.evaluate(HALVES)))
-        assert height < 720 or operator.tab.evaluate(FITS), f"nobody has to scroll at {height} px"
-    assert not operator.tab.evaluate(HALVES)["none"], "a window of usual height has lanes"
+        operator.wait_until(
+            "the timeline has all lanes", lambda: operator.tab.evaluate(INSPECT_LANES_SCRIPT)["all"] > 4
+        )
+        operator.wait_until(
+            f"the lanes are legible at {height} px",
+            lambda: are_lanes_legible(operator.tab.evaluate(INSPECT_LANES_SCRIPT)),
+        )
+        assert height < 720 or operator.tab.evaluate(DIAGRAM_FITS_SCRIPT), f"the diagram overflows at {height} px"
+    assert not operator.tab.evaluate(INSPECT_LANES_SCRIPT)["none"], "the timeline is hidden at a normal window height"
 
 
 @pytest.mark.thorough
-def test_nothing_scrolls_sideways_in_the_column_on_the_right(operator: Page) -> None:
+def test_inspector_does_not_scroll_horizontally(operator: Page) -> None:
     operator.open()
     for name in ("Overview", "Znodes", "Servers", "Sessions", "Lab"):
         operator.find(".top .nav a", name).click()
         expect(operator.find(".insp-body .groups li").first).to_be_visible()
         body = operator.find(".insp-body")
-        assert body.evaluate(INSIDE), name
-        assert body.evaluate("one => getComputedStyle(one).overflowX") == "hidden"
+        assert body.evaluate(CONTENT_FITS_SCRIPT), name
+        assert body.evaluate("el => getComputedStyle(el).overflowX") == "hidden"

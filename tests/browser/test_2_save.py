@@ -1,4 +1,4 @@
-"""A lesson is saved as a file, and plays from there without a server or a network."""
+"""Saving a recording as an HTML file that plays without a server or a network."""
 
 from __future__ import annotations
 
@@ -11,43 +11,47 @@ from tests.browser.conftest import DESKTOP_VIEWPORT
 from tests.browser.page import Page
 
 
-def test_a_lesson_is_taken_home(operator: Page, chromium: Browser, tmp_path: Path) -> None:
+def test_saved_recording_plays_offline(operator: Page, chromium: Browser, tmp_path: Path) -> None:
     operator.open()
-    leader = operator.wait_until("somebody leads", operator.leader)
+    leader = operator.wait_until("a node is the leader", operator.leader)
     operator.add_node()
-    before = time.strftime("%H:%M:%S")
+    time_before_kill = time.strftime("%H:%M:%S")
     operator.run_action(operator.node(leader), "Kill", confirm=True)
-    operator.wait_until("another leads", lambda: operator.leader() not in ("", leader))
-    heir = operator.leader()
-    operator.wait_until("it is told", lambda: f"{leader} was killed" in operator.headline())
+    operator.wait_until("another node is the leader", lambda: operator.leader() not in ("", leader))
+    successor = operator.leader()
+    operator.wait_until("the summary reports the kill", lambda: f"{leader} was killed" in operator.headline())
     operator.button("Last event").click()
-    operator.wait_until("the moment", lambda: "at=" in operator.tab.url)
+    operator.wait_until("the URL has a point in time", lambda: "at=" in operator.tab.url)
     operator.button("Save…").click()
-    moment = operator.find(".time-field input").input_value()
-    # Tests before this one have made thousands of changes.
-    operator.tab.get_by_label("From", exact=True).fill(before)
-    with operator.tab.expect_download() as saved:
+    saved_time = operator.find(".time-field input").input_value()
+    # Limit the time range, because earlier tests have made thousands of changes.
+    operator.tab.get_by_label("From", exact=True).fill(time_before_kill)
+    with operator.tab.expect_download() as download_info:
         operator.find("dialog[open]").get_by_role("button", name="Save").click()
-    saved.value.save_as(tmp_path / "lesson.html")
+    download_info.value.save_as(tmp_path / "lesson.html")
     expect(operator.find("dialog[open]")).to_contain_text("Saved")
     operator.tab.keyboard.press("Escape")
     operator.tab.keyboard.press("Escape")
     operator.wait_until_live()
     operator.run_action(operator.node(leader), "Dismiss")
 
-    home = Page(chromium.new_context(offline=True, reduced_motion="reduce", viewport=DESKTOP_VIEWPORT), "file://")
+    offline_page = Page(
+        chromium.new_context(offline=True, reduced_motion="reduce", viewport=DESKTOP_VIEWPORT), "file://"
+    )
     try:
-        home.tab.goto((tmp_path / "lesson.html").as_uri())
-        home.wait_for_status("Recording")
-        field = home.tab.get_by_label("Go to a time")
-        expect(field).to_have_value(moment)  # where it was saved from
-        field.fill(before)
-        field.press("Enter")
-        home.wait_until("the old one leads", lambda: home.leader() == leader)
-        home.find(".time-controls").get_by_role("button", name="Play").click()
-        home.wait_until("the new one leads", lambda: home.leader() == heir, 30)
-        home.wait_until("the summary", lambda: f"{leader} was killed" in home.headline())
-        expect(home.find(".moment").first).to_be_attached()
-        assert not home.errors, home.errors
+        offline_page.tab.goto((tmp_path / "lesson.html").as_uri())
+        offline_page.wait_for_status("Recording")
+        time_field = offline_page.tab.get_by_label("Go to a time")
+        expect(time_field).to_have_value(saved_time)  # The file opens at the time shown when it was saved.
+        time_field.fill(time_before_kill)
+        time_field.press("Enter")
+        offline_page.wait_until("the old leader is shown", lambda: offline_page.leader() == leader)
+        offline_page.find(".time-controls").get_by_role("button", name="Play").click()
+        offline_page.wait_until("the successor is the leader", lambda: offline_page.leader() == successor, 30)
+        offline_page.wait_until(
+            "the summary reports the kill", lambda: f"{leader} was killed" in offline_page.headline()
+        )
+        expect(offline_page.find(".moment").first).to_be_attached()
+        assert not offline_page.errors, offline_page.errors
     finally:
-        home.tab.context.close()
+        offline_page.tab.context.close()

@@ -1,4 +1,4 @@
-"""The page of sessions: whose they are, the end of one by hand, and who watches what."""
+"""The Sessions page: listing sessions, expiring one, and listing watches."""
 
 from __future__ import annotations
 
@@ -12,106 +12,113 @@ from tests.browser.demo import Demo
 from tests.browser.page import Page
 
 
-def names(page: Page) -> list[str]:
+def session_names(page: Page) -> list[str]:
     return page.find(".ss-row .ss-name").all_inner_texts()
 
 
-def row(page: Page, name: str) -> Any:
+def session_row(page: Page, name: str) -> Any:
     return page.find(".ss-row").filter(has=page.tab.locator(".ss-name", has_text=re.compile(f"^{name}$")))
 
 
-def on_sessions(page: Page, demo: Demo) -> Page:
+def open_sessions_page(page: Page, demo: Demo) -> Page:
     page.open("/sessions")
-    page.wait_until("every node is listed", lambda: sum(name.startswith("node-") for name in names(page)) >= 3)
+    page.wait_until("every node is listed", lambda: sum(name.startswith("node-") for name in session_names(page)) >= 3)
     return page
 
 
 @pytest.mark.thorough
-def test_who_has_a_session_and_for_how_long(operator: Page, demo: Demo) -> None:
-    page = on_sessions(operator, demo)
-    first = page.wait_until("the leader's row", lambda: page.find(".ss-row", "leader of /election")).first
-    expect(first).to_contain_text("from leader")
-    expect(first).to_contain_text("4 s")
+def test_sessions_are_listed_with_roles_and_timeouts(operator: Page, demo: Demo) -> None:
+    page = open_sessions_page(operator, demo)
+    leader_row = page.wait_until("the leader is listed", lambda: page.find(".ss-row", "leader of /election")).first
+    expect(leader_row).to_contain_text("from leader")
+    expect(leader_row).to_contain_text("4 s")
     expect(page.find(".ss-row", "Zooscope’s own")).to_contain_text("Zooscope")
-    part = page.find(".ss-row .ss-ring .rest").first
-    seen = {part.get_attribute("stroke-dasharray")}
+    timeout_ring = page.find(".ss-row .ss-ring .rest").first
+    ring_states = {timeout_ring.get_attribute("stroke-dasharray")}
 
-    def drains() -> bool:
-        seen.add(part.get_attribute("stroke-dasharray"))
-        return len(seen) > 5
+    def has_ring_animated() -> bool:
+        ring_states.add(timeout_ring.get_attribute("stroke-dasharray"))
+        return len(ring_states) > 5
 
-    page.wait_until("the ring drains and is filled", drains)
+    page.wait_until("the timeout ring animates", has_ring_animated)
     page.button("Disconnected").click()
     expect(page.find(".ss-none")).to_have_text("All sessions are connected.")
     page.tab.get_by_role("group", name="Session filter").get_by_role("button", name="All").click()
-    name = first.locator(".ss-name").inner_text()
+    name = leader_row.locator(".ss-name").inner_text()
     page.find(".ss-find input").fill(name)
-    page.wait_until("only it is left", lambda: names(page) == [name])
-    # On a phone rows are cards.
+    page.wait_until("only the matching session is listed", lambda: session_names(page) == [name])
+    # On a phone, rows are displayed as cards.
     page.tab.set_viewport_size({"width": 390, "height": 844})
     page.find(".ss-fold").first.click()
     expect(page.find(".ss-detail .ss-expire").first).to_be_visible()
     assert page.tab.evaluate("document.documentElement.scrollWidth") <= 390
 
 
-def test_a_session_is_ended_by_hand_and_its_owner_comes_back(operator: Page, demo: Demo) -> None:
-    page = on_sessions(operator, demo)
-    leads = page.find(".ss-row", "leader of /election").first
-    name = leads.locator(".ss-name").inner_text()
-    leads.locator(".ss-fold").click()
-    before = page.find(".ss-detail .mono").first.inner_text()
+def test_expiring_leader_session_causes_failover_and_reconnect(operator: Page, demo: Demo) -> None:
+    page = open_sessions_page(operator, demo)
+    leader_row = page.find(".ss-row", "leader of /election").first
+    name = leader_row.locator(".ss-name").inner_text()
+    leader_row.locator(".ss-fold").click()
+    old_session_id = page.find(".ss-detail .mono").first.inner_text()
     page.find(".ss-detail .ss-expire").click()
     dialog = page.find("dialog[open]")
     expect(dialog).to_contain_text(f"Expire the session of {name}?")
     expect(dialog).to_contain_text("is next in line")
-    heir = re.search(r"(node-\d+) \(c_", dialog.inner_text())
-    assert heir is not None
+    successor_match = re.search(r"(node-\d+) \(c_", dialog.inner_text())
+    assert successor_match is not None
     dialog.locator(".btn-grave").click()
     expect(page.find(".toast")).to_contain_text(f"Expired the session of {name}.")
-    # Others may have gone just before, by what another test did.
-    expect(row(page, name).filter(has_text="expired by ")).to_be_visible()
-    page.wait_until("it has a new session", lambda: row(page, name).filter(has_not_text="expired by").count())
-    page.wait_until("the next one leads", lambda: row(page, heir[1]).filter(has_text="leader of /election").count())
+    # Filter by name, because sessions from earlier tests may have just expired too.
+    expect(session_row(page, name).filter(has_text="expired by ")).to_be_visible()
+    page.wait_until(
+        "the node has a new session", lambda: session_row(page, name).filter(has_not_text="expired by").count()
+    )
+    page.wait_until(
+        "the successor is the leader",
+        lambda: session_row(page, successor_match[1]).filter(has_text="leader of /election").count(),
+    )
     page.tab.goto(page.base_url + "/")
-    # Its owner may have learnt of it before the bridge, and is named first then.
-    told = f"{name}(.s session| learned .* its session) was expired by operator"
-    page.wait_until("the story tells who did it", lambda: re.search(told, page.headline()))
+    # The node may notice the expiry before the bridge does, which changes the wording.
+    pattern = f"{name}(.s session| learned .* its session) was expired by operator"
+    page.wait_until("the summary names the operator", lambda: re.search(pattern, page.headline()))
     assert "session expired" not in page.headline()
     page.node(name).click()
-    expect(page.find(".insp .facts")).not_to_contain_text(before)
+    expect(page.find(".insp .facts")).not_to_contain_text(old_session_id)
 
 
 @pytest.mark.thorough
-def test_who_watches_what_is_asked_when_somebody_asks(operator: Page, demo: Demo) -> None:
-    asked: list[str] = []
-    operator.tab.on("request", lambda request: asked.append(request.url) if "/api/watches" in request.url else None)
-    page = on_sessions(operator, demo)
+def test_watches_are_fetched_only_on_request(operator: Page, demo: Demo) -> None:
+    watch_requests: list[str] = []
+    operator.tab.on(
+        "request", lambda request: watch_requests.append(request.url) if "/api/watches" in request.url else None
+    )
+    page = open_sessions_page(operator, demo)
     page.tab.get_by_role("group", name="View", exact=True).get_by_role("button", name="Watches").click()
-    assert asked == []
+    assert watch_requests == []
     page.button("List watches").click()
     expect(page.find(".ww-list")).to_contain_text("/election/c_")
     expect(page.find(".ww-list li").filter(has_text="Zooscope")).to_have_count(1)
-    assert len(asked) == 1
-    # The chain, by the servers' own lists: each candidate but the last is watched by the next.
+    assert len(watch_requests) == 1
+    # The servers must report that each candidate except the last is watched by its successor.
     page.find(".ww .ss-find input").fill("/election/c_")
-    line: list[str] = []
+    candidates: list[str] = []
 
-    def watched() -> list[str]:
+    def watched_znodes() -> list[str]:
         return [text.split("\n")[0].rpartition("/")[2] for text in page.find(".ww-list li").all_inner_texts()]
 
-    def chained() -> bool:
-        """Ask again where somebody has joined since: an answer is of when it was asked."""
+    def shows_watch_chain() -> bool:
+        """Compare the list with the election, and refresh it if a node has joined since it was fetched."""
         with demo.zookeeper() as client:
             client.sync("/election")
-            line[:] = sorted(client.get_children("/election"), key=lambda name: int(name[-10:]))
-        if watched() == line[:-1]:
+            candidates[:] = sorted(client.get_children("/election"), key=lambda name: int(name[-10:]))
+        if watched_znodes() == candidates[:-1]:
             return True
-        again = page.button("Refresh")
-        if again.is_enabled():
-            again.click()
+        refresh_button = page.button("Refresh")
+        if refresh_button.is_enabled():
+            refresh_button.click()
         return False
 
-    page.wait_until("the chain", chained)
-    page.tab.goto(page.base_url + f"/znodes?znode=%2Felection%2F{line[0]}")
+    page.wait_until("the watch chain is listed", shows_watch_chain)
+    page.tab.goto(page.base_url + f"/znodes?znode=%2Felection%2F{candidates[0]}")
     page.button("List watchers").click()
     expect(page.find(".ww-who")).to_contain_text("node-")

@@ -1,4 +1,4 @@
-"""An operator's week: each test does one task, and says how many clicks and keys it takes."""
+"""Common operator tasks. Each test performs one, and asserts how many steps it takes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.benchmarks.forest import fell, plant
 from tests.browser.conftest import OpenPage, sign_in
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
-from tests.browser.test_1_access import PHONE, faults
+from tests.browser.test_1_access import PHONE_VIEWPORT, find_accessibility_violations
 from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE
 from zkbridge.launcher.readiness import free_ports
@@ -26,35 +26,36 @@ from zkbridge.launcher.readiness import free_ports
 PASSWORD = "correct horse battery"  # noqa: S105
 
 
-class Hands:
-    """Does a task on a page, and counts the ``steps``: each click, each key, and each text that is typed as one."""
+class StepCounter:
+    """Drive a page and count the steps. A click, a key press and a typed string each count as one."""
 
     def __init__(self, page: Page) -> None:
-        self.page, self.steps = page, 0
+        self.page = page
+        self.steps = 0
 
-    def click(self, what: Locator) -> None:
+    def click(self, target: Locator) -> None:
         self.steps += 1
-        what.click()
+        target.click()
 
     def press(self, key: str) -> None:
         self.steps += 1
         self.page.tab.keyboard.press(key)
 
-    def write(self, text: str, where: Locator | None = None) -> None:
-        """Type ``text`` where the keyboard is, or in a field that the person clicks on."""
-        if where is not None:
-            self.click(where)
+    def type_text(self, text: str, field: Locator | None = None) -> None:
+        """Type ``text`` into the focused element, after clicking ``field`` if it is given."""
+        if field is not None:
+            self.click(field)
         self.steps += 1
         self.page.tab.keyboard.insert_text(text)
 
-    def choose(self, action: str) -> None:
-        """From the menu of the znode that is shown."""
+    def choose_action(self, action: str) -> None:
+        """Choose an item from the inspected znode's action menu."""
         self.click(self.page.button("Actions", exact=True))
         self.click(self.page.tab.get_by_role("menuitem", name=re.compile(rf"^\s*{re.escape(action)}")))
 
 
 def log_in(page: Page, name: str) -> Page:
-    page.expected_errors |= {"401", "WebSocket"}  # when the login ends
+    page.expected_errors |= {"401", "WebSocket"}  # These occur when the user is signed out.
     page.tab.goto(f"{page.base_url}/login")
     page.tab.get_by_label("Username", exact=True).fill(name)
     page.tab.get_by_label("Password", exact=True).fill(PASSWORD)
@@ -65,173 +66,174 @@ def log_in(page: Page, name: str) -> Page:
 
 @pytest.fixture
 def admin(open_page: OpenPage, demo: Demo) -> Iterator[Page]:
-    """The tab of vera, who manages people."""
+    """A tab that is signed in as the administrator vera."""
     if "vera" not in demo.manage("users", "list"):
         demo.manage("users", "add", "vera", "--role", "admin", typed=PASSWORD)
     yield log_in(open_page(None), "vera")
 
 
-def test_somebody_comes_and_goes(admin: Page, open_page: OpenPage) -> None:
-    hands = Hands(admin)
-    hands.click(admin.find(".account-button"))
-    hands.click(admin.find("#account").get_by_role("link", name="Users"))
-    hands.click(admin.find("summary", "Add user"))
-    hands.write("bob", admin.tab.get_by_label("Username", exact=True))
-    hands.press("Tab")
-    hands.write(PASSWORD)
-    hands.press("Enter")
+def test_add_promote_and_deactivate_user(admin: Page, open_page: OpenPage) -> None:
+    user = StepCounter(admin)
+    user.click(admin.find(".account-button"))
+    user.click(admin.find("#account").get_by_role("link", name="Users"))
+    user.click(admin.find("summary", "Add user"))
+    user.type_text("bob", admin.tab.get_by_label("Username", exact=True))
+    user.press("Tab")
+    user.type_text(PASSWORD)
+    user.press("Enter")
     expect(admin.tab.get_by_role("row", name=re.compile("^bob viewer"))).to_be_visible()
-    assert hands.steps == 8
+    assert user.steps == 8
     bob = log_in(open_page(None), "bob")
     expect(bob.find(".account-button")).to_contain_text("viewer")
 
-    hands = Hands(admin)
-    hands.click(admin.tab.get_by_role("link", name="bob", exact=True))
-    hands.click(admin.button("operator", exact=True))
-    expect(bob.find(".account-button")).to_contain_text("operator")  # the page that is open
-    assert hands.steps == 2
-    hands.click(admin.button("Deactivate"))
+    user = StepCounter(admin)
+    user.click(admin.tab.get_by_role("link", name="bob", exact=True))
+    user.click(admin.button("operator", exact=True))
+    expect(bob.find(".account-button")).to_contain_text("operator")  # No reload is needed.
+    assert user.steps == 2
+    user.click(admin.button("Deactivate"))
     expect(bob.find(".band")).to_contain_text("You have been signed out")
-    assert hands.steps == 3
-    assert faults(admin) == []
+    assert user.steps == 3
+    assert find_accessibility_violations(admin) == []
 
 
-def test_a_link_is_taken_back(admin: Page, demo: Demo, open_page: OpenPage) -> None:
-    """Only one that nobody has used: other tests have come by the others."""
+def test_revoke_login_link(admin: Page, demo: Demo, open_page: OpenPage) -> None:
+    """Revoke an unused link, because other tests are signed in through the used ones."""
     demo.manage("links")
     admin.tab.goto(f"{admin.base_url}/users")
-    unused = admin.tab.get_by_role("row", name=re.compile("single use"))
-    before = unused.count()
-    hands = Hands(admin)
-    hands.click(unused.first.get_by_role("button", name="Revoke"))
-    expect(unused).to_have_count(before - 1)
-    assert hands.steps == 1
-    assert faults(admin) == []
-    admin.tab.set_viewport_size(PHONE)
-    assert admin.tab.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
+    unused_links = admin.tab.get_by_role("row", name=re.compile("single use"))
+    initial_count = unused_links.count()
+    user = StepCounter(admin)
+    user.click(unused_links.first.get_by_role("button", name="Revoke"))
+    expect(unused_links).to_have_count(initial_count - 1)
+    assert user.steps == 1
+    assert find_accessibility_violations(admin) == []
+    admin.tab.set_viewport_size(PHONE_VIEWPORT)
+    assert admin.tab.evaluate("document.documentElement.scrollWidth") <= PHONE_VIEWPORT["width"]
 
 
-def test_the_last_admin_is_told(admin: Page) -> None:
+def test_demoting_last_admin_shows_warning(admin: Page) -> None:
     admin.expected_errors |= {"409"}
     admin.tab.goto(f"{admin.base_url}/users?user=vera")
-    hands = Hands(admin)
-    hands.click(admin.button("viewer", exact=True))
+    user = StepCounter(admin)
+    user.click(admin.button("viewer", exact=True))
     expect(admin.find("[role=alert]")).to_contain_text("removes the last administrator")
-    hands.click(admin.find("[role=alert]").get_by_role("link", name="Cancel"))
+    user.click(admin.find("[role=alert]").get_by_role("link", name="Cancel"))
     expect(admin.button("admin", exact=True)).to_have_attribute("aria-pressed", "true")
-    assert hands.steps == 2
+    assert user.steps == 2
 
 
-TOP = "/week"
+ROOT_PATH = "/week"
 
 
 @pytest.fixture
-def top(demo: Demo) -> Iterator[KazooClient]:
+def client(demo: Demo) -> Iterator[KazooClient]:
     with demo.zookeeper() as client:
-        client.ensure_path(TOP)
+        client.ensure_path(ROOT_PATH)
         yield client
-        fell(client, TOP)
+        fell(client, ROOT_PATH)
 
 
-def test_what_was_exported_and_deleted_comes_back_to_its_place(
-    operator: Page, top: KazooClient, tmp_path: Path
-) -> None:
-    jobs, sheet = f"{TOP}/app/jobs", operator.find("dialog[open]")
-    top.ensure_path(f"{TOP}/app")
-    plant(top, ((jobs + below, b"waiting") for below in ("", *(f"/{number:03}" for number in range(300)))))
+def test_restore_deleted_subtree_from_export(operator: Page, client: KazooClient, tmp_path: Path) -> None:
+    jobs = f"{ROOT_PATH}/app/jobs"
+    dialog = operator.find("dialog[open]")
+    client.ensure_path(f"{ROOT_PATH}/app")
+    plant(client, ((jobs + suffix, b"waiting") for suffix in ("", *(f"/{number:03}" for number in range(300)))))
     operator.open(znode_url(jobs))
-    hands = Hands(operator)
-    hands.choose("Delete recursively")
-    with operator.tab.expect_download() as downloading:
-        hands.click(operator.button("Export a backup first"))
-    name = downloading.value.suggested_filename
+    user = StepCounter(operator)
+    user.choose_action("Delete recursively")
+    with operator.tab.expect_download() as download_info:
+        user.click(operator.button("Export a backup first"))
+    name = download_info.value.suggested_filename
     assert re.fullmatch(r".+-week-app-jobs-\d{8}-\d{6}\.ndjson", name)
-    downloading.value.save_as(tmp_path / name)
-    expect(sheet).to_contain_text("Exported 301 znodes to ")
-    hands.write(jobs, operator.tab.get_by_label("To confirm, type the path"))
-    hands.press("Enter")
-    expect(sheet).to_contain_text("Deleted all 301 znodes.")
-    assert hands.steps == 6
+    download_info.value.save_as(tmp_path / name)
+    expect(dialog).to_contain_text("Exported 301 znodes to ")
+    user.type_text(jobs, operator.tab.get_by_label("To confirm, type the path"))
+    user.press("Enter")
+    expect(dialog).to_contain_text("Deleted all 301 znodes.")
+    assert user.steps == 6
 
-    top.delete(f"{TOP}/app")
-    operator.open(znode_url(TOP))
-    hands = Hands(operator)
-    hands.choose("Import here")
+    client.delete(f"{ROOT_PATH}/app")
+    operator.open(znode_url(ROOT_PATH))
+    user = StepCounter(operator)
+    user.choose_action("Import here")
     operator.tab.get_by_label("Export file to import").set_input_files(tmp_path / name)
-    expect(sheet.get_by_label("To", exact=True)).to_have_value(jobs)
-    hands.click(operator.button("Dry run"))
-    expect(sheet).to_contain_text(f"Missing parents would also be created: {TOP}/app.")
-    expect(sheet).to_contain_text(f"First new znodes: {jobs}, {jobs}/000, {jobs}/001.")
-    hands.click(operator.button("Create 301 znodes"))
-    expect(sheet).to_contain_text(f"Imported 301 of 301 znodes to {jobs}.")
-    assert len(top.get_children(jobs)) == 300
-    assert hands.steps == 4
+    expect(dialog.get_by_label("To", exact=True)).to_have_value(jobs)
+    user.click(operator.button("Dry run"))
+    expect(dialog).to_contain_text(f"Missing parents would also be created: {ROOT_PATH}/app.")
+    expect(dialog).to_contain_text(f"First new znodes: {jobs}, {jobs}/000, {jobs}/001.")
+    user.click(operator.button("Create 301 znodes"))
+    expect(dialog).to_contain_text(f"Imported 301 of 301 znodes to {jobs}.")
+    assert len(client.get_children(jobs)) == 300
+    assert user.steps == 4
 
 
-def test_two_people_edit_one_znode_and_both_changes_stay(operator: Page, top: KazooClient) -> None:
-    """Nothing is written that was not shown. It stays on one line, as it was."""
-    path, value = f"{TOP}/limits", {"orders": 100, "owner": "shop", "region": "north", "timeout": 30}
+def test_concurrent_edits_are_merged(operator: Page, client: KazooClient) -> None:
+    """The merged value is saved only after the user has reviewed it, and it stays on one line."""
+    path = f"{ROOT_PATH}/limits"
+    value = {"orders": 100, "owner": "shop", "region": "north", "timeout": 30}
 
-    def line(**changes: object) -> bytes:
+    def encode_config(**changes: object) -> bytes:
         return json.dumps(value | changes).encode()
 
-    top.create(path, line())
+    client.create(path, encode_config())
     operator.open(znode_url(path))
-    hands = Hands(operator)
-    hands.click(operator.find(".insp .zn-edit"))
+    user = StepCounter(operator)
+    user.click(operator.find(".insp .zn-edit"))
     dialog = operator.find("dialog.edit")
     expect(dialog.locator(".cm-line")).to_have_count(6)
-    hands.click(dialog.locator(".cm-line", has_text="timeout"))
-    hands.press("End")
-    hands.write("0")
-    hands.press("ControlOrMeta+s")
+    user.click(dialog.locator(".cm-line", has_text="timeout"))
+    user.press("End")
+    user.type_text("0")
+    user.press("ControlOrMeta+s")
     expect(dialog.locator(".cm-merge-a .cm-changedLine")).to_have_text('  "timeout": 30')
     expect(dialog.locator(".cm-merge-b .cm-changedLine")).to_have_text('  "timeout": 300')
-    top.set(path, line(orders=250))
+    client.set(path, encode_config(orders=250))
     operator.expected_errors = {"409"}
-    hands.press("ControlOrMeta+s")
+    user.press("ControlOrMeta+s")
     expect(dialog).to_contain_text("Version 1 changed line 2. Those changes are merged.")
     expect(dialog.locator(".cm-merge-b")).to_contain_text('"orders": 250')
-    assert top.get(path)[0] == line(orders=250), "what was not shown is not written"
-    hands.press("ControlOrMeta+s")
+    assert client.get(path)[0] == encode_config(orders=250), "the merge was saved without review"
+    user.press("ControlOrMeta+s")
     expect(dialog).to_have_count(0)
-    assert top.get(path)[0] == line(orders=250, timeout=300)
-    assert hands.steps == 7
+    assert client.get(path)[0] == encode_config(orders=250, timeout=300)
+    assert user.steps == 7
 
 
-def test_a_rule_of_alerts_is_added_and_checked(admin: Page) -> None:
+def test_add_and_evaluate_alert_rule(admin: Page) -> None:
     admin.open("/alerts")
-    hands = Hands(admin)
-    hands.click(admin.button("Edit rules…"))
-    hands.click(admin.button("Add rule"))
-    hands.write("spare")
-    hands.click(admin.button("Evaluate now"))
+    user = StepCounter(admin)
+    user.click(admin.button("Edit rules…"))
+    user.click(admin.button("Add rule"))
+    user.type_text("spare")
+    user.click(admin.button("Evaluate now"))
     expect(admin.find(".dialog")).to_contain_text("The condition is not met.")
-    hands.click(admin.button("Save rule"))
+    user.click(admin.button("Save rule"))
     expect(admin.find(".dialog .rules")).to_contain_text("One more failure would break the quorum for at least 10 s")
-    assert hands.steps == 5
+    assert user.steps == 5
     admin.button("Reset to configured rules").click()
     expect(admin.find(".dialog .rules")).not_to_contain_text("spare")
-    assert faults(admin) == []
+    assert find_accessibility_violations(admin) == []
 
 
-def test_all_servers_are_restarted(admin: Page) -> None:
+def test_rolling_restart_restarts_all_servers(admin: Page) -> None:
     admin.open("/servers")
-    hands = Hands(admin)
-    hands.click(admin.button("Rolling restart"))
-    hands.press("Enter")
+    user = StepCounter(admin)
+    user.click(admin.button("Rolling restart"))
+    user.press("Enter")
     expect(admin.find(".restart")).to_contain_text("Rolling restart")
     expect(admin.find(".ens-page")).to_contain_text("Servers 1, 2 and 3 were restarted.", timeout=90_000)
-    assert hands.steps == 2
+    assert user.steps == 2
     admin.wait_until_live()
 
 
 @pytest.fixture
-def guarded(demo: Demo) -> Iterator[None]:
-    """/pay, which eve may write and everybody may read, with a znode for eve alone and one for root alone."""
+def protected_znodes(demo: Demo) -> Iterator[None]:
+    """Create /pay, which anyone can read and eve can write, with one child private to eve and one to root."""
     with demo.zookeeper() as client:
         client.add_auth("digest", "root:secret")
-        root, anyone = make_digest_acl("root", "secret", all=True), make_acl("world", "anyone", read=True)
+        root = make_digest_acl("root", "secret", all=True)
+        anyone = make_acl("world", "anyone", read=True)
         client.create("/pay", b"7", acl=[anyone, make_digest_acl("eve", "secret", read=True, write=True), root])
         client.create("/pay/eve", b"for eve", acl=[make_digest_acl("eve", "secret", all=True)])
         client.create("/pay/root", b"for root", acl=[root])
@@ -240,140 +242,143 @@ def guarded(demo: Demo) -> Iterator[None]:
         client.delete("/pay", recursive=True)
 
 
-def test_an_acl_is_checked_as_the_user_whom_it_is_for(operator: Page, guarded: None) -> None:
+def test_verify_acl_by_viewing_as_another_identity(operator: Page, protected_znodes: None) -> None:
     operator.open(znode_url("/pay"))
-    hands = Hands(operator)
-    hands.choose("View as another identity")
-    hands.write("eve")
-    hands.press("Tab")
-    hands.write("secret")
+    user = StepCounter(operator)
+    user.choose_action("View as another identity")
+    user.type_text("eve")
+    user.press("Tab")
+    user.type_text("secret")
     dialog = operator.find("dialog[open]")
     expect(dialog.get_by_role("button", name=re.compile("^View"))).to_be_enabled()
-    hands.press("Enter")
+    user.press("Enter")
     expect(dialog.get_by_role("heading", level=2)).to_have_text("Viewing as eve")
     expect(dialog).to_contain_text("eve can read its data, list its children and write its data.")
-    assert hands.steps == 6
-    assert faults(operator, "dialog[open]") == []
-    hands.click(dialog.get_by_role("button", name="eve", exact=True))
+    assert user.steps == 6
+    assert find_accessibility_violations(operator, "dialog[open]") == []
+    user.click(dialog.get_by_role("button", name="eve", exact=True))
     expect(dialog.locator(".code")).to_have_text("for eve")
-    hands.press("Escape")
+    user.press("Escape")
     expect(dialog).to_have_count(0)
-    assert hands.steps == 8
-    # The password is known as long as the page is open.
-    hands = Hands(operator)
-    hands.choose("View as another identity")
+    assert user.steps == 8
+    # The page remembers the password until it is closed.
+    user = StepCounter(operator)
+    user.choose_action("View as another identity")
     expect(dialog).to_contain_text("Viewing as eve")
-    hands.click(dialog.get_by_role("button", name=re.compile("^root")))
+    user.click(dialog.get_by_role("button", name=re.compile("^root")))
     expect(dialog).to_contain_text("eve cannot list the children.")
-    hands.click(dialog.get_by_role("button", name="Switch identity"))
+    user.click(dialog.get_by_role("button", name="Switch identity"))
     expect(dialog.get_by_label("Username")).to_be_focused()
-    hands.write("eve")
-    hands.press("Tab")
-    hands.write("guess")
+    user.type_text("eve")
+    user.press("Tab")
+    user.type_text("guess")
     expect(dialog.get_by_role("button", name=re.compile("^View"))).to_be_enabled()
-    hands.press("Enter")
-    hands.click(dialog.get_by_role("button", name="pay"))
+    user.press("Enter")
+    user.click(dialog.get_by_role("button", name="pay"))
     expect(dialog).to_contain_text("The ACL has an entry for eve with a different password.")
-    hands.press("Escape")
-    assert hands.steps == 10
+    user.press("Escape")
+    assert user.steps == 10
 
 
-def test_a_text_is_found_in_names_and_data_and_a_script_finds_the_same(operator: Page, top: KazooClient) -> None:
-    """One value has it after the bytes that Zooscope keeps."""
-    top.create(f"{TOP}/mailhost", b"")
-    top.create(f"{TOP}/shop", b"smtp = mailhost:25")
-    top.create(f"{TOP}/report", b"# all about reports\n" * 100 + b"smtp = mailhost:25")
+def test_ui_and_api_search_find_the_same_znodes(operator: Page, client: KazooClient) -> None:
+    """One match is beyond the cached prefix of the data."""
+    client.create(f"{ROOT_PATH}/mailhost", b"")
+    client.create(f"{ROOT_PATH}/shop", b"smtp = mailhost:25")
+    client.create(f"{ROOT_PATH}/report", b"# all about reports\n" * 100 + b"smtp = mailhost:25")
     operator.open()
-    hands, found = Hands(operator), operator.find(".found")
-    hands.press("/")
-    hands.write("mailhost")
-    expect(found.locator(".found-path")).to_have_text([f"{TOP}/mailhost", f"{TOP}/shop"])
+    user = StepCounter(operator)
+    hits = operator.find(".found")
+    user.press("/")
+    user.type_text("mailhost")
+    expect(hits.locator(".found-path")).to_have_text([f"{ROOT_PATH}/mailhost", f"{ROOT_PATH}/shop"])
     expect(operator.find(".found-in")).to_have_text(["In paths", "In data"])
-    hands.click(operator.button("Search all data"))
-    expect(found.locator(".found-path").last).to_have_text(f"{TOP}/report")
+    user.click(operator.button("Search all data"))
+    expect(hits.locator(".found-path").last).to_have_text(f"{ROOT_PATH}/report")
     expect(operator.find(".seek-told")).to_contain_text("1 in paths, 2 in data. Searched all data.")
     for _ in range(3):
-        hands.press("ArrowDown")
-    hands.press("Enter")
+        user.press("ArrowDown")
+    user.press("Enter")
     expect(operator.row("report")).to_have_attribute("aria-selected", "true")
-    assert hands.steps == 7
+    assert user.steps == 7
 
-    for whole, paths in (("false", ["mailhost", "shop"]), ("true", ["mailhost", "shop", "report"])):
-        answer = operator.request("GET", f"/api/search?q=mailhost&full_data={whole}").value
-        assert [(hit["path"], hit["matched_in"]) for hit in answer["hits"]] == [
-            (f"{TOP}/{name}", "name" if name == "mailhost" else "data") for name in paths
+    for full_data, paths in (("false", ["mailhost", "shop"]), ("true", ["mailhost", "shop", "report"])):
+        result = operator.request("GET", f"/api/search?q=mailhost&full_data={full_data}").value
+        assert [(hit["path"], hit["matched_in"]) for hit in result["hits"]] == [
+            (f"{ROOT_PATH}/{name}", "name" if name == "mailhost" else "data") for name in paths
         ]
-        assert answer["partial_count"] == (0 if whole == "true" else 1)
+        assert result["partial_count"] == (0 if full_data == "true" else 1)
 
 
-def test_what_differs_between_two_places_is_seen_and_taken_over(operator: Page, top: KazooClient) -> None:
-    """The report stays open. A value of one line is compared laid out."""
-    for place, pool in (("staging", 20), ("production", 50)):
-        top.create(f"{TOP}/{place}", b"")
-        top.create(f"{TOP}/{place}/db", b'{"host":"db","pool":%d}' % pool)
-        top.create(f"{TOP}/{place}/same", b"1")
-    top.create(f"{TOP}/staging/flags", b"checkout=new")
-    top.create(f"{TOP}/staging/flags/beta", b"on")
-    operator.open(znode_url(f"{TOP}/staging"))
-    hands, sheet = Hands(operator), operator.find("dialog[open]")
-    hands.choose("Diff")
-    hands.write(f"{TOP}/production", operator.tab.get_by_label("Other path"))
-    expect(sheet.get_by_role("button", name="Diff")).to_be_enabled()
-    hands.press("Enter")
-    hands.click(sheet.get_by_role("button", name="db"))
-    expect(sheet.locator(".cm-merge-a .cm-changedLine")).to_have_text('  "pool": 20')
-    expect(sheet.locator(".cm-merge-b .cm-changedLine")).to_have_text('  "pool": 50')
-    hands.click(sheet.get_by_role("button", name=f"Write to {TOP}/production/db"))
-    expect(sheet.locator(".report li[data-what]", has_text="db")).to_have_count(0)
-    expect(sheet.locator(".report-counts")).to_contain_text("0 differ")
-    assert top.get(f"{TOP}/production/db")[0] == b'{"host":"db","pool":20}'
-    hands.press("Enter")  # the next one has the keyboard
-    hands.click(sheet.get_by_role("button", name=f"Copy recursively to {TOP}/production/flags"))
-    expect(sheet.locator(".report-counts")).to_contain_text("0 only on the left")
-    assert top.get(f"{TOP}/production/flags/beta")[0] == b"on"
-    assert hands.steps == 9
+def test_diff_subtrees_and_copy_differences(operator: Page, client: KazooClient) -> None:
+    """The report stays open after each copy, and single-line values are pretty-printed for the diff."""
+    for environment, pool in (("staging", 20), ("production", 50)):
+        client.create(f"{ROOT_PATH}/{environment}", b"")
+        client.create(f"{ROOT_PATH}/{environment}/db", b'{"host":"db","pool":%d}' % pool)
+        client.create(f"{ROOT_PATH}/{environment}/same", b"1")
+    client.create(f"{ROOT_PATH}/staging/flags", b"checkout=new")
+    client.create(f"{ROOT_PATH}/staging/flags/beta", b"on")
+    operator.open(znode_url(f"{ROOT_PATH}/staging"))
+    user = StepCounter(operator)
+    dialog = operator.find("dialog[open]")
+    user.choose_action("Diff")
+    user.type_text(f"{ROOT_PATH}/production", operator.tab.get_by_label("Other path"))
+    expect(dialog.get_by_role("button", name="Diff")).to_be_enabled()
+    user.press("Enter")
+    user.click(dialog.get_by_role("button", name="db"))
+    expect(dialog.locator(".cm-merge-a .cm-changedLine")).to_have_text('  "pool": 20')
+    expect(dialog.locator(".cm-merge-b .cm-changedLine")).to_have_text('  "pool": 50')
+    user.click(dialog.get_by_role("button", name=f"Write to {ROOT_PATH}/production/db"))
+    expect(dialog.locator(".report li[data-what]", has_text="db")).to_have_count(0)
+    expect(dialog.locator(".report-counts")).to_contain_text("0 differ")
+    assert client.get(f"{ROOT_PATH}/production/db")[0] == b'{"host":"db","pool":20}'
+    user.press("Enter")  # The focus has moved to the next difference.
+    user.click(dialog.get_by_role("button", name=f"Copy recursively to {ROOT_PATH}/production/flags"))
+    expect(dialog.locator(".report-counts")).to_contain_text("0 only on the left")
+    assert client.get(f"{ROOT_PATH}/production/flags/beta")[0] == b"on"
+    assert user.steps == 9
 
 
-def test_who_loads_the_ensemble_is_found_with_its_znodes(operator: Page, top: KazooClient) -> None:
-    first, over = operator.find(".ss-row").first, threading.Event()
+def test_find_busiest_session_and_its_znodes(operator: Page, client: KazooClient) -> None:
+    first_row = operator.find(".ss-row").first
+    stopped = threading.Event()
     for number in range(30):
-        top.create(f"{TOP}/mine-{number:02}", ephemeral=True)
-    top.get(TOP, watch=lambda event: None)
+        client.create(f"{ROOT_PATH}/mine-{number:02}", ephemeral=True)
+    client.get(ROOT_PATH, watch=lambda event: None)
 
-    def load() -> None:
-        while not over.is_set():
-            top.get(f"{TOP}/mine-00")
+    def generate_load() -> None:
+        while not stopped.is_set():
+            client.get(f"{ROOT_PATH}/mine-00")
 
     with ThreadPoolExecutor(1) as pool:
-        loading = pool.submit(load)
+        load_future = pool.submit(generate_load)
         try:
             operator.open("/znodes")
-            hands = Hands(operator)
-            hands.click(operator.tab.get_by_role("link", name="Sessions"))
-            hands.click(operator.button("Requests/s"))
-            session = f"0x{top.client_id[0]:x}"
-            expect(first).to_contain_text(session, timeout=15_000 * TIMEOUT_SCALE)
-            hands.click(operator.button("Count watches"))
-            expect(first.locator("[data-name=Watches]")).to_have_text("1")
-            expect(first.locator("[data-name=Ephemerals]")).to_have_text("30")
-            hands.click(first.get_by_role("button", name=session))
-            hands.click(operator.find(".ss-owns").get_by_role("button", name="mine-07"))
-            assert hands.steps == 5
+            user = StepCounter(operator)
+            user.click(operator.tab.get_by_role("link", name="Sessions"))
+            user.click(operator.button("Requests/s"))
+            session = f"0x{client.client_id[0]:x}"
+            expect(first_row).to_contain_text(session, timeout=15_000 * TIMEOUT_SCALE)
+            user.click(operator.button("Count watches"))
+            expect(first_row.locator("[data-name=Watches]")).to_have_text("1")
+            expect(first_row.locator("[data-name=Ephemerals]")).to_have_text("30")
+            user.click(first_row.get_by_role("button", name=session))
+            user.click(operator.find(".ss-owns").get_by_role("button", name="mine-07"))
+            assert user.steps == 5
 
-            operator.open(znode_url(f"{TOP}/mine-07"))
-            hands = Hands(operator)
-            hands.click(operator.button(f"session {session}"))
-            expect(operator.find(".ss-detail")).to_contain_text(f"{TOP}/mine-07")
+            operator.open(znode_url(f"{ROOT_PATH}/mine-07"))
+            user = StepCounter(operator)
+            user.click(operator.button(f"session {session}"))
+            expect(operator.find(".ss-detail")).to_contain_text(f"{ROOT_PATH}/mine-07")
             expect(operator.find(".ss-row")).to_have_count(1)
-            assert hands.steps == 1
+            assert user.steps == 1
             operator.tab.go_back()
             expect(operator.find(".zn-name")).to_contain_text("mine-07")
         finally:
-            over.set()
-            loading.result()
+            stopped.set()
+            load_future.result()
 
 
-CLUSTERS = """
+CLUSTERS_CONFIG = """
 [clusters.prod]
 zookeeper = "{hosts}{top}/prod"
 
@@ -384,12 +389,12 @@ allow_changes = true
 
 
 @pytest.fixture
-def several(demo: Demo, top: KazooClient, chromium: Browser, tmp_path: Path) -> Iterator[Page]:
-    """The page of somebody who may change the cluster `test`. Nobody may change `prod`."""
+def multi_cluster_page(demo: Demo, client: KazooClient, chromium: Browser, tmp_path: Path) -> Iterator[Page]:
+    """An operator's tab on a server with two clusters: ``test`` is writable, and ``prod`` is read-only."""
     for name in ("prod/app/jobs", "test"):
-        top.ensure_path(f"{TOP}/{name}")
+        client.ensure_path(f"{ROOT_PATH}/{name}")
     config = tmp_path / "zooscope.toml"
-    config.write_text(CLUSTERS.format(hosts=demo.lab.hosts, top=TOP))
+    config.write_text(CLUSTERS_CONFIG.format(hosts=demo.lab.hosts, top=ROOT_PATH))
     (port,) = free_ports(1)
     command = Command(tmp_path, "serve", "--config", str(config), ZOOSCOPE_PORT=str(port))
     try:
@@ -403,16 +408,16 @@ def several(demo: Demo, top: KazooClient, chromium: Browser, tmp_path: Path) -> 
         command.destroy()
 
 
-def test_a_subtree_is_copied_to_another_cluster(several: Page, top: KazooClient) -> None:
-    several.open(znode_url("/app"))
-    hands = Hands(several)
-    hands.choose("Copy to")
-    sheet = several.find("dialog[open]")
-    expect(sheet).to_contain_text("2 znodes")
-    hands.click(several.button("Copy Enter"))
-    expect(sheet).to_contain_text("Copied 2 of 2 znodes to /app on test.")
-    assert hands.steps == 3
-    assert top.exists(f"{TOP}/test/app/jobs")
-    several.button("Show in tree").click()
-    several.tab.wait_for_url("**/c/test/znodes?znode=%2Fapp")
-    expect(several.find(".zn-name")).to_contain_text("app")
+def test_copy_subtree_to_another_cluster(multi_cluster_page: Page, client: KazooClient) -> None:
+    multi_cluster_page.open(znode_url("/app"))
+    user = StepCounter(multi_cluster_page)
+    user.choose_action("Copy to")
+    dialog = multi_cluster_page.find("dialog[open]")
+    expect(dialog).to_contain_text("2 znodes")
+    user.click(multi_cluster_page.button("Copy Enter"))
+    expect(dialog).to_contain_text("Copied 2 of 2 znodes to /app on test.")
+    assert user.steps == 3
+    assert client.exists(f"{ROOT_PATH}/test/app/jobs")
+    multi_cluster_page.button("Show in tree").click()
+    multi_cluster_page.tab.wait_for_url("**/c/test/znodes?znode=%2Fapp")
+    expect(multi_cluster_page.find(".zn-name")).to_contain_text("app")

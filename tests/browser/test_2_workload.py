@@ -1,4 +1,4 @@
-"""Master-worker workload: ordered on the lab's page, seen on the stage, cleared away."""
+"""The master-worker workload: started on the Lab page and shown in the diagram."""
 
 from __future__ import annotations
 
@@ -14,27 +14,28 @@ from tests.support.ensemble import TIMEOUT_SCALE
 
 
 @pytest.mark.thorough
-def test_tasks_are_ordered_done_and_cleared_away(
+def test_workload_runs_to_completion_and_can_be_cleared(
     operator: Page, demo: Demo, open_page: OpenPage, viewer_state: object
 ) -> None:
-    stage = open_page(viewer_state).open()
-    stage.wait_until("somebody works", lambda: len(stage.nodes_in_state("alive")) >= 2)
-    expect(stage.find(".load")).to_have_count(0)
+    overview = open_page(viewer_state).open()
+    overview.wait_until("two workers are alive", lambda: len(overview.nodes_in_state("alive")) >= 2)
+    expect(overview.find(".load")).to_have_count(0)
     operator.open("/lab")
-    tasks, work = operator.tab.get_by_label("Tasks", exact=True), operator.tab.get_by_label("Time per task")
-    tasks.fill("0")
+    task_count_field = operator.tab.get_by_label("Tasks", exact=True)
+    duration_field = operator.tab.get_by_label("Time per task")
+    task_count_field.fill("0")
     expect(operator.find(".workload-said")).to_have_text("Tasks: a whole number from 1 to 100,000.")
     expect(operator.button("Start", exact=True)).to_be_disabled()
-    tasks.fill("300")
-    work.fill("50")
+    task_count_field.fill("300")
+    duration_field.fill("50")
     operator.button("Start", exact=True).click()
-    # Beside the leader what waits, beside each worker what is before it and its rate; still, not flickering.
-    expect(stage.find(".load.is-lead .load-words")).to_have_text(re.compile(r"^\d+ (unassigned|waiting)$|^\d+$"))
-    expect(stage.find(".load.is-worker .load-words").first).to_have_text(re.compile(r"^\d+ (queued )?· [\d.]+/s$"))
-    expect(stage.find(".stage-note")).to_contain_text(re.compile(r"of 300 tasks are done"))
+    # The diagram shows the backlog next to the leader, and the queue length and rate next to each worker.
+    expect(overview.find(".load.is-lead .load-words")).to_have_text(re.compile(r"^\d+ (unassigned|waiting)$|^\d+$"))
+    expect(overview.find(".load.is-worker .load-words").first).to_have_text(re.compile(r"^\d+ (queued )?· [\d.]+/s$"))
+    expect(overview.find(".stage-note")).to_contain_text(re.compile(r"of 300 tasks are done"))
     expect(operator.find(".workload-now")).to_have_text("300 of 300 done, complete", timeout=30_000 * TIMEOUT_SCALE)
     expect(operator.find(".workload-check")).to_have_text("300 tasks checked. None was lost or duplicated.")
-    expect(stage.find(".load")).to_have_count(0)
+    expect(overview.find(".load")).to_have_count(0)
     with demo.zookeeper() as client:
         assert client.exists("/status").numChildren == 300
     operator.button("Clear").click()

@@ -1,4 +1,4 @@
-"""A lesson with ten phones, from the QR code to the end."""
+"""A complete classroom lesson with ten participants, starting from the QR code."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from playwright.sync_api import Browser, Locator, ViewportSize, expect
 
 from tests.browser.conftest import ROOT, OpenPage
 from tests.browser.page import Page
-from tests.browser.test_1_access import faults
+from tests.browser.test_1_access import find_accessibility_violations
 from tests.support.ensemble import TIMEOUT_SCALE
 
-JSQR = ROOT / "static/node_modules/jsqr/dist/jsQR.js"
+JSQR_PATH = ROOT / "static/node_modules/jsqr/dist/jsQR.js"
 pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 
-SCREEN: ViewportSize = {"width": 390, "height": 800}
-PHONES = 10
+PHONE_VIEWPORT: ViewportSize = {"width": 390, "height": 800}
+PARTICIPANT_COUNT = 10
 
-# Draws the modules of a QR code, as a camera sees them, and reads them.
-READ = """([size, path]) => {
+# Renders the QR code's SVG path on a canvas, and decodes it.
+DECODE_QR_SCRIPT = """([size, path]) => {
     const scale = 4, side = size * scale;
     const context = Object.assign(document.createElement('canvas'), {width: side, height: side}).getContext('2d');
     context.fillStyle = '#fff';
@@ -32,26 +32,27 @@ READ = """([size, path]) => {
 }"""
 
 
-def scanned(code: Locator, chromium: Browser) -> str:
-    """What a phone reads in the QR code on the page."""
+def scan_qr_code(code: Locator, chromium: Browser) -> str:
+    """Return the link that the QR code encodes."""
     size = int(str(code.get_attribute("viewBox")).split()[-1])
     path = code.locator("path").get_attribute("d")
     camera = chromium.new_page()
-    camera.add_script_tag(path=JSQR)
-    found = str(camera.evaluate(READ, [size, path]))
+    camera.add_script_tag(path=JSQR_PATH)
+    link = str(camera.evaluate(DECODE_QR_SCRIPT, [size, path]))
     camera.close()
-    return found
+    return link
 
 
-class Phone:
-    """One student's phone."""
+class Participant:
+    """A student's tab in the classroom election."""
 
     def __init__(self, page: Page, link: str) -> None:
-        self.page, self.tab = page, page.tab
+        self.page = page
+        self.tab = page.tab
         self.tab.goto(link)
         expect(self.title).to_have_text(re.compile(r"You are \w+, \w+ in line|You lead"))
         self.name = (
-            self.header.removeprefix("you are ") if self.leads() else str(self.title.text_content()).split()[2][:-1]
+            self.header.removeprefix("you are ") if self.is_leader() else str(self.title.text_content()).split()[2][:-1]
         )
 
     @property
@@ -62,11 +63,11 @@ class Phone:
     def header(self) -> str:
         return str(self.tab.locator("header span").text_content())
 
-    def leads(self) -> bool:
+    def is_leader(self) -> bool:
         return self.tab.locator(".phone.leading").is_visible()
 
-    def says(self, words: str) -> None:
-        expect(self.tab.locator("main")).to_contain_text(words, timeout=20_000 * TIMEOUT_SCALE)
+    def expect_text(self, text: str) -> None:
+        expect(self.tab.locator("main")).to_contain_text(text, timeout=20_000 * TIMEOUT_SCALE)
 
     def press(self, name: str) -> None:
         self.page.button(re.compile(f"^{name}")).click()
@@ -76,27 +77,31 @@ class Phone:
 def lecturer(operator: Page) -> Iterator[Page]:
     operator.open("/classroom")
 
-    def begin_anew() -> None:
+    def reset_class() -> None:
         for action in ("question/skip", "end", "open"):
             operator.request("POST", f"/api/classroom/{action}")
 
-    begin_anew()
+    reset_class()
     yield operator
-    begin_anew()
+    reset_class()
 
 
 @pytest.mark.thorough
-def test_a_lesson_with_ten_phones(lecturer: Page, open_page: OpenPage, chromium: Browser) -> None:
-    link = scanned(lecturer.find(".wall .qr"), chromium)
+def test_full_lesson_with_ten_participants(lecturer: Page, open_page: OpenPage, chromium: Browser) -> None:
+    link = scan_qr_code(lecturer.find(".wall .qr"), chromium)
     assert re.fullmatch(rf"{lecturer.base_url}/phone/[\w-]{{32}}", link)
-    phones = [Phone(open_page(None, SCREEN, has_touch=True), link) for _ in range(PHONES)]
-    assert all(phone.tab.url == f"{lecturer.base_url}/phone" for phone in phones), "the secret left the address"
-    assert len({phone.name for phone in phones}) == PHONES
-    expect(lecturer.find(".wall-join")).to_contain_text(f"{PHONES} phones in line")
-    first, second, third, fourth, *others = phones
-    assert [phone for phone in phones if phone.leads()] == [first]
-    third.says(f"You watch your predecessor, {second.name}")
-    assert faults(first.page) == faults(third.page) == []
+    participants = [
+        Participant(open_page(None, PHONE_VIEWPORT, has_touch=True), link) for _ in range(PARTICIPANT_COUNT)
+    ]
+    assert all(participant.tab.url == f"{lecturer.base_url}/phone" for participant in participants), (
+        "the secret is still in the URL"
+    )
+    assert len({participant.name for participant in participants}) == PARTICIPANT_COUNT
+    expect(lecturer.find(".wall-join")).to_contain_text(f"{PARTICIPANT_COUNT} phones in line")
+    first, second, third, fourth, *others = participants
+    assert [participant for participant in participants if participant.is_leader()] == [first]
+    third.expect_text(f"You watch your predecessor, {second.name}")
+    assert find_accessibility_violations(first.page) == find_accessibility_violations(third.page) == []
 
     # The class predicts who leads next.
     lecturer.button("Ask a question").click()
@@ -105,45 +110,45 @@ def test_a_lesson_with_ten_phones(lecturer: Page, open_page: OpenPage, chromium:
     dialog.get_by_label("Option a").fill("The newest")
     dialog.get_by_label("Option b").fill("The next lowest number")
     dialog.get_by_role("button", name=re.compile("^Ask")).click()
-    for phone in phones:
-        phone.page.find(".phone-options button", "newest" if phone is first else "lowest").click()
-    expect(lecturer.find(".asked header")).to_contain_text(f"{PHONES} of {PHONES} have answered")
+    for participant in participants:
+        participant.page.find(".phone-options button", "newest" if participant is first else "lowest").click()
+    expect(lecturer.find(".asked header")).to_contain_text(f"{PARTICIPANT_COUNT} of {PARTICIPANT_COUNT} have answered")
     lecturer.button("Close voting", exact=True).click()
 
-    # The leader crashes, and only the next one is woken.
+    # The leader crashes, and only its successor is notified.
     first.press("Crash")
-    first.says("You are silent")
-    second.says("You lead")
-    second.says(f"Of {PHONES - 1} phones, only yours was notified")
-    first.says(f"Only {second.name} was notified")
-    assert not any("Your watch fired" in str(phone.tab.locator("main").text_content()) for phone in others)
+    first.expect_text("You are silent")
+    second.expect_text("You lead")
+    second.expect_text(f"Of {PARTICIPANT_COUNT - 1} phones, only yours was notified")
+    first.expect_text(f"Only {second.name} was notified")
+    assert not any("Your watch fired" in str(participant.tab.locator("main").text_content()) for participant in others)
     lecturer.find(".asked button", "The next lowest number").click()
-    third.says("You were right")
+    third.expect_text("You were right")
     lecturer.find(".asked").get_by_role("button", name="Close").click()
 
-    # One in the middle leaves: the leader stays, and one phone watches another one.
+    # A participant in the middle leaves. The leader is unchanged, and the next participant watches a new predecessor.
     third.press("Leave")
-    fourth.says("Your watch fired")
-    fourth.says(f"You watch your predecessor, {second.name}")
-    assert second.leads()
+    fourth.expect_text("Your watch fired")
+    fourth.expect_text(f"You watch your predecessor, {second.name}")
+    assert second.is_leader()
 
-    # A page is closed. After its session has expired, it finds itself at the end of the line.
-    *_, sleeper, last = others
-    sleeper.tab.goto("about:blank")
-    last.says("Your watch fired")
-    sleeper.tab.goto(f"{lecturer.base_url}/phone")
-    sleeper.says(f"You watch your predecessor, {last.name}")
-    sleeper.says("You have a new session")
-    expect(sleeper.title).to_contain_text(f"You are {sleeper.name}")
+    # A participant closes the tab, and rejoins at the end of the line after the session has expired.
+    *_, absent, last = others
+    absent.tab.goto("about:blank")
+    last.expect_text("Your watch fired")
+    absent.tab.goto(f"{lecturer.base_url}/phone")
+    absent.expect_text(f"You watch your predecessor, {last.name}")
+    absent.expect_text("You have a new session")
+    expect(absent.title).to_contain_text(f"You are {absent.name}")
 
-    # The lecturer closes the class, and sends all away.
+    # The lecturer closes the class to newcomers, and then ends it.
     lecturer.button("Close the class").click()
     expect(lecturer.find(".wall-join")).to_contain_text("The class is closed")
-    late = open_page(None, SCREEN)
-    late.tab.goto(link)
-    expect(late.find("main")).to_contain_text("no more phones can join")
-    late.tab.goto("about:blank")  # it would join as soon as the class is open again
+    latecomer = open_page(None, PHONE_VIEWPORT)
+    latecomer.tab.goto(link)
+    expect(latecomer.find("main")).to_contain_text("no more phones can join")
+    latecomer.tab.goto("about:blank")  # Otherwise the tab would join when the class reopens.
     lecturer.button("End the class").click()
     lecturer.find("dialog[open]").get_by_role("button", name="End the class").click()
-    for phone in phones:
-        phone.says("The class is over")
+    for participant in participants:
+        participant.expect_text("The class is over")

@@ -1,4 +1,4 @@
-"""The bridge and the web process die under the page."""
+"""The UI reports and recovers from a crash of the bridge or the web process."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from tests.browser.page import Page
 pytestmark = pytest.mark.skip_in_ha_deployment("another process takes over: test_7_company.py")
 
 
-def test_a_bridge_that_dies_is_said_and_comes_back(operator: Page, demo: Demo) -> None:
+def test_page_reports_bridge_crash_and_recovers(operator: Page, demo: Demo) -> None:
     operator.open()
     operator.expected_errors = {"503"}
-    leader = operator.wait_until("somebody leads", operator.leader)
+    leader = operator.wait_until("a node is the leader", operator.leader)
     demo.process("bridge").kill()
     operator.wait_until(
-        "it is not called live", lambda: not operator.find(".conn .lbl").inner_text().startswith("LIVE")
+        "the status is no longer LIVE", lambda: not operator.find(".conn .lbl").inner_text().startswith("LIVE")
     )
     operator.wait_until_live(20)
     operator.wait_until("the same node leads", lambda: operator.leader() == leader)
@@ -30,31 +30,31 @@ def test_a_bridge_that_dies_is_said_and_comes_back(operator: Page, demo: Demo) -
 
 
 @pytest.mark.thorough
-def test_what_was_before_a_restart_is_still_told(operator: Page, demo: Demo) -> None:
+def test_history_survives_bridge_restart(operator: Page, demo: Demo) -> None:
     operator.open()
     operator.expected_errors = {"503"}
     operator.add_node()
-    dead = operator.any_follower()
-    operator.run_action(operator.node(dead), "Kill", confirm=True)
-    operator.wait_until("its session has expired", lambda: " after " in operator.nodes()[dead]["label"])
-    # It writes all that was heard before it answers.
-    operator.tab.evaluate("fetch('api/history?path=/').then((answer) => answer.text())")
+    killed_node = operator.any_follower()
+    operator.run_action(operator.node(killed_node), "Kill", confirm=True)
+    operator.wait_until("the node's session has expired", lambda: " after " in operator.nodes()[killed_node]["label"])
+    # A history query makes the bridge flush its pending changes.
+    operator.tab.evaluate("fetch('api/history?path=/').then((response) => response.text())")
     demo.process("bridge").kill()
     operator.wait_until(
-        "it is not called live", lambda: not operator.find(".conn .lbl").inner_text().startswith("LIVE")
+        "the status is no longer LIVE", lambda: not operator.find(".conn .lbl").inner_text().startswith("LIVE")
     )
     operator.wait_until_live(20)
-    operator.wait_until("when that was", lambda: " after " in operator.nodes()[dead]["label"])
+    operator.wait_until("the expiry time is shown again", lambda: " after " in operator.nodes()[killed_node]["label"])
     expect(operator.find(".slot-timeline")).not_to_contain_text("silent")
     operator.find(".timeline-modes").get_by_role("button", name="Log").click()
     expect(operator.find(".log")).to_contain_text("deleted")
-    operator.run_action(operator.node(dead), "Dismiss")
+    operator.run_action(operator.node(killed_node), "Dismiss")
 
 
-def test_a_web_process_that_dies_is_said_and_comes_back(operator: Page, demo: Demo) -> None:
+def test_page_reports_web_process_crash_and_recovers(operator: Page, demo: Demo) -> None:
     operator.open()
     operator.expected_errors = {"WebSocket", "ERR_CONNECTION", "500", "502", "503"}
-    leader = operator.wait_until("somebody leads", operator.leader)
+    leader = operator.wait_until("a node is the leader", operator.leader)
     demo.process("web").kill()
     operator.wait_for_status("OFFLINE", 10)
     expect(operator.find(".slot-band")).to_contain_text(re.compile("Offline"))

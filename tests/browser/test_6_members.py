@@ -1,4 +1,4 @@
-"""Servers that come and go from the page: the lab's buttons, and the guided sheet with its refusals."""
+"""Dynamic reconfiguration through the Lab page and the Reconfigure dialog."""
 
 from __future__ import annotations
 
@@ -13,74 +13,76 @@ from tests.support.ensemble import TIMEOUT_SCALE
 pytestmark = [pytest.mark.thorough, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
 
-def members(page: Page) -> list[str]:
-    """The servers of the lab's page, in words."""
-    return [" ".join(words.split()) for words in page.find(".members .member-name").all_inner_texts()]
+def member_labels(page: Page) -> list[str]:
+    return [" ".join(text.split()) for text in page.find(".members .member-name").all_inner_texts()]
 
 
-def test_a_server_is_added_and_removed(operator: Page, demo: Demo) -> None:
+def test_add_and_remove_server(operator: Page, demo: Demo) -> None:
     operator.tab.goto(demo.base_url + "/lab")
-    operator.wait_until("three serve", lambda: len(members(operator)) == 3)
+    operator.wait_until("three servers are listed", lambda: len(member_labels(operator)) == 3)
     operator.button("Add server").click()
     expect(operator.find(".adding", "one is starting and will join")).to_be_visible()
     toast = operator.find(".toasts, .toast").first
     expect(toast).to_contain_text("4 voters, quorum of 3", timeout=40_000 * TIMEOUT_SCALE)
-    follow = operator.wait_until(
-        "the fourth follows", lambda: [w for w in members(operator) if "follower" in w][2:], 10
+    extra_followers = operator.wait_until(
+        "the new server is a follower",
+        lambda: [label for label in member_labels(operator) if "follower" in label][2:],
+        10,
     )
-    number = follow[0].split()[1]
-    assert len(members(operator)) == 4
+    number = extra_followers[0].split()[1]
+    assert len(member_labels(operator)) == 4
     expect(operator.find(".lab-quiet").filter(has_text="4 voters, quorum of 3, fault tolerance 1")).to_be_visible()
     with demo.zookeeper() as client:
         assert f"server.{number}=" in client.get("/zookeeper/config")[0].decode()
     operator.button(f"Remove server {number}").click()
     expect(operator.find("dialog[open]")).to_contain_text("3 voters, quorum of 2, fault tolerance stays at 1")
     operator.find("dialog[open] .btn-grave").click()
-    operator.wait_until("it is gone", lambda: len(members(operator)) == 3, 20)
+    operator.wait_until("the server is removed", lambda: len(member_labels(operator)) == 3, 20)
     operator.wait_until_live(20)
     operator.tab.goto(demo.base_url)
-    operator.wait_until("it is told", lambda: f"server {number} left the ensemble" in operator.headline().lower())
+    operator.wait_until(
+        "the summary reports the removal", lambda: f"server {number} left the ensemble" in operator.headline().lower()
+    )
 
 
 @pytest.fixture
-def sheet_page(open_page: OpenPage, operator_state: StorageState) -> Page:
-    """The page on which an operator changes the members."""
+def servers_page(open_page: OpenPage, operator_state: StorageState) -> Page:
     return open_page(operator_state).open("/servers")
 
 
-def test_the_sheet_shows_what_becomes_of_the_quorum_and_refuses(sheet_page: Page, demo: Demo) -> None:
-    sheet_page.expected_errors |= {"409"}
-    sheet_page.button("Reconfigure…").click()
-    rows = sheet_page.find(".rc-members li")
+def test_reconfigure_dialog_previews_quorum_and_rejects_unreachable_server(servers_page: Page, demo: Demo) -> None:
+    servers_page.expected_errors |= {"409"}
+    servers_page.button("Reconfigure…").click()
+    rows = servers_page.find(".rc-members li")
     expect(rows).to_have_count(3)
-    follower = sheet_page.wait_until(
-        "one follows in sync", lambda: [i for i in range(3) if "is a follower, in sync" in rows.nth(i).inner_text()]
+    follower = servers_page.wait_until(
+        "a follower is in sync", lambda: [i for i in range(3) if "is a follower, in sync" in rows.nth(i).inner_text()]
     )[0]
     rows.nth(follower).get_by_role("button", name="Make observer").click()
-    expect(sheet_page.find(".rc-outcome")).to_contain_text("needs 2 of 2, can lose none")
+    expect(servers_page.find(".rc-outcome")).to_contain_text("needs 2 of 2, can lose none")
     rows.nth(follower).get_by_role("button", name="Make participant").click()
-    sheet_page.button("Add server").click()
-    sheet_page.tab.get_by_label("Host", exact=True).fill("127.0.0.1")
+    servers_page.button("Add server").click()
+    servers_page.tab.get_by_label("Host", exact=True).fill("127.0.0.1")
     for label, port in (("Client port", "1"), ("Quorum port", "2"), ("Election port", "3")):
-        sheet_page.tab.get_by_label(label).fill(port)
-    refusal = sheet_page.find(".note[data-tone=problem]")
-    expect(refusal).to_contain_text(
+        servers_page.tab.get_by_label(label).fill(port)
+    error = servers_page.find(".note[data-tone=problem]")
+    expect(error).to_contain_text(
         "does not respond: no ZooKeeper server on client port", timeout=10_000 * TIMEOUT_SCALE
     )
-    expect(sheet_page.find("dialog[open] button[type=submit]")).to_be_disabled()
-    sheet_page.button("Discard new server").click()
+    expect(servers_page.find("dialog[open] button[type=submit]")).to_be_disabled()
+    servers_page.button("Discard new server").click()
     rows.nth(follower).get_by_role("button", name="Make observer").click()
-    submit = sheet_page.find("dialog[open] button[type=submit]")
+    submit = servers_page.find("dialog[open] button[type=submit]")
     expect(submit).to_be_enabled()
     submit.click()
-    expect(sheet_page.find("dialog[open]")).to_have_count(0, timeout=20_000 * TIMEOUT_SCALE)
-    expect(sheet_page.find(".servers", "no vote")).to_be_visible(timeout=10_000 * TIMEOUT_SCALE)
-    sheet_page.button("Reconfigure…").click()
+    expect(servers_page.find("dialog[open]")).to_have_count(0, timeout=20_000 * TIMEOUT_SCALE)
+    expect(servers_page.find(".servers", "no vote")).to_be_visible(timeout=10_000 * TIMEOUT_SCALE)
+    servers_page.button("Reconfigure…").click()
     rows.nth(follower).get_by_role("button", name="Make participant").click()
-    expect(sheet_page.find(".rc-outcome")).to_contain_text("needs 2 of 3")
+    expect(servers_page.find(".rc-outcome")).to_contain_text("needs 2 of 3")
     expect(submit).to_be_enabled()
     submit.click()
-    expect(sheet_page.find("dialog[open]")).to_have_count(0, timeout=20_000 * TIMEOUT_SCALE)
-    expect(sheet_page.find(".servers", "no vote")).to_have_count(0, timeout=10_000 * TIMEOUT_SCALE)
+    expect(servers_page.find("dialog[open]")).to_have_count(0, timeout=20_000 * TIMEOUT_SCALE)
+    expect(servers_page.find(".servers", "no vote")).to_have_count(0, timeout=10_000 * TIMEOUT_SCALE)
     with demo.zookeeper() as client:
         assert client.get("/zookeeper/config")[0].decode().count(":participant") == 3

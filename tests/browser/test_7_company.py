@@ -1,5 +1,7 @@
-"""People go on working in a company's set-up while one process after the other is killed. ``make test-deployment`` runs
-other browser tests through it too."""
+"""Users keep working in the high-availability deployment while its processes are killed.
+
+``make test-deployment`` also runs the other browser tests against this deployment.
+"""
 
 from __future__ import annotations
 
@@ -25,31 +27,29 @@ pytestmark = [
 
 
 @pytest.fixture
-def company(tmp_path: Path) -> Iterator[HaDeployment]:
-    with HaDeployment(tmp_path, nodes=3) as company:
-        yield company
+def deployment(tmp_path: Path) -> Iterator[HaDeployment]:
+    with HaDeployment(tmp_path, nodes=3) as deployment:
+        yield deployment
 
 
-def person(chromium: Browser, company: HaDeployment, name: str, group: str) -> Page:
-    company.provider.claims = {"sub": name, "preferred_username": name, "groups": [group]}
-    page = Page(chromium.new_context(ignore_https_errors=True, viewport=DESKTOP_VIEWPORT), company.base_url)
+def sign_in_with_sso(chromium: Browser, deployment: HaDeployment, name: str, group: str) -> Page:
+    deployment.provider.claims = {"sub": name, "preferred_username": name, "groups": [group]}
+    page = Page(chromium.new_context(ignore_https_errors=True, viewport=DESKTOP_VIEWPORT), deployment.base_url)
     page.expected_errors |= {"502", "WebSocket", "Failed to load resource", "beforeunload"}
-    page.tab.goto(f"{company.base_url}/login")
+    page.tab.goto(f"{deployment.base_url}/login")
     page.find("a", "Sign in with").click()
     page.wait_until_live()
-    page.errors.clear()  # the way led over the identity provider
+    page.errors.clear()  # Requests to the identity provider were recorded as errors.
     return page
 
 
-def test_people_go_on_working_while_one_process_after_the_other_is_killed(
-    chromium: Browser, company: HaDeployment
-) -> None:
-    ann = person(chromium, company, "ann", "zk-admins")
-    bob = person(chromium, company, "bob", "staff")
+def test_writes_and_live_updates_survive_loss_of_any_process(chromium: Browser, deployment: HaDeployment) -> None:
+    ann = sign_in_with_sso(chromium, deployment, "ann", "zk-admins")
+    bob = sign_in_with_sso(chromium, deployment, "bob", "staff")
     bob.open("/znodes")
     for killed in ("nobody", *WEB_NAMES, *BRIDGE_NAMES):
         if killed != "nobody":
-            company.kill(killed)
+            deployment.kill(killed)
         ann.open(znode_url("/")).button("Create child").click()
         dialog = ann.find("dialog[open]")
         dialog.get_by_label("Name", exact=True).fill(f"without-{killed}")
@@ -57,36 +57,36 @@ def test_people_go_on_working_while_one_process_after_the_other_is_killed(
         expect(bob.row(f"/without-{killed}")).to_be_visible(timeout=15_000 * TIMEOUT_SCALE)
         bob.wait_until_live()
         if killed != "nobody":
-            company.begin(killed)
+            deployment.begin(killed)
     for page in (ann, bob):
         assert not page.errors, page.errors
         page.tab.context.close()
 
 
-def is_done(page: Page, form: Locator, button: str) -> bool:
-    """Send a form. False if the page says that this was not done, or that it does not know."""
+def submit_form(page: Page, form: Locator, button: str) -> bool:
+    """Submit a form. Return False if the UI reports a failure or an unknown outcome."""
     form.get_by_role("button", name=button).click()
-    why = form.locator('.note:is([data-tone="problem"], [data-tone="unknown"])')
-    page.wait_until("the form is closed, or says why not", lambda: why.count() or not form.count(), 30)
+    error_note = form.locator('.note:is([data-tone="problem"], [data-tone="unknown"])')
+    page.wait_until("the form closes or shows an error", lambda: error_note.count() or not form.count(), 30)
     return not form.count()
 
 
-def achieve(what: str, attempt: Callable[[], bool], is_so: Callable[[], object]) -> None:
-    """As a person does whose change gets no answer: look whether it happened, and try again if it did not."""
+def retry_until_applied(description: str, attempt: Callable[[], bool], is_applied: Callable[[], object]) -> None:
+    """Retry a change until it takes effect, and check that the UI never reports a false success."""
     deadline = time.monotonic() + 120 * TIMEOUT_SCALE
-    while not (done := attempt()) and not is_so():
-        assert time.monotonic() < deadline, what
-    assert not done or is_so(), f"{what}: the page called this done"
+    while not (reported_success := attempt()) and not is_applied():
+        assert time.monotonic() < deadline, description
+    assert not reported_success or is_applied(), f"{description}: the UI reported a false success"
 
 
-def test_whole_tasks_are_done_while_processes_are_killed_all_the_time(chromium: Browser, company: HaDeployment) -> None:
-    ann = person(chromium, company, "ann", "zk-admins")
+def test_tasks_complete_while_processes_are_killed_continuously(chromium: Browser, deployment: HaDeployment) -> None:
+    ann = sign_in_with_sso(chromium, deployment, "ann", "zk-admins")
     form = ann.find("dialog[open]")
 
     def create(name: str) -> bool:
         ann.open(znode_url("/")).button("Create child").click()
         form.get_by_label("Name", exact=True).fill(name)
-        return is_done(ann, form, "Create")
+        return submit_form(ann, form, "Create")
 
     def edit(name: str) -> bool:
         ann.open(znode_url(f"/{name}")).find(".insp .zn-edit", "Edit").click()
@@ -94,36 +94,42 @@ def test_whole_tasks_are_done_while_processes_are_killed_all_the_time(chromium: 
         ann.tab.keyboard.press("ControlOrMeta+a")
         ann.tab.keyboard.type("saved")
         form.get_by_role("button", name="Review").click()
-        return is_done(ann, form, "Save")
+        return submit_form(ann, form, "Save")
 
     def kill(node: str) -> bool:
         ann.open().run_action(ann.node(node), "Kill", confirm=True)
-        refused = ann.find('.toast:is([data-tone="problem"], [data-tone="unknown"])')
+        error_toast = ann.find('.toast:is([data-tone="problem"], [data-tone="unknown"])')
         ann.wait_until(
-            "it is dead, or the page says why not", lambda: node in ann.nodes_in_state("dead") or refused.count(), 30
+            "the node is dead or an error is shown",
+            lambda: node in ann.nodes_in_state("dead") or error_toast.count(),
+            30,
         )
-        return not refused.count()
+        return not error_toast.count()
 
-    def play() -> bool:
+    def run_scenario() -> bool:
         ann.open("/lab").find(".scenario-wish input").uncheck()
-        run = ann.button("Run: Znode types")
-        expect(run).to_be_enabled(timeout=60_000 * TIMEOUT_SCALE)
-        run.click()
-        expect(run).to_be_enabled(timeout=60_000 * TIMEOUT_SCALE)
+        run_button = ann.button("Run: Znode types")
+        expect(run_button).to_be_enabled(timeout=60_000 * TIMEOUT_SCALE)
+        run_button.click()
+        expect(run_button).to_be_enabled(timeout=60_000 * TIMEOUT_SCALE)
         return ann.find('.play[data-state="passed"]', "Znode types").count() > 0
 
-    with company.restarting_processes() as killed, company.zookeeper() as client:
-        ann.wait_until("a scenario that no killed bridge ends", play, 120)
+    with deployment.restarting_processes() as killed, deployment.zookeeper() as client:
+        ann.wait_until("a scenario passes uninterrupted", run_scenario, 120)
         for number in count():
             name = f"task-{number}"
-            achieve("a new znode", lambda name=name: create(name), lambda name=name: client.exists(f"/{name}"))
-            achieve("new data", lambda name=name: edit(name), lambda name=name: client.get(f"/{name}")[0] == b"saved")
+            retry_until_applied(
+                "create a znode", lambda name=name: create(name), lambda name=name: client.exists(f"/{name}")
+            )
+            retry_until_applied(
+                "edit a znode", lambda name=name: edit(name), lambda name=name: client.get(f"/{name}")[0] == b"saved"
+            )
             ann.open().tab.keyboard.press("/")
             ann.tab.get_by_role("combobox", name="Search znodes").fill(name)
             expect(ann.find(".found")).to_have_count(1)
             if {*WEB_NAMES, *BRIDGE_NAMES} <= set(killed):
                 break
-        achieve("the end of a node", lambda: kill("node-1"), lambda: not company.is_running("node-1"))
+        retry_until_applied("kill a node", lambda: kill("node-1"), lambda: not deployment.is_running("node-1"))
     ann.wait_until_live()
     assert not ann.errors, ann.errors
     ann.tab.context.close()
