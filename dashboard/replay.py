@@ -33,7 +33,7 @@ ALLOWED_HOST_PATTERN = re.compile(r"(127\.0\.0\.1|localhost|\[::1\])(:[0-9]+)?",
 DAMAGED_MESSAGE = "The recording is damaged or was modified. Download it again."
 
 
-class InvalidRecording(Exception):
+class InvalidRecordingError(Exception):
     """The file cannot be replayed. The message is meant for the user."""
 
 
@@ -51,25 +51,25 @@ def read_data(path: Path) -> str:
     """Return the validated data of a recording file, to be embedded in the installed page.
 
     Raises:
-        InvalidRecording: The file is not a complete recording of this version, or exceeds a size limit.
+        InvalidRecordingError: The file is not a complete recording of this version, or exceeds a size limit.
         OSError: The file cannot be read.
     """
     with path.open("rb") as file:
         content = file.read(MAX_FILE_BYTES + 1)
     if len(content) > MAX_FILE_BYTES:
-        raise InvalidRecording(f"The file is larger than the limit of {MAX_FILE_BYTES // 1_000_000} MB.")
+        raise InvalidRecordingError(f"The file is larger than the limit of {MAX_FILE_BYTES // 1_000_000} MB.")
     data = content.partition(DATA_START_TAG)[2].partition(DATA_END_TAG)[0]
     lines = (match[0] for match in re.finditer(rb"\S+", data))
     header_line = next(lines, None)
     if header_line is None:
-        raise InvalidRecording("The file is not a Zooscope recording.")
+        raise InvalidRecordingError("The file is not a Zooscope recording.")
     if not data.rstrip().endswith(b"\n" + recording_file.END_MARKER.encode()):
-        raise InvalidRecording("The recording is incomplete. Download it again.")
+        raise InvalidRecordingError("The recording is incomplete. Download it again.")
 
     decoder = _RecordDecoder()
     header, encoded_header = decoder.decode(header_line, _Header)
     if header.version != recording_file.VERSION:
-        raise InvalidRecording(
+        raise InvalidRecordingError(
             f"The recording was made by Zooscope {header.version[:40]!r}, but this is {recording_file.VERSION!r}. "
             "Replay it with the version that made it."
         )
@@ -79,7 +79,7 @@ def read_data(path: Path) -> str:
         _, encoded_segment = decoder.decode(match[3], _Frames)
         output.append(f"{int(match[1])},{int(match[2])},{encoded_segment}")
     if line != recording_file.END_MARKER.encode() or next(lines, None) is not None:
-        raise InvalidRecording(DAMAGED_MESSAGE)
+        raise InvalidRecordingError(DAMAGED_MESSAGE)
     return "".join(output) + recording_file.END_MARKER
 
 
@@ -95,7 +95,7 @@ class _RecordDecoder:
             compressed = base64.b64decode(line, validate=True)
             record = msgspec.json.decode(self._decompress(compressed), type=record_type)
         except (ValueError, zlib.error, msgspec.DecodeError, RecursionError):
-            raise InvalidRecording(DAMAGED_MESSAGE) from None
+            raise InvalidRecordingError(DAMAGED_MESSAGE) from None
         return record, recording_file.encode_line(compressed)
 
     def _decompress(self, compressed: bytes) -> bytes:
@@ -103,9 +103,9 @@ class _RecordDecoder:
         decompressor = zlib.decompressobj(wbits=16 + zlib.MAX_WBITS)  # The offset selects the gzip format.
         content = decompressor.decompress(compressed, limit_bytes + 1)
         if len(content) > limit_bytes:
-            raise InvalidRecording("The recording is too large when decompressed. Save a shorter time range.")
+            raise InvalidRecordingError("The recording is too large when decompressed. Save a shorter time range.")
         if not decompressor.eof or decompressor.unused_data:
-            raise InvalidRecording(DAMAGED_MESSAGE)
+            raise InvalidRecordingError(DAMAGED_MESSAGE)
         self._remaining_bytes -= len(content)
         return content
 

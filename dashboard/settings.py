@@ -158,18 +158,18 @@ DATABASES = {
     )
 }
 
-# Who is asking. Two demos on one host share a cookie jar (ports do not divide it), so names tell them apart.
-_MARK = hashlib.sha256((URL or str(RUN)).encode()).hexdigest()[:8]
+# Browsers share cookies between the ports of a host, so each instance needs its own cookie names.
+_COOKIE_SUFFIX = hashlib.sha256((URL or str(RUN)).encode()).hexdigest()[:8]
 FAR_ORIGINS = [origin for origin in ORIGINS if not _is_loopback(urlsplit(origin).hostname or "")]
-# Many proxies send the address at which they reach this process as the host. Often it is on this machine.
+# Many proxies set the Host header to this process's address, which is often a loopback address.
 ALLOWED_HOSTS = sorted({"127.0.0.1", "localhost", *(urlsplit(origin).hostname or "" for origin in ORIGINS)})
 ALLOWED_HOSTS = [f"[{host}]" if ":" in host else host for host in ALLOWED_HOSTS]
 CSRF_TRUSTED_ORIGINS = ORIGINS
 SECURE_COOKIES = any(origin.startswith("https:") for origin in ORIGINS) and all(
     origin.startswith("https:") for origin in FAR_ORIGINS
 )
-SESSION_COOKIE_NAME = f"zooscope_{_MARK}"
-DEVICE_COOKIE_NAME = f"zooscope_device_{_MARK}"
+SESSION_COOKIE_NAME = f"zooscope_{_COOKIE_SUFFIX}"
+DEVICE_COOKIE_NAME = f"zooscope_device_{_COOKIE_SUFFIX}"
 COOKIE_PATH = PREFIX or "/"
 SESSION_COOKIE_PATH = COOKIE_PATH
 SESSION_COOKIE_AGE = 12 * 3600
@@ -192,18 +192,18 @@ AUTH_PASSWORD_VALIDATORS = [
         ("NumericPasswordValidator", {}),
     )
 ]
-CSRF_COOKIE_NAME = f"zooscope_csrf_{_MARK}"
+CSRF_COOKIE_NAME = f"zooscope_csrf_{_COOKIE_SUFFIX}"
 CSRF_COOKIE_PATH = COOKIE_PATH
 CSRF_COOKIE_HTTPONLY = True
 CSRF_COOKIE_SAMESITE = "Lax"
 CSRF_COOKIE_SECURE = SECURE_COOKIES
 CSRF_FAILURE_VIEW = "dashboard.core.errors.csrf_failure"
 
-# What a page may do
+# Security headers
 CONTENT_SECURITY_POLICY = {
     "DIRECTIVES": {
         "default-src": [SELF],
-        # Older Safari does not read 'self' as covering ws://.
+        # Older versions of Safari do not match WebSocket URLs against 'self'.
         "connect-src": [SELF, *(origin.replace("http", "ws", 1) for origin in ORIGINS)],
         "img-src": [SELF, "data:"],
         "object-src": [NONE],
@@ -216,19 +216,19 @@ SECURE_CONTENT_TYPE_NOSNIFF = True
 SECURE_REFERRER_POLICY = "same-origin"
 SECURE_CROSS_ORIGIN_OPENER_POLICY = "same-origin"
 
-# Bodies of requests. Django holds none that is larger than the largest, and the middleware none than its address takes.
+# Request body limits in bytes. Django enforces the largest one, and `body_limit_middleware` the one for each endpoint.
 MAX_BODY = 65_536
 MAX_BODIES = {
     # 1 MB of data takes 2.1 MB in hex.
     "/api/znodes": 2_500_000,
     "/api/decode": 2_500_000,
 }
+# Endpoints whose body is a file, which is written to disk.
 UPLOADS = frozenset({"/api/jobs/import", "/api/jobs/diff-file"})
-"""Addresses with a file as the body, which is written to the disk."""
 MAX_UPLOAD = _general.max_upload_bytes
 DATA_UPLOAD_MAX_MEMORY_SIZE = max(MAX_BODY, *MAX_BODIES.values())
 
-# The front end: vite writes it to static/dist with a hash in each name below assets/.
+# Vite builds the front end into static/dist. File names under assets/ contain a content hash.
 STATIC_URL = f"{PREFIX}/static/"
 STATIC_ROOT = BASE_DIR / "static" / "dist" if IS_CHECKOUT else PACKAGE_DIR / "static"
 
@@ -253,35 +253,35 @@ LOGGING = {
     },
     "loggers": {
         "django": {"handlers": [], "propagate": True},
-        # Names a setting of Django's. `dashboard.core.errors` names ours.
+        # This logger's message refers to ALLOWED_HOSTS. `dashboard.core.errors` logs Zooscope's setting instead.
         "django.security.DisallowedHost": {"level": "CRITICAL"},
     },
 }
 
 
-_TOKEN = re.compile(r"(/(?:login/link|invite|phone)/|\bzs_)[^\s?#'\"<>]+")
+_TOKEN_PATTERN = re.compile(r"(/(?:login/link|invite|phone)/|\bzs_)[^\s?#'\"<>]+")
 
 
 class MaskTokens(logging.Filter):
-    """Removes the tokens of login and invite links from URLs, API tokens from everything, and the
-    tracebacks of refused requests."""
+    """Mask link tokens and API tokens in log messages, and drop the tracebacks of rejected requests."""
 
     def filter(self, record: logging.LogRecord) -> bool:
         if record.name.startswith("django.security"):
-            record.exc_info = None  # refused by design: where in the code tells nobody anything
-        line = record.getMessage()
-        masked = _TOKEN.sub(r"\1…", line)
-        if masked != line:
-            record.msg, record.args = masked, None
+            record.exc_info = None  # The rejection is intentional, so its traceback is only noise.
+        message = record.getMessage()
+        masked = _TOKEN_PATTERN.sub(r"\1…", message)
+        if masked != message:
+            record.msg = masked
+            record.args = None
         return True
 
 
 class JsonLines(logging.Formatter):
-    """Makes a JSON object on one line of each record, for programs that collect logs."""
+    """Format each record as a single-line JSON object, for log collectors."""
 
     def format(self, record: logging.LogRecord) -> str:
-        at = datetime.fromtimestamp(record.created, UTC).isoformat(timespec="milliseconds")
-        line = {"time": at, "level": record.levelname, "logger": record.name, "message": record.getMessage()}
+        timestamp = datetime.fromtimestamp(record.created, UTC).isoformat(timespec="milliseconds")
+        fields = {"time": timestamp, "level": record.levelname, "logger": record.name, "message": record.getMessage()}
         if record.exc_info:
-            line["exception"] = self.formatException(record.exc_info)
-        return json.dumps(line)
+            fields["exception"] = self.formatException(record.exc_info)
+        return json.dumps(fields)

@@ -47,8 +47,10 @@ handler500 = "dashboard.core.errors.server_error"
 
 
 def validate_prefix(prefix: str) -> None:
-    """Raise `ImproperlyConfigured` if the path of ZOOSCOPE_URL begins like an address of Zooscope's own, because then
-    nobody could tell whether a proxy has removed it."""
+    """Raise `ImproperlyConfigured` if the path of ZOOSCOPE_URL starts like one of Zooscope's own routes.
+
+    Such a prefix would make it impossible to detect whether a reverse proxy has stripped it.
+    """
     first_segment = prefix.removeprefix("/").partition("/")[0]
     paths = [*health.HEALTH_VIEWS, *(f"/{route.pattern}" for route in urlpatterns)]
     reserved_segments = {"c", "live", "static", *(page.split("/")[1] for page in paths)}

@@ -34,15 +34,14 @@ def mask_digest(ace: AclEntry) -> AclEntry:
 
 
 def describe_entry(ace: AclEntry) -> str:
-    """Return a sentence such as "User bob (digest) can read and write." """
+    """Return a sentence that describes the entry, such as "User bob (digest) can read and write"."""
     return f"{_describe_identity(ace)} {_describe_permissions(ace.perms)}."
 
 
 def parse_entry(scheme: str, id: str, perms: str, user: str | None, password: str | None, position: int) -> AclEntry:
     """Validate an entry from a request, and replace its password with a digest.
 
-    Args:
-        position: The entry's number in error messages, starting at 1.
+    ``position`` is the entry's number in error messages, starting at 1.
 
     Raises:
         InvalidAclError: The entry is invalid.

@@ -38,6 +38,7 @@ def get_client_address(peer: str, forwarded: Iterable[bytes], proxies: Sequence[
     Args:
         peer: The address of the connection, or "" for a Unix socket, which only a local proxy can open.
         forwarded: The values of all X-Forwarded-For headers. They are ignored unless ``peer`` is a trusted proxy.
+        proxies: The networks of the trusted proxies.
     """
     entries = [entry.decode("latin1") for header in forwarded for entry in header.split(b",")]
     while entries and (not peer or is_trusted(peer, proxies)):

@@ -63,6 +63,7 @@ def load_clusters(environ: Mapping[str, str], title: str, socket: Path, state_di
     """Load the clusters from the ZOOSCOPE_CONFIG file, or a single cluster from environment variables.
 
     Args:
+        environ: The environment variables.
         title: The title of the single cluster.
         socket: The bridge socket of the single cluster.
         state_dir: The default directory for the bridge sockets of clusters in the file.
@@ -88,8 +89,7 @@ def reject_variables_beside_file(environ: Mapping[str, str]) -> None:
 def resolve_redis_url(cluster: Cluster, file: str = "") -> Cluster:
     """Return ``cluster`` with ``redis_url`` read from its variable or file.
 
-    Args:
-        file: The configuration file to name in errors. Defaults to ZOOSCOPE_CONFIG.
+    ``file`` is the configuration file to name in errors. It defaults to ZOOSCOPE_CONFIG.
 
     Raises:
         ConfigError: The URL is unreadable or invalid, or the redis package is missing.

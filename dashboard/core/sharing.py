@@ -2,12 +2,12 @@
 
 1. While there is capacity, every request gets a slot. The last quarter is reserved for users who can write.
 2. At capacity, the user with the most slots loses one to a user with fewer.
-3. If all users have about the same number, a user at the IP address with the most users loses one, because one person
-   can sign in many times. An address alone is no reason to reject anyone: a class or a company may share it.
+3. If all users have about the same number, a user at the IP address with the most users loses one, because a client
+   can sign in many times. An address alone is no reason to reject anyone: a class or an organization may share it.
 
 Users who can write never lose a slot to users who cannot.
 
-Viewers who open the invite link from one address within a few seconds may all be the same person, so they count as one
+Viewers who open the invite link from one address within a few seconds may all be the same client, so they count as one
 claimant (see `dashboard.accounts.viewers`). When that claimant is at its limit, the login with the most slots loses one
 to a login with fewer.
 """

@@ -59,15 +59,15 @@ class ClusterBoard:
 
     def get_titles(self, visible: Collection[str]) -> list[ClusterTitle]:
         """Return the titles of the visible clusters, or an empty list if there is only one."""
-        found = [title for title in self._titles if title.name in visible]
-        return found if len(found) > 1 else []
+        titles = [title for title in self._titles if title.name in visible]
+        return titles if len(titles) > 1 else []
 
     def get_states(self, visible: Collection[str]) -> dict[str, ClusterCondition]:
         """Return the status of the visible clusters, and start their hubs if necessary."""
-        found = {title.name: self._hubs[title.name] for title in self.get_titles(visible)}
-        for hub in found.values():
+        hubs = {title.name: self._hubs[title.name] for title in self.get_titles(visible)}
+        for hub in hubs.values():
             hub.start()
-        return {name: hub.get_condition() for name, hub in found.items()}
+        return {name: hub.get_condition() for name, hub in hubs.items()}
 
 
 class CachedTopic:
@@ -123,7 +123,9 @@ class Hub:
     """The topics, browser connections and bridge calls of one cluster, bound to the first event loop that uses it."""
 
     def __init__(self, cluster: Cluster, board: ClusterBoard | None = None) -> None:
-        self._name, self._board, self.counters = cluster.name, board or ClusterBoard(), HubCounters()
+        self._name = cluster.name
+        self._board = board or ClusterBoard()
+        self.counters = HubCounters()
         self._bridge = BridgeConnection(cluster, self._on_frame, self._on_bridge_state)
         self._tasks: list[asyncio.Task[None]] = []
         self._browsers: set[BrowserConnection] = set()
@@ -147,8 +149,8 @@ class Hub:
             if self._board.has_multiple_clusters:
                 self._cache.setdefault(STATUS_TOPIC, CachedTopic())
                 self._bridge.subscribe(STATUS_TOPIC)
-            works = (self._bridge.run(), self._tick_forever(), self._report_awake_phones())
-            self._tasks = [asyncio.create_task(work) for work in works]
+            coroutines = (self._bridge.run(), self._tick_forever(), self._report_awake_phones())
+            self._tasks = [asyncio.create_task(work) for work in coroutines]
 
     async def stop(self) -> None:
         for task in self._tasks:
@@ -202,8 +204,8 @@ class Hub:
 
     def get_bridge_addresses(self) -> dict[str, str]:
         """Return the state of each bridge by address, or nothing if there is only one bridge."""
-        found = self._bridge.addresses
-        return found if len(found) > 1 else {}
+        states = self._bridge.addresses
+        return states if len(states) > 1 else {}
 
     @property
     def browser_count(self) -> int:
@@ -211,19 +213,21 @@ class Hub:
 
     async def fetch_topics(self, keys: Sequence[str], timeout_seconds: float) -> dict[str, Json]:
         """Return the topic values that arrive within the timeout, or none if the bridge is not up."""
-        end = time.monotonic() + timeout_seconds
+        deadline = time.monotonic() + timeout_seconds
         self.start()
         for key in keys:
             topic = self._cache.get(key) or self._open_topic(key)
             if not topic.subscribers and not self._is_pinned(key):
                 topic.unused_since = time.monotonic()
         while True:
-            found = {key: self._cache.get(key) for key in keys}
-            known = {key: one.value for key, one in found.items() if one is not None and one.value is not None}
-            late = time.monotonic() >= end
-            if self._bridge.state == "up" and (late or len(known) == len(keys)):
-                return known
-            if late or (self._bridge.is_state_known and self._bridge.state != "up"):
+            topics = {key: self._cache.get(key) for key in keys}
+            values = {
+                key: cached.value for key, cached in topics.items() if cached is not None and cached.value is not None
+            }
+            is_past_deadline = time.monotonic() >= deadline
+            if self._bridge.state == "up" and (is_past_deadline or len(values) == len(keys)):
+                return values
+            if is_past_deadline or (self._bridge.is_state_known and self._bridge.state != "up"):
                 return {}
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
@@ -296,16 +300,18 @@ class Hub:
         pool = self._get_slots(key)
         if pool.count_held(claimant) and not pool.has_capacity(claimant):
             # First evict the user's oldest topic that is only cached.
-            closed = (
-                one for one in pool if pool.get_holder(one) == claimant and self._cache[one].unused_since is not None
+            unused_keys = (
+                held
+                for held in pool
+                if pool.get_holder(held) == claimant and self._cache[held].unused_since is not None
             )
-            if (oldest := next(closed, None)) is not None:
+            if (oldest := next(unused_keys, None)) is not None:
                 self._close_topic(oldest)
         try:
             evicted = pool.acquire(key, claimant)
-        except CapacityError as full:
+        except CapacityError as error:
             raise InvalidTopicError(
-                _USER_SUBSCRIPTION_LIMIT if full.user_limit_reached else _SERVER_SUBSCRIPTION_LIMIT
+                _USER_SUBSCRIPTION_LIMIT if error.user_limit_reached else _SERVER_SUBSCRIPTION_LIMIT
             ) from None
         if evicted is not None:
             self._fail_topic(evicted, _encode(ErrorFrame(_SUBSCRIPTION_EVICTED, evicted)))
@@ -363,29 +369,35 @@ class Hub:
             topic = self._cache.get(frame.topic)
             if topic is not None:
                 assert isinstance(frame.data, dict)
-                topic.value, topic.epoch, topic.seq, topic.snapshot = frame.data, frame.epoch, frame.seq, text
+                topic.value = frame.data
+                topic.epoch = frame.epoch
+                topic.seq = frame.seq
+                topic.snapshot = text
                 self._broadcast(frame.topic, topic, text)
         elif isinstance(frame, Heartbeat):
-            self._clock_offset_ms, self._remote_browser_count = frame.at - time.time() * 1000, frame.viewers
+            self._clock_offset_ms = frame.at - time.time() * 1000
+            self._remote_browser_count = frame.viewers
         elif isinstance(frame, Limits):
             self._apply_user_limits(frame.users)
         elif isinstance(frame, Hello):
             self._apply_user_limits({})
             self._clock_offset_ms = frame.at - time.time() * 1000
-            known, self._bridge_hello = self._bridge_hello, frame
+            previous_hello = self._bridge_hello
+            self._bridge_hello = frame
             # The cached values are from the previous connection. The bridge sends new snapshots.
             for topic in self._cache.values():
-                topic.value, topic.snapshot = None, ""
-            if known.run != frame.run:
+                topic.value = None
+                topic.snapshot = ""
+            if previous_hello.run != frame.run:
                 for browser in self._browsers:
                     self.send_hello(browser)
         elif isinstance(frame, ErrorFrame):
             self._on_topic_error(frame, text)
 
-    def _apply_user_limits(self, people: dict[str, QuotaUsage]) -> None:
+    def _apply_user_limits(self, limits_by_user: dict[str, QuotaUsage]) -> None:
         """Apply the limits of users who have reached their quota across all web processes."""
-        for at, pool in enumerate((self._browser_slots, self._topic_slots, self._search_slots)):
-            pool.user_limits = {name: places[at] for name, places in people.items()}
+        for index, pool in enumerate((self._browser_slots, self._topic_slots, self._search_slots)):
+            pool.user_limits = {name: limits[index] for name, limits in limits_by_user.items()}
         for browser in self._browser_slots.trim():
             self._evict(browser)
         for key in (*self._topic_slots.trim(), *self._search_slots.trim()):
@@ -393,11 +405,11 @@ class Hub:
 
     def _get_usage(self) -> dict[str, QuotaUsage]:
         """Return each user's connections, topics and searches in this process."""
-        found: dict[str, list[int]] = {}
-        for at, pool in enumerate((self._browser_slots, self._topic_slots, self._search_slots)):
-            for claimant, places in pool.counts.items():
-                found.setdefault(claimant.name, [0, 0, 0])[at] = places
-        return {name: (pages, topics, searches) for name, (pages, topics, searches) in found.items()}
+        usage: dict[str, list[int]] = {}
+        for index, pool in enumerate((self._browser_slots, self._topic_slots, self._search_slots)):
+            for claimant, count in pool.counts.items():
+                usage.setdefault(claimant.name, [0, 0, 0])[index] = count
+        return {name: (connections, topics, searches) for name, (connections, topics, searches) in usage.items()}
 
     def _on_delta(self, frame: Delta, text: str) -> None:
         topic = self._cache.get(frame.topic)
@@ -405,11 +417,14 @@ class Hub:
             return
         if (frame.epoch, frame.seq) != (topic.epoch, topic.seq + 1):
             logger.error("Topic %s skipped from seq %d to %d", frame.topic[:200], topic.seq, frame.seq)
-            topic.value, topic.snapshot = None, ""
+            topic.value = None
+            topic.snapshot = ""
             self._bridge.subscribe(frame.topic, topic.priority)
             return
         assert isinstance(frame.patch, dict)
-        topic.value, topic.seq, topic.snapshot = apply_patch(topic.value, frame.patch), frame.seq, ""
+        topic.value = apply_patch(topic.value, frame.patch)
+        topic.seq = frame.seq
+        topic.snapshot = ""
         self._broadcast(frame.topic, topic, text)
 
     def _on_topic_error(self, frame: ErrorFrame, text: str) -> None:
@@ -476,8 +491,8 @@ class Hub:
         """Send heartbeats, expire unused topics, and close browsers that stopped acknowledging."""
         self._send_heartbeats(now)
         for key, topic in list(self._cache.items()):
-            grace = CHILDREN_GRACE_SECONDS if key.startswith("children?") else TOPIC_GRACE_SECONDS
-            if topic.unused_since is not None and now - topic.unused_since > grace:
+            grace_seconds = CHILDREN_GRACE_SECONDS if key.startswith("children?") else TOPIC_GRACE_SECONDS
+            if topic.unused_since is not None and now - topic.unused_since > grace_seconds:
                 self._close_topic(key)
         for browser in self._browsers:
             if browser.seconds_without_ack(now) > ACK_TIMEOUT_SECONDS and not browser.is_closing:
@@ -495,26 +510,26 @@ class Hub:
         return key == STATUS_TOPIC and self._board.has_multiple_clusters
 
     def _encode_heartbeat(self, visible: Collection[str], role: str) -> str:
-        beat = Heartbeat(
+        heartbeat = Heartbeat(
             self.now_ms(),
             self._bridge.state,
             self._bridge_state_since_ms,
             viewers=len(self._browsers) + self._remote_browser_count,
             states=self._board.get_states(visible),
             command="" if self._bridge_hello.run else f"{CLI_COMMAND} bridge --cluster {self._name}",
-            bridges_down=[at for at, state in self.get_bridge_addresses().items() if state == "down"]
+            bridges_down=[address for address, state in self.get_bridge_addresses().items() if state == "down"]
             if role == "admin"
             else [],
         )
-        return _encode(beat)
+        return _encode(heartbeat)
 
     def _send_heartbeats(self, now: float) -> None:
         self._bridge.report_presence(len(self._browsers), self._get_usage())
         if not self._bridge.is_state_known:
             return
         texts = {
-            kind: self._encode_heartbeat(*kind)
-            for kind in {(browser.clusters, browser.role) for browser in self._browsers}
+            audience: self._encode_heartbeat(*audience)
+            for audience in {(browser.clusters, browser.role) for browser in self._browsers}
         }
         for browser in self._browsers:
             browser.push(texts[browser.clusters, browser.role], now)

@@ -1,4 +1,4 @@
-"""Finds the running Zooscope for commands that people type beside it."""
+"""The base class of commands that work on the state of an existing Zooscope instance."""
 
 import os
 import sys
@@ -12,20 +12,20 @@ from zkbridge.launcher.run_dir import find_web_dirs
 
 
 class RunCommand(ZooscopeCommand):
-    """Uses the run in ZOOSCOPE_STATE_DIR, or the only one in ZOOSCOPE_HOME that is running or kept."""
+    """A command that uses the instance in ZOOSCOPE_STATE_DIR, or else the only instance in ZOOSCOPE_HOME."""
 
     # These commands do not see the file given to `serve --config`, so they cannot tell which variables it refers to.
     checks_environment = False
 
     def execute(self, *arguments: Any, **options: Any) -> str | None:
         if "ZOOSCOPE_STATE_DIR" not in os.environ:
-            found, running = find_web_dirs(settings.HOME)
-            if len(found) > 1:
-                listed = "\n".join(f"  ZOOSCOPE_STATE_DIR={path}" for path in found)
-                state = "running" if running else "stopped"
-                raise CommandError(f"Found several {state} Zooscope instances. Select one by setting:\n{listed}")
-            if found:
-                # Settings are read once, so this starts again with the right ones.
-                environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(found[0])}
+            state_dirs, is_running = find_web_dirs(settings.HOME)
+            if len(state_dirs) > 1:
+                choices = "\n".join(f"  ZOOSCOPE_STATE_DIR={path}" for path in state_dirs)
+                state = "running" if is_running else "stopped"
+                raise CommandError(f"Found several {state} Zooscope instances. Select one by setting:\n{choices}")
+            if state_dirs:
+                # Django has already loaded its settings, so the command must restart to use this directory.
+                environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(state_dirs[0])}
                 os.execve(sys.executable, [sys.executable, *sys.orig_argv[1:]], environment)  # noqa: S606
         return super().execute(*arguments, **options)

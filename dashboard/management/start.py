@@ -1,4 +1,4 @@
-"""For commands that start everything and keep running: a run directory, an address, and a site."""
+"""The base class and shared options of the commands that start a dashboard or a bridge."""
 
 from __future__ import annotations
 
@@ -46,43 +46,42 @@ from zkbridge.zookeeper.tls import TlsContext
 DEFAULT_HOST = "127.0.0.1"
 DEFAULT_PORT = 8000
 
-Maker = Callable[[run_dir.RunDirectory, site.Address, Terminal], site.Site]
+SiteFactory = Callable[[run_dir.RunDirectory, site.Address, Terminal], site.Site]
 
 
 class SiteCommand(ZooscopeCommand):
-    """Runs the site from `prepare`. If it cannot start, it prints one line and ends with code 2."""
+    """A command that runs a site until it is stopped. Startup errors are printed as one line, with exit status 2."""
 
-    kind = ""
-    """The beginning of the names of its run directories."""
-    keeps = False
-    """Whether people and the audit log are kept after the run."""
+    run_dir_prefix = ""
+    # Whether users and the audit log persist across runs.
+    has_persistent_state = False
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_address_arguments(parser)
 
-    def prepare(self, **_: Any) -> Maker:
-        """Check all options, before anything is created or ended."""
+    def prepare(self, **_: Any) -> SiteFactory:
+        """Validate all options and return the site's factory, before any file is created or process is stopped."""
         raise NotImplementedError
 
     def handle(self, *, host: str, port: str, **arguments: Any) -> None:
         terminal = Terminal()
         try:
             if settings.PREFIX:
-                from dashboard import urls  # it loads the whole API, which takes a while
+                from dashboard import urls  # Imported late, because loading the whole API is slow.
 
                 urls.validate_prefix(settings.PREFIX)
-            make = self.prepare(**arguments)
+            create_site = self.prepare(**arguments)
             requested_port = read_port(port)
             # Users and tokens are stored per port, so falling back from a chosen port would appear to lose them.
-            is_port_fixed = self.keeps and (options.read_text("--port", port) or settings.URL)
-            named = settings.ORIGINS if settings.URL or os.environ.get("ZOOSCOPE_ORIGINS") else ()
-            run, ended = run_dir.create(settings.HOME, self.kind)
+            is_port_fixed = self.has_persistent_state and (options.read_text("--port", port) or settings.URL)
+            configured_origins = settings.ORIGINS if settings.URL or os.environ.get("ZOOSCOPE_ORIGINS") else ()
+            run, stopped_processes = run_dir.create(settings.HOME, self.run_dir_prefix)
             try:
-                # Only now: the processes that an earlier run left hold the port that people have the links of.
+                # Listen only after create() has stopped leftover processes, which may hold the port of existing links.
                 address = site.listen(
-                    read_host(host), requested_port, terminal, named, allow_next_port=not is_port_fixed
+                    read_host(host), requested_port, terminal, configured_origins, allow_next_port=not is_port_fixed
                 )
-                if self.keeps:
+                if self.has_persistent_state:
                     run.use_persistent_state(address.port)
             except (site.StartupError, run_dir.DataDirectoryError):
                 run.remove()
@@ -96,11 +95,11 @@ class SiteCommand(ZooscopeCommand):
         ) as error:
             self.stderr.write(str(error))
             raise SystemExit(2) from None
-        if ended:
-            terminal.print_line(f"  Stopped {len(ended)} processes left over from a previous run.")
+        if stopped_processes:
+            terminal.print_line(f"  Stopped {len(stopped_processes)} processes left over from a previous run.")
 
         async def main() -> int:
-            return await make(run, address, terminal).run()
+            return await create_site(run, address, terminal).run()
 
         raise SystemExit(asyncio.run(main()))
 
@@ -174,7 +173,7 @@ def read_trace_port(flag_value: str) -> int:
     return options.read_integer("--trace-port", flag_value, options.PORT_RANGE, site.DEFAULT_TRACE_PORT)
 
 
-def one(
+def build_cluster(
     *,
     zookeeper: str,
     name: str,
@@ -186,32 +185,38 @@ def one(
     allow_changes: bool = False,
     **_: Any,
 ) -> Cluster:
-    """The cluster from the options and the environment. Raise `ConfigError`, `ConnectStringError` or `OptionError`."""
-    where = connect_string.parse_connect_string(zookeeper)
-    kept = options.parse_integer("--preview-bytes", preview_bytes, PREVIEW_BYTES_RANGE) if preview_bytes else None
-    title = (name or os.environ.get("ZOOSCOPE_NAME", "").strip() or format_address(*where.servers[0]))[:60]
-    found = replace(from_variables(os.environ, title, str(Path.cwd())), zookeeper=zookeeper)
-    if kept is not None:
-        found = replace(found, preview_bytes=kept)
+    """Build a single cluster from flags and environment variables.
+
+    Raises:
+        ConfigError, ConnectStringError, OptionError: A value is invalid.
+    """
+    first_server = connect_string.parse_connect_string(zookeeper).servers[0]
+    preview_size = (
+        options.parse_integer("--preview-bytes", preview_bytes, PREVIEW_BYTES_RANGE) if preview_bytes else None
+    )
+    title = (name or os.environ.get("ZOOSCOPE_NAME", "").strip() or format_address(*first_server))[:60]
+    cluster = replace(from_variables(os.environ, title, str(Path.cwd())), zookeeper=zookeeper)
+    if preview_size is not None:
+        cluster = replace(cluster, preview_bytes=preview_size)
     if history_dir:
-        found = replace(found, history_dir=str(Path(history_dir).absolute()))
+        cluster = replace(cluster, history_dir=str(Path(history_dir).absolute()))
     if history_size_mb:
-        size = (
+        size_mb = (
             0
             if history_size_mb == "0"
             else options.parse_integer("--history-size-mb", history_size_mb, HISTORY_SIZE_MB_RANGE)
         )
-        found = replace(found, history_size_mb=size)
+        cluster = replace(cluster, history_size_mb=size_mb)
     if history_retention_days:
         days = options.parse_integer("--history-retention-days", history_retention_days, RETENTION_DAYS_RANGE)
-        found = replace(found, history_retention_days=days)
+        cluster = replace(cluster, history_retention_days=days)
     if learner:
-        found = replace(found, learner=learner)
-    return replace(found, allow_changes=found.allow_changes or allow_changes)
+        cluster = replace(cluster, learner=learner)
+    return replace(cluster, allow_changes=cluster.allow_changes or allow_changes)
 
 
-def reject_cluster_options(given: Mapping[str, Any], beside: str) -> None:
-    """Raise `ConfigError` if an option for one cluster is given, because the option ``beside`` would override it."""
+def reject_cluster_options(arguments: Mapping[str, Any], overriding_flag: str) -> None:
+    """Raise `ConfigError` if a single-cluster option is set, because ``overriding_flag`` would override it."""
     for key in (
         "zookeeper",
         "name",
@@ -222,34 +227,40 @@ def reject_cluster_options(given: Mapping[str, Any], beside: str) -> None:
         "learner",
         "allow_changes",
     ):
-        if given.get(key):
+        if arguments.get(key):
             option = f"--{key.replace('_', '-')}"
-            raise ConfigError(f"{option} cannot be used with {beside}. Set it in the file, for each cluster.")
+            raise ConfigError(f"{option} cannot be used with {overriding_flag}. Set it in the file, for each cluster.")
 
 
-def chosen(*, config: str, zookeeper: str, **others: Any) -> tuple[Cluster, ...]:
-    """The clusters from the file, or the one from the options and the environment. All their settings have been
-    checked. Raise `ConfigError`, `ConnectStringError` or `OptionError`."""
+def select_clusters(*, config: str, zookeeper: str, **cluster_options: Any) -> tuple[Cluster, ...]:
+    """Return the validated clusters of the configuration file, or the single cluster of the flags and variables.
+
+    Raises:
+        ConfigError, ConnectStringError, OptionError: A setting is invalid.
+    """
     file = config or ("" if zookeeper else os.environ.get("ZOOSCOPE_CONFIG", "").strip())
     if file:
-        reject_cluster_options({"zookeeper": zookeeper, **others}, "--config")
+        reject_cluster_options({"zookeeper": zookeeper, **cluster_options}, "--config")
         clusters.reject_variables_beside_file(os.environ)
-        found = clusters.read_config_file(Path(file))
+        selected = clusters.read_config_file(Path(file))
         if config:
-            check_environment(found)
+            check_environment(selected)
     else:
         zookeeper = zookeeper or os.environ.get("ZOOSCOPE_ZOOKEEPER", "").strip()
         if not zookeeper:
             raise ConfigError("No cluster specified. Use --zookeeper host:port,host:port[/chroot] or --config FILE.")
-        found = (one(zookeeper=zookeeper, **others),)
-    for cluster in found:
-        examine(cluster, file)
-    return found
+        selected = (build_cluster(zookeeper=zookeeper, **cluster_options),)
+    for cluster in selected:
+        validate_cluster(cluster, file)
+    return selected
 
 
-def monitoring(cluster: Cluster, alerts: str = "") -> MonitoringConfig:
-    """The settings for a bridge's plots and alerts, which are kept below the folder ``alerts``. Raise `SettingError` if
-    the webhook's address is not valid."""
+def build_monitoring_config(cluster: Cluster, data_dir: str = "") -> MonitoringConfig:
+    """Build a bridge's settings for charts and alerts. The alert state is stored under ``data_dir``.
+
+    Raises:
+        SettingError: The webhook URL or the notification URLs are unreadable or invalid.
+    """
     rules = DEFAULT_RULES if cluster.alerts is None else cluster.alerts
     webhook = cluster.webhook
     url = webhook.url if webhook is not None else ""
@@ -257,65 +268,69 @@ def monitoring(cluster: Cluster, alerts: str = "") -> MonitoringConfig:
         url = secret_files.read_secret_variable("webhook.url_env", webhook.url_env, os.environ)
         if not is_valid_url(url):
             raise SettingError("webhook.url_env", f"{webhook.url_env} must be an http:// or https:// URL.")
-    addresses = _addresses(cluster.notifications) if cluster.notifications is not None else ()
-    book = str(_own(cluster, alerts)) if alerts else ""
-    return MonitoringConfig(cluster.name, rules, cluster.history_dir, book, url, addresses, cluster.election_path)
+    apprise_targets = _read_apprise_targets(cluster.notifications) if cluster.notifications is not None else ()
+    alert_dir = str(_get_cluster_dir(cluster, data_dir)) if data_dir else ""
+    return MonitoringConfig(
+        cluster.name, rules, cluster.history_dir, alert_dir, url, apprise_targets, cluster.election_path
+    )
 
 
-def kept(cluster: Cluster, alerts: str) -> HistoryConfig:
-    """Where the history of changes is: in the folder of the setting, or beside the ``alerts``."""
-    folder = (
+def build_history_config(cluster: Cluster, data_dir: str) -> HistoryConfig:
+    """Build the settings of the change history, which is stored under ``history_dir`` or else under ``data_dir``."""
+    parent_dir = (
         time_series_store.get_time_series_directory(cluster.history_dir, cluster.name).parent
         if cluster.history_dir
-        else _own(cluster, alerts)
+        else _get_cluster_dir(cluster, data_dir)
     )
-    known = str(folder / "changes") if cluster.history_dir or alerts else ""
-    return HistoryConfig(known, cluster.history_size_mb * 1_000_000, cluster.history_retention_days)
+    changes_dir = str(parent_dir / "changes") if cluster.history_dir or data_dir else ""
+    return HistoryConfig(changes_dir, cluster.history_size_mb * 1_000_000, cluster.history_retention_days)
 
 
-def _own(cluster: Cluster, alerts: str) -> Path:
-    """Zooscope's own folder for a cluster."""
-    return get_alert_directory(alerts, cluster.name, connect_string.parse_connect_string(cluster.zookeeper).normalized)
+def _get_cluster_dir(cluster: Cluster, data_dir: str) -> Path:
+    """Return the cluster's subdirectory of ``data_dir``."""
+    return get_alert_directory(
+        data_dir, cluster.name, connect_string.parse_connect_string(cluster.zookeeper).normalized
+    )
 
 
-def _addresses(wanted: Notifications) -> tuple[apprise.AppriseTarget, ...]:
-    """Where notices are sent. Raise `SettingError` where that cannot be read."""
-    if wanted.urls_env:
-        lines = secret_files.read_secret_variable("notifications.urls_env", wanted.urls_env, os.environ).split()
+def _read_apprise_targets(notifications: Notifications) -> tuple[apprise.AppriseTarget, ...]:
+    """Read the notification URLs from their variable or file, or raise `SettingError`."""
+    if notifications.urls_env:
+        lines = secret_files.read_secret_variable("notifications.urls_env", notifications.urls_env, os.environ).split()
     else:
-        lines = secret_files.read_text_file("notifications.urls_file", wanted.urls_file).splitlines()
+        lines = secret_files.read_text_file("notifications.urls_file", notifications.urls_file).splitlines()
     return tuple(apprise.AppriseTarget.parse(line) for line in lines if line.strip() and not line.startswith("#"))
 
 
-def attempt(cluster: Cluster) -> None:
-    """Raise `SettingError` if the folder for plots cannot be written."""
+def check_history_dir(cluster: Cluster) -> None:
+    """Raise `SettingError` if the directory for chart data is not writable."""
     try:
         if cluster.history_dir:
             time_series_store.check_writable(cluster.history_dir, cluster.name)
-    except time_series_store.StorageError as unusable:
-        raise SettingError("history_dir", f"{unusable}.") from None
+    except time_series_store.StorageError as error:
+        raise SettingError("history_dir", f"{error}.") from None
 
 
-def examine(cluster: Cluster, file: str) -> None:
-    """Raise `ConfigError` if a setting of a cluster cannot be used. ``file``: where the settings are."""
+def validate_cluster(cluster: Cluster, file: str) -> None:
+    """Raise `ConfigError` if a setting is unusable. ``file`` is the configuration file to name in the message."""
     try:
         connect_string.parse_connect_string(cluster.zookeeper)
         if cluster.tls is not None:
             TlsContext(cluster.tls)
         ClusterCredentials(cluster).validate()
-        seen = monitoring(cluster)
+        monitoring_config = build_monitoring_config(cluster)
         if cluster.notifications is not None:
             try:
-                apprise.validate_targets(seen.notices)
-            except apprise.InvalidTargetsError as bad:
+                apprise.validate_targets(monitoring_config.notices)
+            except apprise.InvalidTargetsError as error:
                 key = "urls_env" if cluster.notifications.urls_env else "urls_file"
-                raise SettingError(f"notifications.{key}", str(bad)) from None
-        attempt(cluster)
+                raise SettingError(f"notifications.{key}", str(error)) from None
+        check_history_dir(cluster)
         clusters.resolve_redis_url(cluster, file)
-    except connect_string.ConnectStringError as bad:
+    except connect_string.ConnectStringError as error:
         if not file:
             raise
-        raise ConfigError(f"{format_location(file, cluster.name, 'zookeeper')}: {bad}") from None
-    except SettingError as bad:
-        part, _, key = bad.key.rpartition(".")
-        raise ConfigError(f"{format_location(file, cluster.name, key, part)}: {bad.reason}") from None
+        raise ConfigError(f"{format_location(file, cluster.name, 'zookeeper')}: {error}") from None
+    except SettingError as error:
+        subtable, _, key = error.key.rpartition(".")
+        raise ConfigError(f"{format_location(file, cluster.name, key, subtable)}: {error.reason}") from None

@@ -30,35 +30,36 @@ class Command(RunCommand):
         parser.add_argument("cluster", nargs="?", default="", help="cluster name; required if there are several")
 
     def handle(self, *, cluster: str, **_: Any) -> None:
-        watched = settings.RUN / CONFIG_FILE
-        known = {
-            one.name: one for one in (clusters.read_config_file(watched) if watched.exists() else settings.CLUSTERS)
+        config_file = settings.RUN / CONFIG_FILE
+        clusters_by_name = {
+            candidate.name: candidate
+            for candidate in (clusters.read_config_file(config_file) if config_file.exists() else settings.CLUSTERS)
         }
-        if cluster not in known and (cluster or len(known) > 1):
-            raise CommandError(f"Specify a cluster. Available: {', '.join(known)}.")
-        chosen = known[cluster] if cluster else next(iter(known.values()))
+        if cluster not in clusters_by_name and (cluster or len(clusters_by_name) > 1):
+            raise CommandError(f"Specify a cluster. Available: {', '.join(clusters_by_name)}.")
+        selected = clusters_by_name[cluster] if cluster else next(iter(clusters_by_name.values()))
         try:
-            asyncio.run(_accept(chosen, get_audit_actor()))
-        except CallError as failed:
-            raise CommandError(f"{failed.problem.message} {failed.problem.hint}".rstrip()) from None
+            asyncio.run(_accept(selected, get_audit_actor()))
+        except CallError as error:
+            raise CommandError(f"{error.problem.message} {error.problem.hint}".rstrip()) from None
         self.stdout.write(
-            f"Accepted the current state of {chosen.title or chosen.name}. Zooscope is reloading its tree."
+            f"Accepted the current state of {selected.title or selected.name}. Zooscope is reloading its tree."
         )
 
 
-async def _accept(cluster: Cluster, who: str) -> None:
+async def _accept(cluster: Cluster, actor: str) -> None:
     connection = BridgeConnection(cluster, lambda frame, text: None, lambda state: None)
-    keeping = asyncio.create_task(connection.run())
+    connection_task = asyncio.create_task(connection.run())
     try:
         await connection.wait_until_state_known()
-        row = AuditEntry(user=who, action=ACCEPT, cluster=cluster.name, parameters="{}")
-        await sync_to_async(audit_log.open_entry)(row)
+        entry = AuditEntry(user=actor, action=ACCEPT, cluster=cluster.name, parameters="{}")
+        await sync_to_async(audit_log.open_entry)(entry)
         try:
-            await connection.call(ACCEPT, {}, who)
-        except CallError as failed:
-            result = audit_log.Result.UNKNOWN if failed.problem.code == "unknown" else audit_log.Result.FAILED
-            await audit_log.close_entry(row, result, {"problem": asdict(failed.problem)}, failed.problem.code)
+            await connection.call(ACCEPT, {}, actor)
+        except CallError as error:
+            result = audit_log.Result.UNKNOWN if error.problem.code == "unknown" else audit_log.Result.FAILED
+            await audit_log.close_entry(entry, result, {"problem": asdict(error.problem)}, error.problem.code)
             raise
-        await audit_log.close_entry(row, audit_log.Result.OK, {"result": "ok"})
+        await audit_log.close_entry(entry, audit_log.Result.OK, {"result": "ok"})
     finally:
-        keeping.cancel()
+        connection_task.cancel()

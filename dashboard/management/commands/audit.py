@@ -25,10 +25,10 @@ class Command(RunCommand):
         if prune_before:
             self._prune(prune_before)
             return
-        for row in reversed(AuditEntry.objects.all()[: max(last, 0)]):
+        for entry in reversed(AuditEntry.objects.all()[: max(last, 0)]):
             self.stdout.write(
-                f"{row.at:%Y-%m-%d %H:%M:%S}Z  {row.user}  {row.client_ip}  {row.action}  {row.target or '-'}  "
-                f"{row.result}{f' ({row.code})' if row.code else ''}"
+                f"{entry.at:%Y-%m-%d %H:%M:%S}Z  {entry.user}  {entry.client_ip}  {entry.action}  {entry.target or '-'}  "
+                f"{entry.result}{f' ({entry.code})' if entry.code else ''}"
             )
 
     def _prune(self, day: str) -> None:

@@ -68,20 +68,20 @@ class Command(ZooscopeCommand):
             arguments["zookeeper"] = options.read_text("--zookeeper", arguments["zookeeper"])
         if not cluster and not arguments["zookeeper"]:
             raise CommandError(
-                f"--cluster is required. Available: {', '.join(one.name for one in settings.CLUSTERS)}."
+                f"--cluster is required. Available: {', '.join(option.name for option in settings.CLUSTERS)}."
                 if has_config
                 else "No cluster specified. Use --cluster with ZOOSCOPE_CONFIG, or --zookeeper with --socket."
             )
         try:
             if cluster:
                 start.reject_cluster_options(arguments, "--cluster")
-            selected = self._named(cluster) if cluster else start.one(**arguments)
+            selected = self._get_cluster(cluster) if cluster else start.build_cluster(**arguments)
             hosts = connect_string.parse_connect_string(selected.zookeeper)
             if not cluster and socket is None:
                 raise CommandError("--zookeeper requires --socket, the Unix socket to listen on.")
             extension = _load_lab_extension(lab) if lab is not None else None
             tls = TlsContext(selected.tls) if selected.tls is not None else None
-            start.attempt(selected)
+            start.check_history_dir(selected)
             config = BridgeConfig(
                 name=selected.title,
                 socket=Path(socket or selected.socket).absolute(),
@@ -95,8 +95,8 @@ class Command(ZooscopeCommand):
                 ),
                 hidden=PathFilter(selected.hidden, selected.redacted),
                 allow_changes=selected.allow_changes,
-                monitoring=start.monitoring(selected, data_dir),
-                history=start.kept(selected, data_dir),
+                monitoring=start.build_monitoring_config(selected, data_dir),
+                history=start.build_history_config(selected, data_dir),
                 tracing_proxy=ProxyConfig(trace[0], Path(trace[1])) if trace is not None else None,
                 remote=clusters.resolve_redis_url(selected).bridges,
             )
@@ -114,11 +114,11 @@ class Command(ZooscopeCommand):
         ) as error:
             raise CommandError(str(error)) from None
 
-    def _named(self, name: str) -> Cluster:
-        known = {cluster.name: cluster for cluster in settings.CLUSTERS}
-        if name not in known:
-            raise CommandError(f"Unknown cluster {name[:60]!r}. Available: {', '.join(known)}.")
-        return known[name]
+    def _get_cluster(self, name: str) -> Cluster:
+        clusters_by_name = {cluster.name: cluster for cluster in settings.CLUSTERS}
+        if name not in clusters_by_name:
+            raise CommandError(f"Unknown cluster {name[:60]!r}. Available: {', '.join(clusters_by_name)}.")
+        return clusters_by_name[name]
 
 
 def _load_lab_extension(run_dir: Path) -> Extension:

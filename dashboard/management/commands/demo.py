@@ -1,4 +1,4 @@
-"""``zooscope demo``: a whole cluster on this machine, live in the browser."""
+"""``zooscope demo``: start a local ensemble, sample clients and the dashboard."""
 
 import os
 from typing import Any
@@ -6,7 +6,7 @@ from typing import Any
 from django.core.management.base import CommandParser
 
 from dashboard.management import start
-from dashboard.management.start import Maker, SiteCommand
+from dashboard.management.start import SiteCommand, SiteFactory
 from zkbridge.lab import java
 from zkbridge.lab.demo import MAX_NODES, Demo
 from zkbridge.lab.servers import ENSEMBLE_SIZES
@@ -28,7 +28,7 @@ class Command(SiteCommand):
         "zooscope demo --servers 5 --nodes 12 --port 9000",
         "zooscope demo --host 0.0.0.0",
     )
-    kind = "demo"
+    run_dir_prefix = "demo"
 
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)
@@ -38,7 +38,7 @@ class Command(SiteCommand):
         start.add_trace_port_argument(parser)
         start.add_preview_argument(parser)
 
-    def prepare(self, **arguments: Any) -> Maker:
+    def prepare(self, **arguments: Any) -> SiteFactory:
         advice = "Unset it, or use 'zooscope serve'."
         if os.environ.get("ZOOSCOPE_CONFIG", "").strip():
             raise ConfigError(f"ZOOSCOPE_CONFIG would have no effect in the demo. {advice}")
@@ -46,7 +46,7 @@ class Command(SiteCommand):
         reject_cluster_variables({**os.environ, "ZOOSCOPE_PREVIEW_BYTES": ""}, "in the demo", advice)
         servers = options.read_integer("--servers", arguments["servers"], ENSEMBLE_SIZES, DEFAULT_SERVERS)
         nodes = options.read_integer("--nodes", arguments["nodes"], range(MAX_NODES + 1), DEFAULT_NODES)
-        preview = options.read_integer(
+        preview_bytes = options.read_integer(
             "--preview-bytes", arguments["preview_bytes"], PREVIEW_BYTES_RANGE, DEFAULT_PREVIEW_BYTES
         )
         trace_port = start.read_trace_port(arguments["trace_port"])
@@ -54,4 +54,6 @@ class Command(SiteCommand):
             runtime = java.find()
         except java.JavaMissingError as error:
             raise StartupError(str(error)) from None
-        return lambda run, address, terminal: Demo(run, address, runtime, servers, nodes, preview, terminal, trace_port)
+        return lambda run, address, terminal: Demo(
+            run, address, runtime, servers, nodes, preview_bytes, terminal, trace_port
+        )

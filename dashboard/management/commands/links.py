@@ -60,7 +60,7 @@ class Command(RunCommand):
         if migrate:
             call_command("migrate", interactive=False, verbosity=0)
         state_dir.prepare(settings.RUN, settings.SECRET_KEY_FILE)
-        settings.SECRET_KEY = settings.SECRET_KEY_FILE.read_text().strip()  # it may just have been made
+        settings.SECRET_KEY = settings.SECRET_KEY_FILE.read_text().strip()  # prepare() may have just generated it.
         try:
             with transaction.atomic():
                 if revoke:
@@ -68,12 +68,12 @@ class Command(RunCommand):
                 access_links.delete_expired()
                 for permission in permit:
                     users.grant(users.get_group(OPERATORS), permission, "/", on, get_audit_actor())
-                found = {
+                tokens = {
                     Role.OPERATOR: access_links.create_link(Role.OPERATOR),
                     Role.VIEWER: access_links.get_invite_token(),
                 }
-        except users.UserChangeError as refused:
-            raise CommandError(str(refused)) from None
+        except users.UserChangeError as error:
+            raise CommandError(str(error)) from None
         state_dir.save_origin(settings.RUN, base)
-        for role, token in found.items():
+        for role, token in tokens.items():
             self.stdout.write(json.dumps({str(role): f"{base}/{access_links.URL_PREFIXES[role]}/{token}"}))

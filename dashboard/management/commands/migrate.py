@@ -1,7 +1,7 @@
-"""``zooscope migrate``: as Django's, after making the directory of the database, and before setting triggers.
+"""``zooscope migrate``: create the state directory, run Django's migrations, and install the triggers.
 
-Each time, for SQLite changes a table by making it anew, without its triggers. Processes that are started together take
-turns: all but the first find nothing left to do.
+The triggers are installed every time, because SQLite alters a table by recreating it without its triggers. A lock
+serializes concurrent runs, so only the first one applies migrations.
 """
 
 import fcntl
@@ -19,8 +19,7 @@ from dashboard.accounts import audit_triggers, revision
 from dashboard.core import state_dir
 from dashboard.management.base import ZooscopeCommand
 
-TURN = 0x7A6F6F73636F7065
-"""Names the lock in PostgreSQL, where a number is all that a lock has: 'zooscope'."""
+ADVISORY_LOCK_ID = 0x7A6F6F73636F7065  # "zooscope" in ASCII. PostgreSQL identifies advisory locks by number.
 
 
 class Command(ZooscopeCommand, migrate.Command):
@@ -29,7 +28,7 @@ class Command(ZooscopeCommand, migrate.Command):
 
     def handle(self, *arguments: Any, **options: Any) -> None:
         state_dir.prepare(settings.RUN, settings.SECRET_KEY_FILE)
-        with _turn():
+        with _lock_migrations():
             super().handle(*arguments, **options)
             if {audit_triggers.TABLE, revision.TABLE, *revision.TRIGGER_EVENTS}.issubset(
                 connection.introspection.table_names()
@@ -39,21 +38,21 @@ class Command(ZooscopeCommand, migrate.Command):
 
 
 @contextmanager
-def _turn() -> Iterator[None]:
-    """Wait until no other process migrates this database."""
+def _lock_migrations() -> Iterator[None]:
+    """Hold a lock that prevents other processes from migrating this database."""
     if connection.vendor == "postgresql":
         with connection.cursor() as cursor:
-            cursor.execute("SELECT pg_advisory_lock(%s)", [TURN])
+            cursor.execute("SELECT pg_advisory_lock(%s)", [ADVISORY_LOCK_ID])
             try:
                 yield
             finally:
-                cursor.execute("SELECT pg_advisory_unlock(%s)", [TURN])
+                cursor.execute("SELECT pg_advisory_unlock(%s)", [ADVISORY_LOCK_ID])
     elif connection.is_in_memory_db():
         yield
     else:
-        folder = os.open(Path(connection.settings_dict["NAME"]).parent, os.O_RDONLY)
+        directory_fd = os.open(Path(connection.settings_dict["NAME"]).parent, os.O_RDONLY)
         try:
-            fcntl.flock(folder, fcntl.LOCK_EX)
+            fcntl.flock(directory_fd, fcntl.LOCK_EX)
             yield
         finally:
-            os.close(folder)
+            os.close(directory_fd)

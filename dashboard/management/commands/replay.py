@@ -30,7 +30,7 @@ class Command(ZooscopeCommand):
             listen_port = options.parse_integer("--port", port, options.PORT_RANGE) if port else 0
             page_start, page_end = recording_file.read_viewer_html(settings.STATIC_ROOT)
             server = replay.create_server((page_start + replay.read_data(file) + page_end).encode(), listen_port)
-        except replay.InvalidRecording as error:
+        except replay.InvalidRecordingError as error:
             raise CommandError(f"{file}: {error}") from None
         except (NotBuiltError, options.OptionError) as error:
             raise CommandError(str(error)) from None

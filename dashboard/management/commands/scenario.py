@@ -17,11 +17,11 @@ from zkbridge.lab.scenarios.script import Scenario
 from zkbridge.launcher import readiness, run_dir, site
 from zkbridge.launcher.terminal import Terminal
 
-Place = tuple[int, list[Scenario], str]
-"""How many servers there are, what is to be played there, and the bridge's socket: '' for a lab of its own."""
+# The number of servers, the scenarios to run on them, and the demo's bridge socket (empty for a temporary lab).
+ScenarioBatch = tuple[int, list[Scenario], str]
 
-NODES = 5
-KNOWN = {scenario.name: scenario for scenario in SCENARIOS}
+NODE_COUNT = 5
+SCENARIOS_BY_NAME = {scenario.name: scenario for scenario in SCENARIOS}
 
 
 class Command(ZooscopeCommand):
@@ -38,57 +38,59 @@ class Command(ZooscopeCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", nargs="?", default="", help="scenario to run; see --list")
-        parser.add_argument("--list", action="store_true", dest="listed", help="list the scenarios")
-        parser.add_argument("--all", action="store_true", dest="every", help="run all scenarios in sequence")
+        parser.add_argument("--list", action="store_true", dest="should_list", help="list the scenarios")
+        parser.add_argument("--all", action="store_true", dest="run_all", help="run all scenarios in sequence")
         parser.add_argument("--own", action="store_true", help="start a temporary lab even if a demo is running")
         parser.add_argument("--hold", action="store_true", help="wait for Enter before resetting the lab")
 
-    def handle(self, *, name: str, listed: bool, every: bool, own: bool, hold: bool, **_: Any) -> None:
-        if listed:
-            return self._list()
-        if bool(name) == every:
+    def handle(self, *, name: str, should_list: bool, run_all: bool, own: bool, hold: bool, **_: Any) -> None:
+        if should_list:
+            return self._print_scenarios()
+        if bool(name) == run_all:
             raise CommandError("Specify either a scenario or --all. Use --list to see the scenarios.")
-        if name and name not in KNOWN:
-            raise CommandError(f"Unknown scenario {name[:60]!r}. Available: {', '.join(KNOWN)}.")
-        if every and hold:
+        if name and name not in SCENARIOS_BY_NAME:
+            raise CommandError(f"Unknown scenario {name[:60]!r}. Available: {', '.join(SCENARIOS_BY_NAME)}.")
+        if run_all and hold:
             raise CommandError("--hold cannot be used with --all.")
         terminal = Terminal()
-        wanted = [KNOWN[name]] if name else [*SCENARIOS]
-        scores: list[ScenarioOutcome] = []
-        for servers, here, socket in self._places(wanted, own):
-            names = [scenario.name for scenario in here]
+        scenarios = [SCENARIOS_BY_NAME[name]] if name else [*SCENARIOS]
+        outcomes: list[ScenarioOutcome] = []
+        for servers, batch_scenarios, socket in self._plan_batches(scenarios, own):
+            names = [scenario.name for scenario in batch_scenarios]
             if socket:
-                scores += asyncio.run(_interrupted(run_scenarios(socket, names, terminal, hold=hold)))
+                outcomes += asyncio.run(_cancel_on_signal(run_scenarios(socket, names, terminal, hold=hold)))
             else:
-                scores += self._on_its_own(servers, names, terminal, hold)
-            if any(score.state == "cancelled" for score in scores):
+                outcomes += self._run_in_temporary_lab(servers, names, terminal, hold)
+            if any(outcome.state == "cancelled" for outcome in outcomes):
                 break
-        if len(wanted) > 1:
+        if len(scenarios) > 1:
             terminal.print_line()
-            for score in scores:
-                terminal.print_line(f"  {score.state:<10} {score.name}")
-        done = len(scores) == len(wanted) and {score.state for score in scores} == {"passed"}
-        raise SystemExit(0 if done else 1)
+            for outcome in outcomes:
+                terminal.print_line(f"  {outcome.state:<10} {outcome.name}")
+        all_passed = len(outcomes) == len(scenarios) and {outcome.state for outcome in outcomes} == {"passed"}
+        raise SystemExit(0 if all_passed else 1)
 
-    def _list(self) -> None:
+    def _print_scenarios(self) -> None:
         for scenario in SCENARIOS:
             self.stdout.write(f"{scenario.name:<14} {scenario.title}. Requires {scenario.requirements}.")
             self.stdout.write(f"               {scenario.summary}")
 
-    def _places(self, wanted: list[Scenario], own: bool) -> list[Place]:
-        servers, socket = (0, "") if own else _demo()
-        on_demo = [one for one in wanted if socket and (not one.sizes or servers in one.sizes)]
-        places: list[Place] = [(servers, on_demo, socket)] if on_demo else []
-        rest = [one for one in wanted if one not in on_demo]
-        for size in dict.fromkeys(one.default_size for one in rest):
-            places.append((size, [one for one in rest if one.default_size == size], ""))
-        return places
+    def _plan_batches(self, scenarios: list[Scenario], own: bool) -> list[ScenarioBatch]:
+        servers, socket = (0, "") if own else _find_running_demo()
+        on_demo = [scenario for scenario in scenarios if socket and (not scenario.sizes or servers in scenario.sizes)]
+        batches: list[ScenarioBatch] = [(servers, on_demo, socket)] if on_demo else []
+        remaining = [scenario for scenario in scenarios if scenario not in on_demo]
+        for size in dict.fromkeys(scenario.default_size for scenario in remaining):
+            batches.append((size, [scenario for scenario in remaining if scenario.default_size == size], ""))
+        return batches
 
-    def _on_its_own(self, servers: int, names: list[str], terminal: Terminal, hold: bool) -> list[ScenarioOutcome]:
+    def _run_in_temporary_lab(
+        self, servers: int, names: list[str], terminal: Terminal, hold: bool
+    ) -> list[ScenarioOutcome]:
         try:
             runtime = java.find()
             run, _ = run_dir.create(settings.HOME, "scenario")
-            # No page is served there; the port only fills the place of one that is.
+            # ScenarioDemo requires an address, although it serves no dashboard.
             address = site.listen("127.0.0.1", readiness.free_ports(1)[0], terminal)
         except (
             java.JavaMissingError,
@@ -97,18 +99,20 @@ class Command(ZooscopeCommand):
             readiness.NoFreePortError,
         ) as error:
             raise CommandError(str(error)) from None
-        terminal.print_line(f"Starting a temporary lab with {servers} server{'s' * (servers > 1)} and {NODES} nodes.")
+        terminal.print_line(
+            f"Starting a temporary lab with {servers} server{'s' * (servers > 1)} and {NODE_COUNT} nodes."
+        )
 
         async def main() -> list[ScenarioOutcome]:
-            lab = ScenarioDemo(run, address, runtime, servers, NODES, terminal, names, hold=hold)
+            lab = ScenarioDemo(run, address, runtime, servers, NODE_COUNT, terminal, names, hold=hold)
             await lab.run()
             return lab.outcomes
 
         return asyncio.run(main())
 
 
-def _demo() -> tuple[int, str]:
-    """How many servers the latest demo that runs has, and its bridge's socket; (0, '') where none runs."""
+def _find_running_demo() -> tuple[int, str]:
+    """Return the server count and bridge socket of the newest running demo, or ``(0, "")`` if there is none."""
     for path in reversed(run_dir.list_running(settings.HOME)):
         with contextlib.suppress(description.NoLabError):
             lab = description.read(path)
@@ -118,10 +122,10 @@ def _demo() -> tuple[int, str]:
     return 0, ""
 
 
-async def _interrupted(work: Coroutine[Any, Any, list[ScenarioOutcome]]) -> list[ScenarioOutcome]:
-    """``work``, cancelled by Ctrl-C and SIGTERM rather than broken off."""
+async def _cancel_on_signal(work: Coroutine[Any, Any, list[ScenarioOutcome]]) -> list[ScenarioOutcome]:
+    """Await ``work``, and cancel it on SIGINT or SIGTERM so that it can clean up."""
     task = asyncio.ensure_future(work)
     loop = asyncio.get_running_loop()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        loop.add_signal_handler(number, task.cancel)
+    for signal_number in (signal.SIGINT, signal.SIGTERM):
+        loop.add_signal_handler(signal_number, task.cancel)
     return await task

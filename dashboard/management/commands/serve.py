@@ -5,7 +5,7 @@ from typing import Any
 from django.core.management.base import CommandParser
 
 from dashboard.management import start
-from dashboard.management.start import Maker, SiteCommand
+from dashboard.management.start import SiteCommand, SiteFactory
 from zkbridge.launcher.process_log import ProcessLogWriter
 from zkbridge.launcher.serve import Serve
 from zkbridge.launcher.supervisor import Supervisor
@@ -22,16 +22,16 @@ class Command(SiteCommand):
         "zooscope serve --zookeeper zk1:2181/kafka --allow-changes",
         "zooscope serve --config zooscope.toml --host 0.0.0.0 --port 9000",
     )
-    kind = "serve"
-    keeps = True
+    run_dir_prefix = "serve"
+    has_persistent_state = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)
         start.add_option(parser, "--config", "FILE", "TOML file that defines one or more clusters")
         start.add_cluster_arguments(parser)
 
-    def prepare(self, **arguments: Any) -> Maker:
-        clusters = start.chosen(**arguments)
+    def prepare(self, **arguments: Any) -> SiteFactory:
+        clusters = start.select_clusters(**arguments)
         return lambda run, address, terminal: Serve(
             Supervisor(run, ProcessLogWriter(run.path / "records.jsonl")), address, clusters, terminal
         )

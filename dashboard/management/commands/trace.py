@@ -6,7 +6,7 @@ from django.core.management.base import CommandParser
 
 from dashboard.management import start
 from dashboard.management.commands import serve
-from dashboard.management.start import Maker
+from dashboard.management.start import SiteFactory
 from zkbridge.launcher.process_log import ProcessLogWriter
 from zkbridge.launcher.serve import Trace
 from zkbridge.launcher.supervisor import Supervisor
@@ -28,9 +28,9 @@ class Command(serve.Command):
         super().add_arguments(parser)
         start.add_trace_port_argument(parser)
 
-    def prepare(self, *, trace_port: str, **arguments: Any) -> Maker:
+    def prepare(self, *, trace_port: str, **arguments: Any) -> SiteFactory:
         proxy_port = start.read_trace_port(trace_port)
-        clusters = start.chosen(**arguments)
+        clusters = start.select_clusters(**arguments)
         if len(clusters) > 1:
             raise ConfigError("Client tracing supports only one cluster. Select it with --zookeeper.")
         return lambda run, address, terminal: Trace(
