@@ -71,7 +71,7 @@ def open_whole(processes: Processes, cookies: list[str]) -> tuple[float, float]:
 async def beside_bridge(stack: Stack, measure: Callable[[], tuple[float, float]]) -> tuple[float, float]:
     """``measure`` while a bridge answers."""
     bridge = FakeBridge(stack.directory / "bridge.sock")
-    bridge.answer = lambda call: Result(call.id, OVERVIEW)
+    bridge.handle_call = lambda call: Result(call.id, OVERVIEW)
     await bridge.start()
     try:
         return await asyncio.to_thread(measure)

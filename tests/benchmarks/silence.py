@@ -81,7 +81,7 @@ async def watch(stack: Stack, web: psutil.Process) -> list[Figure]:
 
 
 async def feed(bridge: FakeBridge) -> None:
-    await until("pages asked", lambda: set(TOPICS) <= set(bridge.asked), 60)
+    await until("pages asked", lambda: set(TOPICS) <= set(bridge.subscribed), 60)
     seq = 1
     for topic in TOPICS:
         await bridge.send(Snapshot(topic, 1, 1, {"fill": FILL}))

@@ -104,7 +104,7 @@ async def fed(stack: Stack, count: int) -> Seen:
 
 async def feed(bridge: FakeBridge, web_processes: int = 1) -> None:
     """A snapshot once all web processes have asked for the topic, then a delta each 50 ms."""
-    await until("pages asked", lambda: bridge.asked.count("status") >= web_processes, 60)
+    await until("pages asked", lambda: bridge.subscribed.count("status") >= web_processes, 60)
     await bridge.send(Snapshot("status", 1, 1, {"fill": FILL}))
     seq, due = 1, time.monotonic()
     while True:

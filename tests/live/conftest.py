@@ -15,8 +15,8 @@ from zkbridge.protocol.clusters import Cluster
 @pytest.fixture
 def socket_path() -> Iterator[Path]:
     """A path in a directory of mode 0700, short enough for a Unix socket."""
-    with tempfile.TemporaryDirectory(prefix="zs") as folder:
-        yield Path(folder) / "bridge.sock"
+    with tempfile.TemporaryDirectory(prefix="zs") as directory:
+        yield Path(directory) / "bridge.sock"
 
 
 @pytest_asyncio.fixture

@@ -1,4 +1,4 @@
-"""A Redis for tests and benchmarks."""
+"""A Redis server for tests and benchmarks."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from zkbridge.launcher.readiness import free_ports
 
 
 class RedisServer:
-    """Keeps nothing on disk."""
+    """A Redis process on a free port, with persistence disabled."""
 
     def __init__(self) -> None:
         program = shutil.which("redis-server")

@@ -1,4 +1,4 @@
-"""Bridges on other hosts: certificates on both sides, and another bridge where one does not answer."""
+"""Tests for remote bridges: mutual TLS, failover, and limits across web processes."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from websockets.asyncio.server import ServerConnection, serve
 from dashboard.core.sharing import CapacityError
 from dashboard.live import bridge_connection
 from dashboard.live.hub import MAX_USER_CONNECTIONS, MAX_USER_SEARCHES, Hub
-from tests.live.support import SCALE, Page, until
+from tests.live.support import TIMEOUT_SCALE, FakeBrowser, until
 from tests.runtime.test_subscriptions import ClusterState
 from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.launcher.readiness import free_ports
@@ -31,45 +31,47 @@ from zkbridge.runtime.subscriptions import Values
 
 
 @pytest.fixture
-def folder() -> Iterator[Path]:
-    with tempfile.TemporaryDirectory(prefix="zs") as made:
-        yield Path(made)
+def directory() -> Iterator[Path]:
+    with tempfile.TemporaryDirectory(prefix="zs") as path:
+        yield Path(path)
 
 
 @pytest.fixture
-def authority(folder: Path) -> CertificateAuthority:
-    return CertificateAuthority(folder / "certificates")
+def authority(directory: Path) -> CertificateAuthority:
+    return CertificateAuthority(directory / "certificates")
 
 
-def certified(authority: CertificateAuthority, name: str = "host", **how: timedelta) -> Bridges:
-    certificate, key = authority.issue(name, "127.0.0.1", **how)
+def issue_credentials(authority: CertificateAuthority, name: str = "host", **options: timedelta) -> Bridges:
+    certificate, key = authority.issue(name, "127.0.0.1", **options)
     return Bridges(str(authority.ca), str(certificate), str(key))
 
 
-def on(bridges: Bridges, *ports: int) -> Cluster:
-    """What a web process knows."""
-    there = tuple(f"127.0.0.1:{port}" for port in ports)
-    return Cluster("here", bridges=Bridges(bridges.ca, bridges.certificate, bridges.key, addresses=there))
+def make_cluster(bridges: Bridges, *ports: int) -> Cluster:
+    """Return a web process's configuration for bridges on these ports."""
+    addresses = tuple(f"127.0.0.1:{port}" for port in ports)
+    return Cluster("here", bridges=Bridges(bridges.ca, bridges.certificate, bridges.key, addresses=addresses))
 
 
-async def start(folder: Path, run: str, bridges: Bridges, port: int, late: float = 0) -> StreamServer:
-    """``late``: seconds by which the clock of its host is behind."""
+async def start_bridge(
+    directory: Path, run: str, bridges: Bridges, port: int, clock_lag_seconds: float = 0
+) -> StreamServer:
+    """Start a bridge whose clock is ``clock_lag_seconds`` behind."""
     state = ClusterState()
     state.put("status", port=port)
 
-    async def answer(call: Call) -> Result:
+    async def handle_call(call: Call) -> Result:
         return Result(call.id, {"by": run})
 
     def clock() -> float:
-        return (time.time() - late) * 1000
+        return (time.time() - clock_lag_seconds) * 1000
 
     listening = Bridges(bridges.ca, bridges.certificate, bridges.key, f"127.0.0.1:{port}")
     server = StreamServer(
-        folder / run / "bridge.sock",
+        directory / run / "bridge.sock",
         Values(state),
         hello=lambda: Hello(run, "here", clock()),
         epoch=lambda: 1,
-        answer=answer,
+        answer=handle_call,
         clock=clock,
         bridges=listening,
     )
@@ -78,10 +80,12 @@ async def start(folder: Path, run: str, bridges: Bridges, port: int, late: float
 
 
 @pytest_asyncio.fixture
-async def both(folder: Path, authority: CertificateAuthority) -> AsyncIterator[tuple[Hub, list[StreamServer]]]:
-    ports, bridges = free_ports(2), certified(authority)
-    servers = [await start(folder, f"run-{port}", bridges, port) for port in ports]
-    hub = Hub(on(bridges, *ports))
+async def hub_and_servers(
+    directory: Path, authority: CertificateAuthority
+) -> AsyncIterator[tuple[Hub, list[StreamServer]]]:
+    ports, bridges = free_ports(2), issue_credentials(authority)
+    servers = [await start_bridge(directory, f"run-{port}", bridges, port) for port in ports]
+    hub = Hub(make_cluster(bridges, *ports))
     hub.start()
     yield hub, servers
     await hub.stop()
@@ -89,32 +93,30 @@ async def both(folder: Path, authority: CertificateAuthority) -> AsyncIterator[t
         await server.close()
 
 
-async def test_another_bridge_takes_over_and_pages_are_not_told_that_one_is_gone(
-    both: tuple[Hub, list[StreamServer]],
+async def test_failover_is_invisible_to_browsers(
+    hub_and_servers: tuple[Hub, list[StreamServer]],
 ) -> None:
-    hub, servers = both
-    page = Page()
-    hub.join(page.opened)
-    hub.subscribe(page.opened, "status")
-    await until("the first bridge is heard", lambda: "status" in page.values)
-    first = page.values["status"]
+    hub, servers = hub_and_servers
+    browser = FakeBrowser()
+    hub.join(browser.connection)
+    hub.subscribe(browser.connection, "status")
+    await until("the first bridge sends a value", lambda: "status" in browser.values)
+    first = browser.values["status"]
     assert (await hub.call("node.add", {}, "ada"))["by"] == hub.run_id
-    await asyncio.sleep(1.1)  # a connection that did not last is no reason to hurry
+    await asyncio.sleep(1.1)  # The hub only reconnects immediately after a connection that lasted.
     await servers[0].close()
-    await until("the other one is heard", lambda: page.values["status"] != first)
+    await until("the second bridge sends a value", lambda: browser.values["status"] != first)
     assert (await hub.call("node.add", {}, "ada"))["by"] == hub.run_id
-    assert {frame.get("bridge", "up") for frame in page.frames if frame["type"] == "heartbeat"} == {"up"}
+    assert {frame.get("bridge", "up") for frame in browser.frames if frame["type"] == "heartbeat"} == {"up"}
     await servers[1].close()
-    await until("both are gone", lambda: hub.get_bridge_state() == "down")
+    await until("both bridges are down", lambda: hub.get_bridge_state() == "down")
 
 
-async def test_all_web_processes_use_the_bridge_that_has_answered_longest(
-    folder: Path, authority: CertificateAuthority
-) -> None:
-    """Also one that begins when the first bridge is back, and when the second one has paused."""
-    ports, bridges = free_ports(2), certified(authority)
-    first, second = [await start(folder, f"run-{port}", bridges, port) for port in ports]
-    hubs = [Hub(on(bridges, *ports)) for _ in range(2)]
+async def test_all_hubs_choose_longest_responsive_bridge(directory: Path, authority: CertificateAuthority) -> None:
+    """The choice also holds for a hub that starts after the first bridge is back, and after a bridge pauses."""
+    ports, bridges = free_ports(2), issue_credentials(authority)
+    first, second = [await start_bridge(directory, f"run-{port}", bridges, port) for port in ports]
+    hubs = [Hub(make_cluster(bridges, *ports)) for _ in range(2)]
 
     def all_use(run: str) -> bool:
         return [hub.run_id for hub in hubs] == [run, run]
@@ -123,10 +125,10 @@ async def test_all_web_processes_use_the_bridge_that_has_answered_longest(
     await until("the first one is used", lambda: hubs[0].run_id == f"run-{ports[0]}")
     await first.close()
     await until("the second one is used", lambda: hubs[0].run_id == f"run-{ports[1]}")
-    first = await start(folder, "again", bridges, ports[0])
+    first = await start_bridge(directory, "again", bridges, ports[0])
     hubs[1].start()
     await until("all use the second one", lambda: all_use(f"run-{ports[1]}"))
-    second._woken -= HEARTBEAT_TIMEOUT_SECONDS * 1000 + 1  # as if its process had been paused
+    second._woken -= HEARTBEAT_TIMEOUT_SECONDS * 1000 + 1  # Simulate a paused process.
     second.wake()
     await until("all use the first one", lambda: all_use("again"))
     for hub in hubs:
@@ -135,17 +137,17 @@ async def test_all_web_processes_use_the_bridge_that_has_answered_longest(
         await server.close()
 
 
-async def test_a_bridge_that_has_just_begun_takes_nothing_over_whatever_its_clock_says(
-    folder: Path, authority: CertificateAuthority
+async def test_new_bridge_does_not_take_over_despite_clock_skew(
+    directory: Path, authority: CertificateAuthority
 ) -> None:
-    """It may end again in a moment."""
-    ports, bridges = free_ports(2), certified(authority)
-    first = await start(folder, "first", bridges, ports[0])
-    first._since -= bridge_connection.PROBATION_MS  # as if it had begun a minute ago
-    second = await start(folder, "second", bridges, ports[1], late=3_600)
-    hub = Hub(on(bridges, *ports))
+    """A bridge that has just started may be in a crash loop."""
+    ports, bridges = free_ports(2), issue_credentials(authority)
+    first = await start_bridge(directory, "first", bridges, ports[0])
+    first._since -= bridge_connection.PROBATION_MS  # Simulate an earlier start.
+    second = await start_bridge(directory, "second", bridges, ports[1], clock_lag_seconds=3_600)
+    hub = Hub(make_cluster(bridges, *ports))
     hub.start()
-    await until("both answer", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
+    await until("both bridges are up", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
     assert hub.run_id == "first"
     await first.close()
     await until("the second one is used", lambda: hub.run_id == "second")
@@ -153,74 +155,84 @@ async def test_a_bridge_that_has_just_begun_takes_nothing_over_whatever_its_cloc
     await second.close()
 
 
-async def test_a_web_process_that_was_paused_itself_keeps_its_bridge(both: tuple[Hub, list[StreamServer]]) -> None:
-    hub, _ = both
-    page = Page()
-    await hub.wait_for_bridge_state(5 * SCALE)
-    hub.join(page.opened)
-    time.sleep(HEARTBEAT_TIMEOUT_SECONDS + 0.1)  # noqa: ASYNC251 - as if the machine had no time for it
-    await until("more beats", lambda: len(page.of("heartbeat")) > 3)
-    assert len(page.of("hello")) == 1 and {beat.get("bridge", "up") for beat in page.of("heartbeat")} == {"up"}
+async def test_paused_hub_keeps_its_bridge(hub_and_servers: tuple[Hub, list[StreamServer]]) -> None:
+    hub, _ = hub_and_servers
+    browser = FakeBrowser()
+    await hub.wait_for_bridge_state(5 * TIMEOUT_SCALE)
+    hub.join(browser.connection)
+    time.sleep(HEARTBEAT_TIMEOUT_SECONDS + 0.1)  # noqa: ASYNC251 - Simulate CPU starvation.
+    await until("more heartbeats arrive", lambda: len(browser.get_frames("heartbeat")) > 3)
+    assert len(browser.get_frames("hello")) == 1 and {
+        heartbeat.get("bridge", "up") for heartbeat in browser.get_frames("heartbeat")
+    } == {"up"}
 
 
-async def test_the_end_of_a_bridge_that_is_not_in_use_is_told(
-    both: tuple[Hub, list[StreamServer]], caplog: pytest.LogCaptureFixture
+async def test_standby_bridge_failure_is_reported(
+    hub_and_servers: tuple[Hub, list[StreamServer]], caplog: pytest.LogCaptureFixture
 ) -> None:
-    """In the log once, to admins, and by `Hub.addresses`, from which /readyz and /metrics have it."""
-    hub, servers = both
-    admin, viewer = Page(), Page()
-    admin.opened.role = "admin"
-    for page in (admin, viewer):
-        hub.join(page.opened)
+    """It is logged once, sent to admins, and exposed to /readyz and /metrics by `Hub.get_bridge_addresses`."""
+    hub, servers = hub_and_servers
+    admin, viewer = FakeBrowser(), FakeBrowser()
+    admin.connection.role = "admin"
+    for browser in (admin, viewer):
+        hub.join(browser.connection)
     await until("both are up", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
     await servers[1].close()
-    await until("one is gone", lambda: [*hub.get_bridge_addresses().values()] == ["up", "down"])
+    await until("one bridge is down", lambda: [*hub.get_bridge_addresses().values()] == ["up", "down"])
     _, address = hub.get_bridge_addresses()
-    await until("the admin is told", lambda: admin.of("heartbeat")[-1].get("bridges_down") == [address])
-    assert not any("bridges_down" in beat for beat in viewer.of("heartbeat")) and hub.get_bridge_state() == "up"
-    await until("it was tried again", lambda: "Connect call failed" in caplog.text)
+    await until("the admin is notified", lambda: admin.get_frames("heartbeat")[-1].get("bridges_down") == [address])
+    assert (
+        not any("bridges_down" in heartbeat for heartbeat in viewer.get_frames("heartbeat"))
+        and hub.get_bridge_state() == "up"
+    )
+    await until("the hub tries to reconnect", lambda: "Connect call failed" in caplog.text)
     await asyncio.sleep(2 * bridge_connection.MAX_RECONNECT_DELAY_SECONDS)
     assert caplog.text.count("Connect call failed") == 1
 
 
-async def test_bridges_that_accept_connections_and_say_nothing_are_passed_over(
-    folder: Path, authority: CertificateAuthority
+async def test_hub_skips_bridges_that_accept_connections_but_hang(
+    directory: Path, authority: CertificateAuthority
 ) -> None:
-    """As if their hosts hang. If there are only such bridges, pages are told."""
-    ports, bridges = free_ports(3), certified(authority)
+    """If only hanging bridges remain, the bridge state is down."""
+    ports, bridges = free_ports(3), issue_credentials(authority)
 
     async def hang(connection: ServerConnection) -> None:
         await connection.wait_closed()
 
     async with serve(hang, "127.0.0.1", ports[0], ssl=publisher.certified(bridges)):
         with socket.create_server(("127.0.0.1", ports[1])):
-            last = await start(folder, "run", bridges, ports[2])
-            hub = Hub(on(bridges, *ports))
+            last = await start_bridge(directory, "run", bridges, ports[2])
+            hub = Hub(make_cluster(bridges, *ports))
             hub.start()
-            await until("the last one is heard", lambda: hub.get_bridge_state() == "up", 20)
+            await until("the last bridge is up", lambda: hub.get_bridge_state() == "up", 20)
             await last.close()
-            await until("all are gone", lambda: hub.get_bridge_state() == "down", 20)
+            await until("all bridges are down", lambda: hub.get_bridge_state() == "down", 20)
             await hub.stop()
 
 
 @pytest.mark.parametrize(
-    ("whose", "web", "bridge"),
+    ("client", "web_message", "bridge_message"),
     [
-        ("nobody", "", ""),
-        ("a stranger", "certificate may be untrusted or expired", "unable to get local issuer certificate"),
-        ("old", "certificate may be untrusted or expired", "certificate has expired"),
-        ("distrustful", "certificate verification failed", ""),
+        ("no-certificate", "", ""),
+        ("untrusted", "certificate may be untrusted or expired", "unable to get local issuer certificate"),
+        ("expired", "certificate may be untrusted or expired", "certificate has expired"),
+        ("other-ca", "certificate verification failed", ""),
     ],
 )
-async def test_nobody_without_a_valid_certificate_gets_a_byte(
-    folder: Path, authority: CertificateAuthority, caplog: pytest.LogCaptureFixture, whose: str, web: str, bridge: str
+async def test_client_without_valid_certificate_receives_nothing(
+    directory: Path,
+    authority: CertificateAuthority,
+    caplog: pytest.LogCaptureFixture,
+    client: str,
+    web_message: str,
+    bridge_message: str,
 ) -> None:
-    """Whoever refuses the other one logs why."""
+    """The side that rejects the connection logs the reason."""
     publisher._tell_refused.cache_clear()
     (port,) = free_ports(1)
-    server = await start(folder, "run", certified(authority), port)
-    stranger = certified(CertificateAuthority(folder / "others", "others"), "stranger")
-    if whose == "nobody":
+    server = await start_bridge(directory, "run", issue_credentials(authority), port)
+    untrusted = issue_credentials(CertificateAuthority(directory / "others", "others"), "stranger")
+    if client == "no-certificate":
         reader, writer = await asyncio.open_connection(
             "127.0.0.1", port, ssl=ssl.create_default_context(cafile=authority.ca)
         )
@@ -229,145 +241,148 @@ async def test_nobody_without_a_valid_certificate_gets_a_byte(
             assert await reader.read() == b""
         writer.close()
     else:
-        own = {
-            "a stranger": Bridges(str(authority.ca), stranger.certificate, stranger.key),
-            "old": certified(authority, "old", lifetime=timedelta(days=-1)),
-            "distrustful": stranger,
-        }[whose]
-        hub = Hub(on(own, port))
+        credentials = {
+            "untrusted": Bridges(str(authority.ca), untrusted.certificate, untrusted.key),
+            "expired": issue_credentials(authority, "old", lifetime=timedelta(days=-1)),
+            "other-ca": untrusted,
+        }[client]
+        hub = Hub(make_cluster(credentials, port))
         hub.start()
-        refused = f"Rejected the web process at 127.0.0.1: {bridge}" if bridge else ""
-        await until("the logs say why", lambda: web in caplog.text and refused in caplog.text)
+        rejection = f"Rejected the web process at 127.0.0.1: {bridge_message}" if bridge_message else ""
+        await until("the reason is logged", lambda: web_message in caplog.text and rejection in caplog.text)
         assert hub.get_bridge_state() == "down"
         await hub.stop()
     await server.close()
 
 
-async def test_strangers_who_show_no_certificate_do_not_keep_a_web_process_out(
-    folder: Path, authority: CertificateAuthority
+async def test_unfinished_handshakes_do_not_lock_out_web_process(
+    directory: Path, authority: CertificateAuthority
 ) -> None:
-    """They come from the same address, and are too many. The oldest connections are ended."""
+    """The bridge closes the oldest unfinished handshakes, even though all come from the same address."""
     (port,) = free_ports(1)
-    bridges = certified(authority)
-    server = await start(folder, "run", bridges, port)
-    hubs = [Hub(on(bridges, port)) for _ in range(2)]
-    strangers: list[tuple[asyncio.StreamReader, asyncio.StreamWriter]] = []
+    bridges = issue_credentials(authority)
+    server = await start_bridge(directory, "run", bridges, port)
+    hubs = [Hub(make_cluster(bridges, port)) for _ in range(2)]
+    idle_clients: list[tuple[asyncio.StreamReader, asyncio.StreamWriter]] = []
 
-    def ended() -> int:
-        return sum(reader.at_eof() for reader, _ in strangers)
+    def count_closed() -> int:
+        return sum(reader.at_eof() for reader, _ in idle_clients)
 
     try:
         hubs[0].start()
         await until("a web process is connected", lambda: hubs[0].get_bridge_state() == "up")
-        began = time.monotonic()
+        start_time = time.monotonic()
         for _ in range(publisher.UNFINISHED + 20):
-            strangers.append(await asyncio.open_connection("127.0.0.1", port))
-        await until("the first of them are ended", lambda: ended() >= 20)
-        if time.monotonic() - began < publisher.HANDSHAKE:  # after that, all of them are
-            assert ended() == 20 and all(reader.at_eof() for reader, _ in strangers[:20])
+            idle_clients.append(await asyncio.open_connection("127.0.0.1", port))
+        await until("the oldest connections are closed", lambda: count_closed() >= 20)
+        if time.monotonic() - start_time < publisher.HANDSHAKE:  # After the timeout, all are closed.
+            assert count_closed() == 20 and all(reader.at_eof() for reader, _ in idle_clients[:20])
         hubs[1].start()
         await until("another one is connected", lambda: hubs[1].get_bridge_state() == "up")
         assert hubs[0].get_bridge_state() == "up"
     finally:
-        for _, writer in strangers:
+        for _, writer in idle_clients:
             writer.close()
         for hub in hubs:
             await hub.stop()
         await server.close()
 
 
-async def test_certificates_are_renewed_while_a_bridge_runs(folder: Path, authority: CertificateAuthority) -> None:
+async def test_bridge_reloads_renewed_certificate(directory: Path, authority: CertificateAuthority) -> None:
     (port,) = free_ports(1)
-    server = await start(folder, "run", certified(authority, lifetime=timedelta(days=-1)), port)
-    hub = Hub(on(certified(authority), port))  # the same file, now with another certificate
+    server = await start_bridge(directory, "run", issue_credentials(authority, lifetime=timedelta(days=-1)), port)
+    hub = Hub(make_cluster(issue_credentials(authority), port))  # This overwrites the bridge's expired certificate.
     hub.start()
-    await until("it is connected", lambda: hub.get_bridge_state() == "up")
+    await until("the hub is connected", lambda: hub.get_bridge_state() == "up")
     await hub.stop()
     await server.close()
 
 
-async def test_what_keeps_a_bridge_from_listening_is_named(folder: Path, authority: CertificateAuthority) -> None:
+async def test_listen_error_names_the_cause(directory: Path, authority: CertificateAuthority) -> None:
     (port,) = free_ports(1)
-    bridges = certified(authority)
-    server = await start(folder, "one", bridges, port)
+    bridges = issue_credentials(authority)
+    server = await start_bridge(directory, "one", bridges, port)
     with pytest.raises(
         CannotListen, match=rf"Cannot listen on 127\.0\.0\.1:{port}: .*'listen' in the cluster's 'bridges'"
     ):
-        await start(folder, "two", bridges, port)
+        await start_bridge(directory, "two", bridges, port)
     await server.close()
     with pytest.raises(CannotListen, match=r"Cannot load .*nothing\.pem from the 'bridges' table: No such file"):
-        await start(folder, "three", Bridges("nothing.pem", bridges.certificate, bridges.key), port)
+        await start_bridge(directory, "three", Bridges("nothing.pem", bridges.certificate, bridges.key), port)
 
 
-async def test_a_file_that_a_web_process_cannot_use_is_named(
-    folder: Path, authority: CertificateAuthority, caplog: pytest.LogCaptureFixture
+async def test_hub_logs_unusable_key_file(
+    directory: Path, authority: CertificateAuthority, caplog: pytest.LogCaptureFixture
 ) -> None:
-    good, text = certified(authority), folder / "text.pem"
+    valid, text = issue_credentials(authority), directory / "text.pem"
     text.write_text("no certificate")
-    hubs = [Hub(on(Bridges(good.ca, good.certificate, str(file)), 1)) for file in ("/nothing.pem", text)]
+    hubs = [Hub(make_cluster(Bridges(valid.ca, valid.certificate, str(file)), 1)) for file in ("/nothing.pem", text)]
     for hub in hubs:
         hub.start()
-    words = "from the 'bridges' table"
-    await until("one is missing", lambda: f"/nothing.pem {words}: No such file or directory" in caplog.text)
-    await until("the other one has no key", lambda: f"{text} {words}: " in caplog.text)
+    source = "from the 'bridges' table"
+    await until(
+        "the missing file is logged", lambda: f"/nothing.pem {source}: No such file or directory" in caplog.text
+    )
+    await until("the invalid file is logged", lambda: f"{text} {source}: " in caplog.text)
     for hub in hubs:
         await hub.stop()
 
 
-async def test_pages_of_all_web_processes_are_counted(folder: Path, authority: CertificateAuthority) -> None:
+async def test_viewer_count_includes_all_web_processes(directory: Path, authority: CertificateAuthority) -> None:
     (port,) = free_ports(1)
-    bridges = certified(authority)
-    server = await start(folder, "run", bridges, port)
-    hubs = [Hub(on(bridges, port)) for _ in range(2)]
-    pages = [Page() for _ in range(3)]
-    for hub, page in zip((hubs[0], *hubs), pages, strict=False):
-        hub.join(page.opened)
+    bridges = issue_credentials(authority)
+    server = await start_bridge(directory, "run", bridges, port)
+    hubs = [Hub(make_cluster(bridges, port)) for _ in range(2)]
+    browsers = [FakeBrowser() for _ in range(3)]
+    for hub, browser in zip((hubs[0], *hubs), browsers, strict=False):
+        hub.join(browser.connection)
     await until(
-        "all know of three",
-        lambda: {page.of("heartbeat")[-1]["viewers"] for page in pages if page.of("heartbeat")} == {3},
+        "all browsers report three viewers",
+        lambda: (
+            {browser.get_frames("heartbeat")[-1]["viewers"] for browser in browsers if browser.get_frames("heartbeat")}
+            == {3}
+        ),
     )
     await hubs[1].stop()
-    await until("two are left", lambda: pages[0].of("heartbeat")[-1]["viewers"] == 2)
+    await until("two are left", lambda: browsers[0].get_frames("heartbeat")[-1]["viewers"] == 2)
     await hubs[0].stop()
     await server.close()
 
 
-async def test_nobody_has_more_in_all_web_processes_than_one_person_may(
-    folder: Path, authority: CertificateAuthority
-) -> None:
+async def test_user_quota_applies_across_web_processes(directory: Path, authority: CertificateAuthority) -> None:
     (port,) = free_ports(1)
-    bridges = certified(authority)
-    server = await start(folder, "run", bridges, port)
-    hubs = [Hub(on(bridges, port)) for _ in range(3)]
+    bridges = issue_credentials(authority)
+    server = await start_bridge(directory, "run", bridges, port)
+    hubs = [Hub(make_cluster(bridges, port)) for _ in range(3)]
 
-    def opened(hub: Hub, user: str) -> Page:
-        page = Page()
-        page.opened.user = user
-        hub.join(page.opened)
-        return page
+    def open_browser(hub: Hub, user: str) -> FakeBrowser:
+        browser = FakeBrowser()
+        browser.connection.user = user
+        hub.join(browser.connection)
+        return browser
 
-    await asyncio.gather(*(hub.wait_for_bridge_state(5 * SCALE) for hub in hubs))
-    greedy = [[opened(hub, "greedy") for _ in range(MAX_USER_CONNECTIONS)] for hub in hubs[:2]]
-    for hub, pages in zip(hubs, greedy, strict=False):
+    await asyncio.gather(*(hub.wait_for_bridge_state(5 * TIMEOUT_SCALE) for hub in hubs))
+    greedy = [[open_browser(hub, "greedy") for _ in range(MAX_USER_CONNECTIONS)] for hub in hubs[:2]]
+    for hub, browsers in zip(hubs, greedy, strict=False):
         for number in range(MAX_USER_SEARCHES):
-            hub.subscribe(pages[0].opened, f"search?q={number}")
-    ann, half = opened(hubs[0], "ann"), MAX_USER_CONNECTIONS // 2
+            hub.subscribe(browsers[0].connection, f"search?q={number}")
+    ann, half = open_browser(hubs[0], "ann"), MAX_USER_CONNECTIONS // 2
     await until("half of them are closed", lambda: [hub.browser_count for hub in hubs] == [half + 1, half, 0], 2.5)
-    assert {len(pages[0].opened.topics) for pages in greedy} == {MAX_USER_SEARCHES // 2}
-    assert {page.closed for pages in greedy for page in pages[:half]} == {None}
+    assert {len(browsers[0].connection.topics) for browsers in greedy} == {MAX_USER_SEARCHES // 2}
+    assert {browser.close_code for browsers in greedy for browser in browsers[:half]} == {None}
     with pytest.raises(CapacityError):
-        opened(hubs[0], "greedy")
-    for page in greedy[1][:half]:
-        hubs[1].leave(page.opened)
+        open_browser(hubs[0], "greedy")
+    for browser in greedy[1][:half]:
+        hubs[1].leave(browser.connection)
 
-    def has_room() -> bool:
+    def can_connect() -> bool:
         try:
-            return bool(opened(hubs[0], "greedy"))
+            return bool(open_browser(hubs[0], "greedy"))
         except CapacityError:
             return False
 
-    await until("there is room again", has_room)
-    assert ann.closed is None
+    await until("the user can connect again", can_connect)
+    assert ann.close_code is None
     for hub in hubs:
         await hub.stop()
     await server.close()

@@ -1,4 +1,4 @@
-"""Several clusters in one web process: their addresses, their hubs, and what pages of one learn of the others."""
+"""Tests for several clusters in one web process: routing, permissions, health checks and the cluster switcher."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ from dashboard.live.consumer import CLOSE_FORBIDDEN
 from dashboard.live.hub import TOPIC_GRACE_SECONDS, ClusterBoard, Hub
 from dashboard.models import Grant
 from dashboard.urls import validate_prefix
-from tests.live.support import FakeBridge, Page, until
-from tests.live.test_consumer import ORIGIN, Socket, join
+from tests.live.support import FakeBridge, FakeBrowser, until
+from tests.live.test_consumer import ORIGIN, LiveSocket, sign_in
 from zkbridge.protocol.calls import VIEW
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import Snapshot
@@ -34,133 +34,133 @@ ONE = Cluster("one", title="One", label="production", allow_changes=True)
 TWO = Cluster("two", title="Two", protected=("/kafka",))
 
 
-class Both:
+class TwoClusters:
     """Two clusters, each with a bridge, and the application that shows them."""
 
-    def __init__(self, folder: Path) -> None:
-        self.bridges = [FakeBridge(folder / f"{cluster.name}.sock") for cluster in (ONE, TWO)]
+    def __init__(self, directory: Path) -> None:
+        self.bridges = [FakeBridge(directory / f"{cluster.name}.sock") for cluster in (ONE, TWO)]
         board = ClusterBoard()
-        places = []
+        cluster_hubs = []
         for cluster in (ONE, TWO):
-            own = msgspec.structs.replace(cluster, socket=str(folder / f"{cluster.name}.sock"))
-            places.append((cluster, Hub(own, board)))
-        for place in places:
-            board.add(*place)
-        self.hubs = [hub for _, hub in places]
-        self.app = create_application(places, [ORIGIN], DecodingService())
+            configured = msgspec.structs.replace(cluster, socket=str(directory / f"{cluster.name}.sock"))
+            cluster_hubs.append((cluster, Hub(configured, board)))
+        for pair in cluster_hubs:
+            board.add(*pair)
+        self.hubs = [hub for _, hub in cluster_hubs]
+        self.app = create_application(cluster_hubs, [ORIGIN], DecodingService())
 
 
 @pytest_asyncio.fixture
-async def both(socket_path: Path) -> AsyncIterator[Both]:
-    made = Both(socket_path.parent)
-    for bridge in made.bridges:
+async def site(socket_path: Path) -> AsyncIterator[TwoClusters]:
+    site = TwoClusters(socket_path.parent)
+    for bridge in site.bridges:
         await bridge.start()
-    yield made
-    for hub in made.hubs:
+    yield site
+    for hub in site.hubs:
         await hub.stop()
-    for bridge in made.bridges:
+    for bridge in site.bridges:
         await bridge.stop()
 
 
-def states(page: Page) -> dict[str, str]:
-    """As the last beat told."""
-    beats = page.of("heartbeat")
-    return beats[-1].get("states", {}) if beats else {}
+def get_states(browser: FakeBrowser) -> dict[str, str]:
+    """Return the cluster states in the latest heartbeat."""
+    heartbeats = browser.get_frames("heartbeat")
+    return heartbeats[-1].get("states", {}) if heartbeats else {}
 
 
-async def test_a_page_of_one_learns_how_the_others_do(both: Both) -> None:
-    one, two = both.bridges
-    page = Page()
-    both.hubs[0].join(page.opened)
-    await until("hello is sent", lambda: page.of("hello"))
-    hello = page.of("hello")[0]
+async def test_browser_receives_states_of_all_clusters(site: TwoClusters) -> None:
+    one, two = site.bridges
+    browser = FakeBrowser()
+    site.hubs[0].join(browser.connection)
+    await until("hello is sent", lambda: browser.get_frames("hello"))
+    hello = browser.get_frames("hello")[0]
     assert hello["name"] == "one"
     first, second = hello["clusters"]
     assert first == {"name": "one", "title": "One", "label": "production"} and second == {"name": "two", "title": "Two"}
-    await until("each bridge is asked once", lambda: one.asked == two.asked == ["status"])
-    assert set(states(page).values()) <= {"connecting"}
+    await until("each bridge has one subscription", lambda: one.subscribed == two.subscribed == ["status"])
+    assert set(get_states(browser).values()) <= {"connecting"}
     await one.send(Snapshot("status", 1, 1, {"state": "live"}))
     await two.send(Snapshot("status", 1, 1, {"state": "no-quorum"}))
-    await until("both are told", lambda: states(page) == {"one": "live", "two": "no-quorum"})
+    await until("both states are reported", lambda: get_states(browser) == {"one": "live", "two": "no-quorum"})
     await two.stop()
-    await until("the loss of one is told", lambda: states(page) == {"one": "live", "two": "down"})
-    assert page.of("heartbeat")[-1].get("bridge", "up") == "up"
-    both.hubs[0].leave(page.opened)
+    await until("the outage is reported", lambda: get_states(browser) == {"one": "live", "two": "down"})
+    assert browser.get_frames("heartbeat")[-1].get("bridge", "up") == "up"
+    site.hubs[0].leave(browser.connection)
 
 
-async def test_how_a_cluster_does_is_followed_when_no_page_shows_it(both: Both) -> None:
-    page = Page()
-    both.hubs[0].join(page.opened)
-    both.hubs[0].subscribe(page.opened, "status")
-    await until("the bridge is asked once", lambda: both.bridges[0].asked == ["status"])
-    both.hubs[0].unsubscribe(page.opened, "status")
-    both.hubs[0].tick(time.monotonic() + TOPIC_GRACE_SECONDS + 1)
-    await both.bridges[0].send(Snapshot("status", 1, 1, {"state": "live"}))
-    await until("it is told all the same", lambda: states(page).get("one") == "live")
-    assert not both.bridges[0].ended
-    both.hubs[0].leave(page.opened)
+async def test_status_topic_stays_subscribed_without_browsers(site: TwoClusters) -> None:
+    browser = FakeBrowser()
+    site.hubs[0].join(browser.connection)
+    site.hubs[0].subscribe(browser.connection, "status")
+    await until("the bridge has one subscription", lambda: site.bridges[0].subscribed == ["status"])
+    site.hubs[0].unsubscribe(browser.connection, "status")
+    site.hubs[0].tick(time.monotonic() + TOPIC_GRACE_SECONDS + 1)
+    await site.bridges[0].send(Snapshot("status", 1, 1, {"state": "live"}))
+    await until("the state is still reported", lambda: get_states(browser).get("one") == "live")
+    assert not site.bridges[0].unsubscribed
+    site.hubs[0].leave(browser.connection)
 
 
-async def test_of_a_single_cluster_nothing_is_said(hub: Hub, bridge: FakeBridge) -> None:
-    page = Page()
-    hub.join(page.opened)
-    await until("a beat", lambda: page.of("heartbeat"))
-    assert "clusters" not in page.of("hello")[0] and "states" not in page.of("heartbeat")[-1]
-    assert bridge.asked == []
-    hub.leave(page.opened)
+async def test_single_cluster_sends_no_switcher_data(hub: Hub, bridge: FakeBridge) -> None:
+    browser = FakeBrowser()
+    hub.join(browser.connection)
+    await until("a heartbeat arrives", lambda: browser.get_frames("heartbeat"))
+    assert "clusters" not in browser.get_frames("hello")[0] and "states" not in browser.get_frames("heartbeat")[-1]
+    assert bridge.subscribed == []
+    hub.leave(browser.connection)
 
 
 @pytest.mark.usefixtures("database")
 @pytest.mark.parametrize(("path", "cluster"), [("/live", "one"), ("/c/one/live", "one"), ("/c/two/live", "two")])
-async def test_sockets_are_of_the_cluster_of_their_address(both: Both, path: str, cluster: str) -> None:
-    socket = Socket(both.hubs[0], await join(), path=path, app=both.app)
+async def test_websocket_url_selects_cluster(site: TwoClusters, path: str, cluster: str) -> None:
+    socket = LiveSocket(site.hubs[0], await sign_in(), path=path, app=site.app)
     assert (await socket.connect())[0]
-    hello = await socket.frame("hello")
+    hello = await socket.receive_frame("hello")
     assert hello["name"] == cluster and hello.get("read_only", False) == (cluster == "two")
     await socket.disconnect()
 
 
 @pytest.mark.parametrize("path", ["/c/three/live", "/c/two/live/", "/c//live", "/c/two", "/c/two/c/one/live"])
-async def test_no_other_address_has_a_socket(both: Both, path: str) -> None:
-    socket = Socket(both.hubs[0], path=path, app=both.app)
+async def test_invalid_websocket_url_is_rejected(site: TwoClusters, path: str) -> None:
+    socket = LiveSocket(site.hubs[0], path=path, app=site.app)
     assert not (await socket.connect())[0]
 
 
 async def get(app: Any, path: str, cookie: str = "", *headers: tuple[bytes, bytes]) -> tuple[int, bytes]:
-    jar = f"{settings.SESSION_COOKIE_NAME}={cookie}".encode()
-    answer = await HttpCommunicator(
-        app, "GET", path, headers=[(b"host", b"testserver"), (b"cookie", jar), *headers]
+    cookie_header = f"{settings.SESSION_COOKIE_NAME}={cookie}".encode()
+    response = await HttpCommunicator(
+        app, "GET", path, headers=[(b"host", b"testserver"), (b"cookie", cookie_header), *headers]
     ).get_response(20)
-    return answer["status"], answer["body"]
+    return response["status"], response["body"]
 
 
 @pytest.mark.usefixtures("database")
-async def test_each_cluster_is_shown_to_those_alone_who_may_look_at_it(both: Both) -> None:
-    cookie = await join()
+async def test_cluster_requires_view_permission(site: TwoClusters) -> None:
+    cookie = await sign_in()
     user = await User.objects.aget(username="ann")
     await sync_to_async(user.user_permissions.clear)()
-    assert (await get(both.app, "/znodes", cookie))[0] == 403
+    assert (await get(site.app, "/znodes", cookie))[0] == 403
     await Grant.objects.acreate(user=user, permission=VIEW, cluster="two")
     for path, status in (("/znodes", 302), ("/c/one/znodes", 403), ("/api/me", 403), ("/c/two/api/me", 200)):
-        assert (await get(both.app, path, cookie))[0] == status, path
-    refused = Socket(both.hubs[0], cookie, app=both.app)
-    assert (await refused.connect())[0] and await refused.closed() == CLOSE_FORBIDDEN
-    shown = Socket(both.hubs[0], cookie, path="/c/two/live", app=both.app)
-    assert (await shown.connect())[0]
-    assert "clusters" not in await shown.frame("hello")
-    assert "states" not in await shown.frame("heartbeat")
-    await shown.disconnect()
+        assert (await get(site.app, path, cookie))[0] == status, path
+    rejected = LiveSocket(site.hubs[0], cookie, app=site.app)
+    assert (await rejected.connect())[0] and await rejected.receive_close_code() == CLOSE_FORBIDDEN
+    accepted = LiveSocket(site.hubs[0], cookie, path="/c/two/live", app=site.app)
+    assert (await accepted.connect())[0]
+    assert "clusters" not in await accepted.receive_frame("hello")
+    assert "states" not in await accepted.receive_frame("heartbeat")
+    await accepted.disconnect()
 
 
 @pytest.mark.usefixtures("database")
-async def test_requests_are_of_the_cluster_of_their_address(both: Both) -> None:
-    cookie = await join()
+async def test_request_url_selects_cluster(site: TwoClusters) -> None:
+    cookie = await sign_in()
     for path, protected in (("/api/me", False), ("/c/one/api/me", False), ("/c/two/api/me", True)):
-        status, body = await get(both.app, path, cookie)
+        status, body = await get(site.app, path, cookie)
         me = msgspec.json.decode(body)
         assert status == 200 and ("/kafka" in me["protected"]) is protected and me["read_only"] is protected
     for path, title in (("/", "One"), ("/znodes", "One"), ("/c/two/", "Two"), ("/c/two/znodes", "Two")):
-        status, body = await get(both.app, path, cookie)
+        status, body = await get(site.app, path, cookie)
         if status == 503:
             pytest.skip("the page has not been built")
         base = "/c/two" if title == "Two" else ""
@@ -169,53 +169,54 @@ async def test_requests_are_of_the_cluster_of_their_address(both: Both) -> None:
 
 
 @pytest.mark.usefixtures("database")
-async def test_a_proxy_may_remove_the_path_of_all_addresses_or_pass_it_on(both: Both, settings: Any) -> None:
-    settings.PREFIX, cookie = "/zoo", await join()
-    app = create_application([(ONE, both.hubs[0]), (TWO, both.hubs[1])], [ORIGIN], DecodingService())
+async def test_proxy_can_strip_or_keep_prefix(site: TwoClusters, settings: Any) -> None:
+    settings.PREFIX = "/zoo"
+    cookie = await sign_in()
+    app = create_application([(ONE, site.hubs[0]), (TWO, site.hubs[1])], [ORIGIN], DecodingService())
     for path, root in (("/", "/zoo"), ("/c/two/", "/zoo/c/two")):
-        for sent in (path, f"/zoo{path}"):
-            assert b'<html lang="en" data-home="/zoo">' in (await get(app, sent, cookie))[1]
-            described = msgspec.json.decode((await get(app, f"{sent}api/openapi.json"))[1])
-            assert f"{root}/api/me" in described["paths"]
+        for request_path in (path, f"/zoo{path}"):
+            assert b'<html lang="en" data-home="/zoo">' in (await get(app, request_path, cookie))[1]
+            schema = msgspec.json.decode((await get(app, f"{request_path}api/openapi.json"))[1])
+            assert f"{root}/api/me" in schema["paths"]
     assert (await get(app, "/zoo", cookie))[0] != 404 == (await get(app, "/zoological", cookie))[0]
 
 
 @pytest.mark.parametrize("prefix", ["/lab", "/api/zoo", "/c", "/static", "/livez"])
-def test_a_path_like_those_of_its_own_pages_is_refused(prefix: str) -> None:
+def test_prefix_that_collides_with_route_is_rejected(prefix: str) -> None:
     validate_prefix("/zooscope")
     with pytest.raises(ImproperlyConfigured, match="ZOOSCOPE_URL"):
         validate_prefix(prefix)
 
 
 @pytest.mark.usefixtures("database")
-async def test_health_is_true_from_the_first_answer_on_and_outlives_one_of_two_bridges(both: Both) -> None:
+async def test_health_check_passes_while_any_bridge_is_up(site: TwoClusters) -> None:
     async def health(path: str = "/healthz") -> tuple[int, str]:
-        status, body = await get(both.app, path)
+        status, body = await get(site.app, path)
         return status, msgspec.json.decode(body)["bridge"]
 
-    assert await health() == (200, "up"), "nobody has asked before"
-    await both.bridges[0].stop()
-    await until("the loss is known", lambda: both.hubs[0].get_bridge_state() == "down")
+    assert await health() == (200, "up"), "the first request must wait for the bridge state"
+    await site.bridges[0].stop()
+    await until("the bridge is down", lambda: site.hubs[0].get_bridge_state() == "down")
     assert [await health(path) for path in ("/healthz", "/c/one/healthz", "/c/two/healthz")] == [
         (200, "up"),
         (503, "down"),
         (200, "up"),
     ]
-    status, body = await get(both.app, "/readyz")
+    status, body = await get(site.app, "/readyz")
     assert status == 200 and msgspec.json.decode(body)["bridges"] == {"one": "down", "two": "up"}
-    await both.bridges[1].stop()
-    await until("the loss is known", lambda: both.hubs[1].get_bridge_state() == "down")
+    await site.bridges[1].stop()
+    await until("the bridge is down", lambda: site.hubs[1].get_bridge_state() == "down")
     assert await health() == (503, "down")
 
 
 @pytest.mark.usefixtures("database")
-async def test_a_stranger_does_not_read_the_names_of_private_clusters(both: Both) -> None:
+async def test_readiness_check_omits_private_clusters(site: TwoClusters) -> None:
     hidden = msgspec.structs.replace(TWO, private=True)
-    app = create_application([(ONE, both.hubs[0]), (hidden, both.hubs[1])], [ORIGIN], DecodingService())
+    app = create_application([(ONE, site.hubs[0]), (hidden, site.hubs[1])], [ORIGIN], DecodingService())
     assert msgspec.json.decode((await get(app, "/readyz"))[1])["bridges"] == {"one": "up"}
 
 
-async def test_health_does_not_call_a_bridge_gone_that_is_there_and_says_nothing(socket_path: Path) -> None:
+async def test_bridge_that_accepts_but_never_responds_is_unresponsive(socket_path: Path) -> None:
     hub = Hub(Cluster("here", title="here", socket=str(socket_path)))
     async with await asyncio.start_unix_server(lambda reader, writer: None, str(socket_path)):
         assert await hub.wait_for_bridge_state(0.1) == "unresponsive"
@@ -224,17 +225,17 @@ async def test_health_does_not_call_a_bridge_gone_that_is_there_and_says_nothing
 
 @pytest.mark.usefixtures("database")
 @pytest.mark.parametrize(
-    ("path", "problem"),
+    ("path", "is_json_problem"),
     [("/c/three/", False), ("/c/three/api/me", False), ("/c/two/nothing", False), ("/c/two/api/nothing", True)],
 )
-async def test_what_is_not_there_is_told_as_everywhere(both: Both, path: str, problem: bool) -> None:
-    status, body = await get(both.app, path, await join())
-    assert status == 404 and body.startswith(b'{"problem"') is problem
+async def test_unknown_url_under_cluster_returns_404(site: TwoClusters, path: str, is_json_problem: bool) -> None:
+    status, body = await get(site.app, path, await sign_in())
+    assert status == 404 and body.startswith(b'{"problem"') is is_json_problem
 
 
 @pytest.mark.usefixtures("database")
-async def test_a_header_does_not_choose_the_cluster(both: Both) -> None:
-    """daphne takes the root of addresses from a header that anybody can send."""
+async def test_root_path_header_does_not_select_cluster(site: TwoClusters) -> None:
+    """Daphne takes ``root_path`` from a header that any client can send."""
     scope = {
         "type": "http",
         "method": "GET",
@@ -244,6 +245,6 @@ async def test_a_header_does_not_choose_the_cluster(both: Both) -> None:
         "headers": [(b"host", b"testserver")],
         "http_version": "1.1",
     }
-    caller = ApplicationCommunicator(both.app, scope)
-    await caller.send_input({"type": "http.request", "body": b""})
-    assert (await caller.receive_output(20))["status"] == 401
+    communicator = ApplicationCommunicator(site.app, scope)
+    await communicator.send_input({"type": "http.request", "body": b""})
+    assert (await communicator.receive_output(20))["status"] == 401

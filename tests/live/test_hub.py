@@ -1,4 +1,4 @@
-"""The hub between a bridge on a real Unix socket and pages: fan-out, slow pages, reconnection, calls."""
+"""Tests for the hub, with a fake bridge on a real Unix socket: fan-out, backpressure, reconnection and calls."""
 
 from __future__ import annotations
 
@@ -9,12 +9,20 @@ from typing import Any
 import pytest
 
 from dashboard.core.sharing import FairPool
-from dashboard.live import bridge_connection as line
-from dashboard.live import hub as hubs
+from dashboard.live import bridge_connection
 from dashboard.live.bridge_connection import CallError
 from dashboard.live.browser_connection import MAX_UNACKED_BYTES, MAX_UNACKED_FRAMES
-from dashboard.live.hub import ACK_TIMEOUT_SECONDS, CLOSE_TOO_SLOW, MAX_USER_SEARCHES, Hub
-from tests.live.support import FakeBridge, Page, until
+from dashboard.live.hub import (
+    ACK_TIMEOUT_SECONDS,
+    CHILDREN_GRACE_SECONDS,
+    CLOSE_CONNECTION_LIMIT,
+    CLOSE_TOO_SLOW,
+    MAX_RUNNING_CALLS,
+    MAX_USER_SEARCHES,
+    TOPIC_GRACE_SECONDS,
+    Hub,
+)
+from tests.live.support import FakeBridge, FakeBrowser, until
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
@@ -28,470 +36,470 @@ from zkbridge.protocol.frames import (
 from zkbridge.protocol.topics import InvalidTopicError
 
 
-async def up(hub: Hub) -> None:
+async def wait_until_up(hub: Hub) -> None:
     await until("the bridge is up", lambda: hub._bridge.state == "up")
 
 
-async def shown(bridge: FakeBridge, hub: Hub, page: Page, value: dict[str, Any] | None = None) -> None:
-    """Bring a page to where it shows topic status."""
-    await up(hub)
-    hub.join(page.opened)
-    hub.subscribe(page.opened, "status")
-    await until("the bridge was asked", lambda: "status" in bridge.asked)
+async def subscribe_to_status(
+    bridge: FakeBridge, hub: Hub, browser: FakeBrowser, value: dict[str, Any] | None = None
+) -> None:
+    """Connect a browser, and wait until it has a snapshot of the status topic."""
+    await wait_until_up(hub)
+    hub.join(browser.connection)
+    hub.subscribe(browser.connection, "status")
+    await until("the bridge receives the subscription", lambda: "status" in bridge.subscribed)
     await bridge.send(Snapshot("status", 1, 5, value or {"a": 1}))
-    await until("the page has a snapshot", lambda: "status" in page.values)
+    await until("the browser has a snapshot", lambda: "status" in browser.values)
 
 
-async def test_hello_first_then_how_the_bridge_is(bridge: FakeBridge, hub: Hub) -> None:
-    await up(hub)
-    page = Page()
-    page.opened.role, page.opened.user, page.opened.permission_names = "operator", "ann", ("node.kill",)
-    hub.join(page.opened)
-    await until("two frames", lambda: len(page.frames) >= 2)
-    hello, beat = page.frames[:2]
+async def test_browser_receives_hello_then_heartbeat(bridge: FakeBridge, hub: Hub) -> None:
+    await wait_until_up(hub)
+    browser = FakeBrowser()
+    browser.connection.role = "operator"
+    browser.connection.user = "ann"
+    browser.connection.permission_names = ("node.kill",)
+    hub.join(browser.connection)
+    await until("two frames arrive", lambda: len(browser.frames) >= 2)
+    hello, heartbeat = browser.frames[:2]
     assert hello["type"] == "hello" and hello["run"] == "run-1" and hello["lab"]
     assert (hello["role"], hello["user"], hello["permissions"]) == ("operator", "ann", ["node.kill"])
-    assert beat["type"] == "heartbeat" and beat["viewers"] == 1 and "bridge" not in beat
+    assert heartbeat["type"] == "heartbeat" and heartbeat["viewers"] == 1 and "bridge" not in heartbeat
 
 
-async def test_frames_are_forwarded_as_they_came(bridge: FakeBridge, hub: Hub) -> None:
-    page = Page()
-    await shown(bridge, hub, page)
+async def test_frames_are_forwarded_unchanged(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
     await bridge.send(Delta("status", 1, 6, {"b": {"c": 2}}))
-    await until("the delta", lambda: page.values["status"] == {"a": 1, "b": {"c": 2}})
-    assert '{"type":"delta","topic":"status","epoch":1,"seq":6,"patch":{"b":{"c":2}}}' in page.texts
+    await until("the delta arrives", lambda: browser.values["status"] == {"a": 1, "b": {"c": 2}})
+    assert '{"type":"delta","topic":"status","epoch":1,"seq":6,"patch":{"b":{"c":2}}}' in browser.texts
 
 
-async def test_a_later_page_gets_the_latest_value_and_the_bridge_is_asked_once(bridge: FakeBridge, hub: Hub) -> None:
-    first, second = Page(), Page()
-    await shown(bridge, hub, first)
+async def test_second_subscriber_is_served_from_cache(bridge: FakeBridge, hub: Hub) -> None:
+    first, second = FakeBrowser(), FakeBrowser()
+    await subscribe_to_status(bridge, hub, first)
     await bridge.send(Delta("status", 1, 6, {"a": None, "b": 2}))
-    await until("the delta", lambda: first.values["status"] == {"b": 2})
-    hub.join(second.opened)
-    hub.subscribe(second.opened, "status")
-    await until("the later page", lambda: second.values.get("status") == {"b": 2})
+    await until("the delta arrives", lambda: first.values["status"] == {"b": 2})
+    hub.join(second.connection)
+    hub.subscribe(second.connection, "status")
+    await until("the second browser has the value", lambda: second.values.get("status") == {"b": 2})
     assert second.seqs["status"] == (1, 6)
-    assert bridge.asked == ["status"]
+    assert bridge.subscribed == ["status"]
     await bridge.send(Delta("status", 1, 7, {"c": 3}))
-    await until("both go on", lambda: first.values == second.values == {"status": {"b": 2, "c": 3}})
+    await until("both receive the next delta", lambda: first.values == second.values == {"status": {"b": 2, "c": 3}})
 
 
-async def test_a_gap_in_seq_is_healed_by_a_new_snapshot(bridge: FakeBridge, hub: Hub) -> None:
-    page = Page()
-    await shown(bridge, hub, page)
+async def test_sequence_gap_triggers_new_snapshot(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
     await bridge.send(Delta("status", 1, 9, {"b": 2}))
-    await until("the bridge was asked again", lambda: bridge.asked == ["status", "status"])
-    assert page.values["status"] == {"a": 1}
+    await until("the hub resubscribes", lambda: bridge.subscribed == ["status", "status"])
+    assert browser.values["status"] == {"a": 1}
     await bridge.send(Snapshot("status", 1, 12, {"a": 3}))
-    await until("the snapshot", lambda: page.values["status"] == {"a": 3})
+    await until("the snapshot arrives", lambda: browser.values["status"] == {"a": 3})
 
 
-async def test_a_new_epoch(bridge: FakeBridge, hub: Hub) -> None:
-    page = Page()
-    await shown(bridge, hub, page)
+async def test_snapshot_starts_new_epoch(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
     await bridge.send(Snapshot("status", 2, 6, {"z": 1}))
     await bridge.send(Delta("status", 2, 7, {"z": 2}))
-    await until("the new epoch's value", lambda: page.values["status"] == {"z": 2})
-    assert page.seqs["status"] == (2, 7)
+    await until("the new epoch's value arrives", lambda: browser.values["status"] == {"z": 2})
+    assert browser.seqs["status"] == (2, 7)
 
 
-async def test_a_page_that_does_not_acknowledge_is_set_aside_and_gets_one_snapshot(
-    bridge: FakeBridge, hub: Hub
-) -> None:
-    slow, quick = Page(), Page()
-    await shown(bridge, hub, slow)
-    hub.join(quick.opened)
-    hub.subscribe(quick.opened, "status")
-    hub.ack(slow.opened, len(slow.frames))
+async def test_slow_browser_skips_deltas_and_catches_up_with_one_snapshot(bridge: FakeBridge, hub: Hub) -> None:
+    slow, fast = FakeBrowser(), FakeBrowser()
+    await subscribe_to_status(bridge, hub, slow)
+    hub.join(fast.connection)
+    hub.subscribe(fast.connection, "status")
+    hub.ack(slow.connection, len(slow.frames))
     for n in range(6, 306):
         await bridge.send(Delta("status", 1, n, {"a": n}))
         if n % 15 == 0:
-            await until("the quick page has it", lambda n=n: quick.values.get("status") == {"a": n})
-            hub.ack(quick.opened, len(quick.frames))
-    await until("the quick page has all", lambda: quick.values["status"] == {"a": 305})
-    assert slow.opened.is_behind
-    assert len(slow.of("delta")) <= MAX_UNACKED_FRAMES + 1
-    before = len(slow.of("snapshot"))
-    hub.ack(slow.opened, len(slow.frames))
-    await until("the slow page has caught up", lambda: slow.values["status"] == {"a": 305})
-    assert len(slow.of("snapshot")) == before + 1
+            await until("the fast browser is current", lambda n=n: fast.values.get("status") == {"a": n})
+            hub.ack(fast.connection, len(fast.frames))
+    await until("the fast browser has the last value", lambda: fast.values["status"] == {"a": 305})
+    assert slow.connection.is_behind
+    assert len(slow.get_frames("delta")) <= MAX_UNACKED_FRAMES + 1
+    snapshot_count = len(slow.get_frames("snapshot"))
+    hub.ack(slow.connection, len(slow.frames))
+    await until("the slow browser catches up", lambda: slow.values["status"] == {"a": 305})
+    assert len(slow.get_frames("snapshot")) == snapshot_count + 1
     await bridge.send(Delta("status", 1, 306, {"a": 306}))
-    await until("deltas go on", lambda: slow.values["status"] == {"a": 306})
+    await until("deltas resume", lambda: slow.values["status"] == {"a": 306})
 
 
-async def test_a_page_that_does_not_read_costs_a_bounded_amount(bridge: FakeBridge, hub: Hub) -> None:
-    page = Page()
-    await shown(bridge, hub, page)
-    page.gate.clear()
+async def test_unacknowledged_bytes_are_bounded(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
+    browser.can_receive.clear()
     for n in range(6, 46):
         await bridge.send(Delta("status", 1, n, {"a": f"{n}" * 20_000}))
-    await until("it is behind", lambda: page.opened.is_behind)
-    await until("all came", lambda: hub._cache["status"].seq == 45)
-    assert page.opened._unacked_bytes <= MAX_UNACKED_BYTES + 100_000
+    await until("the browser is behind", lambda: browser.connection.is_behind)
+    await until("all frames arrive", lambda: hub._cache["status"].seq == 45)
+    assert browser.connection._unacked_bytes <= MAX_UNACKED_BYTES + 100_000
 
 
-async def test_a_page_that_stays_behind_is_closed(bridge: FakeBridge, hub: Hub) -> None:
-    page = Page()
-    await shown(bridge, hub, page)
+async def test_browser_that_stays_behind_is_closed(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
     for n in range(6, 100):
         await bridge.send(Delta("status", 1, n, {"a": n}))
-    await until("it is behind", lambda: page.opened.is_behind)
+    await until("the browser is behind", lambda: browser.connection.is_behind)
     hub.tick(time.monotonic() + ACK_TIMEOUT_SECONDS - 1)
-    assert page.closed is None
+    assert browser.close_code is None
     hub.tick(time.monotonic() + ACK_TIMEOUT_SECONDS + 1)
-    await until("it is closed", lambda: page.closed == CLOSE_TOO_SLOW)
+    await until("the browser is closed", lambda: browser.close_code == CLOSE_TOO_SLOW)
 
 
-async def test_a_page_that_falls_silent_is_closed_though_nothing_happens(bridge: FakeBridge, hub: Hub) -> None:
-    reading, silent = Page(), Page()
-    await shown(bridge, hub, silent)
-    hub.join(reading.opened)
-    began = time.monotonic()
-    hub.tick(began + ACK_TIMEOUT_SECONDS - 1)
-    await until("a beat", lambda: reading.of("heartbeat"))
-    reading.opened.ack(len(reading.frames), began + ACK_TIMEOUT_SECONDS - 1)
-    hub.tick(began + ACK_TIMEOUT_SECONDS + 1)
-    await until("it is closed", lambda: silent.closed == CLOSE_TOO_SLOW)
-    assert not silent.opened.is_behind and reading.closed is None
+async def test_unresponsive_browser_is_closed_on_idle_topic(bridge: FakeBridge, hub: Hub) -> None:
+    reading, silent = FakeBrowser(), FakeBrowser()
+    await subscribe_to_status(bridge, hub, silent)
+    hub.join(reading.connection)
+    start_time = time.monotonic()
+    hub.tick(start_time + ACK_TIMEOUT_SECONDS - 1)
+    await until("a heartbeat arrives", lambda: reading.get_frames("heartbeat"))
+    reading.connection.ack(len(reading.frames), start_time + ACK_TIMEOUT_SECONDS - 1)
+    hub.tick(start_time + ACK_TIMEOUT_SECONDS + 1)
+    await until("the browser is closed", lambda: silent.close_code == CLOSE_TOO_SLOW)
+    assert not silent.connection.is_behind and reading.close_code is None
 
 
-async def test_frames_keep_their_order_where_sending_waits() -> None:
-    page = Page()
-    page.gate.clear()
+async def test_frames_keep_their_order_while_sending_blocks() -> None:
+    browser = FakeBrowser()
+    browser.can_receive.clear()
     for n in range(5):
-        page.opened.push(f'{{"type":"heartbeat","at":{n}}}', 0)
+        browser.connection.push(f'{{"type":"heartbeat","at":{n}}}', 0)
     await asyncio.sleep(0)
-    assert page.frames == []
-    page.gate.set()
-    page.opened.push('{"type":"heartbeat","at":5}', 0)
-    await until("all came", lambda: [frame["at"] for frame in page.frames] == [0, 1, 2, 3, 4, 5])
+    assert browser.frames == []
+    browser.can_receive.set()
+    browser.connection.push('{"type":"heartbeat","at":5}', 0)
+    await until("all frames arrive", lambda: [frame["at"] for frame in browser.frames] == [0, 1, 2, 3, 4, 5])
 
 
-async def test_an_acknowledgement_that_cannot_be(bridge: FakeBridge, hub: Hub) -> None:
-    page = Page()
-    await shown(bridge, hub, page)
+async def test_invalid_acknowledgement_is_rejected(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
     for n in (-1, 10_000):
         with pytest.raises(ValueError, match="cannot acknowledge"):
-            hub.ack(page.opened, n)
-    hub.ack(page.opened, 2)
+            hub.ack(browser.connection, n)
+    hub.ack(browser.connection, 2)
     with pytest.raises(ValueError, match="cannot acknowledge"):
-        hub.ack(page.opened, 1)
+        hub.ack(browser.connection, 1)
 
 
-async def test_pages_are_told_that_the_bridge_is_gone_and_get_snapshots_when_it_is_back(
-    bridge: FakeBridge, hub: Hub
-) -> None:
-    page = Page()
-    await shown(bridge, hub, page)
+async def test_browser_is_notified_of_bridge_outage_and_resynchronized(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
     await bridge.stop()
-    await until("told", lambda: page.frames[-1].get("bridge") == "down", 2)
+    await until("the browser is notified", lambda: browser.frames[-1].get("bridge") == "down", 2)
     bridge.run = "run-2"
     await bridge.start()
-    await until("asked again", lambda: bridge.asked == ["status"])
+    await until("the hub resubscribes", lambda: bridge.subscribed == ["status"])
     await bridge.send(Snapshot("status", 1, 1, {"new": 1}))
-    await until("the new value", lambda: page.values["status"] == {"new": 1})
-    assert [hello["run"] for hello in page.of("hello")] == ["run-1", "run-2"]
-    await until("up again", lambda: "bridge" not in page.of("heartbeat")[-1])
+    await until("the new value arrives", lambda: browser.values["status"] == {"new": 1})
+    assert [hello["run"] for hello in browser.get_frames("hello")] == ["run-1", "run-2"]
+    await until("the bridge is up again", lambda: "bridge" not in browser.get_frames("heartbeat")[-1])
 
 
-async def test_nothing_of_an_older_run_is_shown_once_a_new_one_has_said_hello(bridge: FakeBridge, hub: Hub) -> None:
-    page = Page()
-    await shown(bridge, hub, page, {"state": "live"})
+async def test_values_of_previous_run_are_discarded_on_hello(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser, {"state": "live"})
     await bridge.stop()
-    await until("told", lambda: page.frames[-1].get("bridge") == "down", 2)
+    await until("the browser is notified", lambda: browser.frames[-1].get("bridge") == "down", 2)
     bridge.run = "run-2"
     await bridge.start()
-    await until("asked again", lambda: bridge.asked == ["status"])
-    await until("up again", lambda: "bridge" not in page.of("heartbeat")[-1])
-    types = [(frame["type"], frame.get("run") or frame.get("bridge")) for frame in page.frames]
+    await until("the hub resubscribes", lambda: bridge.subscribed == ["status"])
+    await until("the bridge is up again", lambda: "bridge" not in browser.get_frames("heartbeat")[-1])
+    types = [(frame["type"], frame.get("run") or frame.get("bridge")) for frame in browser.frames]
     assert types.index(("hello", "run-2")) < types.index(("heartbeat", None), types.index(("heartbeat", "down")))
-    later = Page()
-    hub.join(later.opened)
-    hub.subscribe(later.opened, "status")
+    later = FakeBrowser()
+    hub.join(later.connection)
+    hub.subscribe(later.connection, "status")
     await bridge.send(Delta("status", 1, 6, {"a": 2}))
-    await until("two beats", lambda: len(later.of("heartbeat")) >= 2)
-    assert "status" not in later.values, "that is the old run's value"
+    await until("two heartbeats arrive", lambda: len(later.get_frames("heartbeat")) >= 2)
+    assert "status" not in later.values, "the previous run's value must not be served"
     await bridge.send(Snapshot("status", 1, 1, {"state": "connecting"}))
-    await until("both have the new", lambda: page.values == later.values == {"status": {"state": "connecting"}})
+    await until(
+        "both have the new value", lambda: browser.values == later.values == {"status": {"state": "connecting"}}
+    )
 
 
-async def test_a_page_that_comes_after_a_broken_connection_waits_for_the_present_value(
-    bridge: FakeBridge, hub: Hub
-) -> None:
-    page, later = Page(), Page()
-    await shown(bridge, hub, page)
+async def test_new_subscriber_waits_for_fresh_snapshot_after_reconnect(bridge: FakeBridge, hub: Hub) -> None:
+    browser, later = FakeBrowser(), FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
     await bridge.stop()
-    await until("told", lambda: page.frames[-1].get("bridge") == "down", 2)
+    await until("the browser is notified", lambda: browser.frames[-1].get("bridge") == "down", 2)
     await bridge.start()
-    await until("up again", lambda: "bridge" not in page.of("heartbeat")[-1])
-    hub.join(later.opened)
-    hub.subscribe(later.opened, "status")
+    await until("the bridge is up again", lambda: "bridge" not in browser.get_frames("heartbeat")[-1])
+    hub.join(later.connection)
+    hub.subscribe(later.connection, "status")
     await bridge.send(Snapshot("status", 1, 9, {"a": 2}))
-    await until("both have it", lambda: page.values == later.values == {"status": {"a": 2}})
-    assert [frame["seq"] for frame in later.of("snapshot")] == [9]
+    await until("both have the value", lambda: browser.values == later.values == {"status": {"a": 2}})
+    assert [frame["seq"] for frame in later.get_frames("snapshot")] == [9]
 
 
-async def test_a_page_that_comes_while_the_bridge_is_gone_learns_so_first(hub: Hub) -> None:
-    page = Page()
-    hub.join(page.opened)
-    hub.subscribe(page.opened, "status")
-    await until("two frames", lambda: len(page.frames) >= 2)
-    assert page.frames[0]["type"] == "hello" and page.frames[0]["cluster"] == "here"
-    assert page.frames[1]["bridge"] == "down" and page.frames[1]["since"] > 0
+async def test_first_heartbeat_reports_bridge_down(hub: Hub) -> None:
+    browser = FakeBrowser()
+    hub.join(browser.connection)
+    hub.subscribe(browser.connection, "status")
+    await until("two frames arrive", lambda: len(browser.frames) >= 2)
+    assert browser.frames[0]["type"] == "hello" and browser.frames[0]["cluster"] == "here"
+    assert browser.frames[1]["bridge"] == "down" and browser.frames[1]["since"] > 0
 
 
-async def test_the_first_page_of_a_process_is_not_told_that_a_running_bridge_is_gone(
-    bridge: FakeBridge, hub: Hub
-) -> None:
-    page = Page()
-    hub.join(page.opened)
-    await until("a beat", lambda: page.of("heartbeat"))
-    assert "bridge" not in page.of("heartbeat")[0]
+async def test_first_browser_sees_no_false_outage_at_startup(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    hub.join(browser.connection)
+    await until("a heartbeat arrives", lambda: browser.get_frames("heartbeat"))
+    assert "bridge" not in browser.get_frames("heartbeat")[0]
 
 
-async def test_a_bridge_that_stops_beating_is_silent(bridge: FakeBridge, hub: Hub) -> None:
-    page = Page()
-    await shown(bridge, hub, page)
-    bridge.beating = False
-    await until("told", lambda: page.of("heartbeat")[-1].get("bridge") == "unresponsive", HEARTBEAT_TIMEOUT_SECONDS + 1)
-    bridge.beating = True
-    await until("up again", lambda: "bridge" not in page.of("heartbeat")[-1])
+async def test_bridge_without_heartbeats_is_unresponsive(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
+    bridge.sends_heartbeats = False
+    await until(
+        "the browser is notified",
+        lambda: browser.get_frames("heartbeat")[-1].get("bridge") == "unresponsive",
+        HEARTBEAT_TIMEOUT_SECONDS + 1,
+    )
+    bridge.sends_heartbeats = True
+    await until("the bridge is up again", lambda: "bridge" not in browser.get_frames("heartbeat")[-1])
 
 
-async def test_the_last_viewer_of_a_topic_ends_it_after_a_grace(bridge: FakeBridge, hub: Hub) -> None:
-    page = Page()
-    await shown(bridge, hub, page)
-    hub.leave(page.opened)
-    hub.tick(time.monotonic() + hubs.TOPIC_GRACE_SECONDS - 1)
-    again = Page()
-    hub.join(again.opened)
-    hub.subscribe(again.opened, "status")
-    await until("the value was kept", lambda: again.values.get("status") == {"a": 1})
-    hub.tick(time.monotonic() + hubs.TOPIC_GRACE_SECONDS + 1)
-    assert bridge.ended == []
-    hub.unsubscribe(again.opened, "status")
-    hub.tick(time.monotonic() + hubs.TOPIC_GRACE_SECONDS + 1)
-    await until("the bridge was told", lambda: bridge.ended == ["status"])
+async def test_unused_topic_is_closed_after_grace_period(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
+    hub.leave(browser.connection)
+    hub.tick(time.monotonic() + TOPIC_GRACE_SECONDS - 1)
+    returning = FakeBrowser()
+    hub.join(returning.connection)
+    hub.subscribe(returning.connection, "status")
+    await until("the cached value arrives", lambda: returning.values.get("status") == {"a": 1})
+    hub.tick(time.monotonic() + TOPIC_GRACE_SECONDS + 1)
+    assert bridge.unsubscribed == []
+    hub.unsubscribe(returning.connection, "status")
+    hub.tick(time.monotonic() + TOPIC_GRACE_SECONDS + 1)
+    await until("the hub unsubscribes", lambda: bridge.unsubscribed == ["status"])
 
 
-async def test_a_window_that_was_scrolled_past_ends_soon(bridge: FakeBridge, hub: Hub) -> None:
-    page, window = Page(), "children?path=%2Fwide&offset=400&limit=200"
-    hub.join(page.opened)
-    hub.subscribe(page.opened, window)
-    await until("the bridge was asked", lambda: window in bridge.asked)
-    hub.unsubscribe(page.opened, window)
-    hub.tick(time.monotonic() + hubs.CHILDREN_GRACE_SECONDS - 0.5)
-    assert bridge.ended == []
-    hub.tick(time.monotonic() + hubs.CHILDREN_GRACE_SECONDS + 0.5)
-    await until("the bridge was told", lambda: bridge.ended == [window])
+async def test_children_topic_has_shorter_grace_period(bridge: FakeBridge, hub: Hub) -> None:
+    browser, window = FakeBrowser(), "children?path=%2Fwide&offset=400&limit=200"
+    hub.join(browser.connection)
+    hub.subscribe(browser.connection, window)
+    await until("the bridge receives the subscription", lambda: window in bridge.subscribed)
+    hub.unsubscribe(browser.connection, window)
+    hub.tick(time.monotonic() + CHILDREN_GRACE_SECONDS - 0.5)
+    assert bridge.unsubscribed == []
+    hub.tick(time.monotonic() + CHILDREN_GRACE_SECONDS + 0.5)
+    await until("the hub unsubscribes", lambda: bridge.unsubscribed == [window])
 
 
-async def test_topics_are_checked(bridge: FakeBridge, hub: Hub) -> None:
-    page = Page()
-    await up(hub)
-    hub.join(page.opened)
+async def test_invalid_topics_are_rejected(bridge: FakeBridge, hub: Hub) -> None:
+    browser = FakeBrowser()
+    await wait_until_up(hub)
+    hub.join(browser.connection)
     for key in ("nonsense", "children?path=%2F..", "status?a=b", "znode?path=%2Fa%00"):
         with pytest.raises(InvalidTopicError):
-            hub.subscribe(page.opened, key)
+            hub.subscribe(browser.connection, key)
     assert "nonsense" not in hub._cache
 
 
-async def test_trouble_with_a_topic_reaches_its_pages_only(bridge: FakeBridge, hub: Hub) -> None:
-    page, other = Page(), Page()
-    await shown(bridge, hub, page)
-    hub.join(other.opened)
+async def test_topic_error_reaches_only_its_subscribers(bridge: FakeBridge, hub: Hub) -> None:
+    browser, other = FakeBrowser(), FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
+    hub.join(other.connection)
     await bridge.send(ErrorFrame(Problem("failed", "A view broke."), "status"))
-    await until("told", lambda: page.of("error"))
+    await until("the browser is notified", lambda: browser.get_frames("error"))
     await bridge.send(Delta("status", 1, 6, {"a": 2}))
-    await until("it goes on", lambda: page.values["status"] == {"a": 2})
+    await until("deltas continue", lambda: browser.values["status"] == {"a": 2})
     await bridge.send(ErrorFrame(Problem("too-many", "Too many topics."), "status"))
-    await until("ended", lambda: "status" not in hub._cache)
-    assert page.opened.topics == set() and other.of("error") == []
+    await until("the topic is closed", lambda: "status" not in hub._cache)
+    assert browser.connection.topics == set() and other.get_frames("error") == []
 
 
-async def test_calls(bridge: FakeBridge, hub: Hub) -> None:
-    bridge.answer = lambda call: Result(call.id, {"id": "node-6"})
+async def test_call_returns_result_or_raises_problem(bridge: FakeBridge, hub: Hub) -> None:
+    bridge.handle_call = lambda call: Result(call.id, {"id": "node-6"})
     assert await hub.call("node.add", {}, "ann") == {"id": "node-6"}
     assert bridge.calls[-1] == Call(1, "node.add", {}, "ann")
-    bridge.answer = lambda call: Result(call.id, problem=Problem("no-such-node", "There is no node-9."))
-    with pytest.raises(CallError) as failed:
+    bridge.handle_call = lambda call: Result(call.id, problem=Problem("no-such-node", "There is no node-9."))
+    with pytest.raises(CallError) as raised:
         await hub.call("node.kill", {"id": "node-9"}, "ann")
-    assert failed.value.problem.code == "no-such-node"
+    assert raised.value.problem.code == "no-such-node"
 
 
-async def test_a_call_without_a_bridge_did_nothing(hub: Hub) -> None:
-    with pytest.raises(CallError) as failed:
+async def test_call_fails_if_bridge_is_unavailable(hub: Hub) -> None:
+    with pytest.raises(CallError) as raised:
         await hub.call("node.add", {}, "ann")
-    assert failed.value.problem.code == "bridge-unavailable"
+    assert raised.value.problem.code == "bridge-unavailable"
 
 
-async def test_a_call_too_large_for_the_bridge_is_refused_and_costs_nobody_the_line(
-    bridge: FakeBridge, hub: Hub
-) -> None:
-    with pytest.raises(CallError) as failed:
+async def test_oversized_call_is_rejected_without_dropping_connection(bridge: FakeBridge, hub: Hub) -> None:
+    with pytest.raises(CallError) as raised:
         await hub.call("subtree.apply", {"data": "x" * MAX_HUB_FRAME_BYTES}, "ann")
-    assert failed.value.problem.code == "too-large" and "nothing was done" in failed.value.problem.message
+    assert raised.value.problem.code == "too-large" and "nothing was done" in raised.value.problem.message
     assert await hub.call("node.add", {}, "ann") == {} and len(bridge.calls) == 1
 
 
-async def test_a_call_that_the_bridge_does_not_answer_is_unknown_and_not_repeated(
+async def test_unanswered_call_has_unknown_outcome_and_is_not_retried(
     bridge: FakeBridge, hub: Hub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(line, "DEFAULT_CALL_TIMEOUT_SECONDS", 0.2)
-    bridge.answer = lambda call: None
-    with pytest.raises(CallError) as failed:
+    monkeypatch.setattr(bridge_connection, "DEFAULT_CALL_TIMEOUT_SECONDS", 0.2)
+    bridge.handle_call = lambda call: None
+    with pytest.raises(CallError) as raised:
         await hub.call("node.kill", {"id": "node-1"}, "ann")
-    assert failed.value.problem.code == "unknown"
-    monkeypatch.setattr(line, "DEFAULT_CALL_TIMEOUT_SECONDS", 10)
-    cut = asyncio.create_task(hub.call("node.kill", {"id": "node-2"}, "ann"))
-    await until("the call came", lambda: len(bridge.calls) == 2)
+    assert raised.value.problem.code == "unknown"
+    monkeypatch.setattr(bridge_connection, "DEFAULT_CALL_TIMEOUT_SECONDS", 10)
+    interrupted_call = asyncio.create_task(hub.call("node.kill", {"id": "node-2"}, "ann"))
+    await until("the call arrives", lambda: len(bridge.calls) == 2)
     await bridge.stop()
-    with pytest.raises(CallError) as failed:
-        await cut
-    assert failed.value.problem.code == "unknown"
+    with pytest.raises(CallError) as raised:
+        await interrupted_call
+    assert raised.value.problem.code == "unknown"
     await bridge.start()
-    await up(hub)
+    await wait_until_up(hub)
     assert len(bridge.calls) == 2
 
 
-async def test_three_hundred_pages(bridge: FakeBridge, hub: Hub) -> None:
-    first = Page()
-    await shown(bridge, hub, first)
-    pages = [Page() for _ in range(299)]
-    for page in pages:
-        hub.join(page.opened)
-        hub.subscribe(page.opened, "status")
-    stopped = pages[:20]
-    for page in stopped:
-        page.gate.clear()
+async def test_blocked_browsers_do_not_delay_fan_out_to_300(bridge: FakeBridge, hub: Hub) -> None:
+    first = FakeBrowser()
+    await subscribe_to_status(bridge, hub, first)
+    browsers = [FakeBrowser() for _ in range(299)]
+    for browser in browsers:
+        hub.join(browser.connection)
+        hub.subscribe(browser.connection, "status")
+    stopped = browsers[:20]
+    for browser in stopped:
+        browser.can_receive.clear()
     for n in range(6, 46):
         await bridge.send(Delta("status", 1, n, {"a": n}))
         await asyncio.sleep(0.01)
-    reading = [first, *pages[20:]]
-    await until("all who read have all", lambda: all(page.values["status"] == {"a": 45} for page in reading))
-    assert all(len(page.of("delta")) == 40 for page in reading)
-    await until("counted", lambda: first.of("heartbeat")[-1]["viewers"] == 300)
+    reading = [first, *browsers[20:]]
+    await until(
+        "all unblocked browsers are current", lambda: all(browser.values["status"] == {"a": 45} for browser in reading)
+    )
+    assert all(len(browser.get_frames("delta")) == 40 for browser in reading)
+    await until("all browsers are counted", lambda: first.get_frames("heartbeat")[-1]["viewers"] == 300)
 
 
-async def test_one_has_few_searches_and_the_bridge_hears_at_once_when_one_ends(bridge: FakeBridge, hub: Hub) -> None:
-    page, other = Page(), Page()
-    await up(hub)
+async def test_searches_are_limited_per_user_and_closed_immediately(bridge: FakeBridge, hub: Hub) -> None:
+    browser, other = FakeBrowser(), FakeBrowser()
+    await wait_until_up(hub)
     keys = [f"search?q={n}" for n in range(MAX_USER_SEARCHES + 1)]
-    for each in (page, other):
-        hub.join(each.opened)
+    for member in (browser, other):
+        hub.join(member.connection)
     for key in keys[:-1]:
-        hub.subscribe(page.opened, key)
-    with pytest.raises(InvalidTopicError) as refused:
-        hub.subscribe(page.opened, keys[-1])
-    assert refused.value.problem.code == "too-many"
-    hub.subscribe(other.opened, keys[0])
-    hub.unsubscribe(page.opened, keys[0])
-    hub.subscribe(page.opened, keys[-1])
-    await until("the bridge was asked", lambda: keys[-1] in bridge.asked)
-    assert bridge.ended == []
-    hub.unsubscribe(other.opened, keys[0])
-    await until("the bridge was told", lambda: bridge.ended == [keys[0]], 2)
+        hub.subscribe(browser.connection, key)
+    with pytest.raises(InvalidTopicError) as raised:
+        hub.subscribe(browser.connection, keys[-1])
+    assert raised.value.problem.code == "too-many"
+    hub.subscribe(other.connection, keys[0])
+    hub.unsubscribe(browser.connection, keys[0])
+    hub.subscribe(browser.connection, keys[-1])
+    await until("the bridge receives the subscription", lambda: keys[-1] in bridge.subscribed)
+    assert bridge.unsubscribed == []
+    hub.unsubscribe(other.connection, keys[0])
+    await until("the hub unsubscribes", lambda: bridge.unsubscribed == [keys[0]], 2)
 
 
-async def test_a_glance_at_topics_takes_them_as_they_are_and_does_not_stay(bridge: FakeBridge, hub: Hub) -> None:
-    glance = asyncio.create_task(hub.fetch_topics(("status", "ensemble"), 10.0))
-    await until("the bridge was asked", lambda: {"status", "ensemble"} <= set(bridge.asked))
+async def test_fetch_topics_returns_values_and_unsubscribes_later(bridge: FakeBridge, hub: Hub) -> None:
+    fetch_task = asyncio.create_task(hub.fetch_topics(("status", "ensemble"), 10.0))
+    await until("the bridge receives the subscription", lambda: {"status", "ensemble"} <= set(bridge.subscribed))
     await bridge.send(Snapshot("status", 1, 5, {"a": 1}))
     await bridge.send(Snapshot("ensemble", 1, 6, {"b": 2}))
-    assert await glance == {"status": {"a": 1}, "ensemble": {"b": 2}}
-    hub.tick(time.monotonic() + hubs.TOPIC_GRACE_SECONDS + 1)
-    await until("they were let go of", lambda: {"status", "ensemble"} <= set(bridge.ended))
+    assert await fetch_task == {"status": {"a": 1}, "ensemble": {"b": 2}}
+    hub.tick(time.monotonic() + TOPIC_GRACE_SECONDS + 1)
+    await until("the hub unsubscribes", lambda: {"status", "ensemble"} <= set(bridge.unsubscribed))
 
 
-async def test_a_glance_has_what_comes_in_time_and_nothing_of_a_bridge_that_is_gone(
-    bridge: FakeBridge, hub: Hub
-) -> None:
-    await up(hub)
-    glance = asyncio.create_task(hub.fetch_topics(("status", "ensemble"), 0.5))
-    await until("the bridge was asked", lambda: "status" in bridge.asked)
+async def test_fetch_topics_returns_partial_result_on_timeout_and_nothing_if_down(bridge: FakeBridge, hub: Hub) -> None:
+    await wait_until_up(hub)
+    fetch_task = asyncio.create_task(hub.fetch_topics(("status", "ensemble"), 0.5))
+    await until("the bridge receives the subscription", lambda: "status" in bridge.subscribed)
     await bridge.send(Snapshot("status", 1, 5, {"a": 1}))
-    assert await glance == {"status": {"a": 1}}
+    assert await fetch_task == {"status": {"a": 1}}
     await bridge.stop()
-    await until("it is gone", lambda: hub.get_bridge_state() == "down")
-    begun = time.monotonic()
+    await until("the bridge is down", lambda: hub.get_bridge_state() == "down")
+    start_time = time.monotonic()
     assert await hub.fetch_topics(("status",), 30.0) == {}
-    assert time.monotonic() - begun < 5
+    assert time.monotonic() - start_time < 5
 
 
 async def test_frames_and_calls_are_counted(bridge: FakeBridge, hub: Hub) -> None:
-    page = Page()
-    await shown(bridge, hub, page)
+    browser = FakeBrowser()
+    await subscribe_to_status(bridge, hub, browser)
     await bridge.send(Snapshot("status", 1, 6, {"words": "Zoë 動物園"}))
-    await until("it is sent on", lambda: any("Zoë" in text for text in page.texts))
+    await until("the frame is forwarded", lambda: any("Zoë" in text for text in browser.texts))
     await hub.call("node.add", {}, "ann")
-    bridge.answer = lambda call: Result(call.id, problem=Problem("no-lab", "There is none."))
+    bridge.handle_call = lambda call: Result(call.id, problem=Problem("no-lab", "There is none."))
     with pytest.raises(CallError):
         await hub.call("node.add", {}, "ann")
     assert hub.counters.calls == {("node.add", "ok"): 1, ("node.add", "no-lab"): 1}
-    await until("all frames are sent", lambda: hub.counters.frames == len(page.texts))
-    assert hub.counters.bytes == sum(len(text.encode()) for text in page.texts)
+    await until("all frames are sent", lambda: hub.counters.frames == len(browser.texts))
+    assert hub.counters.bytes == sum(len(text.encode()) for text in browser.texts)
 
 
-async def test_one_who_wants_all_topics_keeps_nobody_from_theirs(bridge: FakeBridge, hub: Hub) -> None:
-    """What every page needs is always served; of the rest, whoever has the most open makes room."""
+async def test_greedy_user_cannot_exhaust_topics(bridge: FakeBridge, hub: Hub) -> None:
+    """Topics without parameters are always served. For the others, the user with the most topics loses one."""
     hub._topic_slots = FairPool(100, max_per_user=100)
-    await up(hub)
-    greedy = [Page() for _ in range(3)]
-    for n, page in enumerate(greedy):
-        page.opened.user = "greedy"
-        hub.join(page.opened)
+    await wait_until_up(hub)
+    greedy = [FakeBrowser() for _ in range(3)]
+    for n, browser in enumerate(greedy):
+        browser.connection.user = "greedy"
+        hub.join(browser.connection)
         for m in range(25):
-            hub.subscribe(page.opened, f"znode?path=%2F{n}-{m}")
-    page = Page()
-    hub.join(page.opened)
+            hub.subscribe(browser.connection, f"znode?path=%2F{n}-{m}")
+    browser = FakeBrowser()
+    hub.join(browser.connection)
     for key in ("status", "ensemble", "children?path=%2F", "znode?path=%2F2-23"):
-        hub.subscribe(page.opened, key)
-    await until("one gave way", lambda: greedy[2].of("error"))
-    assert [one["topic"] for one in greedy[2].of("error")] == ["znode?path=%2F2-24"]
-    assert greedy[2].of("error")[0]["problem"]["code"] == "too-many" and page.of("error") == []
-    hub.subscribe(page.opened, "children?path=%2Fother")
-    await until("the next gave way", lambda: len(greedy[2].of("error")) == 2)
-    assert "znode?path=%2F2-23" in greedy[2].opened.topics, "what somebody else looks at, too, stays"
-    assert len(page.opened.topics) == 5 and page.of("error") == []
+        hub.subscribe(browser.connection, key)
+    await until("a topic is evicted", lambda: greedy[2].get_frames("error"))
+    assert [error["topic"] for error in greedy[2].get_frames("error")] == ["znode?path=%2F2-24"]
+    assert greedy[2].get_frames("error")[0]["problem"]["code"] == "too-many" and browser.get_frames("error") == []
+    hub.subscribe(browser.connection, "children?path=%2Fother")
+    await until("a second topic is evicted", lambda: len(greedy[2].get_frames("error")) == 2)
+    assert "znode?path=%2F2-23" in greedy[2].connection.topics, "a shared topic must not be evicted"
+    assert len(browser.connection.topics) == 5 and browser.get_frames("error") == []
 
 
-async def test_topics_that_were_closed_make_room_for_new_ones(bridge: FakeBridge, hub: Hub) -> None:
+async def test_unused_topics_are_evicted_for_new_ones(bridge: FakeBridge, hub: Hub) -> None:
     hub._topic_slots = FairPool(100, max_per_user=10)
-    await up(hub)
-    page = Page()
-    hub.join(page.opened)
+    await wait_until_up(hub)
+    browser = FakeBrowser()
+    hub.join(browser.connection)
     for n in range(40):
-        hub.subscribe(page.opened, f"znode?path=%2F{n}")
+        hub.subscribe(browser.connection, f"znode?path=%2F{n}")
         if n >= 5:
-            hub.unsubscribe(page.opened, f"znode?path=%2F{n}")
-    assert page.of("error") == [] and len(hub._cache) <= 11
+            hub.unsubscribe(browser.connection, f"znode?path=%2F{n}")
+    assert browser.get_frames("error") == [] and len(hub._cache) <= 11
     for n in range(5):
-        hub.subscribe(page.opened, f"znode?path=%2Fmore-{n}")
+        hub.subscribe(browser.connection, f"znode?path=%2Fmore-{n}")
     with pytest.raises(InvalidTopicError):
-        hub.subscribe(page.opened, "znode?path=%2Ftoo-many")
+        hub.subscribe(browser.connection, "znode?path=%2Ftoo-many")
 
 
-async def test_a_page_of_who_has_the_most_makes_room_for_others(bridge: FakeBridge, hub: Hub) -> None:
+async def test_user_with_most_connections_is_evicted_at_capacity(bridge: FakeBridge, hub: Hub) -> None:
     hub._browser_slots = FairPool(4, max_per_user=4)
-    await up(hub)
-    greedy = [Page() for _ in range(3)]
-    for page in greedy:
-        page.opened.user = "greedy"
-        hub.join(page.opened)
-    other = Page()
-    hub.join(other.opened)
-    await until("it was closed", lambda: greedy[-1].closed == hubs.CLOSE_CONNECTION_LIMIT)
-    assert other.closed is None and hub.browser_count == 3
+    await wait_until_up(hub)
+    greedy = [FakeBrowser() for _ in range(3)]
+    for browser in greedy:
+        browser.connection.user = "greedy"
+        hub.join(browser.connection)
+    other = FakeBrowser()
+    hub.join(other.connection)
+    await until("the browser is closed", lambda: greedy[-1].close_code == CLOSE_CONNECTION_LIMIT)
+    assert other.close_code is None and hub.browser_count == 3
 
 
-async def test_calls_of_one_leave_room_for_those_of_others(bridge: FakeBridge, hub: Hub) -> None:
-    """They wait in the hub; the bridge is asked for few at a time."""
-    bridge.answer = lambda call: Result(call.id, {}) if call.by != "greedy" else None
-    await up(hub)
-    many = [asyncio.create_task(hub.call("znode.read", {}, "greedy")) for _ in range(90)]
-    await until("as many are asked as may be", lambda: len(bridge.calls) == hubs.MAX_RUNNING_CALLS // 2)
+async def test_one_user_cannot_occupy_all_call_slots(bridge: FakeBridge, hub: Hub) -> None:
+    """The excess calls wait in the hub's queue."""
+    bridge.handle_call = lambda call: Result(call.id, {}) if call.by != "greedy" else None
+    await wait_until_up(hub)
+    call_tasks = [asyncio.create_task(hub.call("znode.read", {}, "greedy")) for _ in range(90)]
+    await until("the user's call slots are full", lambda: len(bridge.calls) == MAX_RUNNING_CALLS // 2)
     assert await hub.call("znode.read", {}, "ann") == {}
-    assert len(bridge.calls) == hubs.MAX_RUNNING_CALLS // 2 + 1
-    for one in many:
-        one.cancel()
-    await asyncio.gather(*many, return_exceptions=True)
+    assert len(bridge.calls) == MAX_RUNNING_CALLS // 2 + 1
+    for task in call_tasks:
+        task.cancel()
+    await asyncio.gather(*call_tasks, return_exceptions=True)

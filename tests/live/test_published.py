@@ -12,7 +12,7 @@ import pytest_asyncio
 
 from dashboard.live.hub import Hub
 from tests.live.redis_server import RedisServer
-from tests.live.support import Page, until
+from tests.live.support import FakeBrowser, until
 from tests.runtime.test_subscriptions import ClusterState
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import Call, Hello, Result
@@ -22,36 +22,36 @@ from zkbridge.runtime.subscriptions import Values
 pytestmark = pytest.mark.thorough
 
 
-class Published:
-    """A bridge, and web processes that hear it through Redis."""
+class RedisDeployment:
+    """A bridge, and hubs that receive its topics through Redis."""
 
-    def __init__(self, folder: Path, redis: str, hubs: int) -> None:
+    def __init__(self, directory: Path, redis: str, hub_count: int) -> None:
         self.state = ClusterState()
         self.state.put("status", a=0)
         bridges = Bridges("", "", "", redis_url=redis)
         self.server = StreamServer(
-            folder / "run" / "bridge.sock",
+            directory / "run" / "bridge.sock",
             Values(self.state),
             hello=lambda: Hello("run", "here", time.time() * 1000),
             epoch=lambda: 1,
-            answer=self._answer,
+            answer=self._handle_call,
             clock=lambda: time.time() * 1000,
             bridges=bridges,
         )
         cluster = Cluster("here", socket=str(self.server.path), bridges=bridges)
-        self.hubs = [Hub(cluster) for _ in range(hubs)]
+        self.hubs = [Hub(cluster) for _ in range(hub_count)]
 
-    async def _answer(self, call: Call) -> Result:
+    async def _handle_call(self, call: Call) -> Result:
         return Result(call.id, {})
 
-    async def open(self) -> list[Page]:
-        """A page in each web process, which shows the topic 'status'."""
+    async def open(self) -> list[FakeBrowser]:
+        """Start the bridge, and return one browser per hub that is subscribed to the status topic."""
         await self.server.open()
-        pages = [Page() for _ in self.hubs]
-        for hub, page in zip(self.hubs, pages, strict=True):
-            hub.join(page.opened)
-            hub.subscribe(page.opened, "status")
-        return pages
+        browsers = [FakeBrowser() for _ in self.hubs]
+        for hub, browser in zip(self.hubs, browsers, strict=True):
+            hub.join(browser.connection)
+            hub.subscribe(browser.connection, "status")
+        return browsers
 
     async def close(self) -> None:
         for hub in self.hubs:
@@ -63,8 +63,8 @@ class Published:
         self.server.wake()
 
     @property
-    def published(self) -> int:
-        """How many web processes get the topic through Redis."""
+    def redis_hub_count(self) -> int:
+        """The number of hubs that receive the topic through Redis."""
         return sum(
             hub._bridge._redis_subscriber is not None and hub._bridge._redis_subscriber.has_snapshot("status")
             for hub in self.hubs
@@ -78,69 +78,72 @@ def redis() -> Iterator[RedisServer]:
     server.stop()
 
 
-async def comes_through_redis(both: Published) -> None:
-    await until("it comes through Redis", lambda: both.published == len(both.hubs), 10)
+async def wait_for_redis_delivery(deployment: RedisDeployment) -> None:
+    await until("all hubs use Redis", lambda: deployment.redis_hub_count == len(deployment.hubs), 10)
 
 
 @pytest_asyncio.fixture
-async def both(redis: RedisServer) -> AsyncIterator[Published]:
-    with tempfile.TemporaryDirectory(prefix="zs") as folder:
-        both = Published(Path(folder), redis.address, 2)
-        yield both
-        await both.close()
+async def deployment(redis: RedisServer) -> AsyncIterator[RedisDeployment]:
+    with tempfile.TemporaryDirectory(prefix="zs") as directory:
+        deployment = RedisDeployment(Path(directory), redis.address, 2)
+        yield deployment
+        await deployment.close()
 
 
-def shows(pages: list[Page], number: int) -> bool:
-    return all(page.values.get("status") == {"numbers": {"a": number}} for page in pages)
+def all_show(browsers: list[FakeBrowser], number: int) -> bool:
+    return all(browser.values.get("status") == {"numbers": {"a": number}} for browser in browsers)
 
 
-async def test_each_change_is_published_once_for_all_web_processes(both: Published) -> None:
-    pages = await both.open()
-    await comes_through_redis(both)
-    sent = count(both)
+async def test_each_change_is_published_once_for_all_web_processes(deployment: RedisDeployment) -> None:
+    browsers = await deployment.open()
+    await wait_for_redis_delivery(deployment)
+    sent = count_published_deltas(deployment)
     for number in range(1, 6):
-        both.put(number)
-        await until("both have it", lambda number=number: shows(pages, number))
+        deployment.put(number)
+        await until("both have the value", lambda number=number: all_show(browsers, number))
     assert sent == [5]
-    texts = [[text for text in page.texts if '"delta"' in text][-5:] for page in pages]
+    texts = [[text for text in browser.texts if '"delta"' in text][-5:] for browser in browsers]
     assert len(texts[0]) == 5 and texts[0] == texts[1]
 
 
-async def test_a_lost_message_is_healed_though_none_follows(both: Published) -> None:
-    pages = await both.open()
-    await comes_through_redis(both)
-    lost = count(both, lose=True)
-    both.put(7)
-    await until("both have it all the same", lambda: shows(pages, 7))
+async def test_lost_message_is_recovered_without_later_message(deployment: RedisDeployment) -> None:
+    browsers = await deployment.open()
+    await wait_for_redis_delivery(deployment)
+    lost = count_published_deltas(deployment, drop=True)
+    deployment.put(7)
+    await until("both recover the value", lambda: all_show(browsers, 7))
     assert lost == [1]
-    assert both.published == 2
+    assert deployment.redis_hub_count == 2
 
 
-async def test_pages_go_on_when_redis_is_killed_and_use_it_when_it_is_back(both: Published, redis: RedisServer) -> None:
-    pages = await both.open()
-    await comes_through_redis(both)
+async def test_hubs_fall_back_to_bridge_while_redis_is_down(deployment: RedisDeployment, redis: RedisServer) -> None:
+    browsers = await deployment.open()
+    await wait_for_redis_delivery(deployment)
     redis.stop()
-    both.put(8)
-    await until("both have it from the bridge", lambda: shows(pages, 8))
-    assert both.published == 0
+    deployment.put(8)
+    await until("both get the value from the bridge", lambda: all_show(browsers, 8))
+    assert deployment.redis_hub_count == 0
     redis.start()
-    await comes_through_redis(both)
-    both.put(9)
-    await until("both have it", lambda: shows(pages, 9))
-    assert {frame["bridge"] for page in pages for frame in page.of("heartbeat") if "bridge" in frame} <= {"up"}
+    await wait_for_redis_delivery(deployment)
+    deployment.put(9)
+    await until("both have the value", lambda: all_show(browsers, 9))
+    assert {
+        frame["bridge"] for browser in browsers for frame in browser.get_frames("heartbeat") if "bridge" in frame
+    } <= {"up"}
 
 
-def count(both: Published, lose: bool = False) -> list[int]:
-    """Counts the changes that are published, in the only item. Redis gets none of them if ``lose`` is true."""
-    channel, found = both.server.channel, [0]
+def count_published_deltas(deployment: RedisDeployment, drop: bool = False) -> list[int]:
+    """Return a one-item list that counts published deltas. With ``drop``, they never reach Redis."""
+    channel = deployment.server.channel
+    counter = [0]
     assert channel is not None
     publish = channel._redis.publish
 
-    async def counted(name: str, text: bytes) -> None:
-        is_change = b'"delta"' in text
-        found[0] += is_change
-        if not (lose and is_change):
+    async def counting_publish(name: str, text: bytes) -> None:
+        is_delta = b'"delta"' in text
+        counter[0] += is_delta
+        if not (drop and is_delta):
             await publish(name, text)
 
-    channel._redis.publish = counted  # type: ignore[method-assign]
-    return found
+    channel._redis.publish = counting_publish  # type: ignore[method-assign]
+    return counter

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dashboard.live.hub import Hub
-from tests.live.support import FakeBridge, Page, until
+from tests.live.support import FakeBridge, FakeBrowser, until
 from zkbridge.protocol.clusters import Cluster
 
 
@@ -20,12 +20,12 @@ async def test_bridge_must_enforce_the_configured_paths(
     bridge.redacted = list(redacted)
     hub = Hub(Cluster("here", socket=str(bridge.path), hidden=("/a/secret",), redacted=("/b",)))
     hub.start()
-    page = Page()
+    page = FakeBrowser()
     try:
         assert await hub.wait_for_bridge_state(5) == state
-        hub.join(page.opened)
-        await until("the browser is greeted", lambda: page.of("hello"))
-        assert not {"hidden", "redacted"} & page.of("hello")[0].keys()
+        hub.join(page.connection)
+        await until("hello arrives", lambda: page.get_frames("hello"))
+        assert not {"hidden", "redacted"} & page.get_frames("hello")[0].keys()
     finally:
         page.task.cancel()
         await hub.stop()

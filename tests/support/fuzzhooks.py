@@ -1,7 +1,6 @@
-"""Hooks for schemathesis (SCHEMATHESIS_HOOKS): request bodies that are exports, requests that are valid, and a list of
-answers.
+"""Schemathesis hooks (SCHEMATHESIS_HOOKS) that generate export files, make requests valid, and log responses.
 
-Without them, hardly any made-up path would exist, and little of the API would be tested.
+Without them, almost no generated znode path would exist, so most requests would fail early.
 """
 
 from __future__ import annotations
@@ -16,24 +15,24 @@ import schemathesis
 from hypothesis import strategies as st
 
 PATHS = ("/", "/app", "/app/a", "/app/b", "/app/b/c", "/copy", "/missing", "/zookeeper", "/zookeeper/config")
-MAKING = "POST /api/znodes"
-OPEN = [{"scheme": "world", "id": "anyone", "perms": "cdrwa"}]
-SOUND: dict[str, Any] = {
-    "acl": OPEN,
+CREATE_OPERATION = "POST /api/znodes"
+OPEN_ACL = [{"scheme": "world", "id": "anyone", "perms": "cdrwa"}]
+# A random version is almost never the current one, and ZooKeeper rejects almost all random ACLs.
+VALID_VALUES: dict[str, Any] = {
+    "acl": OPEN_ACL,
     "data": {"encoding": "text", "value": "x"},
     "version": -1,
     "aversion": -1,
     "znodes": 1_000,
     "name": "fuzz",
 }
-"""A random version is nearly never the current one, and ZooKeeper refuses nearly all random ACLs."""
 
-ANSWERS = Path(os.environ["FUZZ_ANSWERS"])
+RESPONSE_LOG = Path(os.environ["FUZZ_ANSWERS"])
 
-_lines = st.fixed_dictionaries(
+_export_records = st.fixed_dictionaries(
     {"path": st.sampled_from(["a", "a/b", "é", "../x", "", "a//b"])},
     optional={
-        "acl": st.just(OPEN) | st.lists(st.dictionaries(st.text(max_size=5), st.text(max_size=5)), max_size=2),
+        "acl": st.just(OPEN_ACL) | st.lists(st.dictionaries(st.text(max_size=5), st.text(max_size=5)), max_size=2),
         "text": st.text(max_size=20),
         "base64": st.sampled_from(["AP+A", "?", ""]),
         "kind": st.sampled_from(["persistent", "ephemeral", "container", "ttl", "sequential"]),
@@ -45,7 +44,7 @@ _lines = st.fixed_dictionaries(
 
 @st.composite
 def exports(draw: st.DrawFn) -> bytes:
-    """Most exports look valid. In the others, some byte, line or field is wrong."""
+    """Generate an export file. Most are valid, and the rest have a corrupt byte, line or field."""
     header = {
         "zooscope": "export",
         "format": 1,
@@ -55,11 +54,14 @@ def exports(draw: st.DrawFn) -> bytes:
         "zxid": "0x1",
         "acl": draw(st.booleans()),
     }
-    items = [{"path": "", "acl": OPEN}, *draw(st.lists(_lines, max_size=4, unique_by=lambda line: str(line["path"])))]
+    items = [
+        {"path": "", "acl": OPEN_ACL},
+        *draw(st.lists(_export_records, max_size=4, unique_by=lambda line: str(line["path"]))),
+    ]
     end = {"end": True, "znodes": draw(st.sampled_from([len(items), len(items), 0, -1]))}
     text = b"".join(json.dumps(line).encode() + b"\n" for line in (header, *items, end))
-    cut = draw(st.integers(0, len(text)))
-    return draw(st.sampled_from([text, text, text, text[:cut], text[:cut] + b"\xff" + text[cut:]]))
+    offset = draw(st.integers(0, len(text)))
+    return draw(st.sampled_from([text, text, text, text[:offset], text[:offset] + b"\xff" + text[offset:]]))
 
 
 schemathesis.openapi.media_type("application/x-ndjson", exports() | st.binary(max_size=200))
@@ -67,25 +69,27 @@ schemathesis.openapi.media_type("application/x-ndjson", exports() | st.binary(ma
 
 @schemathesis.hook
 def before_call(context: Any, case: Any, kwargs: Any) -> None:
-    """Change most requests so that they can succeed. The same request is always changed in the same way."""
-    choose = random.Random(repr((case.query, case.body)))  # noqa: S311 - to repeat it is the point
-    if choose.random() < 0.3:
+    """Rewrite most requests so that they can succeed. The rewrite is deterministic for each request."""
+    rng = random.Random(repr((case.query, case.body)))  # noqa: S311 - It must be reproducible.
+    if rng.random() < 0.3:
         return
-    new = (f"/app/new-{choose.randrange(1_000_000)}",) * len(PATHS) if case.operation.label == MAKING else ()
+    new_paths = (
+        (f"/app/new-{rng.randrange(1_000_000)}",) * len(PATHS) if case.operation.label == CREATE_OPERATION else ()
+    )
     for part in (case.query, case.body):
         if not isinstance(part, dict):
             continue
         for name in ("path", "to", "left", "right"):
-            if isinstance(part.get(name), str) and choose.random() < 0.9:
-                part[name] = choose.choice((*PATHS, *new))
-        if "confirm" in part and choose.random() < 0.9:
+            if isinstance(part.get(name), str) and rng.random() < 0.9:
+                part[name] = rng.choice((*PATHS, *new_paths))
+        if "confirm" in part and rng.random() < 0.9:
             part["confirm"] = part.get("path")
-        for name, sound in SOUND.items():
-            if name in part and choose.random() < 0.7:
-                part[name] = sound
+        for name, valid_value in VALID_VALUES.items():
+            if name in part and rng.random() < 0.7:
+                part[name] = valid_value
 
 
 @schemathesis.hook
 def after_call(context: Any, case: Any, response: Any) -> None:
-    with ANSWERS.open("a") as file:
+    with RESPONSE_LOG.open("a") as file:
         file.write(f"{case.operation.label} {response.status_code}\n")

@@ -1,4 +1,4 @@
-"""Runs schemathesis, which makes requests from the API's description, in its own process."""
+"""Fuzz the API from its OpenAPI schema by running Schemathesis in a subprocess."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from typing import Any
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import ROOT
 
+# `ignored_auth` is omitted: it sends invalid tokens until it is rate-limited, and does not expect status 429.
 CHECKS = (
     "not_a_server_error",
     "status_code_conformance",
@@ -21,30 +22,32 @@ CHECKS = (
     "response_schema_conformance",
     "unsupported_method",
 )
-"""`ignored_auth` is left out. It sends wrong tokens until these are limited, and does not expect the status 429."""
 
-TOOL = Path(sys.executable).with_name("schemathesis")
+SCHEMATHESIS = Path(sys.executable).with_name("schemathesis")
 
-
-EXAMPLES = 2
-"""Random requests for each route, in addition to those from the description, if no time is given."""
+# Random requests per route when there is no time limit, in addition to the schema's examples.
+EXAMPLES_PER_ROUTE = 2
 
 
-def fuzz(origin: str, headers: dict[str, str], folder: Path, seed: int, seconds: int, *more: str) -> Counter[str]:
-    """How often each operation was answered with each status: 'GET /api/me 200'. Fails if a check fails.
+def fuzz(
+    origin: str, headers: dict[str, str], work_dir: Path, seed: int, seconds: int, *extra_arguments: str
+) -> Counter[str]:
+    """Run Schemathesis, assert that all checks pass, and count the responses by keys such as 'GET /api/me 200'.
 
-    ``headers`` identify the user. They are passed in a file that only its owner can read. With ``seconds`` 0, there are
-    only `EXAMPLES` requests.
+    ``headers`` authenticate the user, so they are passed in a private file. If ``seconds`` is 0, each route gets only
+    `EXAMPLES_PER_ROUTE` random requests.
     """
-    bound = ("--max-time", str(seconds)) if seconds else ("--max-examples", str(EXAMPLES))
-    folder.mkdir(mode=0o700)
-    settings, report, answers = folder / "schemathesis.toml", folder / "report.json", folder / "answers"
+    limit_arguments = ("--max-time", str(seconds)) if seconds else ("--max-examples", str(EXAMPLES_PER_ROUTE))
+    work_dir.mkdir(mode=0o700)
+    settings = work_dir / "schemathesis.toml"
+    report = work_dir / "report.json"
+    answers = work_dir / "responses"
     lines = "\n".join(f"{json.dumps(name)} = {json.dumps(value)}" for name, value in headers.items())
-    # With a session's cookie, it would also send made-up tokens, and be limited like somebody who guesses.
+    # By default, Schemathesis would send random tokens along with the session cookie, and get rate-limited.
     settings.write_text(f"[headers]\n{lines}\n[generation]\nwith-security-parameters = false\n")
-    done = subprocess.run(
+    process = subprocess.run(
         [
-            TOOL,
+            SCHEMATHESIS,
             "--config-file",
             settings,
             "run",
@@ -61,10 +64,10 @@ def fuzz(origin: str, headers: dict[str, str], folder: Path, seed: int, seconds:
             report,
             "--warnings",
             "off",
-            *bound,
-            *more,
+            *limit_arguments,
+            *extra_arguments,
         ],
-        cwd=folder,
+        cwd=work_dir,
         env={
             **os.environ,
             "PYTHONPATH": str(ROOT),
@@ -76,8 +79,8 @@ def fuzz(origin: str, headers: dict[str, str], folder: Path, seed: int, seconds:
         timeout=(2 * seconds + 120) * TIMEOUT_SCALE,
         check=False,
     )
-    assert report.exists(), f"schemathesis did not run:\n{done.stdout}\n{done.stderr}"
-    told: dict[str, Any] = json.loads(report.read_text())
-    wrong = told["failures"] or told["errors"] or told["operations"]["errored"]
-    assert not wrong and done.returncode == 0, f"seed {seed}:\n{done.stdout[-20_000:]}"
+    assert report.exists(), f"schemathesis did not run:\n{process.stdout}\n{process.stderr}"
+    results: dict[str, Any] = json.loads(report.read_text())
+    problems = results["failures"] or results["errors"] or results["operations"]["errored"]
+    assert not problems and process.returncode == 0, f"seed {seed}:\n{process.stdout[-20_000:]}"
     return Counter(answers.read_text().splitlines())

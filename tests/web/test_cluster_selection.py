@@ -25,7 +25,7 @@ def isolate(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
 
 def load_clusters(**options: Any) -> tuple[Cluster, ...]:
-    return start.chosen(**NO_OPTIONS | options)
+    return start.select_clusters(**NO_OPTIONS | options)
 
 
 def get_error(**options: Any) -> str:

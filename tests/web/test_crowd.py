@@ -20,7 +20,7 @@ from dashboard.live import hub as hubs
 from dashboard.live.hub import Hub
 from tests.live.conftest import bridge, hub, socket_path
 from tests.live.support import FakeBridge, until
-from tests.live.test_consumer import ORIGIN, Socket
+from tests.live.test_consumer import ORIGIN, LiveSocket
 from tests.web.support import TIMEOUT_SCALE, Browser
 from zkbridge.protocol.editing import ZnodeContents
 from zkbridge.protocol.frames import Result, Snapshot
@@ -46,12 +46,12 @@ class Student:
     async def open(self, link: str, *topics: str) -> None:
         assert (await self.browser.get(link)).status_code == 200
         cookie = self.browser.cookies[settings.SESSION_COOKIE_NAME].value
-        self.socket = Socket(self._hub, cookie, app=self._app)
+        self.socket = LiveSocket(self._hub, cookie, app=self._app)
         self.socket.scope["client"] = [PROXY if settings.PROXIES else HERE, 50_000]
         self.socket.scope["headers"].append((b"x-forwarded-for", self.browser.address.encode()))
         assert (await self.socket.connect(20 * TIMEOUT_SCALE))[0]
         for topic in topics:
-            await self.socket.say(json.dumps({"op": "subscribe", "topic": topic}))
+            await self.socket.send_text(json.dumps({"op": "subscribe", "topic": topic}))
 
     async def decoded(self) -> int:
         return (await self.browser.get("/api/decoded?path=%2Fa")).status_code
@@ -74,7 +74,7 @@ async def test_three_hundred_get_in_and_work(
     proxied = behind == "one reverse proxy"
     monkeypatch.setattr(settings, "PROXIES", parse_networks(PROXY) if proxied else ())
     monkeypatch.setattr(hubs, "ACK_TIMEOUT_SECONDS", 600.0)  # these pages acknowledge nothing
-    bridge.answer = lambda call: Result(call.id, msgspec.to_builtins(WHOLE))
+    bridge.handle_call = lambda call: Result(call.id, msgspec.to_builtins(WHOLE))
     await until("the bridge is up", lambda: hub.get_bridge_state() == "up")
     app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], decoders)
     link = f"/invite/{await sync_to_async(access_links.create_link)(access_links.Role.VIEWER)}"
@@ -89,12 +89,12 @@ async def test_three_hundred_get_in_and_work(
     await asyncio.gather(
         *(one.open(link, "status", "children?path=%2F", own) for one, own in zip(students, wanted, strict=True))
     )
-    await until("all was asked for", lambda: {*wanted} <= {*bridge.asked}, 20)
+    await until("all was asked for", lambda: {*wanted} <= {*bridge.subscribed}, 20)
     assert {viewer.address for viewer in hub._browsers} == {HERE, *homes}
     await bridge.send(Snapshot("status", 1, 1, {"state": "live"}))
     for student, own in zip(students, wanted, strict=True):
         await bridge.send(Snapshot(own, 1, 1, {"exists": True}))
-        frames = [await student.socket.frame("snapshot", "error") for _ in range(2)]
+        frames = [await student.socket.receive_frame("snapshot", "error") for _ in range(2)]
         assert {frame["topic"] for frame in frames} == {"status", own}
     assert await asyncio.gather(*(student.decoded() for student in students)) == [200] * STUDENTS
     for student in (greedy, *students):

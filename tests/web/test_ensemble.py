@@ -142,7 +142,7 @@ async def test_accept_command_calls_bridge_and_reports_errors(
         out = io.StringIO()
         await asyncio.to_thread(call_command, "accept", stdout=out)
         assert [call.method for call in bridge.calls] == [ACCEPT] and "Accepted the current state" in out.getvalue()
-        bridge.answer = lambda call: Result(call.id, problem=Problem("invalid-state", "Nothing is lost."))
+        bridge.handle_call = lambda call: Result(call.id, problem=Problem("invalid-state", "Nothing is lost."))
         with pytest.raises(CommandError, match="Nothing is lost"):
             await asyncio.to_thread(call_command, "accept")
         with pytest.raises(CommandError, match="Specify a cluster"):

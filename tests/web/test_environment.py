@@ -89,10 +89,10 @@ def test_configuration_file_can_refer_to_any_variable(monkeypatch: pytest.Monkey
     file = tmp_path / "zooscope.toml"
     file.write_text("[clusters.a]\nzookeeper = 'zk'\ndigest_env = 'ZOOSCOPE_DIGEST_A'")
     monkeypatch.setenv("ZOOSCOPE_DIGEST_A", "user:password")
-    assert start.chosen(config=str(file), zookeeper="")
+    assert start.select_clusters(config=str(file), zookeeper="")
     monkeypatch.setenv("ZOOSCOPE_DIGEST_B", "user:password")
     with pytest.raises(ImproperlyConfigured, match="ZOOSCOPE_DIGEST_B"):
-        start.chosen(config=str(file), zookeeper="")
+        start.select_clusters(config=str(file), zookeeper="")
 
 
 def test_configuration_reference_is_up_to_date() -> None:

@@ -57,7 +57,7 @@ def test_only_the_data_is_read(tmp_path: Path) -> None:
     ],
 )
 def test_malformed_data_is_rejected(tmp_path: Path, lines: list[str]) -> None:
-    with pytest.raises(replay.InvalidRecording, match="damaged"):
+    with pytest.raises(replay.InvalidRecordingError, match="damaged"):
         read(tmp_path, lines)
 
 
@@ -70,7 +70,7 @@ def test_malformed_data_is_rejected(tmp_path: Path, lines: list[str]) -> None:
     ],
 )
 def test_error_names_the_cause(tmp_path: Path, lines: list[str], message: str) -> None:
-    with pytest.raises(replay.InvalidRecording, match=message):
+    with pytest.raises(replay.InvalidRecordingError, match=message):
         read(tmp_path, lines)
 
 
@@ -81,7 +81,7 @@ def test_error_names_the_cause(tmp_path: Path, lines: list[str], message: str) -
 def test_size_is_limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, limit: str, size_bytes: int) -> None:
     monkeypatch.setattr(replay, limit, size_bytes)
     segment = "1,2," + record({"frames": ["x" * 10_000]})
-    with pytest.raises(replay.InvalidRecording, match="large"):
+    with pytest.raises(replay.InvalidRecordingError, match="large"):
         read(tmp_path, [HEADER, FRAMES, segment, segment, segment, "end"])
 
 

@@ -54,7 +54,7 @@ async def bridge(stack: Stack) -> AsyncIterator[FakeBridge]:
 
 
 async def feed(bridge: FakeBridge) -> None:
-    await until("pages asked", lambda: set(TOPICS) <= set(bridge.asked), 30)
+    await until("pages asked", lambda: set(TOPICS) <= set(bridge.subscribed), 30)
     for topic in TOPICS:
         await bridge.send(Snapshot(topic, 1, 1, {"fill": FILL}))
     seq = 1
