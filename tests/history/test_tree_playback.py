@@ -23,7 +23,7 @@ from zkbridge.protocol.patch import apply_patch
 from zkbridge.protocol.topics import format_topic
 from zkbridge.protocol.tree_playback import ReadTree, RecordedTree
 from zkbridge.zookeeper.command_client import Reply
-from zkbridge.zookeeper.requests import NO_NODE
+from zkbridge.zookeeper.errors import NO_NODE
 from zkbridge.zookeeper.session import ZooKeeperError
 
 OPEN_ACL_JSON = msgspec.json.encode(OPEN_ACL).decode()

@@ -11,8 +11,9 @@ import msgspec
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import STAT, Znode, name_of, pack, parent_of
-from zkbridge.zookeeper.connection import CONNECTION_LOST, ReplyCallback
-from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, AddWatch, ExistsRequest, MultiRead, Sync, ZooKeeperRequest
+from zkbridge.zookeeper.connection import ReplyCallback
+from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_AUTH, NO_NODE
+from zkbridge.zookeeper.requests import AddWatch, ExistsRequest, MultiRead, Sync, ZooKeeperRequest
 from zkbridge.zookeeper.session import Session
 
 
@@ -50,7 +51,7 @@ class FakeSession(Session):
         sent = self.sent
         self.sent = []
         for _, callback in sent:
-            callback(None, CONNECTION_LOST)
+            callback(None, CONNECTION_LOSS)
         assert self.listener is not None
         self.listener.on_disconnected("test")
 

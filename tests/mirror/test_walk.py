@@ -13,7 +13,7 @@ from zkbridge.mirror.reader import MAX_WINDOW
 from zkbridge.mirror.tree import Tree
 from zkbridge.mirror.walk import MAX_PATH_CHARACTERS, MAX_PATHS_PER_REQUEST, TARGET_REPLY_BYTES, ReadPlan, Walk
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
-from zkbridge.zookeeper.requests import NO_AUTH
+from zkbridge.zookeeper.errors import NO_AUTH
 
 Model = dict[str, Znode]
 

@@ -14,7 +14,8 @@ from zkbridge.runtime.command_helpers import parse_params
 from zkbridge.znodes import search_query
 from zkbridge.znodes.search_query import SearchCommand
 from zkbridge.zookeeper.command_client import Reply
-from zkbridge.zookeeper.requests import NO_AUTH, MultiRead
+from zkbridge.zookeeper.errors import NO_AUTH
+from zkbridge.zookeeper.requests import MultiRead
 
 PREVIEW_BYTES = 64
 

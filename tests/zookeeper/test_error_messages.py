@@ -9,8 +9,7 @@ from zkbridge.protocol.calls import PROBLEM_STATUS
 from zkbridge.protocol.editing import AclEntry, CreateZnode, DeleteZnode, SetAcl, SetData
 from zkbridge.zookeeper.command_client import UNKNOWN_OUTCOME_ERRORS
 from zkbridge.zookeeper.error_messages import Change, StateAfterError, describe_identities, explain_error, shorten_path
-from zkbridge.zookeeper.errors import BAD_VERSION, ERROR_NAMES, NOT_EMPTY
-from zkbridge.zookeeper.requests import NO_AUTH, UNIMPLEMENTED
+from zkbridge.zookeeper.errors import BAD_VERSION, ERROR_NAMES, NO_AUTH, NOT_EMPTY, UNIMPLEMENTED
 
 CHANGES: list[Change] = [
     CreateZnode("/a/b"),

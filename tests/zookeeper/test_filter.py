@@ -16,11 +16,9 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import Member, Probe, ServerMetricsReport
 from zkbridge.model.znode import Znode, join, pack, parent_of, unpack
 from zkbridge.protocol import prefixes
+from zkbridge.zookeeper.errors import HIDDEN_PATH, NO_AUTH, NO_NODE
 from zkbridge.zookeeper.filter import NONEXISTENT_PATH, SessionFilter
 from zkbridge.zookeeper.requests import (
-    HIDDEN_PATH,
-    NO_AUTH,
-    NO_NODE,
     CheckVersion,
     CreateRequest,
     DeleteRequest,

@@ -28,7 +28,8 @@ from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import WatchEvent
 from zkbridge.protocol.base import Problem
 from zkbridge.zookeeper import session as session_module
-from zkbridge.zookeeper.connection import CONNECTION_LOST, WireConnection
+from zkbridge.zookeeper.connection import WireConnection
+from zkbridge.zookeeper.errors import CONNECTION_LOSS
 from zkbridge.zookeeper.requests import Sync
 from zkbridge.zookeeper.session import MIN_BACKOFF_SECONDS, NEXT_SERVER_DELAY_SECONDS, Session
 
@@ -98,7 +99,7 @@ async def test_request_without_connection_fails_as_lost() -> None:
     session = Session(parse_connect_string("127.0.0.1:1"), clock)
     errors: list[int] = []
     session.send(Sync("/"), lambda value, error: errors.append(error))
-    assert errors == [CONNECTION_LOST]
+    assert errors == [CONNECTION_LOSS]
 
 
 async def test_silent_server_is_dropped_after_third_of_timeout() -> None:
@@ -110,7 +111,7 @@ async def test_silent_server_is_dropped_after_third_of_timeout() -> None:
             connection.check_liveness(0.25, 6.0)
         assert not connection.close_reason.done()
         connection.check_liveness(0.25, 6.0)
-        assert connection.close_reason.done() and errors == [CONNECTION_LOST]
+        assert connection.close_reason.done() and errors == [CONNECTION_LOSS]
 
 
 async def test_idle_connection_is_dropped_only_after_unanswered_ping() -> None:
@@ -250,7 +251,7 @@ async def test_garbage_aborts_connection_and_fails_requests(garbage: bytes) -> N
     connection.send(Sync("/"), lambda value, error: errors.append(error))
     connection.data_received(garbage)
     connection.data_received(reply(1) + watch_event("/x", 1))
-    assert transport.aborted and errors == [CONNECTION_LOST] and events == []
+    assert transport.aborted and errors == [CONNECTION_LOSS] and events == []
 
 
 async def test_stalled_event_loop_does_not_count_against_server() -> None:

@@ -28,10 +28,8 @@ from zkbridge.protocol.alerts import Sender
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.protocol.znodes import ZnodeKind, get_sequence_number
-from zkbridge.zookeeper.connection import CONNECTION_LOST
-from zkbridge.zookeeper.errors import INVALID_ACL, NODE_EXISTS, format_error_code
+from zkbridge.zookeeper.errors import CONNECTION_LOSS, INVALID_ACL, NO_NODE, NODE_EXISTS, format_error_code
 from zkbridge.zookeeper.requests import (
-    NO_NODE,
     CheckVersion,
     CreateRequest,
     GetDataRequest,
@@ -261,7 +259,7 @@ class SenderElection:
             yield
             self._logged_errors.pop(action, None)
         except ZooKeeperError as error:
-            if error.code != CONNECTION_LOST:
+            if error.code != CONNECTION_LOSS:
                 self._log_error(action, error.code)
         except TimeoutError:
             pass

@@ -37,16 +37,7 @@ from zkbridge.zookeeper import errors
 from zkbridge.zookeeper.command_client import FOLLOW_UP_TIMEOUT_SECONDS, UNKNOWN_OUTCOME_ERRORS, CommandClient, Reply
 from zkbridge.zookeeper.error_messages import Identities, describe_identities, may_be_super
 from zkbridge.zookeeper.four_letter_words import FourLetterWordError
-from zkbridge.zookeeper.requests import (
-    CONFIG_PATH,
-    NO_AUTH,
-    UNIMPLEMENTED,
-    GetAclRequest,
-    GetConfigRequest,
-    Reconfig,
-    Sync,
-    WhoAmI,
-)
+from zkbridge.zookeeper.requests import CONFIG_PATH, GetAclRequest, GetConfigRequest, Reconfig, Sync, WhoAmI
 from zkbridge.zookeeper.session import ZooKeeperError
 from zkbridge.zookeeper.srvr import query_srvr
 from zkbridge.zookeeper.tls import TlsContext
@@ -631,7 +622,7 @@ def _normalize_host(host: str) -> str:
 def _translate_error(code: int, change: MembershipChange, identities: Identities) -> CommandError:
     if code == errors.RECONFIG_DISABLED:
         return _disabled_error("Nothing was changed.")
-    if code == NO_AUTH:
+    if code == errors.NO_AUTH:
         return _acl_denied_error(identities)
     if code == errors.NEW_CONFIG_NO_QUORUM:
         return CommandError(
@@ -652,7 +643,7 @@ def _translate_error(code: int, change: MembershipChange, identities: Identities
             "Nothing was changed."
         )
         return CommandError("wrong-version", message, "Check the current configuration, then try again.")
-    if code == UNIMPLEMENTED:
+    if code == errors.UNIMPLEMENTED:
         return CommandError(
             "unsupported",
             "This server does not support reconfiguration: it runs in standalone mode or is older than ZooKeeper 3.5.",

@@ -41,7 +41,8 @@ from zkbridge.znodes import changes_topic as changes
 from zkbridge.znodes import znode_topic
 from zkbridge.znodes.children_topic import TOMBSTONE_TTL_MS, ChildrenTopic, Window
 from zkbridge.zookeeper.command_client import CommandClient, Reply
-from zkbridge.zookeeper.requests import NO_NODE, GetAclRequest
+from zkbridge.zookeeper.errors import NO_NODE
+from zkbridge.zookeeper.requests import GetAclRequest
 from zkbridge.zookeeper.session import ZooKeeperError
 
 MAX_ZNODES = 20_000

@@ -13,7 +13,7 @@ from zkbridge.mirror.walk import (
 )
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import STAT, PackedZnode, Znode, parent_of, unpack
-from zkbridge.zookeeper.requests import NO_AUTH
+from zkbridge.zookeeper.errors import NO_AUTH
 
 ASSUMED_DATA_BYTES = 10_000  # For a znode that is not in the tree yet.
 

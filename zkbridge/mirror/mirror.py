@@ -47,18 +47,9 @@ from zkbridge.protocol.clusters import DEFAULT_PREVIEW_BYTES
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.status import DATA_LOSS_CODES
 from zkbridge.protocol.znodes import Change
-from zkbridge.zookeeper.connection import CONNECTION_LOST
 from zkbridge.zookeeper.diagnosis import moved_backwards_problem
-from zkbridge.zookeeper.requests import (
-    CONFIG_PATH,
-    NO_AUTH,
-    NO_NODE,
-    UNIMPLEMENTED,
-    AddWatch,
-    ExistsRequest,
-    GetConfigRequest,
-    Sync,
-)
+from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_AUTH, NO_NODE, UNIMPLEMENTED
+from zkbridge.zookeeper.requests import CONFIG_PATH, AddWatch, ExistsRequest, GetConfigRequest, Sync
 from zkbridge.zookeeper.session import Session, build_session_status
 
 log = logging.getLogger(__name__)
@@ -677,7 +668,7 @@ class Mirror:
         """Return whether the connection is still usable after a reply with ``error``, and drop it if not."""
         if error == 0 or error in harmless_errors:
             return True
-        if error != CONNECTION_LOST:
+        if error != CONNECTION_LOSS:
             self._session.drop_connection(f"it returned ZooKeeper error {error}", retry_delay_seconds=1.0)
         return False
 

@@ -15,7 +15,8 @@ from zkbridge.mirror.batch import Batch
 from zkbridge.mirror.walk import ReadPlan, Walk
 from zkbridge.model.znode import PackedZnode, Znode, pack, unpack
 from zkbridge.protocol.editing import MAX_DATA_BYTES
-from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, ExistsRequest, GetDataRequest, MultiRead
+from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE
+from zkbridge.zookeeper.requests import ExistsRequest, GetDataRequest, MultiRead
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 MIN_WINDOW = 2

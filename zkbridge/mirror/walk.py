@@ -16,7 +16,7 @@ import msgspec
 
 from zkbridge.mirror.tree import FreshTree
 from zkbridge.model.znode import PackedZnode, join, name_of, parent_of
-from zkbridge.zookeeper.requests import NO_AUTH
+from zkbridge.zookeeper.errors import NO_AUTH
 
 TARGET_REPLY_BYTES = 1_000_000
 

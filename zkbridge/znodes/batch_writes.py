@@ -28,8 +28,8 @@ from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes.commands import validate_acl
 from zkbridge.zookeeper.command_client import FOLLOW_UP_TIMEOUT_SECONDS, CommandClient, Reply
 from zkbridge.zookeeper.error_messages import Change, StateAfterError, explain_error
+from zkbridge.zookeeper.errors import NO_AUTH
 from zkbridge.zookeeper.requests import (
-    NO_AUTH,
     CheckVersion,
     CreateRequest,
     DeleteRequest,

@@ -48,8 +48,6 @@ from zkbridge.zookeeper.error_messages import (
     shorten_path,
 )
 from zkbridge.zookeeper.requests import (
-    NO_AUTH,
-    NO_NODE,
     PERMISSION_BITS,
     SUPPORTED_CREATE_MODES,
     CreateRequest,
@@ -145,7 +143,7 @@ class ZnodeCommands:
         self._client.require_connection()
         ancestors = list(islice(_ancestors(request.path), MAX_CREATED_PARENTS + 1))
         stats = await self._synced_read("/", *(ExistsRequest(self._absolute(path)) for path in ancestors))
-        exists = [isinstance(stat, Reply) or stat.code == NO_AUTH for stat in stats]
+        exists = [isinstance(stat, Reply) or stat.code == errors.NO_AUTH for stat in stats]
         if not any(exists):
             message = f"More than {MAX_CREATED_PARENTS} parents of {shorten_path(request.path)} do not exist."
             raise CommandError(
@@ -286,7 +284,7 @@ class ZnodeCommands:
                     if epoch not in self._skips_acls_by_epoch:
                         await self._client.write(probe)
             except ZooKeeperError as error:
-                if error.code in (NO_AUTH, errors.BAD_VERSION):
+                if error.code in (errors.NO_AUTH, errors.BAD_VERSION):
                     self._skips_acls_by_epoch = {epoch: error.code == errors.BAD_VERSION}
             except (CommandError, TimeoutError):
                 pass  # The read is still answered, from the ACL alone.
@@ -375,11 +373,11 @@ def _znode_from_replies(data: Reply | ZooKeeperError, stat: Reply | ZooKeeperErr
     """
     if isinstance(data, Reply):
         return unpack(data.value)
-    if data.code == NO_AUTH and isinstance(stat, Reply):
+    if data.code == errors.NO_AUTH and isinstance(stat, Reply):
         return unpack(stat.value, is_unreadable=True)
-    if isinstance(stat, ZooKeeperError) and stat.code == data.code == NO_AUTH:  # since ZooKeeper 3.8.4
+    if isinstance(stat, ZooKeeperError) and stat.code == data.code == errors.NO_AUTH:  # since ZooKeeper 3.8.4
         return Znode(is_unreadable=True)
-    if data.code in (NO_AUTH, NO_NODE):
+    if data.code in (errors.NO_AUTH, errors.NO_NODE):
         return None
     raise CommandError("failed", f"The verification read failed: {errors.format_error_code(data.code)}.")
 

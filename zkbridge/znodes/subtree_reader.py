@@ -35,7 +35,7 @@ from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes.subtree_order import SubtreeOrder
 from zkbridge.zookeeper import errors
 from zkbridge.zookeeper.command_client import CommandClient, Reply
-from zkbridge.zookeeper.requests import NO_AUTH, NO_NODE, ExistsRequest, GetAclRequest, MultiRead
+from zkbridge.zookeeper.requests import ExistsRequest, GetAclRequest, MultiRead
 from zkbridge.zookeeper.session import ZooKeeperError
 
 YIELD_EVERY_ZNODES = 5_000
@@ -231,7 +231,7 @@ class SubtreeReadCommands:
             for item, result in zip(batch, reply.value, strict=True):
                 if isinstance(result, bytes):
                     item.znode = unpack(result)
-                elif result == NO_AUTH:
+                elif result == errors.NO_AUTH:
                     unreadable.append(item)
                 else:
                     item.deleted = True
@@ -244,7 +244,7 @@ class SubtreeReadCommands:
             if isinstance(reply, Reply):
                 item.znode = unpack(reply.value, is_unreadable=True)
                 item.acl = None
-            elif reply.code == NO_AUTH:
+            elif reply.code == errors.NO_AUTH:
                 item.znode = msgspec.structs.replace(item.znode, is_unreadable=True, data=b"", is_null=False)
                 item.acl = None
             else:
@@ -265,9 +265,9 @@ class SubtreeReadCommands:
                     item.znode = current
                 elif not with_data:  # Data must stay with the Stat that it was read with.
                     item.znode = current
-            elif reply.code == NO_NODE:
+            elif reply.code == errors.NO_NODE:
                 item.deleted = True
-            elif reply.code != NO_AUTH:
+            elif reply.code != errors.NO_AUTH:
                 raise _read_failed(reply)
             elif not (with_data and item.znode.is_unreadable):  # The read permission includes reading the ACL.
                 unreadable.append(item)

@@ -31,16 +31,8 @@ from zkbridge.runtime.command_helpers import parse_params, validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper.command_client import CommandClient, Reply
 from zkbridge.zookeeper.error_messages import Change, shorten_path
-from zkbridge.zookeeper.errors import format_error_code
-from zkbridge.zookeeper.requests import (
-    NO_AUTH,
-    NO_NODE,
-    ExistsRequest,
-    GetAclRequest,
-    GetDataRequest,
-    Sync,
-    ZooKeeperRequest,
-)
+from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE, format_error_code
+from zkbridge.zookeeper.requests import ExistsRequest, GetAclRequest, GetDataRequest, Sync, ZooKeeperRequest
 from zkbridge.zookeeper.session import ZooKeeperError
 
 MAX_SEQUENTIAL_CANDIDATES = 200

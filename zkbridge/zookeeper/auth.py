@@ -8,15 +8,9 @@ from collections.abc import Callable, Iterable, Mapping
 
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.editing import AclEntry, make_digest_id
-from zkbridge.zookeeper.connection import CONNECTION_LOST, ConnectionLostError, WireConnection
-from zkbridge.zookeeper.requests import (
-    AUTH_FAILED,
-    SASL_REQUIRED,
-    Authenticate,
-    ExistsRequest,
-    SaslToken,
-    ZooKeeperRequest,
-)
+from zkbridge.zookeeper.connection import ConnectionLostError, WireConnection
+from zkbridge.zookeeper.errors import AUTH_FAILED, CONNECTION_LOSS, SASL_REQUIRED
+from zkbridge.zookeeper.requests import Authenticate, ExistsRequest, SaslToken, ZooKeeperRequest
 from zkbridge.zookeeper.sasl import SaslError, SaslExchange, start_exchange
 from zkbridge.zookeeper.secret_files import SettingError, read_secret_file, read_secret_variable
 
@@ -160,7 +154,7 @@ async def check_admitted(connection: WireConnection) -> None:
         ConnectionLostError: If the server closes the connection.
     """
     _, error = await _request(connection, ExistsRequest("/"))
-    if error == CONNECTION_LOST:
+    if error == CONNECTION_LOSS:
         raise ConnectionLostError("the server opened a session and then closed the connection")
     if error in (SASL_REQUIRED, AUTH_FAILED):
         raise AuthenticationError("the server requires authentication, but no credentials are configured")
@@ -171,7 +165,7 @@ async def _send_credentials(
 ) -> bytes:
     """Send an authentication request and return the server's token. ``credentials`` describes it in errors."""
     value, error = await _request(connection, request)
-    if error == CONNECTION_LOST:
+    if error == CONNECTION_LOSS:
         raise AuthenticationError(f"the server closed the connection after receiving {credentials}", hint)
     if error:
         raise AuthenticationError(f"the server rejected {credentials}", hint)

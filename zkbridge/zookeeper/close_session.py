@@ -18,8 +18,8 @@ from kazoo.protocol.serialization import Connect
 from zkbridge.model.observations import WatchEvent, format_address
 from zkbridge.protocol.base import Ms
 from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials, check_admitted
-from zkbridge.zookeeper.connection import CONNECTION_LOST, ConnectionLostError, WireConnection
-from zkbridge.zookeeper.errors import format_error_code
+from zkbridge.zookeeper.connection import ConnectionLostError, WireConnection
+from zkbridge.zookeeper.errors import CONNECTION_LOSS, format_error_code
 from zkbridge.zookeeper.requests import CloseSession, GetEphemerals, Sync
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -176,7 +176,7 @@ async def _close(connection: WireConnection) -> None:
             error = await reply
     if error is None:
         raise CloseUnconfirmedError(f"the server did not acknowledge closeSession within {CLOSE_TIMEOUT_SECONDS:g} s")
-    if error == CONNECTION_LOST:
+    if error == CONNECTION_LOSS:
         raise CloseUnconfirmedError("the connection was lost before the server acknowledged closeSession")
     if error:
         raise SessionNotClosedError(f"the server rejected closeSession ({format_error_code(error)})")

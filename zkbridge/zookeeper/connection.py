@@ -18,10 +18,8 @@ from kazoo.protocol.serialization import Connect
 
 from zkbridge.model.observations import WatchEvent, WatchEventKind
 from zkbridge.protocol.base import Ms
+from zkbridge.zookeeper.errors import CONNECTION_LOSS
 from zkbridge.zookeeper.requests import Authenticate, MalformedReplyError, ZooKeeperRequest, read_string
-
-# ZooKeeper's ConnectionLoss error code.
-CONNECTION_LOST = -4
 
 # Longer frames are treated as invalid. For comparison, the names of a million children take 40 MB.
 MAX_FRAME_BYTES = 256 * 1024 * 1024
@@ -149,14 +147,14 @@ class WireConnection(asyncio.Protocol):
         return await self._handshake
 
     def send(self, request: ZooKeeperRequest, callback: ReplyCallback) -> None:
-        """Send a request. ``callback`` is called exactly once, with `CONNECTION_LOST` if no reply arrives."""
+        """Send a request. ``callback`` is called exactly once, with `CONNECTION_LOSS` if no reply arrives."""
         self.send_all([(request, callback)])
 
     def send_all(self, requests: Sequence[tuple[ZooKeeperRequest, ReplyCallback]]) -> None:
         """Send several requests in a single write, which is much cheaper than sending them separately."""
         if self.close_reason.done():
             for _, callback in requests:
-                callback(None, CONNECTION_LOST)
+                callback(None, CONNECTION_LOSS)
             return
         self._restart_silence_timer_if_idle()
         if not self._pending:
@@ -267,7 +265,7 @@ class WireConnection(asyncio.Protocol):
         pending = self._pending
         self._pending = deque()
         for _, _, callback, _ in pending:
-            callback(None, CONNECTION_LOST)
+            callback(None, CONNECTION_LOSS)
 
 
 def _do_nothing() -> None:

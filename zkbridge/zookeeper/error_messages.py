@@ -15,8 +15,11 @@ from zkbridge.zookeeper.errors import (
     BAD_ARGUMENTS,
     BAD_VERSION,
     EPHEMERAL_ON_LOCAL_SESSION,
+    HIDDEN_PATH,
     INVALID_ACL,
+    NO_AUTH,
     NO_CHILDREN_FOR_EPHEMERALS,
+    NO_NODE,
     NODE_EXISTS,
     NOT_EMPTY,
     NOT_READ_ONLY,
@@ -24,8 +27,8 @@ from zkbridge.zookeeper.errors import (
     SESSION_EXPIRED,
     SESSION_MOVED,
     THROTTLED_OP,
+    UNIMPLEMENTED,
 )
-from zkbridge.zookeeper.requests import HIDDEN_PATH, NO_AUTH, NO_NODE, UNIMPLEMENTED
 
 Change = CreateZnode | SetData | DeleteZnode | SetAcl
 

@@ -1,40 +1,54 @@
-"""ZooKeeper's error codes, named as in ``KeeperException.Code``."""
+"""ZooKeeper's error codes, taken from kazoo's exceptions.
+
+The bridge passes codes instead of raising those exceptions, because one MultiRead reply can contain a thousand errors.
+"""
 
 from __future__ import annotations
 
-from zkbridge.zookeeper.requests import AUTH_FAILED, NO_AUTH, NO_NODE, SASL_REQUIRED, UNIMPLEMENTED
+from kazoo import exceptions
 
-CONNECTION_LOSS = -4
-OPERATION_TIMEOUT = -7
-BAD_ARGUMENTS = -8
-NEW_CONFIG_NO_QUORUM = -13
-RECONFIG_IN_PROGRESS = -14
-BAD_VERSION = -103
-NO_CHILDREN_FOR_EPHEMERALS = -108
-NODE_EXISTS = -110
-NOT_EMPTY = -111
-SESSION_EXPIRED = -112
-INVALID_ACL = -114
-SESSION_MOVED = -118
-NOT_READ_ONLY = -119
-EPHEMERAL_ON_LOCAL_SESSION = -120
-REQUEST_TIMEOUT = -122
-RECONFIG_DISABLED = -123
-QUOTA_EXCEEDED = -125
-THROTTLED_OP = -127
+ROLLED_BACK: int = exceptions.RolledBackError.code
+RUNTIME_INCONSISTENCY: int = exceptions.RuntimeInconsistency.code
+CONNECTION_LOSS: int = exceptions.ConnectionLoss.code
+UNIMPLEMENTED: int = exceptions.UnimplementedError.code
+OPERATION_TIMEOUT: int = exceptions.OperationTimeoutError.code
+BAD_ARGUMENTS: int = exceptions.BadArgumentsError.code
+NEW_CONFIG_NO_QUORUM: int = exceptions.NewConfigNoQuorumError.code
+RECONFIG_IN_PROGRESS: int = exceptions.ReconfigInProcessError.code
+NO_NODE: int = exceptions.NoNodeError.code
+NO_AUTH: int = exceptions.NoAuthError.code
+BAD_VERSION: int = exceptions.BadVersionError.code
+NO_CHILDREN_FOR_EPHEMERALS: int = exceptions.NoChildrenForEphemeralsError.code
+NODE_EXISTS: int = exceptions.NodeExistsError.code
+NOT_EMPTY: int = exceptions.NotEmptyError.code
+SESSION_EXPIRED: int = exceptions.SessionExpiredError.code
+INVALID_ACL: int = exceptions.InvalidACLError.code
+AUTH_FAILED: int = exceptions.AuthFailedError.code
+SESSION_MOVED: int = exceptions.SessionMovedError.code
+NOT_READ_ONLY: int = exceptions.NotReadOnlyCallError.code
+EPHEMERAL_ON_LOCAL_SESSION: int = exceptions.EphemeralOnLocalSessionError.code
+REQUEST_TIMEOUT: int = exceptions.RequestTimeoutError.code
+RECONFIG_DISABLED: int = exceptions.ReconfigDisabledError.code
+SASL_REQUIRED: int = exceptions.SessionClosedRequireSaslError.code
+QUOTA_EXCEEDED: int = exceptions.QuotaExceededError.code
+THROTTLED_OP: int = exceptions.ThrottledOpError.code
 
+# Not a ZooKeeper error: `zkbridge.zookeeper.filter` returns it for an attempt to create a hidden znode.
+HIDDEN_PATH = -10_000
+
+# Messages use the names from ZooKeeper's ``KeeperException``, which operators search for. kazoo's class names differ.
 ERROR_NAMES: dict[int, str] = {
-    -1: "SystemError",
-    -2: "RuntimeInconsistency",
-    -3: "DataInconsistency",
+    exceptions.SystemZookeeperError.code: "SystemError",
+    RUNTIME_INCONSISTENCY: "RuntimeInconsistency",
+    exceptions.DataInconsistency.code: "DataInconsistency",
     CONNECTION_LOSS: "ConnectionLoss",
-    -5: "MarshallingError",
+    exceptions.MarshallingError.code: "MarshallingError",
     UNIMPLEMENTED: "Unimplemented",
     OPERATION_TIMEOUT: "OperationTimeout",
     BAD_ARGUMENTS: "BadArguments",
     NEW_CONFIG_NO_QUORUM: "NewConfigNoQuorum",
     RECONFIG_IN_PROGRESS: "ReconfigInProgress",
-    -100: "APIError",
+    exceptions.APIError.code: "APIError",
     NO_NODE: "NoNode",
     NO_AUTH: "NoAuth",
     BAD_VERSION: "BadVersion",
@@ -42,7 +56,7 @@ ERROR_NAMES: dict[int, str] = {
     NODE_EXISTS: "NodeExists",
     NOT_EMPTY: "NotEmpty",
     SESSION_EXPIRED: "SessionExpired",
-    -113: "InvalidCallback",
+    exceptions.InvalidCallbackError.code: "InvalidCallback",
     INVALID_ACL: "InvalidACL",
     AUTH_FAILED: "AuthFailed",
     SESSION_MOVED: "SessionMoved",

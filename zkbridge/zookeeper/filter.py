@@ -21,10 +21,8 @@ from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.znode import STAT, PackedZnode, join, parent_of, with_fewer_children
 from zkbridge.protocol.base import Path
 from zkbridge.zookeeper.connection import ReplyCallback
+from zkbridge.zookeeper.errors import HIDDEN_PATH, NO_AUTH, NO_NODE
 from zkbridge.zookeeper.requests import (
-    HIDDEN_PATH,
-    NO_AUTH,
-    NO_NODE,
     AddWatch,
     CreateRequest,
     ExistsRequest,

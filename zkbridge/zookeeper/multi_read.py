@@ -12,16 +12,8 @@ from functools import partial
 from typing import Any
 
 from zkbridge.zookeeper.connection import ReplyCallback
-from zkbridge.zookeeper.errors import BAD_ARGUMENTS
-from zkbridge.zookeeper.requests import (
-    NO_AUTH,
-    NO_NODE,
-    GetChildrenRequest,
-    GetDataRequest,
-    MultiRead,
-    MultiReadResult,
-    ZooKeeperRequest,
-)
+from zkbridge.zookeeper.errors import BAD_ARGUMENTS, NO_AUTH, NO_NODE
+from zkbridge.zookeeper.requests import GetChildrenRequest, GetDataRequest, MultiRead, MultiReadResult, ZooKeeperRequest
 
 # The default of zookeeper.multiRead.maxOps.
 MAX_OPERATIONS = 1_000

@@ -12,7 +12,8 @@ import msgspec
 from kazoo.protocol.serialization import Connect
 
 from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials
-from zkbridge.zookeeper.connection import CONNECTION_LOST, ConnectionLostError, WireConnection
+from zkbridge.zookeeper.connection import ConnectionLostError, WireConnection
+from zkbridge.zookeeper.errors import CONNECTION_LOSS
 from zkbridge.zookeeper.requests import CloseSession, Sync, ZooKeeperRequest
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -109,7 +110,7 @@ async def request(connection: WireConnection, message: ZooKeeperRequest) -> Any:
 
     connection.send(message, on_reply)
     value, error = await reply
-    if error == CONNECTION_LOST:
+    if error == CONNECTION_LOSS:
         raise ConnectionLostError("the connection was lost")
     return value
 

@@ -16,15 +16,7 @@ import msgspec
 from zkbridge.model.znode import STAT, PackedZnode, with_null_data
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import ZnodeKind
-
-UNIMPLEMENTED = -6
-NO_NODE = -101
-NO_AUTH = -102
-AUTH_FAILED = -115
-SASL_REQUIRED = -124  # The server closes the session because it has not authenticated.
-
-# Not a ZooKeeper error: `zkbridge.zookeeper.filter` returns it for an attempt to create a hidden znode.
-HIDDEN_PATH = -10_000
+from zkbridge.zookeeper.errors import ROLLED_BACK, RUNTIME_INCONSISTENCY
 
 CONFIG_PATH = "/zookeeper/config"
 
@@ -473,10 +465,6 @@ def _read_count(body: bytes, offset: int) -> tuple[int, int]:
     return max(count, 0), offset + 4
 
 
-# In a failed multi, the result codes of the operations before and after the one that failed.
-ROLLED_BACK = 0
-NOT_TRIED = -2
-
 _CREATE = 1
 _CREATE2 = 15
 _DELETE = 2
@@ -538,7 +526,8 @@ class Multi(msgspec.Struct, frozen=True):
 
 def find_failed_operation(codes: Sequence[int]) -> int | None:
     """Return the index of the operation that caused a multi to fail, or None if it succeeded."""
-    return next((index for index, code in enumerate(codes) if code not in (ROLLED_BACK, NOT_TRIED)), None)
+    # Operations before the failed one report ROLLED_BACK, and those after it report RUNTIME_INCONSISTENCY.
+    return next((index for index, code in enumerate(codes) if code not in (ROLLED_BACK, RUNTIME_INCONSISTENCY)), None)
 
 
 _NULL = _INT.pack(-1)

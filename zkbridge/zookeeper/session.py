@@ -22,15 +22,9 @@ from zkbridge.model.observations import SessionStatus, WatchEvent, format_addres
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.zookeeper import diagnosis
 from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials, DigestCredentials, check_admitted
-from zkbridge.zookeeper.connection import (
-    CONNECTION_LOST,
-    ConnectionLostError,
-    GrantedSession,
-    ReplyCallback,
-    Traffic,
-    WireConnection,
-)
+from zkbridge.zookeeper.connection import ConnectionLostError, GrantedSession, ReplyCallback, Traffic, WireConnection
 from zkbridge.zookeeper.diagnosis import Attempt, DiagnosisMemory, NoSessionGranted
+from zkbridge.zookeeper.errors import CONNECTION_LOSS
 from zkbridge.zookeeper.filter import SessionFilter
 from zkbridge.zookeeper.multi_read import MultiReadSplitter
 from zkbridge.zookeeper.probe_session import close_session
@@ -65,7 +59,7 @@ class SessionExpiredError(Exception):
 
 
 class ZooKeeperError(Exception):
-    """A request failed with the ZooKeeper error ``code``. With `CONNECTION_LOST`, its outcome is unknown."""
+    """A request failed with the ZooKeeper error ``code``. With `CONNECTION_LOSS`, its outcome is unknown."""
 
     def __init__(self, code: int) -> None:
         super().__init__(f"ZooKeeper error {code}")
@@ -80,7 +74,7 @@ class SessionListener(Protocol):
         """Handle a watch event. Its path is relative to the chroot, or '' if it is outside the chroot."""
 
     def on_disconnected(self, reason: str) -> None:
-        """Handle the loss of the connection. All pending requests have already failed with `CONNECTION_LOST`."""
+        """Handle the loss of the connection. All pending requests have already failed with `CONNECTION_LOSS`."""
 
     def on_problem_changed(self) -> None:
         """Handle a change of `Session.problem`."""
@@ -171,7 +165,7 @@ class Session:
     def send(self, request: ZooKeeperRequest, callback: ReplyCallback) -> None:
         """Send a request whose paths are absolute.
 
-        ``callback`` is called once, in reply order, and with `CONNECTION_LOST` if there is no connection. A MultiRead
+        ``callback`` is called once, in reply order, and with `CONNECTION_LOSS` if there is no connection. A MultiRead
         that is retried in parts completes after later requests.
         """
         self.traffic.watches += self._connection is not None and isinstance(request, AddWatch)
@@ -183,7 +177,7 @@ class Session:
             self._splitter.send_all(requests if self._filter is None else list(self._filter.filter_requests(requests)))
             return
         for _, callback in requests:
-            callback(None, CONNECTION_LOST)
+            callback(None, CONNECTION_LOSS)
 
     async def request(self, request: ZooKeeperRequest, timeout_seconds: float = 5.0) -> Any:
         """Send a request and return the reply's value. Awaiting loses the order relative to watch events.
@@ -218,7 +212,7 @@ class Session:
                     return False
                 await self.request(ExistsRequest(self.hosts.to_absolute("/")), timeout_seconds)
         except ZooKeeperError as error:
-            return error.code != CONNECTION_LOST
+            return error.code != CONNECTION_LOSS
         except (OSError, UnicodeError, TimeoutError):
             return False
         return True

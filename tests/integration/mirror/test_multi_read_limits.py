@@ -14,8 +14,8 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import unpack
 from zkbridge.protocol.status import Status
 from zkbridge.zookeeper.command_client import CommandClient, Reply
-from zkbridge.zookeeper.errors import BAD_ARGUMENTS
-from zkbridge.zookeeper.requests import NO_NODE, ExistsRequest, MultiRead
+from zkbridge.zookeeper.errors import BAD_ARGUMENTS, NO_NODE
+from zkbridge.zookeeper.requests import ExistsRequest, MultiRead
 
 pytestmark = pytest.mark.ensemble
 

@@ -64,7 +64,8 @@ from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL, AclEntry
 from zkbridge.protocol.znodes import get_sequence_number
 from zkbridge.zookeeper.auth import ClusterCredentials
-from zkbridge.zookeeper.requests import NO_NODE, AddWatch, CreateRequest, ExistsRequest, MultiRead
+from zkbridge.zookeeper.errors import NO_NODE
+from zkbridge.zookeeper.requests import AddWatch, CreateRequest, ExistsRequest, MultiRead
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 # The same as for the lab's nodes.

@@ -36,7 +36,8 @@ from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic, format_topic, parse_topic
 from zkbridge.protocol.workload import Workload
 from zkbridge.protocol.znodes import Children
-from zkbridge.zookeeper.requests import NO_NODE, Sync, encode_string
+from zkbridge.zookeeper.errors import NO_NODE
+from zkbridge.zookeeper.requests import Sync, encode_string
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
 # Measured durations do not depend on this interval, because they come from timestamps in records and topics.
