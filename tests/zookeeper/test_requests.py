@@ -1,4 +1,4 @@
-"""Encoding read requests, and parsing valid and malformed replies."""
+"""Encoding requests, and parsing valid and malformed replies."""
 
 from __future__ import annotations
 
@@ -9,12 +9,25 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from zkbridge.model.znode import Znode, pack, unpack
+from zkbridge.protocol.editing import AclEntry
 from zkbridge.zookeeper.requests import (
     AddWatch,
+    Authenticate,
+    CheckVersion,
+    CloseSession,
+    DeleteRequest,
     ExistsRequest,
+    GetAclRequest,
+    GetChildrenRequest,
     GetDataRequest,
     MalformedReplyError,
     MultiRead,
+    Reconfig,
+    SaslToken,
+    SetAclRequest,
+    SetDataRequest,
+    Sync,
+    ZooKeeperRequest,
     encode_string,
     read_string,
 )
@@ -103,3 +116,34 @@ def test_requests_match_wire_format() -> None:
     headers = struct.pack("!iBi", 4, 0, -1), struct.pack("!iBi", 8, 0, -1), struct.pack("!iBi", -1, 1, -1)
     encoded = MultiRead(["/a"], ["/b"]).serialize()
     assert encoded == headers[0] + b"\0\0\0\2/a\0" + headers[1] + b"\0\0\0\2/b\0" + headers[2]
+
+
+NULL = b"\xff\xff\xff\xff"
+EMPTY = b"\0\0\0\0"
+
+
+@pytest.mark.parametrize(
+    ("zk_request", "opcode", "encoded"),
+    [
+        (Sync("/a//../é"), 9, b"\0\0\0\x09/a//../\xc3\xa9"),
+        (ExistsRequest("/", watch=True), 3, b"\0\0\0\1/\1"),
+        (GetDataRequest("/"), 4, b"\0\0\0\1/\0"),
+        (GetChildrenRequest("/"), 8, b"\0\0\0\1/\0"),
+        (GetAclRequest("/"), 6, b"\0\0\0\1/"),
+        (SetDataRequest("/", None, 2), 5, b"\0\0\0\1/" + NULL + b"\0\0\0\2"),
+        (SetDataRequest("/", b"", 2), 5, b"\0\0\0\1/" + EMPTY + b"\0\0\0\2"),
+        (DeleteRequest("/", 2), 2, b"\0\0\0\1/\0\0\0\2"),
+        (CheckVersion("/", 2), 13, b"\0\0\0\1/\0\0\0\2"),
+        (
+            SetAclRequest("/", [AclEntry("auth", "", "r")], 2),
+            7,
+            b"\0\0\0\1/\0\0\0\1\0\0\0\1\0\0\0\4auth" + EMPTY + b"\0\0\0\2",
+        ),
+        (Authenticate("digest", ":"), 100, b"\0\0\0\0\0\0\0\6digest\0\0\0\1:"),
+        (SaslToken(b""), 102, EMPTY),
+        (CloseSession(), -11, b""),
+        (Reconfig(leaving=("1", "2"), version=3), 16, NULL + b"\0\0\0\x031,2" + NULL + b"\0\0\0\0\0\0\0\3"),
+    ],
+)
+def test_edge_cases_match_wire_format(zk_request: ZooKeeperRequest, opcode: int, encoded: bytes) -> None:
+    assert (zk_request.type, zk_request.serialize()) == (opcode, encoded)

@@ -1,7 +1,11 @@
-"""ZooKeeper requests that kazoo lacks, or whose replies the bridge parses into its own format.
+"""ZooKeeper requests and the parsers of their replies.
 
-As in kazoo, a request has a ``type``, ``serialize()`` and ``deserialize(body, offset)``. Parsing is strict: a truncated
-reply raises `MalformedReplyError`.
+As in kazoo, a request has a ``type``, ``serialize()`` and ``deserialize(body, offset)``. kazoo encodes the requests
+that it supports, except those with an ACL (see `encode_acl`). It encodes an empty string as null, so a path must not be
+empty.
+
+Replies are parsed here, because kazoo accepts truncated data, fails on names that are not UTF-8, and unpacks every
+Stat. A truncated reply raises `MalformedReplyError` or `struct.error`.
 """
 
 from __future__ import annotations
@@ -12,6 +16,8 @@ from functools import lru_cache
 from typing import Any, ClassVar, Protocol
 
 import msgspec
+from kazoo.protocol import serialization
+from kazoo.security import Permissions
 
 from zkbridge.model.znode import STAT, PackedZnode, with_null_data
 from zkbridge.protocol.editing import AclEntry
@@ -25,8 +31,8 @@ _MULTI_HEADER = struct.Struct("!iBi")
 _MULTI_READ_REQUEST_HEADER = struct.Struct("!iBii")
 _MULTI_READ_REPLY_HEADER = struct.Struct("!iBii")
 _MULTI_END = _MULTI_HEADER.pack(-1, True, -1)
-_GET_DATA = 4
-_GET_CHILDREN = 8
+_GET_DATA: int = serialization.GetData.type
+_GET_CHILDREN: int = serialization.GetChildren.type
 
 # The result of one operation in a MultiRead: a packed znode, child names, or a negative error code.
 MultiReadResult = PackedZnode | list[str] | int
@@ -46,6 +52,7 @@ class ZooKeeperRequest(Protocol):
 
 
 def encode_string(value: str) -> bytes:
+    """Encode a string. Unlike kazoo's ``write_string``, this does not turn an empty string into null."""
     encoded = value.encode()
     return _INT.pack(len(encoded)) + encoded
 
@@ -78,10 +85,10 @@ class Sync(msgspec.Struct, frozen=True):
     """Wait until the connected server has caught up with the leader."""
 
     path: str
-    type: ClassVar[int] = 9
+    type: ClassVar[int] = serialization.Sync.type
 
     def serialize(self) -> bytes:
-        return encode_string(self.path)
+        return bytes(serialization.Sync(self.path).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> None:
         return None
@@ -95,10 +102,10 @@ class ExistsRequest(msgspec.Struct, frozen=True):
 
     path: str
     watch: bool = False
-    type: ClassVar[int] = 3
+    type: ClassVar[int] = serialization.Exists.type
 
     def serialize(self) -> bytes:
-        return encode_string(self.path) + (b"\1" if self.watch else b"\0")
+        return bytes(serialization.Exists(self.path, self.watch).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         return _slice(body, offset, STAT.size)
@@ -109,10 +116,10 @@ class GetDataRequest(msgspec.Struct, frozen=True):
 
     path: str
     preview: int | None = None
-    type: ClassVar[int] = 4
+    type: ClassVar[int] = serialization.GetData.type
 
     def serialize(self) -> bytes:
-        return encode_string(self.path) + b"\0"
+        return bytes(serialization.GetData(self.path, watcher=None).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         (length,) = _INT.unpack_from(body, offset)
@@ -126,10 +133,10 @@ class GetChildrenRequest(msgspec.Struct, frozen=True):
     """Return the child names. `SessionFilter` does not handle this request, so other modules must use `MultiRead`."""
 
     path: str
-    type: ClassVar[int] = _GET_CHILDREN
+    type: ClassVar[int] = serialization.GetChildren.type
 
     def serialize(self) -> bytes:
-        return encode_string(self.path) + b"\0"
+        return bytes(serialization.GetChildren(self.path, watcher=None).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> list[str]:
         (count,) = _INT.unpack_from(body, offset)
@@ -153,10 +160,10 @@ class Authenticate(msgspec.Struct, frozen=True):
 
     scheme: str
     credential: str
-    type: ClassVar[int] = 100
+    type: ClassVar[int] = serialization.Auth.type
 
     def serialize(self) -> bytes:
-        return _INT.pack(0) + encode_string(self.scheme) + encode_string(self.credential)
+        return bytes(serialization.Auth(0, self.scheme, self.credential).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> None:
         return None
@@ -166,10 +173,10 @@ class SaslToken(msgspec.Struct, frozen=True):
     """Perform one step of a SASL login, and return the server's token, which may be empty."""
 
     token: bytes
-    type: ClassVar[int] = 102
+    type: ClassVar[int] = serialization.SASL.type
 
     def serialize(self) -> bytes:
-        return _INT.pack(len(self.token)) + self.token
+        return bytes(serialization.SASL(self.token).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> bytes:
         (length,) = _INT.unpack_from(body, offset)
@@ -179,10 +186,10 @@ class SaslToken(msgspec.Struct, frozen=True):
 class CloseSession(msgspec.Struct, frozen=True):
     """Close the session and the connection."""
 
-    type: ClassVar[int] = -11
+    type: ClassVar[int] = serialization.Close.type
 
     def serialize(self) -> bytes:
-        return b""
+        return bytes(serialization.Close().serialize())
 
     def deserialize(self, body: bytes, offset: int) -> None:
         return None
@@ -276,7 +283,13 @@ def _slice(body: bytes, start: int, length: int) -> bytes:
 DEFAULT_MAX_REQUEST_BYTES = 1_048_575
 REQUEST_HEADER_BYTES = 8
 
-PERMISSION_BITS = {"r": 1, "w": 2, "c": 4, "d": 8, "a": 16}
+PERMISSION_BITS: dict[str, int] = {
+    "r": Permissions.READ,
+    "w": Permissions.WRITE,
+    "c": Permissions.CREATE,
+    "d": Permissions.DELETE,
+    "a": Permissions.ADMIN,
+}
 
 _LONG = struct.Struct("!q")
 
@@ -306,12 +319,14 @@ class CreateRequest(msgspec.Struct, frozen=True):
 
     @property
     def type(self) -> int:
-        return {"container": 19, "ttl": 21}.get(self.kind, 15)
+        create2: int = serialization.Create2.type
+        return {"container": 19, "ttl": 21}.get(self.kind, create2)
 
     def serialize(self) -> bytes:
         flags = _INT.pack(_CREATE_MODES[self.kind, self.sequential])
         ttl = _LONG.pack(self.ttl) if self.kind == "ttl" else b""
-        return encode_string(self.path) + _encode_bytes(self.data) + encode_acl(self.acl) + flags + ttl
+        data: bytes = serialization.write_buffer(self.data)
+        return encode_string(self.path) + data + encode_acl(self.acl) + flags + ttl
 
     def deserialize(self, body: bytes, offset: int) -> tuple[str, PackedZnode]:
         path, offset = read_string(body, offset)
@@ -324,10 +339,10 @@ class SetDataRequest(msgspec.Struct, frozen=True):
     path: str
     data: bytes | None
     version: int
-    type: ClassVar[int] = 5
+    type: ClassVar[int] = serialization.SetData.type
 
     def serialize(self) -> bytes:
-        return encode_string(self.path) + _encode_bytes(self.data) + _INT.pack(self.version)
+        return bytes(serialization.SetData(self.path, self.data, self.version).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> PackedZnode:
         return read_stat(body, offset)
@@ -338,10 +353,10 @@ class DeleteRequest(msgspec.Struct, frozen=True):
 
     path: str
     version: int
-    type: ClassVar[int] = 2
+    type: ClassVar[int] = serialization.Delete.type
 
     def serialize(self) -> bytes:
-        return encode_string(self.path) + _INT.pack(self.version)
+        return bytes(serialization.Delete(self.path, self.version).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> None:
         return None
@@ -351,10 +366,10 @@ class GetAclRequest(msgspec.Struct, frozen=True):
     """Return the ACL and the packed Stat."""
 
     path: str
-    type: ClassVar[int] = 6
+    type: ClassVar[int] = serialization.GetACL.type
 
     def serialize(self) -> bytes:
-        return encode_string(self.path)
+        return bytes(serialization.GetACL(self.path).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> tuple[list[AclEntry], PackedZnode]:
         stat_offset = len(body) - STAT.size
@@ -369,7 +384,7 @@ class SetAclRequest(msgspec.Struct, frozen=True):
     path: str
     acl: Sequence[AclEntry]
     aversion: int
-    type: ClassVar[int] = 7
+    type: ClassVar[int] = serialization.SetACL.type
 
     def serialize(self) -> bytes:
         return encode_string(self.path) + encode_acl(self.acl) + _INT.pack(self.aversion)
@@ -410,6 +425,7 @@ class GetEphemerals(msgspec.Struct, frozen=True):
 
 
 def encode_acl(acl: Sequence[AclEntry]) -> bytes:
+    """Encode an ACL. kazoo would send an empty ID as null, which differs from what the Java client sends."""
     entries = (
         _INT.pack(encode_permissions(entry.perms)) + encode_string(entry.scheme) + encode_string(entry.id)
         for entry in acl
@@ -453,10 +469,6 @@ def decode_permissions(perms: int) -> str:
     return "".join(letter for letter in "cdrwa" if perms & PERMISSION_BITS[letter])
 
 
-def _encode_bytes(data: bytes | None) -> bytes:
-    return _INT.pack(-1) if data is None else _INT.pack(len(data)) + data
-
-
 def _read_count(body: bytes, offset: int) -> tuple[int, int]:
     """Return the length of a list and the offset after it. Each element must take at least 8 bytes."""
     (count,) = _INT.unpack_from(body, offset)
@@ -465,11 +477,7 @@ def _read_count(body: bytes, offset: int) -> tuple[int, int]:
     return max(count, 0), offset + 4
 
 
-_CREATE = 1
-_CREATE2 = 15
-_DELETE = 2
-_SET_DATA = 5
-_CHECK = 13
+# The type of a failed operation in the reply to a `Multi`.
 _ERROR = -1
 
 
@@ -478,10 +486,10 @@ class CheckVersion(msgspec.Struct, frozen=True):
 
     path: str
     version: int
-    type: ClassVar[int] = _CHECK
+    type: ClassVar[int] = serialization.CheckVersion.type
 
     def serialize(self) -> bytes:
-        return encode_string(self.path) + _INT.pack(self.version)
+        return bytes(serialization.CheckVersion(self.path, self.version).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> None:
         return None
@@ -494,10 +502,10 @@ class Multi(msgspec.Struct, frozen=True):
     """
 
     ops: Sequence[ZooKeeperRequest]
-    type: ClassVar[int] = 14
+    type: ClassVar[int] = serialization.Transaction.type
 
     def serialize(self) -> bytes:
-        return b"".join(_MULTI_HEADER.pack(op.type, False, -1) + op.serialize() for op in self.ops) + _MULTI_END
+        return bytes(serialization.Transaction(self.ops).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> list[int]:
         codes: list[int] = []
@@ -510,13 +518,14 @@ class Multi(msgspec.Struct, frozen=True):
             if kind == _ERROR:
                 (code,) = _INT.unpack_from(body, offset)
                 offset += _INT.size
-            elif kind == _CREATE:  # The server uses this type for a persistent znode, even in reply to create2.
+            elif kind == serialization.Create.type:
+                # The server uses this type for a persistent znode, even in reply to create2.
                 _, offset = read_string(body, offset)
-            elif kind == _CREATE2:
+            elif kind == serialization.Create2.type:
                 offset = read_string(body, offset)[1] + STAT.size
-            elif kind == _SET_DATA:
+            elif kind == SetDataRequest.type:
                 offset += STAT.size
-            elif kind not in (_DELETE, _CHECK):
+            elif kind not in (DeleteRequest.type, CheckVersion.type):
                 raise MalformedReplyError(f"a Multi reply with an operation of type {kind}")
             codes.append(code)
         if len(codes) != len(self.ops) or offset > len(body):
@@ -530,9 +539,6 @@ def find_failed_operation(codes: Sequence[int]) -> int | None:
     return next((index for index, code in enumerate(codes) if code not in (ROLLED_BACK, RUNTIME_INCONSISTENCY)), None)
 
 
-_NULL = _INT.pack(-1)
-
-
 class Reconfig(msgspec.Struct, frozen=True):
     """Add, change or remove servers if the configuration's ``version`` matches or is -1, and return the new text.
 
@@ -542,10 +548,12 @@ class Reconfig(msgspec.Struct, frozen=True):
     joining: tuple[str, ...] = ()
     leaving: tuple[str, ...] = ()
     version: int = -1
-    type: ClassVar[int] = 16
+    type: ClassVar[int] = serialization.Reconfig.type
 
     def serialize(self) -> bytes:
-        return _encode_list(self.joining) + _encode_list(self.leaving) + _NULL + _LONG.pack(self.version)
+        joining = ",".join(self.joining)
+        leaving = ",".join(self.leaving)
+        return bytes(serialization.Reconfig(joining, leaving, new_members=None, config_id=self.version).serialize())
 
     def deserialize(self, body: bytes, offset: int) -> str:
         (length,) = _INT.unpack_from(body, offset)
@@ -553,7 +561,3 @@ class Reconfig(msgspec.Struct, frozen=True):
         if length < 0 or start + length > len(body):
             raise MalformedReplyError("a truncated configuration reply")
         return body[start : start + length].decode(errors="replace")
-
-
-def _encode_list(items: tuple[str, ...]) -> bytes:
-    return encode_string(",".join(items)) if items else _NULL
