@@ -7,7 +7,9 @@ mask keeps its existing digest.
 import re
 from collections.abc import Iterable, Sequence
 
-from zkbridge.protocol.editing import AclEntry, make_digest_id
+from kazoo.security import make_digest_acl_credential
+
+from zkbridge.protocol.editing import AclEntry
 
 MASK = "•••"
 # In ZooKeeper's usual order.
@@ -68,7 +70,7 @@ def parse_entry(scheme: str, id: str, perms: str, user: str | None, password: st
         raise InvalidAclError(
             f"{entry} has a username that contains ':', which ZooKeeper uses to separate the password."
         )
-    return AclEntry(scheme, make_digest_id(user, password), ordered)
+    return AclEntry(scheme, make_digest_acl_credential(user, password), ordered)
 
 
 def is_masked(ace: AclEntry) -> bool:

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from kazoo.security import make_digest_acl_credential
 
 from dashboard.api.schemas import Data
 from dashboard.core.acl import (
@@ -20,7 +21,7 @@ from dashboard.core.acl import (
     parse_entry,
     restore_digests,
 )
-from zkbridge.protocol.editing import AclEntry, make_digest_id
+from zkbridge.protocol.editing import AclEntry
 
 names = st.text(st.characters(exclude_categories=["Cs"], exclude_characters=":"), min_size=1, max_size=8)
 perms = st.sets(st.sampled_from("cdrwa"), min_size=1).map(lambda found: "".join(x for x in "cdrwa" if x in found))
@@ -51,9 +52,9 @@ def test_schemes_in_words(scheme: str, id: str, perms: str, sentence: str) -> No
 
 def test_a_digest_is_zookeepers() -> None:
     # As DigestAuthenticationProvider.generateDigest("super:test") has it in ZooKeeper's own tests.
-    assert make_digest_id("super", "test") == "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
+    assert make_digest_acl_credential("super", "test") == "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
     assert parse_entry("digest", "", "wr", "super", "test", 1) == AclEntry(
-        "digest", make_digest_id("super", "test"), "rw"
+        "digest", make_digest_acl_credential("super", "test"), "rw"
     )
 
 

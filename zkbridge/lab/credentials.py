@@ -21,9 +21,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kazoo.client import KazooClient
-from kazoo.security import ACL, make_acl
+from kazoo.security import ACL, make_acl, make_digest_acl_credential
 
-from zkbridge.protocol.editing import make_digest_id
 from zkbridge.zookeeper.sasl import DigestMd5Exchange
 
 # The file in the run directory. It contains user:password, like the ``digest_file`` of a cluster.
@@ -57,7 +56,7 @@ class SuperUser(NamedTuple):
 
 def generate_superuser() -> SuperUser:
     password = secrets.token_urlsafe(32)
-    return SuperUser(password, make_digest_id("super", password))
+    return SuperUser(password, make_digest_acl_credential("super", password))
 
 
 def write(directory: Path, user: SuperUser) -> Path:

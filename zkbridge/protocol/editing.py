@@ -5,8 +5,6 @@ Paths are relative to the chroot. In JSON, ``data`` is base64-encoded.
 
 from __future__ import annotations
 
-import base64
-import hashlib
 from typing import Any, Literal
 
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem, Request
@@ -32,12 +30,6 @@ UNKNOWN_ACL = (AclEntry("digest", HIDDEN_DIGEST_SUFFIX, "cdrwa"),)
 
 OPEN_ACL = (AclEntry("world", "anyone", "cdrwa"),)
 READ_ONLY_ACL = (AclEntry("world", "anyone", "r"),)
-
-
-def make_digest_id(user: str, password: str) -> str:
-    """Return the ACL ID for the ``digest`` scheme, as ZooKeeper's ``DigestAuthenticationProvider`` computes it."""
-    hashed = hashlib.sha1(f"{user}:{password}".encode(), usedforsecurity=False).digest()
-    return f"{user}:{base64.b64encode(hashed).decode()}"
 
 
 class CreateZnode(Request, frozen=True):

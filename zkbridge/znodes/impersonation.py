@@ -12,6 +12,7 @@ from contextlib import asynccontextmanager
 from typing import Literal
 
 import msgspec
+from kazoo.security import make_digest_acl_credential
 
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import WatchEvent
@@ -25,7 +26,6 @@ from zkbridge.protocol.editing import (
     IdentityReadResult,
     ReadZnode,
     UseIdentity,
-    make_digest_id,
 )
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
@@ -67,7 +67,7 @@ class ImpersonationCommand:
             listed_names = (names or [])[:MAX_LISTED_CHILDREN]
             acls = await client.read(*(GetAclRequest(join(path, name)) for name in listed_names))
         identities = whoami.value if isinstance(whoami, Reply) else None
-        digest = make_digest_id(request.user, request.password)
+        digest = make_digest_acl_credential(request.user, request.password)
 
         def is_unreadable(acl: Reply | ZooKeeperError) -> bool:
             return isinstance(acl, ZooKeeperError) or "r" not in "".join(

@@ -6,8 +6,10 @@ import asyncio
 import os
 from collections.abc import Callable, Iterable, Mapping
 
+from kazoo.security import make_digest_acl_credential
+
 from zkbridge.protocol.clusters import Cluster
-from zkbridge.protocol.editing import AclEntry, make_digest_id
+from zkbridge.protocol.editing import AclEntry
 from zkbridge.zookeeper.connection import ConnectionLostError, WireConnection
 from zkbridge.zookeeper.errors import AUTH_FAILED, CONNECTION_LOSS, SASL_REQUIRED
 from zkbridge.zookeeper.requests import Authenticate, ExistsRequest, SaslToken, ZooKeeperRequest
@@ -62,7 +64,7 @@ class ClusterCredentials:
         identities = {("world", "anyone")}
         user, _, password = self._read_digest().partition(":")
         if user:
-            identities.add(("digest", make_digest_id(user, password)))
+            identities.add(("digest", make_digest_acl_credential(user, password)))
         if self._cluster.sasl is not None and self._cluster.sasl.mechanism == "DIGEST-MD5":
             identities.add(("sasl", self._cluster.sasl.user))
         return lambda acl: any("r" in entry.perms and (entry.scheme, entry.id) in identities for entry in acl)

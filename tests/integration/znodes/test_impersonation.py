@@ -8,19 +8,19 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 import pytest
 import pytest_asyncio
 from kazoo.client import KazooClient
-from kazoo.security import ACL, make_acl, make_digest_acl
+from kazoo.security import ACL, make_acl, make_digest_acl, make_digest_acl_credential
 
 from tests.support.ensemble import BOB_CREDENTIALS, RunningEnsemble
 from tests.support.mirror_harness import clock, running_mirror
 from zkbridge.model.hidden import PathFilter
-from zkbridge.protocol.editing import AclEntry, IdentityChild, IdentityReadResult, UseIdentity, make_digest_id
+from zkbridge.protocol.editing import AclEntry, IdentityChild, IdentityReadResult, UseIdentity
 from zkbridge.protocol.status import Status
 from zkbridge.znodes.impersonation import MAX_LISTED_CHILDREN, ImpersonationCommand, check_password
 from zkbridge.zookeeper.command_client import CommandClient
 
 pytestmark = pytest.mark.ensemble
 
-EVE = make_digest_id("eve", "secret")
+EVE = make_digest_acl_credential("eve", "secret")
 ReadAs = Callable[..., Awaitable[IdentityReadResult]]
 
 
