@@ -235,6 +235,8 @@ class SenderElection:
 
     async def write(self, snapshot: AlertSnapshot) -> bool:
         """Write the snapshot if this bridge is still elected. Return False if it is not, or if that is unknown."""
+        if not self.elected_znode:
+            return False
         absolute = self._session.hosts.to_absolute
         data = msgspec.json.encode(snapshot)
         exists = self._tree.get(self._snapshot_path) is not None
