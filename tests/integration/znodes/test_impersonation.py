@@ -123,7 +123,8 @@ async def test_each_request_closes_its_session(read_as: ReadAs, client: KazooCli
         return ensemble.four_letter_word("cons").count("sid=")
 
     for number in range(MAX_LISTED_CHILDREN + 3):
-        client.create(f"/many/{number:04d}", makepath=True)
+        # Blocking the event loop for all of these creates would expire the bridge's session on a busy machine.
+        await asyncio.to_thread(client.create, f"/many/{number:04d}", makepath=True)
     before = count_sessions()
     results = await asyncio.gather(*(read_as("/many") for _ in range(12)))
     assert {(len(result.children or []), result.omitted_count) for result in results} == {(MAX_LISTED_CHILDREN, 3)}
