@@ -204,7 +204,7 @@ class Job(models.Model):
         RUNNING = "running"
         DONE = "done"
         FAILED = "failed"
-        CANCELLED = "cancelled"
+        CANCELED = "canceled"
         # The result of a step was lost, or the web process exited while the job was running.
         UNKNOWN = "unknown"
 
@@ -228,7 +228,7 @@ class Job(models.Model):
     problem = models.TextField(blank=True)
     report = models.TextField(blank=True)
     # Cancellation was requested. The job stops after its current step.
-    cancelling = models.BooleanField(default=False)
+    canceling = models.BooleanField(default=False)
     # Identifies the web process that runs the job.
     worker = models.CharField(max_length=40, blank=True)
     started_at = models.DateTimeField(default=timezone.now)

@@ -358,7 +358,7 @@ async def _poll_verdict(hub: Any, entry: AuditEntry, parameters: dict[str, Any],
     deadline = asyncio.get_running_loop().time() + VERDICT_TIMEOUT_SECONDS
     verdict = {
         "verdict": "undetermined",
-        "words": f"The ensemble did not respond for {VERDICT_TIMEOUT_SECONDS / 60:.0f} minutes.",
+        "message": f"The ensemble did not respond for {VERDICT_TIMEOUT_SECONDS / 60:.0f} minutes.",
     }
     attempt = 0
     while asyncio.get_running_loop().time() < deadline:
@@ -370,9 +370,9 @@ async def _poll_verdict(hub: Any, entry: AuditEntry, parameters: dict[str, Any],
         except CallError as error:
             logger.info("The outcome of audit log entry %s is still unknown: %s", entry.pk, error.problem.code)
             if error.problem.code in ("bad-request", "no-such-method"):
-                verdict = {"verdict": "undetermined", "words": error.problem.message}
+                verdict = {"verdict": "undetermined", "message": error.problem.message}
                 break
     try:
-        await audit_log.record_verdict(entry, verdict["verdict"], verdict["words"])
+        await audit_log.record_verdict(entry, verdict["verdict"], verdict["message"])
     except Exception:
         logger.exception("Could not store the verdict of audit log entry %s: %s", entry.pk, verdict["verdict"])

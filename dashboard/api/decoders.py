@@ -110,7 +110,7 @@ async def decode_znode(
     """Reads the complete value and decodes it. ``as`` is 'auto' or a decoder name."""
     znode = await read_unredacted_znode(request, path)
     assert znode.stat is not None
-    if znode.locked:
+    if znode.unreadable:
         message = "The ACL of this znode does not grant Zooscope the 'read' permission."
         raise RequestError(errors.make_problem("acl-denied", message, "Ask the znode's owner to grant it."))
     result = await _run_decoder(request, znode.data, path, decoder_name)

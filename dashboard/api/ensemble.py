@@ -69,7 +69,7 @@ class Reconfiguration(Command):
         return {"audit_id": audit_id} if problem.code == "unknown" else {}
 
     def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
-        parameters = {"wanted": self.parameters, "at": self.started_at_ms}
+        parameters = {"request": self.parameters, "at": self.started_at_ms}
         actions.resolve_in_background(hub, entry, parameters, method="ensemble.verdict")
 
 

@@ -44,7 +44,7 @@ class IdentityRequest(Schema):
 class IdentityChild(Schema):
     name: str
     # Whether the identity is denied read access.
-    locked: bool
+    unreadable: bool
 
 
 class IdentityView(Schema):

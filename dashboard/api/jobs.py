@@ -93,13 +93,13 @@ class Job(Schema):
     user: str
     path: str
     parameters: dict[str, Any]
-    state: Literal["running", "done", "failed", "cancelled", "unknown"]
+    state: Literal["running", "done", "failed", "canceled", "unknown"]
     done: int
     total: int | None = None
     message: str
     problem: schemas.Problem | None = None
     report: Report | None = None
-    cancelling: bool
+    canceling: bool
     started_at: float
     ended_at: float | None = None
 
@@ -635,7 +635,7 @@ def serialize_job(job: models.Job) -> dict[str, Any]:
         "state": job.state,
         "done": job.done,
         "message": job.message,
-        "cancelling": job.cancelling,
+        "canceling": job.canceling,
         "started_at": job.started_at.timestamp() * 1000,
     }
     if job.total is not None:

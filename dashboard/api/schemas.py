@@ -63,13 +63,13 @@ class Entry(Schema):
 
 
 class Znode(Schema):
-    """A znode. ``data`` is base64. ``locked``: Zooscope has no read access. ``acl`` is omitted if unreadable."""
+    """A znode. ``data`` is base64. ``unreadable``: Zooscope has no read access. ``acl`` is omitted if unreadable."""
 
     path: str
     exists: bool
     kind: Kind | None = None
     sequential: bool = False
-    locked: bool = False
+    unreadable: bool = False
     # Whether this cluster's configuration redacts the data.
     redacted: bool = False
     stat: Stat | None = None
@@ -120,13 +120,13 @@ class Problem(Schema):
 class ErrorResponse(Schema):
     """An error.
 
-    If the outcome is unknown, ``audit_id`` identifies the action at /api/actions. After a version conflict, ``now`` is
-    the current state of the znode.
+    If the outcome is unknown, ``audit_id`` identifies the action at /api/actions. After a version conflict, ``current``
+    is the current state of the znode.
     """
 
     problem: Problem
     audit_id: int | None = None
-    now: dict[str, Any] | None = None
+    current: dict[str, Any] | None = None
 
 
 def serialize_acl(acl_entries: list[AclEntry]) -> list[dict[str, str]]:
@@ -146,13 +146,13 @@ def serialize_znode(contents: ZnodeContents) -> dict[str, Any]:
         fields |= {
             "kind": contents.kind,
             "sequential": contents.sequential,
-            "locked": contents.locked,
+            "unreadable": contents.unreadable,
             "stat": serialize_stat(contents),
             "length": contents.stat.data_length,
         }
         if contents.redacted:
             fields["redacted"] = True
-        elif not contents.locked:
+        elif not contents.unreadable:
             fields["data"] = base64.b64encode(contents.data).decode()
         if contents.acl is not None:
             fields["acl"] = serialize_acl(contents.acl)

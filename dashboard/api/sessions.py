@@ -33,9 +33,9 @@ class ExpireSessionRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     # The ephemeral znode count from the preview. If the session now owns more, it is not expired.
-    owned: Annotated[int, Field(ge=0)] | None = None
-    # `mark` from the preview. If the session owns newer znodes or leads other groups, it is not expired.
-    mark: Annotated[str, Field(pattern=r"^([0-9a-f]{1,16}-[0-9a-f]{12})?$")] = ""
+    ephemeral_count: Annotated[int, Field(ge=0)] | None = None
+    # `fingerprint` from the preview. If the session owns newer znodes or leads other groups, it is not expired.
+    fingerprint: Annotated[str, Field(pattern=r"^([0-9a-f]{1,16}-[0-9a-f]{12})?$")] = ""
 
 
 @dataclass
@@ -46,7 +46,7 @@ class SessionExpiry(Command):
 
     async def execute(self, hub: Any, username: str) -> dict[str, Any]:
         value: dict[str, Any] = await hub.call(
-            self.method, {**self.parameters, "spared": list(self.protected_paths)}, username
+            self.method, {**self.parameters, "protected_paths": list(self.protected_paths)}, username
         )
         return value
 
@@ -54,7 +54,11 @@ class SessionExpiry(Command):
         return {"audit_id": audit_id} if problem.code == "unknown" else {}
 
     def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
-        parameters = {"id": self.target, "at": time.time() * 1000, "owned": self.parameters.get("owned", 0)}
+        parameters = {
+            "id": self.target,
+            "at": time.time() * 1000,
+            "ephemeral_count": self.parameters.get("ephemeral_count", 0),
+        }
         actions.resolve_in_background(hub, entry, parameters, "session.verdict")
 
 
@@ -69,10 +73,10 @@ async def preview_expiry(request: HttpRequest, id: str) -> HttpResponse:
 async def expire(request: HttpRequest, id: str, body: ExpireSessionRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
     await permissions.check(request.auth, "session.expire", "/")
     parameters: dict[str, Any] = {"id": validate_session_id(id)}
-    if body is not None and body.owned is not None:
-        parameters["owned"] = body.owned
-    if body is not None and body.mark:
-        parameters["mark"] = body.mark
+    if body is not None and body.ephemeral_count is not None:
+        parameters["ephemeral_count"] = body.ephemeral_count
+    if body is not None and body.fingerprint:
+        parameters["fingerprint"] = body.fingerprint
     protected_paths = permissions.get_protected_paths(permissions.get_cluster(request.auth))
     return await execute_command(request, SessionExpiry("session.expire", id, parameters, protected_paths))
 

@@ -85,7 +85,7 @@ async def export(
         )
     pages = (items async for items, _ in client.iterate_pages(path, acl=acl))
     return await _build_export_response(
-        request, parameters, pages, subtree_count.zxid, partial=subtree_count.locked + subtree_count.unlisted > 0
+        request, parameters, pages, subtree_count.zxid, partial=subtree_count.unreadable + subtree_count.unlisted > 0
     )
 
 

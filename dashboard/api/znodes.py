@@ -265,7 +265,7 @@ async def list_children(
 async def download_data(request: HttpRequest, path: ZnodePath) -> HttpResponse:
     znode = await read_unredacted_znode(request, path)
     assert znode.stat is not None
-    if znode.locked:
+    if znode.unreadable:
         message = "The ACL of this znode does not grant Zooscope the 'read' permission."
         raise RequestError(errors.make_problem("acl-denied", message, "Ask the znode's owner to grant it."))
     return HttpResponse(
@@ -378,7 +378,7 @@ class ZnodeChange(Command):
         if problem.code == "unknown":
             return {"audit_id": audit_id}
         if problem.code == "wrong-version" and self.method == "znode.set":
-            return {"now": await self._read_current_state(hub)}
+            return {"current": await self._read_current_state(hub)}
         return {}
 
     def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
@@ -389,7 +389,7 @@ class ZnodeChange(Command):
         znode = await read_znode_from_hub(hub, self.target, "")
         if znode.stat is None:
             return {}
-        data = {} if znode.locked or znode.redacted else {"data": base64.b64encode(znode.data).decode()}
+        data = {} if znode.unreadable or znode.redacted else {"data": base64.b64encode(znode.data).decode()}
         return {
             "version": znode.stat.version,
             "mzxid": znode.stat.mzxid,

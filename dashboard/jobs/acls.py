@@ -94,7 +94,7 @@ class AclChange:
                         Operation("acl", join_path(self._root, item.path), acl=list(new_acl), version=item.aversion)
                     )
             for start in range(0, len(operations), BATCH_SIZE):
-                self._context.raise_if_cancelled()
+                self._context.raise_if_canceled()
                 await self._apply_batch(operations[start : start + BATCH_SIZE])
             self._context.done = self._visited_count
             self._context.message = self.format_progress()

@@ -29,7 +29,7 @@ class SubtreeDiff:
     """Compare two sources of znodes.
 
     ACLs are compared only if both sides have them, and their password digests only if the user can export both sides. A
-    znode that cannot be read or listed on one side is reported as "locked", because it may or may not differ.
+    znode that cannot be read or listed on one side is reported as "unreadable", because it may or may not differ.
     """
 
     def __init__(self, context: JobContext, left: Source, right: Source) -> None:
@@ -49,7 +49,7 @@ class SubtreeDiff:
             self._compare_pair(left, right)
             self._context.done = report.total
             if report.total % 100 == 0:
-                self._context.raise_if_cancelled()
+                self._context.raise_if_canceled()
                 self._context.message = self.format_progress()
         for side, exists in side_exists.items():
             if not exists:
@@ -67,10 +67,10 @@ class SubtreeDiff:
         if left is not None and right is not None:
             acl = self._left.acl and self._right.acl
             differs = find_differences(left, right, acl=acl)
-            status = "locked" if "locked" in differs else "differs" if differs else "same"
+            status = "unreadable" if "unreadable" in differs else "differs" if differs else "same"
             self._report.add(status, existing.path, differs, listed=bool(differs))
         elif any(may_be_unlisted):
-            self._report.add("locked", existing.path, ["locked"])
+            self._report.add("unreadable", existing.path, ["unreadable"])
         else:
             self._report.add("only-right" if left is None else "only-left", existing.path)
 
@@ -103,8 +103,8 @@ class SubtreeDiff:
         left = format_with_verb(counts["only-left"], "is", "are")
         right = format_count(counts["only-right"])
         same = format_with_verb(counts["same"], "is", "are")
-        locked = f", {format_count(counts['locked'])} unreadable" if counts["locked"] else ""
-        return f"{differ}, {left} only on the left, {right} only on the right{locked}; {same} identical."
+        unreadable = f", {format_count(counts['unreadable'])} unreadable" if counts["unreadable"] else ""
+        return f"{differ}, {left} only on the left, {right} only on the right{unreadable}; {same} identical."
 
 
 HISTORY_DIFF_STATUSES = ("created", "changed", "deleted")
@@ -121,7 +121,7 @@ def classify_change(then: ZnodeItem | None, now: ZnodeItem | None) -> tuple[str,
         return ("created" if then is None else "deleted"), []
     differs = ["kind"] if then.kind != now.kind or then.owner != now.owner else []
     if then.mzxid != now.mzxid:
-        if then.locked or now.locked:
+        if then.unreadable or now.unreadable:
             differs.append("written")
         elif then.data != now.data:
             differs.append("data")
@@ -161,7 +161,7 @@ class HistoryDiff:
                     report.add(status, existing.path, differs)
             self._context.done = report.total
             self._context.message = self.format_progress()
-            self._context.raise_if_cancelled()
+            self._context.raise_if_canceled()
         self._context.total = report.total
         message = self._format_summary()
         if has_gaps:

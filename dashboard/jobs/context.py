@@ -187,13 +187,13 @@ def _serialize(request: Request) -> dict[str, Any]:
 class Outcome(msgspec.Struct, frozen=True):
     """The result of a job. ``message`` says what was done, and ``problem`` why the job did not complete."""
 
-    state: Literal["done", "failed", "cancelled", "unknown"]
+    state: Literal["done", "failed", "canceled", "unknown"]
     message: str
     problem: Problem | None = None
     report: dict[str, Any] = {}
 
 
-class JobCancelledError(Exception):
+class JobCanceledError(Exception):
     """Raised inside a job after a user has canceled it."""
 
 
@@ -216,7 +216,7 @@ class ResultLostError(Exception):
 class JobContext:
     """The state shared by a job and its runner.
 
-    The job updates ``done``, ``total`` and ``message``, which are shown to the user. The runner sets ``cancelling``.
+    The job updates ``done``, ``total`` and ``message``, which are shown to the user. The runner sets ``canceling``.
     """
 
     def __init__(self, client: BridgeClient) -> None:
@@ -224,12 +224,12 @@ class JobContext:
         self.done = 0
         self.total: int | None = None
         self.message = ""
-        self.cancelling = False
+        self.canceling = False
 
-    def raise_if_cancelled(self) -> None:
-        """Raise `JobCancelledError` if cancellation was requested. Call this before each batch."""
-        if self.cancelling:
-            raise JobCancelledError
+    def raise_if_canceled(self) -> None:
+        """Raise `JobCanceledError` if cancellation was requested. Call this before each batch."""
+        if self.canceling:
+            raise JobCanceledError
 
     async def apply_batch(self, ops: Sequence[Operation]) -> BatchResult:
         """Apply a batch in one transaction or, if that is rejected, one operation at a time.
@@ -284,14 +284,14 @@ class BatchWriter:
     async def flush(self) -> None:
         """Apply the queued operations. ACL changes come last, because they can lock out Zooscope itself."""
         if self._ops:
-            self._context.raise_if_cancelled()
+            self._context.raise_if_canceled()
             ops = self._ops
             completes_znode = self._completes_znode
             self._ops = []
             self._completes_znode = []
             await self._apply(ops, completes_znode)
         if self._acl_ops:
-            self._context.raise_if_cancelled()
+            self._context.raise_if_canceled()
             await self._apply(self._acl_ops, self._acl_completes_znode)
             # Clear these only after success, so that `get_pending_cleanup` still returns them after a failure.
             self._acl_ops = []

@@ -103,7 +103,7 @@ class Deletion:
             self._unlistable_parent = next((item for item in items if item.unlisted), self._unlistable_parent)
             remaining = items
             while remaining:
-                self._context.raise_if_cancelled()
+                self._context.raise_if_canceled()
                 allowance = self._max_znodes - self.deleted_count
                 if allowance <= 0:
                     raise JobFailedError(

@@ -62,7 +62,7 @@ class ZnodeLine(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_
     """One znode. Its data is null if it has neither ``text`` nor ``base64``.
 
     Attributes:
-        locked: The znode could not be read.
+        unreadable: The znode could not be read.
         unlisted: The number of children that are missing because they could not be listed.
     """
 
@@ -74,7 +74,7 @@ class ZnodeLine(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_
     acl: msgspec.Raw = NO_ACL
     text: str | None = None
     base64: bytes | None = None
-    locked: bool = False
+    unreadable: bool = False
     unlisted: int = 0
     sequence_counter: int = 0
 
@@ -122,7 +122,7 @@ class ExportWriter:
         for item in items:
             self.znodes += 1
             check_data_length(item.data, self.znodes + 1)
-        self.omitted_count += sum(item.locked + item.unlisted for item in items)
+        self.omitted_count += sum(item.unreadable + item.unlisted for item in items)
         self.hidden_acls += sum(has_hidden_digests(item.acl or []) for item in items)
         return self._hash(_encoder.encode_lines([to_line(item) for item in items]))
 
@@ -209,7 +209,7 @@ class ExportReader:
                 "a znode of kind ttl needs a ttl of 1 to 2**40 - 1 ms, and no other kind can have one.",
             )
         data = znode_line.text.encode() if znode_line.text is not None else znode_line.base64
-        is_null_ambiguous = data is None and not znode_line.locked and self.header.format == 1
+        is_null_ambiguous = data is None and not znode_line.unreadable and self.header.format == 1
         check_data_length(data, self._line_number)
         if len(znode_line.acl) > MAX_ACL_BYTES:
             raise InvalidExportError(self._line_number, f"the ACL exceeds {MAX_ACL_BYTES:,} bytes.")
@@ -218,7 +218,7 @@ class ExportReader:
             raise InvalidExportError(
                 self._line_number, "the ACL is empty, or has permissions other than the letters 'cdrwa'."
             )
-        if self.header.acl and acl is None and not znode_line.locked:
+        if self.header.acl and acl is None and not znode_line.unreadable:
             message = (
                 'the ACL is missing, but the header declares ACLs. To import with open ACLs, set "acl": '
                 "false in the header."
@@ -228,9 +228,9 @@ class ExportReader:
             znode_line.path,
             znode_line.kind,
             znode_line.ttl,
-            b"" if is_null_ambiguous else None if znode_line.locked else data,
+            b"" if is_null_ambiguous else None if znode_line.unreadable else data,
             acl,
-            znode_line.locked,
+            znode_line.unreadable,
             znode_line.owner,
             unlisted=znode_line.unlisted,
             sequence_counter=znode_line.sequence_counter,
@@ -271,7 +271,9 @@ def to_line(item: ZnodeItem) -> ZnodeLine:
         binary = item.data if text is None else None
     acl = NO_ACL if item.acl is None else msgspec.Raw(_encoder.encode(item.acl))
     counter = item.sequence_counter if item.is_drained else 0  # Otherwise the names of the children are checked.
-    return ZnodeLine(item.path, item.kind, item.ttl, item.owner, acl, text, binary, item.locked, item.unlisted, counter)
+    return ZnodeLine(
+        item.path, item.kind, item.ttl, item.owner, acl, text, binary, item.unreadable, item.unlisted, counter
+    )
 
 
 def decode_text(data: bytes) -> str | None:

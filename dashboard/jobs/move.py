@@ -28,12 +28,12 @@ from dashboard.jobs.transfer import CONFLICT_LABELS, Plan, Planner, Transfer, Tr
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import Operation
 
-SkipReason = Literal["differs", "ephemeral", "locked", "below", "changed", "above"]
+SkipReason = Literal["differs", "ephemeral", "unreadable", "below", "changed", "above"]
 
 SKIP_REASON_LABELS: dict[SkipReason, tuple[str, str]] = {
     "differs": ("exists at the destination with different data", "exist at the destination with different data"),
     "ephemeral": ("is ephemeral", "are ephemeral"),
-    "locked": ("is unreadable", "are unreadable"),
+    "unreadable": ("is unreadable", "are unreadable"),
     "below": ("is under a skipped znode", "are under a skipped znode"),
     "changed": ("was changed or created during the job", "were changed or created during the job"),
     "above": ("is an ancestor of a remaining znode", "are ancestors of a remaining znode"),
@@ -177,7 +177,7 @@ class Move:
         operations = [*self._copy.parent_operations, *creates, *reversed(deletes)]
         if len(creates) > MAX_ATOMIC_ZNODES or sum(map(estimate_size, operations)) > MAX_BATCH_BYTES:
             return False
-        self._context.raise_if_cancelled()
+        self._context.raise_if_canceled()
         result = await self._context.client.apply(operations, atomic=True)
         if result.lost:
             raise ResultLostError(result.lost)
@@ -208,7 +208,7 @@ class Move:
         ):
             if source is None:
                 continue
-            self._context.raise_if_cancelled()
+            self._context.raise_if_canceled()
             if source.aversion:
                 self._copied_acl_versions[source.path] = source.aversion
             plan = planner.plan(source, target)
@@ -221,8 +221,8 @@ class Move:
 
     def _get_exclusion_reason(self, item: ZnodeItem) -> SkipReason | None:
         """Return why a znode cannot be moved to any destination, or None."""
-        if item.locked:
-            return "locked"
+        if item.unreadable:
+            return "unreadable"
         return "ephemeral" if item.kind == "ephemeral" and self._rules.ephemerals == "skip" else None
 
     def _mismatch_problem(self, plan: Plan) -> Problem:
@@ -249,7 +249,7 @@ class Move:
                 elif item.path not in self._remaining:
                     deletable.append(item)
             for start in range(0, len(deletable), BATCH_SIZE):
-                self._context.raise_if_cancelled()
+                self._context.raise_if_canceled()
                 await self._delete_batch(deletable[start : start + BATCH_SIZE])
 
     async def _delete_batch(self, deletable: Sequence[ZnodeItem]) -> None:

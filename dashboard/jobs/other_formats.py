@@ -95,9 +95,11 @@ def _parse_zkui(lines: Iterable[bytes]) -> list[ZnodeItem]:
             parent = name = value = ""
         if not (parent.startswith("/") and name):
             raise InvalidExportError(line_number, "expected zkui's format, /path=name=value in UTF-8.")
-        locked = value == ZKUI_MASKED_VALUE or ZKUI_REPLACEMENT_CHARACTER in value
-        data = None if locked else value.replace("\\n", "\n").encode()
-        znodes.put(ZnodeItem(join_path(parent, name)[1:], data=data, locked=locked, unspecified="null"), line_number)
+        unreadable = value == ZKUI_MASKED_VALUE or ZKUI_REPLACEMENT_CHARACTER in value
+        data = None if unreadable else value.replace("\\n", "\n").encode()
+        znodes.put(
+            ZnodeItem(join_path(parent, name)[1:], data=data, unreadable=unreadable, unspecified="null"), line_number
+        )
     return znodes.sorted_with_ancestors()
 
 

@@ -11,7 +11,7 @@ from uuid import uuid4
 from dashboard.accounts import audit_log
 from dashboard.accounts.audit_log import Result
 from dashboard.core.sharing import CapacityError, FairQueue, Ticket
-from dashboard.jobs.context import BridgeClient, JobCancelledError, JobContext, JobFailedError, Outcome, ResultLostError
+from dashboard.jobs.context import BridgeClient, JobCanceledError, JobContext, JobFailedError, Outcome, ResultLostError
 from dashboard.jobs.store import save_outcome, save_progress, should_stop
 from dashboard.live.bridge_connection import CallError
 from dashboard.models import AuditEntry, Job
@@ -79,11 +79,11 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
             context.message = ""
             return await work.run()
     except CapacityError:
-        if context.cancelling:
-            return Outcome("cancelled", "Canceled before it started. Nothing was changed.")
+        if context.canceling:
+            return Outcome("canceled", "Canceled before it started. Nothing was changed.")
         return Outcome("failed", "Nothing was changed.", QUEUE_FULL)
-    except JobCancelledError:
-        return Outcome("cancelled", f"{work.format_progress()} before the job was canceled.")
+    except JobCanceledError:
+        return Outcome("canceled", f"{work.format_progress()} before the job was canceled.")
     except (JobFailedError, CallError) as error:
         return Outcome("failed", f"{work.format_progress()}.", error.problem)
     except ResultLostError as error:
@@ -119,7 +119,7 @@ async def _report_progress(job: Job, context: JobContext, slot: Ticket) -> None:
                 saved_at = loop.time()
                 await save_progress(job.pk, *progress)
             if await should_stop(job.pk):
-                context.cancelling = True
+                context.canceling = True
                 slot.evict()
         except Exception:
             logger.exception("Could not save the progress of job %s", job.pk)

@@ -55,7 +55,7 @@ def save_progress(pk: UUID, done: int, total: int | None, message: str) -> None:
 
 async def should_stop(pk: UUID) -> bool:
     """Return whether the job was canceled or marked as abandoned."""
-    return not await Job.objects.filter(pk=pk, state=Job.State.RUNNING, cancelling=False).aexists()
+    return not await Job.objects.filter(pk=pk, state=Job.State.RUNNING, canceling=False).aexists()
 
 
 @sync_to_async
@@ -107,7 +107,7 @@ def _try_mark_abandoned(job: Job) -> bool:
 
 @sync_to_async
 def request_cancel(pk: UUID) -> None:
-    Job.objects.filter(pk=pk, state=Job.State.RUNNING).update(cancelling=True)
+    Job.objects.filter(pk=pk, state=Job.State.RUNNING).update(canceling=True)
 
 
 async def get(pk: UUID, cluster: str) -> Job | None:

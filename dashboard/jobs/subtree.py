@@ -19,7 +19,7 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
         path: Relative to the root of the subtree, which is "".
         data: None if the data is null, unreadable or was not requested.
         acl: None if the ACL is unreadable or was not requested.
-        locked: Whether the znode is unreadable.
+        unreadable: Whether the znode is unreadable.
         version: -1, like ``aversion``, if the znode was not read from the ensemble.
         unlisted: The number of children that exist but cannot be listed.
         unspecified: What the source file leaves open: whether empty data is "null", or "all" but the znode's existence.
@@ -30,7 +30,7 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     ttl: int = 0
     data: bytes | None = b""
     acl: list[AclEntry] | None = None
-    locked: bool = False
+    unreadable: bool = False
     owner: str = ""
     version: int = -1
     aversion: int = -1
@@ -42,7 +42,7 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     # Whether it has had children, but has none now.
     is_drained: bool = False
     # Why the data of a znode from the history is unavailable.
-    unseen: MissingDataReason = ""
+    missing_reason: MissingDataReason = ""
 
 
 def from_entry(entry: SubtreeEntry, root: str, *, mask_digests: bool = False) -> ZnodeItem:
@@ -53,7 +53,7 @@ def from_entry(entry: SubtreeEntry, root: str, *, mask_digests: bool = False) ->
         entry.ttl,
         entry.data,
         [mask_digest(ace) for ace in entry.acl] if mask_digests and entry.acl else entry.acl,
-        entry.locked,
+        entry.unreadable,
         entry.owner,
         entry.version,
         entry.aversion,
@@ -61,7 +61,7 @@ def from_entry(entry: SubtreeEntry, root: str, *, mask_digests: bool = False) ->
         entry.unlisted,
         sequence_counter=entry.sequence_counter,
         is_drained=entry.sequence_counter > 0 and not entry.children,
-        unseen=entry.unseen,
+        missing_reason=entry.missing_reason,
     )
 
 

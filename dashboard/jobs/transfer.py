@@ -15,7 +15,7 @@ import msgspec
 
 from dashboard.jobs.context import (
     BatchWriter,
-    JobCancelledError,
+    JobCanceledError,
     JobContext,
     JobFailedError,
     Outcome,
@@ -94,14 +94,16 @@ def allows_anyone_to_create(acl: Sequence[AclEntry]) -> bool:
 # "secret": the servers hide the ACL's digests, so Zooscope cannot copy it. "withheld": the user is not allowed to
 # export its digests. "digests": the ACLs match except perhaps in their digests, which the user is not allowed to
 # compare.
-Difference = Literal["data", "acl", "kind", "locked", "ephemeral", "secret", "withheld", "digests", MissingDataReason]
+Difference = Literal[
+    "data", "acl", "kind", "unreadable", "ephemeral", "secret", "withheld", "digests", MissingDataReason
+]
 
 _NON_EPHEMERAL_KINDS: tuple[ZnodeKind, ...] = ("persistent", "container", "ttl")
 
 
 CONFLICT_LABELS = {
     "kind": "exists at the destination with a different type, which cannot be changed",
-    "locked": "exists at the destination, but Zooscope cannot read it",
+    "unreadable": "exists at the destination, but Zooscope cannot read it",
     "secret": "has a different ACL with unknown password digests",
     "withheld": "has a different ACL, and you do not have permission to export its password digests",
     "data": "exists at the destination with different data",
@@ -171,19 +173,19 @@ class Planner:
             return Plan("skip", znode, differs)
         if "acl" in differs:
             differs += digest_problems
-        if self._rules.existing == "fail" or {"kind", "locked"}.intersection(differs):
+        if self._rules.existing == "fail" or {"kind", "unreadable"}.intersection(differs):
             return Plan("conflict", znode, differs)
         return Plan("no-acl" if {"secret", "withheld"}.intersection(differs) else "overwrite", znode, differs)
 
     def _get_skip_reasons(self, source: ZnodeItem) -> list[Difference]:
         """Return why a znode is skipped; empty if it is only under a skipped znode."""
-        if source.locked:
-            return [source.unseen or "locked"]
+        if source.unreadable:
+            return [source.missing_reason or "unreadable"]
         return ["ephemeral"] if self._build_desired(source) is None else []
 
     def _build_desired(self, source: ZnodeItem) -> ZnodeItem | None:
         """Return the znode as it should exist at the destination, or None if it is skipped."""
-        if source.locked or (source.kind == "ephemeral" and self._rules.ephemerals == "skip"):
+        if source.unreadable or (source.kind == "ephemeral" and self._rules.ephemerals == "skip"):
             return None
         kind: ZnodeKind = "persistent" if source.kind == "ephemeral" else source.kind
         acl = source.acl if self._rules.acl else None
@@ -192,8 +194,8 @@ class Planner:
 
 def find_differences(left: ZnodeItem, right: ZnodeItem, *, acl: bool) -> list[Difference]:
     """Return how two znodes differ, ignoring what the user is not allowed to see."""
-    if left.locked or right.locked:
-        return ["locked"]
+    if left.unreadable or right.unreadable:
+        return ["unreadable"]
     unspecified = {left.unspecified, right.unspecified}
     if "all" in unspecified:
         return []
@@ -238,7 +240,7 @@ WITHOUT_ACLS_HINT = "To continue, exclude ACLs. Any client can then modify the n
 # The reasons for skipping a znode, other than the user's choice to keep existing ones.
 SKIP_REASON_LABELS = {
     "ephemeral": "ephemeral",
-    "locked": "unreadable",
+    "unreadable": "unreadable",
     "acl-denied": "unreadable",
     "redacted": "redacted",
     "pending": "not fetched yet",
@@ -358,7 +360,7 @@ class Transfer:
             self._report.add(plan.action, plan.znode.path, plan.differs, listed=plan.action != "same")
             self._first_plans.setdefault(plan.action, plan)
             if self._report.total % 100 == 0:
-                self._context.raise_if_cancelled()
+                self._context.raise_if_canceled()
                 self._context.message = f"Checked {format_znodes(self._report.total)}"
         self.counters.finish()
         if not self._report.total:
@@ -388,7 +390,7 @@ class Transfer:
                 self._context.message = self.format_progress()
             await self._queue_acls(deferred_acls.pop_finished(None))
             await self._writer.flush()
-        except (JobCancelledError, JobFailedError, CallError):
+        except (JobCanceledError, JobFailedError, CallError):
             await self._remove_temporary_acls(deferred_acls)
             raise
         except ResultLostError:

@@ -110,7 +110,7 @@ class BridgeConnection:
         self._usage: dict[str, QuotaUsage] = {}
 
     async def run(self) -> None:
-        """Keep the connections open until cancelled."""
+        """Keep the connections open until canceled."""
         try:
             await asyncio.gather(*(link.run() for link in self._links))
         finally:
@@ -289,7 +289,7 @@ class _BridgeLink:
         self._logged_at: dict[str, float] = {}
 
     async def run(self) -> None:
-        """Connect and reconnect with exponential backoff, until cancelled."""
+        """Connect and reconnect with exponential backoff, until canceled."""
         delay_seconds = MIN_RECONNECT_DELAY_SECONDS
         while True:
             started_at = time.monotonic()

@@ -72,7 +72,7 @@ class RedisSubscriber:
             self._subscription_changes.put_nowait((topic, False))
 
     async def run(self) -> None:
-        """Connect and reconnect until cancelled."""
+        """Connect and reconnect until canceled."""
         last_reason = ""
         while True:
             redis = Redis.from_url(

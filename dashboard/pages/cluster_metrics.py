@@ -130,10 +130,10 @@ def _add_server(metrics: _MetricBuilder, labels: dict[str, str], server: dict[st
     latency = server.get("latency")
     help_text = "Average request latency since the server's last role change."
     metrics.gauge("server_latency_seconds", help_text, None if latency is None else latency / 1000, **labels)
-    recent = server.get("recent")
+    recent = server.get("recent_latency")
     help_text = "Average request latency over the last 5 seconds."
     metrics.gauge("server_recent_latency_seconds", help_text, None if recent is None else recent / 1000, **labels)
-    lag = 0 if role in ("leading", "standalone") else server.get("behind")
+    lag = 0 if role in ("leading", "standalone") else server.get("lag")
     metrics.gauge("server_lag_transactions", "Transactions behind the leader.", lag, **labels)
     metrics.gauge("server_connections", "Client connections.", server.get("connections"), **labels)
     metrics.gauge("server_outstanding_requests", "Outstanding requests.", server.get("outstanding"), **labels)

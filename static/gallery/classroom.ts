@@ -19,7 +19,7 @@ export function classroom(now: number, phones: number, asked: string | null): Cl
     const at = now - 60_000;
     if (i === 0) return [name(i), { state: "gone", since: now - 3_000, number: 15, reason: "crashed" }];
     const woken = i === 1 ? { fired_at: now - 2_990, fired_by: name(0) } : { watches: name(i - 1) };
-    return [name(i), { state: i % 70 === 40 ? "silent" : "in", since: at, number: 15 + i, ...woken }];
+    return [name(i), { state: i % 70 === 40 ? "unresponsive" : "in", since: at, number: 15 + i, ...woken }];
   });
   const question = asked === null ? {} : { question: { ...QUESTION, open: asked === "open", ...(asked === "answered" ? { correct: "b", explanation: "The znode with the lowest number leads, and nobody votes." } : {}) } };
   return {

@@ -44,11 +44,11 @@ function parts(servers: Server[], told: string[], more: Some<Servers> = {}, quor
   };
 }
 
-const leading = (at: number, count: number): Server[] => Array.from({ length: count }, (_, i) => server(i + 1, i === at ? { role: "leading", behind: undefined as never } : {}));
+const leading = (at: number, count: number): Server[] => Array.from({ length: count }, (_, i) => server(i + 1, i === at ? { role: "leading", lag: undefined as never } : {}));
 
 const gone = (more: Some<Server> = {}): Some<Server> => ({
   role: "down", since: NOW - 12_400, version: "", zxid: "", process: "", reason: "connection refused", latency: undefined as never, connections: undefined as never,
-  outstanding: undefined as never, znodes: undefined as never, behind: undefined as never, ...more,
+  outstanding: undefined as never, znodes: undefined as never, lag: undefined as never, ...more,
 });
 
 function three(): Parts {
@@ -56,7 +56,7 @@ function three(): Parts {
 }
 
 function one(): Parts {
-  const alone = server(1, { role: "standalone", behind: undefined as never });
+  const alone = server(1, { role: "standalone", lag: undefined as never });
   return parts([alone], ["This is a single server, with no fault tolerance."], { terms: { 1: { epoch: 0, leader: "1", since: NOW - 400_000, first_observed: true } } }, {}, { epoch: 0, leader: "1" });
 }
 
@@ -66,13 +66,13 @@ function five(): Parts {
 }
 
 function seven(): Parts {
-  const list = leading(4, 7).map((each) => (each.id === "6" ? server(6, gone()) : each.id === "7" ? server(7, { role: "observing", voter: false, behind: 1_204, latency: 42.4 }) : each));
+  const list = leading(4, 7).map((each) => (each.id === "6" ? server(6, gone()) : each.id === "7" ? server(7, { role: "observing", voter: false, lag: 1_204, latency: 42.4 }) : each));
   return parts(list, ["A quorum is 4 of 6: more than half of the voters.", "The quorum survives the failure of any one server.", "6 voters tolerate no more failures than 5.", "Server 7 observes and has no vote."]);
 }
 
 function noQuorum(): Parts {
   const list = [server(1, gone({ process: "killed", reason: "its process was killed" })), server(2, gone({ process: "killed", reason: "its process was killed" })),
-    server(3, { role: "looking", since: NOW - 11_200, reason: "", behind: undefined as never, version: "", zxid: "", latency: undefined as never, connections: undefined as never, outstanding: undefined as never, znodes: undefined as never })];
+    server(3, { role: "looking", since: NOW - 11_200, reason: "", lag: undefined as never, version: "", zxid: "", latency: undefined as never, connections: undefined as never, outstanding: undefined as never, znodes: undefined as never })];
   return {
     ...parts(list, ["A quorum is 2 of 3: more than half of the voters.", "1 more server must come up to restore the quorum."],
       { details: {}, leaderless_since: NOW - 12_400, terms: { ...past(), 3: { ...past()["3"]!, until: NOW - 12_400, reason: "its process was killed" } } }, {}, { leader: "" }),
@@ -99,7 +99,7 @@ function groups(): Parts {
 
 /** A foreign cluster that tells nothing but srvr. */
 function foreign(): Parts {
-  const list = leading(0, 3).map(({ recent, requests, ...each }, i) => ({ ...each, address: `zk-${i + 1}.internal.example:2181`, process: "" as const, actions: [], version: i ? "3.9.2" : "3.8.4" }));
+  const list = leading(0, 3).map(({ recent_latency, requests, ...each }, i) => ({ ...each, address: `zk-${i + 1}.internal.example:2181`, process: "" as const, actions: [], version: i ? "3.9.2" : "3.8.4" }));
   const details = Object.fromEntries(list.map((each, i) => [each.id, { latency_min: 0, latency_max: 12 + i, missing: [WHITELIST, PORT] }]));
   return {
     ...parts(list, ["A quorum is 2 of 3: more than half of the voters.", "The quorum survives the failure of any one server."],

@@ -181,7 +181,7 @@ export class Forest {
     const some = data.subarray(0, 65_536);
     const children = row.children ?? 0;
     return {
-      path, exists: true, kind: row.kind, sequential: row.sequential ?? false, locked: row.locked ?? false, redacted: row.redacted ?? false, preview: row.redacted ? 0 : some.length,
+      path, exists: true, kind: row.kind, sequential: row.sequential ?? false, unreadable: row.unreadable ?? false, redacted: row.redacted ?? false, preview: row.redacted ? 0 : some.length,
       data: row.redacted ? "" : btoa(String.fromCharCode(...some)), owner_name: row.owner_name ?? "", is_leader: row.is_leader ?? false,
       summary: row.owner_name ? `It is ${row.owner_name}'s candidacy. It will go when that session ends.` : `A znode with ${children} children.`,
       stat: {
@@ -212,7 +212,7 @@ export class Forest {
     }
     forest.write("/config", '{"queue":"/tasks","batch_size":20,"retry":{"max":3,"backoff_ms":250},"leader_lease_ms":2000,"id":9007199254740993,"drain_on_stop":true,"empty":[]}');
     forest.add("/config/rollout", { kind: "ttl" }, "canary");
-    forest.add("/config/secret", { locked: true });
+    forest.add("/config/secret", { unreadable: true });
     forest.add("/config/keys", { redacted: true }, "opensesame");
     forest.add("/config/blob", {}, Uint8Array.from({ length: 70_000 }, (_, at) => (at * 37) & 255));
     forest.add("/config/long", {}, Array.from({ length: 900 }, (_, at) => `key.${at} = value ${at}`).join("\n"));

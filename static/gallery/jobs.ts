@@ -8,13 +8,13 @@ const ACL = [
 ];
 
 const job = (id: string, kind: string, path: string, more: object) => ({
-  id, kind: `subtree.${kind}`, path, user: "ann", state: "done", done: 0, total: null, message: "", problem: null, parameters: {}, report: null, cancelling: false, ...more,
+  id, kind: `subtree.${kind}`, path, user: "ann", state: "done", done: 0, total: null, message: "", problem: null, parameters: {}, report: null, canceling: false, ...more,
 });
 
 export const JOBS = [
   job("w0", "delete", "/tasks", { state: "running", done: 41_200, total: 100_001, message: "Deleted 41,200 of 100,001 znodes." }),
   job("w1", "copy", "/config", { state: "running", message: "Counting." }),
-  job("w2", "delete", "/assign", { state: "cancelled", done: 412, total: 500, message: "Deleted 412 of 500 znodes before the job was canceled." }),
+  job("w2", "delete", "/assign", { state: "canceled", done: 412, total: 500, message: "Deleted 412 of 500 znodes before the job was canceled." }),
   job("w3", "move", "/service_registry", {
     state: "unknown", done: 500, total: 1200, message: "Copied 500 of 1,200 znodes; what became of 500 more is not known.",
     problem: { code: "unknown", message: "The response to a batch was lost.", hint: "Check the current state. If you start again, the job continues from there." },
@@ -50,7 +50,7 @@ const answers: Answer[] = [
   operator,
   ({ address, verb }) => (address === "/api/jobs" && verb === "GET" ? { jobs: JOBS } : undefined),
   ({ address, path }) => (address === "/api/acl" ? { acl: ACL, aversion: 3, path } : undefined),
-  ({ address }) => (address === "/api/subtree" ? { exists: true, znodes: 431, bytes: 68_412, ephemerals: 8, locked: 1, sessions: { "0x100000000000003": 5, "0x200003a7c5e0004": 3 } } : undefined),
+  ({ address }) => (address === "/api/subtree" ? { exists: true, znodes: 431, bytes: 68_412, ephemerals: 8, unreadable: 1, sessions: { "0x100000000000003": 5, "0x200003a7c5e0004": 3 } } : undefined),
 ];
 
 /** `refuse`: the code of the problem with which every change ends. */

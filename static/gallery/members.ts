@@ -22,7 +22,7 @@ function previewOf(wanted: Partial<Wanted>, refuses = ""): object {
   const refused = refuses ? { code: refuses, message: "The ACL of /zookeeper/config does not let Zooscope write it, so it may not reconfigure.", hint: "docs/guide/reconfiguration.md has the steps." } : silent.length && !force ? { code: "invalid-state", message: text, hint: "Start it first." } : null;
   return {
     version: VERSION, before: MEMBERS, after, quorum_before: quorum(3, 3), quorum_after: quorum(voters.length, voters.length - silent.length), message: arithmetic(3, voters.length),
-    answers: Object.fromEntries(after.map(({ id }) => [id, silent.includes(id) ? { message: "does not respond: connection refused at its client port 2181" } : { message: id === "2" ? "is the leader" : "is a follower, in sync", counts: true, in_sync: true }])),
+    member_status: Object.fromEntries(after.map(({ id }) => [id, silent.includes(id) ? { message: "does not respond: connection refused at its client port 2181" } : { message: id === "2" ? "is the leader" : "is a follower, in sync", counts: true, in_sync: true }])),
     notes: remove.length ? ["Removing a server does not stop its process. Clients stay connected to a server that is no longer a member. Stop it afterwards."] : [],
     ...(refused ? { refused } : {}),
   };

@@ -25,7 +25,7 @@ export function node(slot: number, more: Some<Node> = {}): Node {
     id: `node-${slot + 1}`, name, slot, numeral: String(slot + 1), state: "alive", since: NOW - 240_000, joined_at: NOW - 240_000 + slot * 800,
     session: `0x20003a7c5e${(slot + 16).toString(16).padStart(4, "0")}`, timeout: TIMEOUT, requested_timeout: 3000, server: String((slot % 3) + 1),
     last_seen_at: NOW - 400 - slot * 90, group: ELECTION, znode: `${ELECTION}/c_${pad(number)}`, number, connection: "connected",
-    owns: [`${ELECTION}/c_${pad(number)}`, `/service_registry/n_${pad(number)}`], pid: 4100 + slot, lab: true,
+    ephemerals: [`${ELECTION}/c_${pad(number)}`, `/service_registry/n_${pad(number)}`], pid: 4100 + slot, lab: true,
     actions: ["stop", "kill", "pause"], ...more,
   };
 }
@@ -39,7 +39,7 @@ export function chain(nodes: Node[]): Node[] {
     if (!place) return one;
     const ahead = line[place - 2];
     return {
-      ...one, place,
+      ...one, position: place,
       ...(leader && one.state === "alive" ? { acknowledges: leader.id } : {}),
       ...(ahead ? { watches: [ahead.id] } : { leads: true, leads_since: one.leads_since ?? NOW - 190_000, elected_at: one.elected_at ?? NOW - 189_990 }),
     };
@@ -47,7 +47,7 @@ export function chain(nodes: Node[]): Node[] {
 }
 
 export function stage(nodes: Node[], more: Some<Diagram> = {}): Diagram {
-  const line = nodes.filter((one) => one.place).sort((a, b) => a.place! - b.place!);
+  const line = nodes.filter((one) => one.position).sort((a, b) => a.position! - b.position!);
   return {
     nodes: Object.fromEntries(nodes.map((one) => [one.id, one])), group: ELECTION, layout: "course",
     leader: line[0]?.id ?? "", next: line[1]?.id ?? "", slots: nodes.reduce((most, one) => Math.max(most, one.slot + 1), 0),
@@ -58,8 +58,8 @@ export function stage(nodes: Node[], more: Some<Diagram> = {}): Diagram {
 export function server(number: number, more: Some<Server> = {}): Server {
   return {
     id: String(number), address: `127.0.0.1:${2180 + number}`, role: "following", since: NOW - 300_000, version: "3.8.0", zxid: "0x500001a2f",
-    behind: 0, latency: [0.8, 0.6, 2.4, 1.1, 0.9, 1.6, 3.2][number - 1] ?? 1, connections: [3, 2, 2, 4, 1, 0, 5][number - 1] ?? 1, outstanding: 0, znodes: 31,
-    recent: [0.9, 0.5, 11.2, 1, 0.8, 2.6, 4][number - 1] ?? 1, requests: 40 * number, process: "running", pid: 3900 + number, actions: ["kill"], ...more,
+    lag: 0, latency: [0.8, 0.6, 2.4, 1.1, 0.9, 1.6, 3.2][number - 1] ?? 1, connections: [3, 2, 2, 4, 1, 0, 5][number - 1] ?? 1, outstanding: 0, znodes: 31,
+    recent_latency: [0.9, 0.5, 11.2, 1, 0.8, 2.6, 4][number - 1] ?? 1, requests: 40 * number, process: "running", pid: 3900 + number, actions: ["kill"], ...more,
   };
 }
 
@@ -79,7 +79,7 @@ export function ensemble(servers: Server[], more: Some<Ensemble> = {}): Ensemble
 }
 
 const three = (): Ensemble =>
-  ensemble([server(1), server(2, { role: "leading" }), server(3, { zxid: "0x500001a2d", behind: 2 })]);
+  ensemble([server(1), server(2, { role: "leading" }), server(3, { zxid: "0x500001a2d", lag: 2 })]);
 
 function status(more: Some<Status> = {}): Status {
   return {
@@ -168,7 +168,7 @@ function failoverTimeline(nodes: Node[]): Timeline {
   const list: Span[] = [
     { id: "a1", lane: "node-1", start: NOW - 2_900, kind: "alive" },
     { id: "a2", lane: "node-2", start: NOW - 239_000, end: KILLED, kind: "leading" },
-    { id: "a2s", lane: "node-2", start: KILLED, end: EXPIRED, kind: "silent" },
+    { id: "a2s", lane: "node-2", start: KILLED, end: EXPIRED, kind: "unresponsive" },
     ...["node-3", "node-4", "node-7"].map((id): Span => ({ id: `a-${id}`, lane: id, start: NOW - 238_000, kind: "alive" })),
     { id: "a5", lane: "node-5", start: NOW - 236_000, end: EXPIRED + 14, kind: "alive" },
     { id: "a5l", lane: "node-5", start: EXPIRED + 14, kind: "leading" },
@@ -267,10 +267,10 @@ function many(count: number): Parts {
 function links(): Parts {
   const nodes = chain([
     node(0, { number: 3 }),
-    { ...node(1, { number: 4 }), link: "cut off", connection: "suspended" },
-    { ...node(2, { number: 5 }), link: "cut one way" },
+    { ...node(1, { number: 4 }), link: "partitioned", connection: "suspended" },
+    { ...node(2, { number: 5 }), link: "one-way partition" },
     { ...node(3, { number: 6 }), link: "slow" },
-    { ...node(4, { number: 7 }), link: "partly cut off" },
+    { ...node(4, { number: 7 }), link: "partial partition" },
   ]);
   const timeline = quiet(nodes);
   const list: TimelineEvent[] = [
@@ -284,7 +284,7 @@ function links(): Parts {
   const with_ = (id: string, link: string): Ensemble["servers"][string] => ({ ...servers.servers[id]!, link });
   return {
     stage: stage(nodes),
-    ensemble: { ...servers, servers: { ...servers.servers, "1": with_("1", "partly cut off"), "2": with_("2", "slow") } },
+    ensemble: { ...servers, servers: { ...servers.servers, "1": with_("1", "partial partition"), "2": with_("2", "slow") } },
     timeline: { ...timeline, events: { ...timeline.events, ...Object.fromEntries(list.map((one) => [one.id, one])) } },
   };
 }
@@ -341,7 +341,7 @@ function dead(): Parts {
     state: "dead", cause, ended_at: NOW - 60_000, since: NOW - 56_000, connection: "", server: "", actions: ["dismiss"], ...(detected === undefined ? {} : { detection_ms: detected }),
   });
   const nodes = chain([node(0, gone("kill -9", 4_212)), node(1, gone("stopped", 9)), node(2), node(3, { ...gone("paused too long", 4_800), actions: ["resume", "kill"] }), node(4),
-    node(5, { state: "silent", cause: "kill -9", since: NOW - 800, ended_at: NOW - 800, expires_at: NOW + 3_400, expiry: "estimated", actions: [] }),
+    node(5, { state: "unresponsive", cause: "kill -9", since: NOW - 800, ended_at: NOW - 800, expires_at: NOW + 3_400, expiry: "estimated", actions: [] }),
     node(6, { state: "starting", znode: "", number: undefined as never, session: "", server: "", connection: "", since: NOW - 600, joined_at: NOW - 600, actions: [] })]);
   return { stage: stage(nodes), timeline: quiet(nodes.filter((one) => one.state === "alive")) };
 }
@@ -352,7 +352,7 @@ function noQuorum(): Parts {
   const nodes = chain([0, 1, 2, 3, 4].map((i) => node(i, { connection: "suspended", last_seen_at: since })));
   return {
     stage: stage(nodes),
-    ensemble: ensemble([server(1, { ...gone }), server(2, { ...gone }), server(3, { role: "looking", since, reason: "no leader is known to it", behind: undefined as never })]),
+    ensemble: ensemble([server(1, { ...gone }), server(2, { ...gone }), server(3, { role: "looking", since, reason: "no leader is known to it", lag: undefined as never })]),
     timeline: quiet(nodes), status: status({ state: "no-quorum", since }), liveness: { word: "NO QUORUM", since, why: "1 of 3 servers is up; 2 are needed. Nothing can be written.", held: false },
   };
 }
@@ -366,7 +366,7 @@ function wiped(): Parts {
 
 function servers(count: number): Parts {
   const parts = many(7);
-  const all = Array.from({ length: count }, (_, i) => server(i + 1, i === 4 ? { role: "leading" } : i === 5 ? { role: "down", reason: "connection refused", process: "" } : i === 6 ? { role: "observing", voter: false, behind: 12 } : {}));
+  const all = Array.from({ length: count }, (_, i) => server(i + 1, i === 4 ? { role: "leading" } : i === 5 ? { role: "down", reason: "connection refused", process: "" } : i === 6 ? { role: "observing", voter: false, lag: 12 } : {}));
   return { ...parts, ensemble: ensemble(all) };
 }
 

@@ -42,7 +42,7 @@ const now = (more: Partial<ScenarioRun>): ScenarioRun => {
   return { ...rest, ...more };
 };
 
-const past = (state: "passed" | "failed" | "cancelled", words: string) => [{ run: "r1", name: "kill-leader", title: "Kill the leader", state, user: "ann", started_at: began, ended_at: began + 5_240, message: words }];
+const past = (state: "passed" | "failed" | "canceled", words: string) => [{ run: "r1", name: "kill-leader", title: "Kill the leader", state, user: "ann", started_at: began, ended_at: began + 5_240, message: words }];
 const value = (more: Partial<Scenarios>): Scenarios => ({ available: known(), order: KNOWN.map(([name]) => name), ...more });
 
 const FAILED = "Check failed: Clients notified after the kill: expected 1, got 2.";
@@ -54,7 +54,7 @@ export const SCENARIOS: Record<string, () => Scenarios> = {
   "resetting": () => value({ current: now({ state: "resetting", steps: [...STEPS, WAITED, step("Reset the lab", 4_430, null, "", "running")] }) }),
   passed: () => value({ current: play({}), past: past("passed", "7 checks passed.") }),
   failed: () => value({ current: play({ state: "failed", message: FAILED, checks: [...FACTS, ...LAST.slice(0, 2), fact(3, "Clients notified after the kill", "2", "1", false)] }), past: past("failed", FAILED) }),
-  cancelled: () => value({ current: play({ state: "cancelled", message: "The scenario was canceled.", steps: [...STEPS, step("Wait for its session to expire", 98, 1_200, "", "failed"), BACK], checks: FACTS }), past: past("cancelled", "The scenario was canceled.") }),
+  canceled: () => value({ current: play({ state: "canceled", message: "The scenario was canceled.", steps: [...STEPS, step("Wait for its session to expire", 98, 1_200, "", "failed"), BACK], checks: FACTS }), past: past("canceled", "The scenario was canceled.") }),
   table: () =>
     value({
       current: play({

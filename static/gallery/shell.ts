@@ -131,7 +131,7 @@ if (query.has("may")) void show();
 async function show(): Promise<void> {
   await znodes.learn(CHANGES);
   const paths = (query.get("on") ?? "/config").split(",");
-  const targets = paths.map((path) => ({ path, children: path === "/config" ? 5 : 0, ephemeral: false, locked: false }));
+  const targets = paths.map((path) => ({ path, children: path === "/config" ? 5 : 0, ephemeral: false, unreadable: false }));
   const action = query.get("action");
   view = { ...view, may: new Set([...view.may, "ensemble.reconfig", "server.add", "server.remove", "server.wipe"]) };
   office.answers.unshift(members(query.get("refuse") ?? ""));

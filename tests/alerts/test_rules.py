@@ -161,7 +161,7 @@ def test_recent_latency_is_preferred_to_the_lifetime_average() -> None:
     serve_requests(100, 0.4)
     serve_requests(20, 500)
     assert cluster.messages == ["Server 1 has a latency of 500 ms on average, more than 50 ms."]
-    assert cluster.ensemble.servers["1"].recent == 500 and cluster.ensemble.servers["1"].requests == 20
+    assert cluster.ensemble.servers["1"].recent_latency == 500 and cluster.ensemble.servers["1"].requests == 20
     serve_requests(0, 0, outstanding=3)
     assert len(cluster.messages) == 1, "outstanding requests keep the alert firing"
     serve_requests(0, 0)
@@ -174,9 +174,9 @@ def test_recent_latency_is_preferred_to_the_lifetime_average() -> None:
     count = 0
     total = 0.0
     serve_requests(10, 2)
-    assert cluster.messages == [] and cluster.ensemble.servers["1"].recent == 2, "the counters were reset"
+    assert cluster.messages == [] and cluster.ensemble.servers["1"].recent_latency == 2, "the counters were reset"
     cluster.run_seconds(15, latency=0.4)
-    assert (cluster.ensemble.servers["1"].recent, cluster.ensemble.servers["1"].requests) == (None, None), (
+    assert (cluster.ensemble.servers["1"].recent_latency, cluster.ensemble.servers["1"].requests) == (None, None), (
         "the metrics are stale"
     )
 

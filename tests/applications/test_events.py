@@ -229,7 +229,7 @@ LOSS_MESSAGES = {
 def test_expiry_impact_describes_the_loss_of_the_leader(case: Case) -> None:
     cluster = start_cluster(case)
     cluster.probe()
-    assert [loss.message for loss in cluster.value(f"session?id={A:#x}").losses] == [LOSS_MESSAGES[case.title]]
+    assert [loss.message for loss in cluster.value(f"session?id={A:#x}").impacts] == [LOSS_MESSAGES[case.title]]
 
 
 def test_expiry_impact_mentions_that_patroni_is_paused() -> None:
@@ -237,7 +237,7 @@ def test_expiry_impact_mentions_that_patroni_is_paused() -> None:
     cluster = start_cluster(case)
     cluster.put(f"{case.path}/config", b'{"pause": true}')
     cluster.advance(1_000)
-    (loss,) = cluster.value(f"session?id={A:#x}").losses
+    (loss,) = cluster.value(f"session?id={A:#x}").impacts
     assert loss.message == "pg1 is the primary of orders-db. Patroni is paused: it will not fail over."
 
 
@@ -247,7 +247,7 @@ def test_unrelated_problem_does_not_change_the_expiry_impact() -> None:
     cluster.put("/kafka/brokers/topics/t/partitions/0/state", b'{"leader": 1, "isr": [1]}')
     cluster.advance(1_000)
     assert get_group(cluster, case).problems == ["1 partition is under-replicated."]
-    (loss,) = cluster.value(f"session?id={A:#x}").losses
+    (loss,) = cluster.value(f"session?id={A:#x}").impacts
     assert loss.message == LOSS_MESSAGES["Kafka"]
 
 

@@ -101,7 +101,7 @@ async def replay(ensemble: RunningEnsemble, client: KazooClient, listening: Lear
 
 
 async def stall() -> float:
-    """The longest wait of the event loop in ms, until cancelled."""
+    """The longest wait of the event loop in ms, until canceled."""
     longest = 0.0
     try:
         while True:

@@ -45,7 +45,7 @@ def test_history_survives_bridge_restart(operator: Page, demo: Demo) -> None:
     )
     operator.wait_until_live(20)
     operator.wait_until("the expiry time is shown again", lambda: " after " in operator.nodes()[killed_node]["label"])
-    expect(operator.find(".slot-timeline")).not_to_contain_text("silent")
+    expect(operator.find(".slot-timeline")).not_to_contain_text("unresponsive")
     operator.find(".timeline-modes").get_by_role("button", name="Log").click()
     expect(operator.find(".log")).to_contain_text("deleted")
     operator.run_action(operator.node(killed_node), "Dismiss")

@@ -82,8 +82,10 @@ class Lab:
 
     def nodes(self) -> dict[str, Any]:
         """Return the election candidates by name, in election order."""
-        candidates = {name: node for name, node in self.fetch_snapshot("diagram")["nodes"].items() if node.get("place")}
-        return dict(sorted(candidates.items(), key=lambda item: item[1]["place"]))
+        candidates = {
+            name: node for name, node in self.fetch_snapshot("diagram")["nodes"].items() if node.get("position")
+        }
+        return dict(sorted(candidates.items(), key=lambda item: item[1]["position"]))
 
     def wait_for_candidates(self, count: int) -> list[str]:
         """Wait until ``count`` candidates are connected and acknowledge the leader. Return their names in order."""

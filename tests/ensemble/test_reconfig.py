@@ -148,14 +148,17 @@ def test_empty_request_previews_the_current_state() -> None:
     preview = preview_change(plan_change(THREE_VOTERS, Reconfigure()), ensemble(s1="down", s2="down", s3="looking"), {})
     assert preview.refused is None and preview.before == preview.after
     assert preview.quorum_before.message == "needs 2 of 3, has none"
-    assert preview.answers["1"].message == "is down" and preview.notes == []
+    assert preview.member_status["1"].message == "is down" and preview.notes == []
 
 
 def test_synced_joining_server_counts_toward_the_new_quorum() -> None:
     preview = preview_change(plan_change(THREE_VOTERS, Reconfigure(add=[spec(4)])), ALL_UP, {"4": IN_SYNC})
     assert preview.refused is None and preview.quorum_after.message == "needs 3 of 4, can lose 1"
     assert preview.quorum_before.message == "needs 2 of 3, can lose 1"
-    assert preview.answers["4"].message == "is a follower, in sync" and preview.answers["2"].message == "is the leader"
+    assert (
+        preview.member_status["4"].message == "is a follower, in sync"
+        and preview.member_status["2"].message == "is the leader"
+    )
     assert "no more failures than 3" in preview.notes[0]
 
 
@@ -174,7 +177,7 @@ def test_unsynced_joining_server_is_rejected_unless_forced(probe: JoiningServer,
     assert (
         preview.refused is not None
         and preview.refused.code == "invalid-state"
-        and message in preview.answers["4"].message
+        and message in preview.member_status["4"].message
     )
     assert preview_change(change, ALL_UP, {"4": probe}, force=True).refused is None
     two_up = ensemble(s1="down", s2="leading", s3="following")
@@ -232,7 +235,7 @@ def test_accepted_change_always_keeps_a_quorum(peer_types: list[str], data: st.D
     if preview.refused is None and (change.joining or change.leaving):
         assert 2 * len(serving) > len(change.voters) >= 1
     assert preview.quorum_after.required * 2 > len(change.voters)
-    assert {server.id for server in preview.after} == set(preview.answers)
+    assert {server.id for server in preview.after} == set(preview.member_status)
 
 
 @given(st.text(max_size=300))

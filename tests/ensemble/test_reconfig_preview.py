@@ -33,7 +33,7 @@ class SingleServerCommands(ReconfigCommands):
         """Preview adding a server at ``port``. Return its status with the port masked, and the elapsed time."""
         started = time.monotonic()
         preview = await self.preview(Reconfigure(add=[ServerSpec("2", "127.0.0.1", 1, 2, port)]))
-        return preview.answers["2"].message.replace(str(port), "PORT"), time.monotonic() - started
+        return preview.member_status["2"].message.replace(str(port), "PORT"), time.monotonic() - started
 
 
 async def close_immediately(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -135,7 +135,7 @@ def test_hierarchical_quorum_requires_a_majority_of_groups() -> None:
     assert (
         ensemble_state.quorum().has_quorum and ensemble_state.quorum().message == "needs 2 of 3 groups, can lose none"
     )
-    assert [s.id for s in ensemble_state.value(1.0).servers.values() if s.decisive] == ["2", "3", "4", "5"]
+    assert [s.id for s in ensemble_state.value(1.0).servers.values() if s.quorum_critical] == ["2", "3", "4", "5"]
     # A majority of the servers is up, but not a majority of the groups.
     ensemble_state.add_probes(grouped_probes(2.0, s2="looking", s3="looking", s4="looking", s1="", s5=""), 2.0)
     quorum = ensemble_state.quorum()

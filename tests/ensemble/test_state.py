@@ -157,7 +157,7 @@ def test_lag_is_counted_only_within_one_epoch() -> None:
         (probe("1", "leader", (5 << 32) + 9), probe("2", "follower", (5 << 32) + 7), probe("3", "follower", 4 << 32)),
         0.0,
     )
-    assert [server.behind for server in ensemble_state.value(0.0).servers.values()] == [None, 2, None]
+    assert [server.lag for server in ensemble_state.value(0.0).servers.values()] == [None, 2, None]
 
 
 def lag_after_election(*follower_zxids: int, leader_zxid: int = 6 << 32) -> list[int | None]:
@@ -169,7 +169,7 @@ def lag_after_election(*follower_zxids: int, leader_zxid: int = 6 << 32) -> list
     )
     others = (probe(str(server_id), "follower", zxid) for server_id, zxid in enumerate(follower_zxids, 2))
     ensemble_state.add_probes((probe("1", "leader", leader_zxid), *others), 1_000.0)
-    return [server.behind for server in ensemble_state.value(1_000.0).servers.values()][1:]
+    return [server.lag for server in ensemble_state.value(1_000.0).servers.values()][1:]
 
 
 def test_follower_with_the_last_zxid_of_the_previous_epoch_is_in_sync() -> None:
@@ -183,7 +183,7 @@ def test_follower_with_the_last_zxid_of_the_previous_epoch_is_in_sync() -> None:
     ensemble_state.add_probes(
         (probe("1", "leader", 1 << 32), probe("2", "follower", 0), probe("3", "observer", 0, voter=False)), 0.0
     )
-    assert [server.behind for server in ensemble_state.value(0.0).servers.values()] == [None, 0, 0], "a fresh ensemble"
+    assert [server.lag for server in ensemble_state.value(0.0).servers.values()] == [None, 0, 0], "a fresh ensemble"
 
 
 def test_outdated_probe_makes_a_server_unknown() -> None:

@@ -52,7 +52,7 @@ def test_span_end_follows_a_backdated_event() -> None:
     log.add(ev.EphemeralDeleted(13.0, "node-a", "/group/x", "/group"), ("session_ended", "a"), ("deleted", "/group/x"))
     log.add(ev.WatchFired(10.0, "node-b", "/group/x"), ("deleted", "/group/x"))
     spans = {span.kind: (span.start, span.end) for span in fixture.value(20.0).spans.values()}
-    assert spans == {"alive": (1.0, 2.0), "silent": (2.0, 10.0)}
+    assert spans == {"alive": (1.0, 2.0), "unresponsive": (2.0, 10.0)}
 
 
 def test_delta_is_measured_from_the_start_of_a_burst() -> None:

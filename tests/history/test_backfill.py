@@ -34,12 +34,14 @@ class FakeServer:
         self.fetched += paths
         return {path: self.znodes.get(path) for path in paths}
 
-    def reconcile(self, store: ChangeStore, locked: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
+    def reconcile(self, store: ChangeStore, unreadable: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
         previews = {
             path: pack(msgspec.structs.replace(znode, data=znode.data[:PREVIEW_BYTES]))
             for path, znode in self.znodes.items()
         }
-        store.stage_snapshot(SnapshotChunk(previews, frozenset(locked), is_first=True, redacted=frozenset(redacted)))
+        store.stage_snapshot(
+            SnapshotChunk(previews, frozenset(unreadable), is_first=True, redacted=frozenset(redacted))
+        )
         store.reconcile(Reconcile(len(self.znodes), NOW))
 
     async def backfill(self, store: ChangeStore) -> None:
@@ -64,16 +66,16 @@ async def test_baseline_takes_the_smallest_values_and_is_stored_once(tmp_path: P
 
 
 async def test_missing_values_have_their_reason(tmp_path: Path) -> None:
-    server = FakeServer(dict.fromkeys(["/locked", "/redacted", "/changed", "/deleted", "/protected"], 2_000))
+    server = FakeServer(dict.fromkeys(["/unreadable", "/redacted", "/changed", "/deleted", "/protected"], 2_000))
     store = open_store(tmp_path)
-    server.reconcile(store, locked=["/locked"], redacted=["/redacted"])
+    server.reconcile(store, unreadable=["/unreadable"], redacted=["/redacted"])
     assert read_reasons(store)["changed"] == "pending"
     server.znodes["/changed"] = Znode(3, 9, data_length=1, data=b"x")
     server.znodes["/protected"] = Znode(5, 5, is_unreadable=True)
     del server.znodes["/deleted"]
     await server.backfill(store)
     assert read_reasons(store) == {
-        "locked": "was-unreadable",
+        "unreadable": "was-unreadable",
         "redacted": "was-redacted",
         "changed": "overwritten",
         "deleted": "overwritten",

@@ -73,7 +73,7 @@ async def test_segment_starts_with_full_values_and_continues_with_patches(tmp_pa
     harness.cluster.report("node-1", "exited", signal=9)
     await harness.advance(50)
     *_, last = [frame for frame in await harness.frames(begin) if frame["topic"] == "diagram"]
-    assert last["patch"]["nodes"]["node-1"]["state"] == "silent" and last["at"] == int(harness.cluster.now)
+    assert last["patch"]["nodes"]["node-1"]["state"] == "unresponsive" and last["at"] == int(harness.cluster.now)
 
 
 async def test_suspension_is_recorded_as_a_gap(tmp_path: Path) -> None:
@@ -155,6 +155,13 @@ async def test_metrics_are_throttled_outside_the_lab(tmp_path: Path) -> None:
         harness.cluster.put("/app", b"x")
     frames = [frame for frame in await harness.frames(begin + 1_000) if frame["topic"] == "status"]
     assert 3 <= len(frames) <= 4
+
+
+def test_list_of_ephemerals_is_not_a_metric() -> None:
+    previous = {"ephemerals": ["/a"]}
+    for patch in ({"ephemerals": ["/a", "/b"]}, {"ephemerals": None}):
+        assert frame_recorder._has_non_metric_change(previous, patch, frame_recorder.METRIC_FIELDS)
+    assert not frame_recorder._has_non_metric_change({"ephemerals": 1}, {"ephemerals": 2}, frame_recorder.METRIC_FIELDS)
 
 
 async def test_unusable_directory_is_reported_and_retried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

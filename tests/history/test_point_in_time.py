@@ -44,7 +44,7 @@ class PastTopics:
             return self.is_live
 
         tree = Tree()
-        tree.adopt(FreshTree(pack(Znode()), {"/": {"locked": pack(Znode())}}, {"/locked"}), 1, 1)
+        tree.adopt(FreshTree(pack(Znode()), {"/": {"unreadable": pack(Znode())}}, {"/unreadable"}), 1, 1)
         access = ValueAccess(tree, PathFilter(["/hidden"], ["/secret"]), recheck)
         self.command = PointInTimeCommands(FakeRecorder(), access, OrderedGroupDetector, lambda session: "")  # type: ignore[arg-type]
 
@@ -62,7 +62,7 @@ def past(tmp_path: Path) -> Iterator[PastTopics]:
 
 
 async def test_past_values_are_shown_only_if_currently_readable(past: PastTopics) -> None:
-    names = ("open", "locked", "secret", "closed", "hidden")
+    names = ("open", "unreadable", "secret", "closed", "hidden")
     rows = [row(10 + index, "created", f"/{name}", b"old", readable=True) for index, name in enumerate(names)]
     past.store.append(
         [*rows, row(20, "created", "/long", missing="over-budget", size=9), row(30, "deleted", "/open")], 1
@@ -70,11 +70,11 @@ async def test_past_values_are_shown_only_if_currently_readable(past: PastTopics
     past.store.append([row(31, "acl", "/closed", readable=False), row(32, "deleted", "/closed")], 1)
     result = {name: await past.read_topic("znode", 25, path=f"/{name}") for name in (*names, "long")}
     assert {name for name, value in result.items() if value.data} == {"open"}
-    assert {name for name, value in result.items() if value.locked} == {"locked", "closed"}
+    assert {name for name, value in result.items() if value.unreadable} == {"unreadable", "closed"}
     assert result["secret"].redacted and not result["hidden"].exists
     assert (result["long"].missing_reason, result["long"].stat.data_length) == ("over-budget", 9)
     past_rows = (await past.read_topic("children", 25, path="/")).rows
-    assert "hidden" not in past_rows and past_rows["secret"].redacted and past_rows["closed"].locked
+    assert "hidden" not in past_rows and past_rows["secret"].redacted and past_rows["closed"].unreadable
     past.is_live = False
     unchecked = await past.read_topic("znode", 25, path="/open")
     assert (unchecked.data, unchecked.missing_reason) == ("", "not-live")

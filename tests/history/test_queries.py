@@ -27,8 +27,8 @@ class Harness:
 
     def __init__(self, *rows: Row, protected_until: dict[str, int] | None = None, is_live: bool = True) -> None:
         tree = Tree()
-        children = {name: pack(Znode()) for name in ("open", "locked", "secret")}
-        tree.adopt(FreshTree(pack(Znode()), {"/": children}, {"/locked"}), 1, 1)
+        children = {name: pack(Znode()) for name in ("open", "unreadable", "secret")}
+        tree.adopt(FreshTree(pack(Znode()), {"/": children}, {"/unreadable"}), 1, 1)
         self.requests: list[ReadChanges] = []
         self.rechecked: list[set[str]] = []
 
@@ -70,7 +70,7 @@ class Harness:
 
 
 async def test_recorded_values_are_shown_only_if_currently_readable() -> None:
-    names = ("open", "locked", "secret", "gone", "closed")
+    names = ("open", "unreadable", "secret", "gone", "closed")
     history = Harness(
         *(row(1, name) for name in names),
         row(2, "long", data=None, missing="over-budget"),
@@ -79,7 +79,7 @@ async def test_recorded_values_are_shown_only_if_currently_readable() -> None:
     result = {change.path: (change.data, change.missing_reason) for change in await history.read()}
     assert result == {
         "/open": (b"old", ""),
-        "/locked": (None, "acl-denied"),
+        "/unreadable": (None, "acl-denied"),
         "/secret": (None, "redacted"),
         "/gone": (b"old", ""),
         "/closed": (None, "acl-denied"),
@@ -106,17 +106,22 @@ async def test_read_continues_from_a_change_id() -> None:
 
 
 async def test_past_subtree_omits_unreadable_values_and_marks_unknown_acls() -> None:
-    names = ("open", "locked", "secret", "closed", "hidden")
+    names = ("open", "unreadable", "secret", "closed", "hidden")
     acl = '[{"scheme": "world", "id": "anyone", "perms": "r"}]'
     extra_rows = row(1, "with-acl", acl=acl, znode_kind="ephemeral"), row(1, "long", data=None, missing="over-budget")
     history = Harness(*(row(1, name) for name in names), *extra_rows, protected_until={"/closed": 1})
     result = await history.subtree()
-    assert {path: entry.data for path, entry in result.items() if not entry.locked} == {
+    assert {path: entry.data for path, entry in result.items() if not entry.unreadable} == {
         "/open": b"old",
         "/with-acl": b"old",
     }
-    assert {path for path, entry in result.items() if entry.locked} == {"/locked", "/secret", "/closed", "/long"}
-    assert [result[path].unseen for path in ("/locked", "/secret", "/long")] == [
+    assert {path for path, entry in result.items() if entry.unreadable} == {
+        "/unreadable",
+        "/secret",
+        "/closed",
+        "/long",
+    }
+    assert [result[path].missing_reason for path in ("/unreadable", "/secret", "/long")] == [
         "acl-denied",
         "redacted",
         "over-budget",

@@ -33,7 +33,7 @@ class FakeZnode(msgspec.Struct):
     version: int = 0
     aversion: int = 0
     mzxid: int = 1
-    locked: bool = False
+    unreadable: bool = False
     unlisted: int = 0
     sequence_counter: int = 0
 
@@ -165,9 +165,9 @@ class FakeTree:
             len(self.list_subtree(path)) - 1,
             node.owner,
             node.ttl,
-            node.data if request.data and not node.locked else None,
-            node.acl if request.acl and not node.locked else None,
-            node.locked,
+            node.data if request.data and not node.unreadable else None,
+            node.acl if request.acl and not node.unreadable else None,
+            node.unreadable,
             node.unlisted,
             node.sequence_counter,
         )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from dashboard.jobs.context import JobCancelledError, JobFailedError, ResultLostError
+from dashboard.jobs.context import JobCanceledError, JobFailedError, ResultLostError
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import READ_ONLY, SESSION, SMALL_TREE, failure_code, make_copy
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry, Operation
@@ -57,8 +57,8 @@ async def test_canceled_copy_removes_temporary_acl_entries() -> None:
     for path in ("/a", "/a/b"):
         tree.nodes[path].acl = READ_ONLY
     job = make_copy(tree)
-    tree.before_batch = lambda ops: setattr(job._context, "cancelling", len(tree.batches) == 1)
-    with pytest.raises(JobCancelledError):
+    tree.before_batch = lambda ops: setattr(job._context, "canceling", len(tree.batches) == 1)
+    with pytest.raises(JobCanceledError):
         await job.run()
     assert tree.contents("/copy") == {"": (b"", "persistent", READ_ONLY), "/b": (b"", "persistent", READ_ONLY)}
     assert job.format_progress() == "Copied 2 of 8 znodes to /copy"
@@ -123,10 +123,10 @@ async def test_copy_rejects_acls_with_hidden_digests() -> None:
 
 async def test_unreadable_znode_is_skipped_with_descendants() -> None:
     tree = FakeTree(*SMALL_TREE)
-    tree.nodes["/a/f"].locked = True
+    tree.nodes["/a/f"].unreadable = True
     outcome = await make_copy(tree).run()
     assert outcome.report["counts"]["skip"] == 3 and "/copy/f" not in tree.nodes
-    assert {"path": "f", "status": "skip", "differs": ["locked"]} in outcome.report["differences"]
+    assert {"path": "f", "status": "skip", "differs": ["unreadable"]} in outcome.report["differences"]
 
 
 async def test_copy_requires_source_and_valid_destination_parent() -> None:

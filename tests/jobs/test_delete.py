@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from dashboard.jobs.context import JobCancelledError, Outcome, ResultLostError
+from dashboard.jobs.context import JobCanceledError, Outcome, ResultLostError
 from dashboard.jobs.delete import Deletion
 from tests.jobs.fake_tree import FakeTree
 from tests.jobs.support import SMALL_TREE, failure_code, make_context
@@ -66,9 +66,9 @@ async def test_limit_is_enforced_before_and_during_delete() -> None:
 async def test_canceled_delete_reports_progress() -> None:
     tree = FakeTree(*SMALL_TREE)
     context = make_context(tree)
-    tree.before_batch = lambda ops: setattr(context, "cancelling", len(tree.batches) == 2)
+    tree.before_batch = lambda ops: setattr(context, "canceling", len(tree.batches) == 2)
     job = Deletion(context, "/a", 8)
-    with pytest.raises(JobCancelledError):
+    with pytest.raises(JobCanceledError):
         await job.run()
     assert job.format_progress() == "Deleted 4 of 8 znodes" and len(tree.list_subtree("/a")) == 4
 

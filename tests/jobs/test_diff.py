@@ -49,16 +49,16 @@ async def test_diff_reports_each_kind_of_difference() -> None:
 
 async def test_diff_does_not_report_unlistable_znodes_as_missing() -> None:
     tree = FakeTree("/a/b/c", "/a/b/d/e", "/a/f", "/copy/b/c/x")
-    tree.nodes["/copy/b"].locked = True
+    tree.nodes["/copy/b"].unreadable = True
     tree.nodes["/copy/b"].unlisted = 1
     context = make_context(tree)
     sides = (LiveSource(context.client, path, acl=True) for path in ("/a", "/copy"))
     outcome = await SubtreeDiff(context, *sides).run()
     assert outcome.report["differences"] == [
-        {"path": "b", "status": "locked", "differs": ["locked"]},
+        {"path": "b", "status": "unreadable", "differs": ["unreadable"]},
         {"path": "b/c/x", "status": "only-right"},
-        {"path": "b/d", "status": "locked", "differs": ["locked"]},
-        {"path": "b/d/e", "status": "locked", "differs": ["locked"]},
+        {"path": "b/d", "status": "unreadable", "differs": ["unreadable"]},
+        {"path": "b/d/e", "status": "unreadable", "differs": ["unreadable"]},
         {"path": "f", "status": "only-left"},
     ]
 
@@ -84,8 +84,8 @@ def test_history_diff_does_not_treat_unknown_values_as_changes() -> None:
     assert classify_change(None, znode) == ("created", []) and classify_change(znode, None) == ("deleted", [])
     assert classify(mzxid=6) == ("", []), "it was written, with the same data"
     assert classify(mzxid=6, data=b"2") == ("changed", ["data"])
-    assert classify(mzxid=6, data=None, acl=None, locked=True) == ("changed", ["written"])
-    assert classify(data=None, acl=None, locked=True) == ("", []), "it was not written"
+    assert classify(mzxid=6, data=None, acl=None, unreadable=True) == ("changed", ["written"])
+    assert classify(data=None, acl=None, unreadable=True) == ("", []), "it was not written"
     assert classify(acl=list(UNKNOWN_ACL)) == ("", []) and classify(acl=READ_ONLY) == ("changed", ["acl"])
 
 

@@ -29,15 +29,15 @@ segments = st.text(
 @st.composite
 def items(draw: st.DrawFn, path: str) -> ZnodeItem:
     kind = draw(st.sampled_from(["persistent", "ephemeral", "container", "ttl"]))
-    locked = draw(st.booleans())
+    unreadable = draw(st.booleans())
     data = (
         None
-        if locked
+        if unreadable
         else draw(st.none() | st.binary(max_size=30) | st.text(max_size=20).map(lambda text: text.encode()))
     )
     ttl = draw(st.integers(1, (1 << 40) - 1)) if kind == "ttl" else 0
     acl = draw(st.none() | st.lists(aces, min_size=1, max_size=3))
-    return ZnodeItem(path, kind, ttl, data, acl, locked, "0x1f" if kind == "ephemeral" else "")  # type: ignore[arg-type]
+    return ZnodeItem(path, kind, ttl, data, acl, unreadable, "0x1f" if kind == "ephemeral" else "")  # type: ignore[arg-type]
 
 
 @st.composite

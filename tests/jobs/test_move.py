@@ -74,7 +74,7 @@ async def test_znode_whose_acl_changes_after_verification_remains(monkeypatch: p
 
     def lock(ops: list[Operation]) -> None:
         if any(op.do == "delete" for op in ops):
-            tree.nodes["/a/b"].locked = True
+            tree.nodes["/a/b"].unreadable = True
             tree.nodes["/a/b/c"].aversion = 1
 
     tree.before_batch = lock

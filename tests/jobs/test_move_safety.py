@@ -26,7 +26,7 @@ nodes = st.fixed_dictionaries(
         "data": st.sampled_from([b"", b"1", b"2"]),
         "acl": st.sampled_from([OPEN_ACL, READ_ONLY]),
         "kind": st.sampled_from(["persistent", "persistent", "persistent", "container", "ephemeral"]),
-        "locked": st.sampled_from([False, False, False, True]),
+        "unreadable": st.sampled_from([False, False, False, True]),
     }
 )
 trees = st.dictionaries(st.sampled_from(PATHS), nodes)
@@ -56,7 +56,7 @@ def build_tree(source: dict[str, dict[str, Any]], target: dict[str, dict[str, An
 
 def has_identical_copy(tree: FakeTree, path: str, original: FakeZnode, transfer_rules: TransferRules) -> bool:
     znode = tree.nodes.get(path)
-    if znode is None or znode.locked or znode.data != original.data:
+    if znode is None or znode.unreadable or znode.data != original.data:
         return False
     return not transfer_rules.acl or is_same_acl(znode.acl, original.acl)
 
@@ -145,7 +145,7 @@ def test_remaining_znodes_are_counted_once() -> None:
     remaining.add("a/b/c", "ephemeral")
     remaining.add("a/b", "differs", ["data"])
     remaining.add("a/b", "changed")
-    remaining.add("a/d", "locked")
+    remaining.add("a/d", "unreadable")
     assert len(remaining) == 5 and "" in remaining and "e" not in remaining
     assert (
         remaining.format_reasons() == "1 exists at the destination with different data, 1 is ephemeral, "

@@ -43,7 +43,7 @@ def test_a_dead_node_can_be_started_once_its_znodes_are_gone() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     old_znode = cluster.candidates["node-2"]
     cluster.report("node-2", "exited", pid=1001, signal=9)
-    assert cluster.diagram.nodes["node-2"].state == "silent" and cluster.diagram.nodes["node-2"].actions == []
+    assert cluster.diagram.nodes["node-2"].state == "unresponsive" and cluster.diagram.nodes["node-2"].actions == []
     slot = cluster.diagram.nodes["node-2"].slot
     cluster.advance(3_000)
     cluster.expire("node-2")

@@ -28,7 +28,7 @@ def test_five_nodes_form_a_watch_chain() -> None:
     assert list(diagram.nodes) == [f"node-{n}" for n in range(1, 6)]
     assert [node.slot for node in diagram.nodes.values()] == [0, 1, 2, 3, 4]
     assert [node.numeral for node in diagram.nodes.values()] == ["1", "2", "3", "4", "5"]
-    assert [node.place for node in diagram.nodes.values()] == [1, 2, 3, 4, 5]
+    assert [node.position for node in diagram.nodes.values()] == [1, 2, 3, 4, 5]
     assert [node.watches for node in diagram.nodes.values()] == [[], ["node-1"], ["node-2"], ["node-3"], ["node-4"]]
     assert (diagram.leader, diagram.next, diagram.slots, diagram.layout) == ("node-1", "node-2", 5, "course")
     assert (diagram.expiry_low, diagram.expiry_high) == (2667, 5500)
@@ -50,7 +50,7 @@ def test_nodes_are_ordered_by_join_time_and_keep_their_slot() -> None:
     cluster.expire("node-4")
     cluster.start_node("node-4")
     cluster.join("node-4")
-    assert [(node.name, node.place) for node in cluster.diagram.nodes.values()] == [
+    assert [(node.name, node.position) for node in cluster.diagram.nodes.values()] == [
         ("node-1", 1),
         ("node-4", 4),
         ("node-2", 2),
@@ -62,7 +62,7 @@ def test_a_process_without_a_candidate_is_starting() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.start_node("node-2")
     node = cluster.diagram.nodes["node-2"]
-    assert (node.state, node.place, node.actions) == ("starting", None, ["stop", "kill"])
+    assert (node.state, node.position, node.actions) == ("starting", None, ["stop", "kill"])
 
 
 def test_a_killed_node_is_silent_then_dead_then_dismissed() -> None:
@@ -70,7 +70,7 @@ def test_a_killed_node_is_silent_then_dead_then_dismissed() -> None:
     kill(cluster, "node-1")
     killed_at = cluster.now
     silent = cluster.diagram.nodes["node-1"]
-    assert (silent.state, silent.cause, silent.since, silent.leads) == ("silent", "kill -9", killed_at, True)
+    assert (silent.state, silent.cause, silent.since, silent.leads) == ("unresponsive", "kill -9", killed_at, True)
     assert silent.expiry == "estimated"
     assert (
         silent.expires_at is not None
@@ -134,7 +134,7 @@ def test_node_without_recent_heartbeats_is_silent() -> None:
     probe = Probe(Member("2", "127.0.0.1", 2182), cluster.now, "leader", zxid=LEADER_ZXID, sessions=sessions)
     cluster.inputs.probes.send((probe,), cluster.now)
     node = cluster.diagram.nodes["node-2"]
-    assert (node.state, node.since, node.cause) == ("silent", last_seen, "unresponsive")
+    assert (node.state, node.since, node.cause) == ("unresponsive", last_seen, "unresponsive")
     assert node.actions == ["stop", "kill", "pause"]
 
 
@@ -150,7 +150,7 @@ def test_a_zombie_is_dead_until_it_joins_again() -> None:
     cluster.connect("node-1", is_new_session=True)
     cluster.join("node-1")
     rejoined = cluster.diagram.nodes["node-1"]
-    assert (rejoined.state, rejoined.place, rejoined.slot, rejoined.number) == ("alive", 3, 0, 3)
+    assert (rejoined.state, rejoined.position, rejoined.slot, rejoined.number) == ("alive", 3, 0, 3)
 
 
 def test_the_last_failover_is_measured() -> None:
@@ -205,7 +205,7 @@ def test_external_session_in_the_lab_election_gets_a_slot() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     cluster.put("/election/c_0000000009", b"someone", owner=0xABCDEF)
     external = cluster.diagram.nodes["0xabcdef"]
-    assert (external.name, external.slot, external.place, external.lab) == ("someone", 2, 3, False)
+    assert (external.name, external.slot, external.position, external.lab) == ("someone", 2, 3, False)
     assert external.actions == []
 
 
@@ -259,7 +259,7 @@ def test_shared_lock_has_no_successor_or_positions() -> None:
     create_shared_lock(cluster)
     diagram = cluster.value("diagram?group=%2Frw")
     assert (diagram.leader, diagram.next, len(diagram.nodes)) == ("", "", 3)
-    assert [node.place for node in diagram.nodes.values()] == [None, None, None]
+    assert [node.position for node in diagram.nodes.values()] == [None, None, None]
 
 
 def create_contenders(cluster: SimulatedCluster, *sessions: int) -> list[str]:
@@ -322,8 +322,8 @@ def test_persistent_first_candidate_blocks_the_election() -> None:
     diagram = cluster.value("diagram?group=%2Flocks")
     assert (diagram.leader, diagram.next, diagram.blocked_by) == ("", "", persistent)
     blocking = diagram.nodes[persistent]
-    assert (blocking.state, blocking.place, blocking.znode, blocking.session) == ("unheld", 1, persistent, "")
-    assert [(node.place, node.leads) for node in diagram.nodes.values() if node.state == "alive"] == [
+    assert (blocking.state, blocking.position, blocking.znode, blocking.session) == ("orphaned", 1, persistent, "")
+    assert [(node.position, node.leads) for node in diagram.nodes.values() if node.state == "alive"] == [
         (2, False),
         (3, False),
     ]
@@ -360,7 +360,7 @@ def test_candidate_is_dead_when_its_znode_is_replaced(owner: int) -> None:
     deleted = cluster.delete(first, notify=False)
     cluster.notify_changes([*deleted, cluster.put(first, owner=owner, notify=False)])
     diagram = cluster.value("diagram?group=%2Flocks")
-    assert (diagram.nodes["0x7"].state, diagram.nodes["0x7"].place) == ("dead", None)
+    assert (diagram.nodes["0x7"].state, diagram.nodes["0x7"].position) == ("dead", None)
     assert diagram.leader == ("0xb" if owner else "")
 
 
@@ -370,7 +370,7 @@ def test_writers_without_readers_are_ordered() -> None:
         cluster.put(f"/rw/write-{number:010d}", owner=number + 7)
     diagram = cluster.value("diagram?group=%2Frw")
     assert (diagram.leader, diagram.next) == ("0x7", "0x8")
-    assert [node.place for node in diagram.nodes.values()] == [1, 2]
+    assert [node.position for node in diagram.nodes.values()] == [1, 2]
 
 
 def test_explicit_leader_znode_overrides_the_queue_order() -> None:
@@ -378,7 +378,7 @@ def test_explicit_leader_znode_overrides_the_queue_order() -> None:
     create_solr_with_last_candidate_leading(cluster)
     diagram = cluster.value("diagram?group=%2Fsolr")
     assert (diagram.leader, diagram.next) == ("0xa", "0x8")
-    assert [node.place for node in diagram.nodes.values()] == [None, None, None]
+    assert [node.position for node in diagram.nodes.values()] == [None, None, None]
     cluster.delete("/solr/overseer_elect/leader")
     cluster.put("/solr/overseer_elect/leader", owner=8)
     diagram = cluster.value("diagram?group=%2Fsolr")
@@ -444,7 +444,7 @@ def test_persistent_candidate_is_reported_in_all_topics() -> None:
     assert cluster.value(f"znode?path={quote(persistent, safe='')}").summary == (
         "2nd in line in the election at /election. It is not ephemeral, so it remains after its client exits."
     )
-    (loss,) = cluster.value(f"session?id={format_hex(cluster.sessions['node-1'])}").losses
+    (loss,) = cluster.value(f"session?id={format_hex(cluster.sessions['node-1'])}").impacts
     assert (loss.successor, loss.message.partition(": ")[2]) == (
         "",
         "c_0000000001 is next in line, but no session owns it.",
@@ -476,10 +476,10 @@ def test_participant_state_follows_the_classroom_topic() -> None:
     assert states() == dict.fromkeys(paths.values(), ("alive", ""))
 
     before = cluster.topics.stamp(parse_topic("diagram?group=%2Fclass"))
-    crashed = phones | {"ember": Phone("silent", cluster.now, 0, reason="crashed")}
+    crashed = phones | {"ember": Phone("unresponsive", cluster.now, 0, reason="crashed")}
     cluster.lab.classroom_reported.send(Classroom("open", SESSION_TIMEOUT_MS, crashed, "ember"))
     assert cluster.topics.stamp(parse_topic("diagram?group=%2Fclass")) != before, "subscribers must be notified"
-    assert states() == {paths["ember"]: ("silent", "crashed"), paths["basil"]: ("alive", "")}
+    assert states() == {paths["ember"]: ("unresponsive", "crashed"), paths["basil"]: ("alive", "")}
 
     cluster.delete(paths["ember"])
     departed = phones | {"ember": Phone("gone", cluster.now, 0, reason="crashed")}

@@ -29,7 +29,7 @@ def test_sessions_have_no_expiry_time_without_a_leader() -> None:
     cluster.advance(10_000)
     diagram = cluster.diagram
     assert diagram.leaderless
-    assert diagram.nodes["node-2"].state == "silent"
+    assert diagram.nodes["node-2"].state == "unresponsive"
     assert (diagram.nodes["node-2"].expires_at, diagram.nodes["node-2"].expiry) == (None, "")
 
 

@@ -49,7 +49,7 @@ def test_partition_that_outlasts_the_session() -> None:
         "node-3 was partitioned from the ensemble by ann (1). Its session is still alive: after 4 s without a "
         "heartbeat, ZooKeeper deletes c_0000000002 and 1 more znode."
     )
-    assert cluster.diagram.nodes["node-3"].link == "cut off"
+    assert cluster.diagram.nodes["node-3"].link == "partitioned"
     cluster.report("node-3", "suspended")
     cluster.advance(3_600)
     cluster.expire("node-3")
@@ -59,7 +59,7 @@ def test_partition_that_outlasts_the_session() -> None:
         "fired (3), and it now watches node-2 (4)."
     )
     assert cluster.headline == f"{expired} node-1 still leads /election."
-    assert cluster.diagram.nodes["node-3"].cause == "cut off too long"
+    assert cluster.diagram.nodes["node-3"].cause == "partitioned too long"
     cluster.advance(5_000)
     heal(cluster, "its time limit")
     cluster.advance(100)
@@ -99,14 +99,14 @@ def test_one_way_partition_names_its_direction(source: str, target: str, directi
     cluster.probe()
     partition(cluster, source, target, both=False)
     assert cluster.headline.startswith(f"node-3 was partitioned from the ensemble by ann ({direction} only) (1).")
-    assert cluster.diagram.nodes["node-3"].link == "cut one way"
+    assert cluster.diagram.nodes["node-3"].link == "one-way partition"
 
 
 def test_node_partitioned_from_its_server_reconnects_to_another() -> None:
     cluster = SimulatedCluster().start_nodes(5)
     cluster.probe()
     partition(cluster, to="server-2")
-    assert cluster.diagram.nodes["node-3"].link == "partly cut off"
+    assert cluster.diagram.nodes["node-3"].link == "partial partition"
     cluster.report("node-3", "suspended")
     cluster.advance(1_500)
     reconnect(cluster, "node-3", "127.0.0.1:2181")

@@ -24,7 +24,7 @@ def partition_leader_until_expiry() -> SimulatedCluster:
 
 def test_partitioned_leader_keeps_running_and_claims_leadership() -> None:
     node = partition_leader_until_expiry().diagram.nodes["node-1"]
-    assert (node.state, node.cause, node.link) == ("dead", "cut off too long", "cut off")
+    assert (node.state, node.cause, node.link) == ("dead", "partitioned too long", "partitioned")
     assert node.pid is not None
     assert node.elected_at is not None and node.connection == "suspended"
     assert node.actions == ["stop", "kill", "pause"]
@@ -65,7 +65,7 @@ def expire_leader(cluster: SimulatedCluster) -> None:
     [
         (pause_leader, "paused", 4_500.0),
         (stop_leader, "stopped", 12.0),
-        (partition_leader, "cut off", 4_500.0),
+        (partition_leader, "partitioned", 4_500.0),
         (expire_leader, "ended", 12.0),
     ],
 )
@@ -101,7 +101,7 @@ def test_link_state_has_its_own_timestamp() -> None:
     partitioned_at = cluster.now
     cluster.advance(9_000)
     server = cluster.ensemble.servers["1"]
-    assert (server.link, server.link_since) == ("partly cut off", partitioned_at)
+    assert (server.link, server.link_since) == ("partial partition", partitioned_at)
     assert server.since < partitioned_at
     heal(cluster, process_id="server-1", to="server-2")
     assert cluster.ensemble.servers["1"].link_since is None

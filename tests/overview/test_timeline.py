@@ -67,7 +67,7 @@ def test_spans_follow_a_node_lifecycle() -> None:
     cluster.expire("node-1")
     spans = {(span.lane, span.kind): span for span in cluster.timeline.spans.values()}
     assert spans["node-1", "alive"].end == spans["node-1", "leading"].end == killed_at
-    assert (spans["node-1", "silent"].start, spans["node-1", "silent"].end) == (killed_at, cluster.now)
+    assert (spans["node-1", "unresponsive"].start, spans["node-1", "unresponsive"].end) == (killed_at, cluster.now)
     assert spans["node-2", "leading"].start == cluster.now
     assert spans["node-2", "leading"].end is None
 
@@ -91,7 +91,9 @@ def test_silence_ends_when_the_session_is_known_to_have_expired() -> None:
     cluster.report("node-2", "fired", at=cluster.now - 8, path=cluster.candidates["node-1"])
     cluster.expire("node-1")
     expired = next(event for event in lane_events(cluster, "node-1") if event.kind == "expired")
-    silent = next(span for span in cluster.timeline.spans.values() if (span.lane, span.kind) == ("node-1", "silent"))
+    silent = next(
+        span for span in cluster.timeline.spans.values() if (span.lane, span.kind) == ("node-1", "unresponsive")
+    )
     assert expired.at == silent.end == cluster.now - 8
 
 

@@ -78,7 +78,7 @@ class FakeRegistry:
     def __init__(self) -> None:
         self.existing = {A, B, OWN}
         self.client_server = ""
-        self.mark = preview_fingerprint([5], [])
+        self.fingerprint = preview_fingerprint([5], [])
         self.coverage: SessionCoverage = "all"
 
     def expiry_preview(self, hex_id: str) -> ExpiryPreview:
@@ -87,7 +87,11 @@ class FakeRegistry:
             return ExpiryPreview(hex_id, False)
         refusal = Problem("invalid-state", "This is Zooscope's own session.") if session == OWN else None
         return ExpiryPreview(
-            hex_id, True, Session(hex_id, server=self.client_server, timeout=4_000), refusal=refusal, mark=self.mark
+            hex_id,
+            True,
+            Session(hex_id, server=self.client_server, timeout=4_000),
+            refusal=refusal,
+            fingerprint=self.fingerprint,
         )
 
     def on_watches(self, counts: WatchCounts) -> None: ...
@@ -150,8 +154,8 @@ class ExpiryHarness:
 
 async def test_expire_records_the_action_and_uses_the_bridges_server(monkeypatch: pytest.MonkeyPatch) -> None:
     harness = ExpiryHarness(monkeypatch)
-    ended = await harness.expire(A, owned=2)
-    assert (ended.id, ended.server, ended.owned) == (format_hex(A), "b:2", 2)
+    ended = await harness.expire(A, ephemeral_count=2)
+    assert (ended.id, ended.server, ended.ephemeral_count) == (format_hex(A), "b:2", 2)
     assert harness.attempts == [(A, "b:2", 4_000)]
     (record,) = harness.records
     assert (record.kind, record.action, record.by, record.session) == ("asked", "session.expire", "ann", format_hex(A))
@@ -171,9 +175,9 @@ async def test_expire_tries_the_clients_server_last(monkeypatch: pytest.MonkeyPa
     ("session", "params", "code"),
     [
         (OWN, {}, "invalid-state"),
-        (A, {"owned": 1}, "invalid-state"),
-        (A, {"spared": ["/a"]}, "protected"),
-        (A, {"spared": ["/a/1"]}, "protected"),
+        (A, {"ephemeral_count": 1}, "invalid-state"),
+        (A, {"protected_paths": ["/a"]}, "protected"),
+        (A, {"protected_paths": ["/a/1"]}, "protected"),
         (A, {"colour": "red"}, "bad-request"),
     ],
 )
@@ -188,25 +192,25 @@ async def test_rejected_request_reaches_no_server(
 async def test_expire_is_rejected_if_the_session_changed_since_the_preview(monkeypatch: pytest.MonkeyPatch) -> None:
     """The number of ephemeral znodes alone does not detect replaced znodes or new leader roles."""
     harness = ExpiryHarness(monkeypatch)
-    previewed = harness.registry.mark
+    previewed = harness.registry.fingerprint
     newer, leads = preview_fingerprint([4, 6], []), preview_fingerprint([5], [LEADER_IMPACT])
     for current, message in (
         (newer, "created ephemeral znodes since the preview"),
         (leads, "leader roles have changed"),
     ):
-        harness.registry.mark = current
-        problem = await harness.expect_error(A, owned=2, mark=previewed)
+        harness.registry.fingerprint = current
+        problem = await harness.expect_error(A, ephemeral_count=2, fingerprint=previewed)
         assert problem.code == "wrong-version" and message in problem.message and "was not expired" in problem.message
     assert harness.attempts == [] and harness.records == []
-    harness.registry.mark = preview_fingerprint([4], [])  # Owning less than in the preview is acceptable.
-    assert (await harness.expire(A, owned=2, mark=previewed)).owned == 2
-    assert (await harness.expect_error(B, mark="nonsense")).code == "wrong-version"
+    harness.registry.fingerprint = preview_fingerprint([4], [])  # Owning less than in the preview is acceptable.
+    assert (await harness.expire(A, ephemeral_count=2, fingerprint=previewed)).ephemeral_count == 2
+    assert (await harness.expect_error(B, fingerprint="nonsense")).code == "wrong-version"
 
 
 async def test_expire_waits_for_the_mirror_before_validating(monkeypatch: pytest.MonkeyPatch) -> None:
     harness = ExpiryHarness(monkeypatch)
     harness.on_catch_up = lambda: harness.tree.owners[A].add("/kept/x")
-    assert (await harness.expect_error(A, spared=["/kept"])).code == "protected" and harness.attempts == []
+    assert (await harness.expect_error(A, protected_paths=["/kept"])).code == "protected" and harness.attempts == []
 
     def lose_connection() -> None:
         raise ZooKeeperError(-4)
@@ -270,8 +274,8 @@ async def test_unacknowledged_close_succeeds_if_the_session_disappears(
         del harness.tree.owners[A]
 
     asyncio.get_running_loop().call_later(0.05, remove_session)
-    ended = await harness.expire(A, owned=2)
-    assert (ended.server, ended.owned) == ("b:2", 2) and len(harness.attempts) == 1
+    ended = await harness.expire(A, ephemeral_count=2)
+    assert (ended.server, ended.ephemeral_count) == ("b:2", 2) and len(harness.attempts) == 1
 
 
 async def test_expire_fails_if_it_cannot_be_recorded_or_there_is_no_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -314,7 +318,7 @@ async def test_verdict_depends_on_how_completely_servers_list_sessions(
     harness.registry.coverage = coverage
     harness.registry.existing.discard(A)
     del harness.tree.owners[A]
-    request = ResolveExpiryOutcome(id=format_hex(A), at=harness.client.now, owned=owned)
+    request = ResolveExpiryOutcome(id=format_hex(A), at=harness.client.now, ephemeral_count=owned)
     if immediately:
         assert (await harness.commands.verdict(request)).verdict == immediately
     else:

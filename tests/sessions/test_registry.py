@@ -248,7 +248,7 @@ def test_lab_node_is_listed_with_its_name_and_roles() -> None:
     sessions = session_list(cluster)
     assert [sessions.sessions[hex_id].name for hex_id in sessions.order] == ["node-1", "node-2", "node-3"]
     first = sessions.sessions[sessions.order[0]]
-    assert (first.node, first.timeout, first.requested_timeout, first.owned) == (
+    assert (first.node, first.timeout, first.requested_timeout, first.ephemeral_count) == (
         "node-1",
         SESSION_TIMEOUT_MS,
         SESSION_TIMEOUT_MS,
@@ -288,7 +288,9 @@ def test_list_is_sorted_filtered_and_paged() -> None:
     cluster.advance(500)
     names = [session_list(cluster).sessions[hex_id].name for hex_id in session_list(cluster).order]
     assert names == [f"host-{number}" for number in range(12)], "9 before 10"
-    assert session_list(cluster, "sessions?order=owned&limit=4").order == [format_hex(A + n) for n in (0, 3, 6, 9)]
+    assert session_list(cluster, "sessions?order=ephemeral_count&limit=4").order == [
+        format_hex(A + n) for n in (0, 3, 6, 9)
+    ]
     window = session_list(cluster, "sessions?offset=10&limit=5")
     assert len(window.order) == 2 and window.matching == 12
     assert session_list(cluster, "sessions?filter=HOST-7").order == [format_hex(A + 7)]
@@ -317,12 +319,12 @@ def test_invalid_parameters_are_rejected(topic: str) -> None:
 
 def test_preview_names_the_successor_of_a_leader() -> None:
     cluster = SimulatedCluster().start_nodes(3)
-    impacts = expiry_preview(cluster, cluster.sessions["node-1"]).losses
+    impacts = expiry_preview(cluster, cluster.sessions["node-1"]).impacts
     assert [(impact.group, impact.led, impact.successor, impact.successor_name) for impact in impacts] == [
         ("/election", True, cluster.candidates["node-2"], "node-2")
     ]
     assert "node-2 (c_0000000001) is next in line" in impacts[0].message
-    second = {impact.group: impact for impact in expiry_preview(cluster, cluster.sessions["node-2"]).losses}
+    second = {impact.group: impact for impact in expiry_preview(cluster, cluster.sessions["node-2"]).impacts}
     assert not second["/election"].led and second["/election"].message.endswith("The leader does not change.")
     assert second["/service_registry"].left == 1
 
@@ -332,26 +334,28 @@ def test_fingerprint_detects_new_ephemerals_and_leader_roles() -> None:
     for number, session in enumerate((A, B)):
         cluster.put(f"/election/c_{number:010d}", owner=session)
     cluster.advance(500)
-    previewed = expiry_preview(cluster, B).mark
+    previewed = expiry_preview(cluster, B).fingerprint
     cluster.put("/elsewhere", owner=A)
     cluster.advance(500)
-    assert describe_fingerprint_change(previewed, expiry_preview(cluster, B).mark) == ""
+    assert describe_fingerprint_change(previewed, expiry_preview(cluster, B).fingerprint) == ""
     cluster.delete("/election/c_0000000000")
     cluster.advance(500)
-    assert "leader roles have changed" in describe_fingerprint_change(previewed, expiry_preview(cluster, B).mark), (
-        "with the same znodes"
-    )
-    previewed = expiry_preview(cluster, B).mark
+    assert "leader roles have changed" in describe_fingerprint_change(
+        previewed, expiry_preview(cluster, B).fingerprint
+    ), "with the same znodes"
+    previewed = expiry_preview(cluster, B).fingerprint
     cluster.put("/mine", owner=B)
     cluster.advance(500)
-    newer = expiry_preview(cluster, B).mark
+    newer = expiry_preview(cluster, B).fingerprint
     assert "created ephemeral znodes" in describe_fingerprint_change(previewed, newer)
     cluster.delete("/mine")
     cluster.advance(500)
-    assert describe_fingerprint_change(newer, expiry_preview(cluster, B).mark) == "", "owning less is not a change"
+    assert describe_fingerprint_change(newer, expiry_preview(cluster, B).fingerprint) == "", (
+        "owning less is not a change"
+    )
     cluster.put("/other", owner=B)
     cluster.advance(500)
-    assert "created ephemeral znodes" in describe_fingerprint_change(newer, expiry_preview(cluster, B).mark), (
+    assert "created ephemeral znodes" in describe_fingerprint_change(newer, expiry_preview(cluster, B).fingerprint), (
         "the count is the same, but a znode is new"
     )
 
@@ -360,13 +364,13 @@ def test_preview_names_no_successor_for_a_sole_member_or_a_leader_znode() -> Non
     cluster = SimulatedCluster(lab=False)
     cluster.put("/locks/a/lock-0000000001", owner=A)
     cluster.advance(500)
-    (only_impact,) = expiry_preview(cluster, A).losses
+    (only_impact,) = expiry_preview(cluster, A).impacts
     assert only_impact.led and only_impact.successor == "" and "it is the only member" in only_impact.message
     cluster.put("/app/leader", b"b", owner=B)
     cluster.put("/app/workers/w-1", b"a", owner=A)
     cluster.put("/app/workers/w-2", b"b", owner=B)
     cluster.advance(500)
-    assert all(impact.successor == "" for impact in expiry_preview(cluster, B).losses)
+    assert all(impact.successor == "" for impact in expiry_preview(cluster, B).impacts)
 
 
 def test_preview_names_no_successor_for_a_read_lock() -> None:
@@ -374,7 +378,7 @@ def test_preview_names_no_successor_for_a_read_lock() -> None:
     for number, session in enumerate((A, B)):
         cluster.put(f"/lock/_c_x-__READ__{number:010d}", owner=session)
     cluster.advance(500)
-    assert [impact.successor for impact in expiry_preview(cluster, A).losses] == [""]
+    assert [impact.successor for impact in expiry_preview(cluster, A).impacts] == [""]
 
 
 def test_preview_of_an_unknown_session() -> None:

@@ -37,7 +37,7 @@ _export_records = st.fixed_dictionaries(
         "base64": st.sampled_from(["AP+A", "?", ""]),
         "kind": st.sampled_from(["persistent", "ephemeral", "container", "ttl", "sequential"]),
         "ttl": st.integers(),
-        "locked": st.booleans(),
+        "unreadable": st.booleans(),
     },
 )
 

@@ -66,7 +66,7 @@ async def test_decoders_are_listed(viewer: SignedInUser, decoders: DecodingServi
 
 
 @pytest.mark.parametrize(
-    ("fields", "code", "status"), [({"exists": False}, "no-znode", 404), ({"locked": True}, "acl-denied", 403)]
+    ("fields", "code", "status"), [({"exists": False}, "no-znode", 404), ({"unreadable": True}, "acl-denied", 403)]
 )
 async def test_missing_or_unreadable_znode_is_rejected(
     viewer: SignedInUser, hub: FakeHub, decoders: DecodingService, fields: dict[str, bool], code: str, status: int

@@ -63,7 +63,7 @@ async def get_partial_flag(client: SignedInUser, hub: FakeHub) -> Any:
         "bytes": 0,
         "ephemerals": 0,
         "sessions": {},
-        "locked": 0,
+        "unreadable": 0,
         "deepest": 0,
         "zxid": "0x1",
         "items": [],

@@ -135,7 +135,7 @@ def past_entry(path: str, **fields: Any) -> SubtreeEntry:
 async def test_history_export_uses_export_format(operator: SignedInUser, hub: FakeHub) -> None:
     pages = [
         PastSubtreePage([past_entry("/a"), past_entry("/a/b", acl=list(UNKNOWN_ACL))], "12-3", "/a/b"),
-        PastSubtreePage([past_entry("/a/b/c", locked=True, data=None, acl=None), past_entry("/a/gone/d")], "12-3"),
+        PastSubtreePage([past_entry("/a/b/c", unreadable=True, data=None, acl=None), past_entry("/a/gone/d")], "12-3"),
     ]
     hub.outcomes["history.subtree"] = msgspec.to_builtins(pages[0])
     response = await operator.browser.get("/api/export?path=/a&before=15-0")
@@ -143,7 +143,7 @@ async def test_history_export_uses_export_format(operator: SignedInUser, hub: Fa
     hub.outcomes["history.subtree"] = msgspec.to_builtins(pages[1])
     text = b"".join([chunk async for chunk in response.streaming_content])
     reader = ExportReader(text.splitlines(keepends=True))
-    assert [(item.path, item.locked) for item in reader] == [("", False), ("b", False), ("b/c", True)]
+    assert [(item.path, item.unreadable) for item in reader] == [("", False), ("b", False), ("b/c", True)]
     assert reader.header.zxid == "0x11" and reader.header.partial
     assert msgspec.json.decode(text.splitlines()[-1])["hidden_acls"] == 1, "an unknown ACL cannot be restored"
     params = [(call["before"], call.get("after", "")) for call in hub.get_calls("history.subtree")]

@@ -41,7 +41,7 @@ async def test_identity_view_requires_permission(viewer: SignedInUser, operator:
         "acl_known": True,
         "no_acl_entry": False,
         "omitted_count": 0,
-        "children": [{"name": "a", "locked": False}],
+        "children": [{"name": "a", "unreadable": False}],
     }
 
 

@@ -174,14 +174,14 @@ async def test_job_is_canceled_between_batches(operator: SignedInUser, hub: Fake
     job_id = (await operator.post("/api/jobs/delete", DELETE)).json()["job"]["id"]
     await reached.wait()
     response = await operator.post(f"/api/jobs/{job_id}/cancel")
-    assert response.json()["job"]["cancelling"] is True
+    assert response.json()["job"]["canceling"] is True
     await asyncio.sleep(0.1 * TIMEOUT_SCALE)  # The worker polls every 0.01 s.
     gate.set()
     job = await wait_for_job(operator, job_id)
-    assert (job["state"], job["message"]) == ("cancelled", "Deleted 4 of 8 znodes before the job was canceled.")
+    assert (job["state"], job["message"]) == ("canceled", "Deleted 4 of 8 znodes before the job was canceled.")
     assert (job["done"], len(hub.list_subtree("/a"))) == (4, 4)
     [entry] = await audit_entries()
-    assert (entry.result, entry.code) == ("failed", "cancelled")
+    assert (entry.result, entry.code) == ("failed", "canceled")
 
 
 async def test_lost_batch_ends_job_as_unknown(operator: SignedInUser, hub: FakeTree) -> None:
@@ -272,8 +272,8 @@ async def test_queued_job_can_be_canceled(
     async with slots.enqueue(sharing.Claimant("another user", can_write=True)):
         first, second = [(await operator.post("/api/jobs/delete", DELETE)).json()["job"]["id"] for _ in range(2)]
         await operator.post(f"/api/jobs/{second}/cancel")
-        cancelled = await wait_for_job(operator, second)
-        assert (cancelled["state"], hub.batches) == ("cancelled", [])
+        canceled = await wait_for_job(operator, second)
+        assert (canceled["state"], hub.batches) == ("canceled", [])
         waiting = (await operator.browser.get(f"/api/jobs/{first}")).json()["job"]
         assert (waiting["state"], waiting["message"]) == ("running", "Queued")
     assert (await wait_for_job(operator, first))["state"] == "done"
@@ -317,7 +317,7 @@ async def test_jobs_are_scoped_to_their_cluster(operator: SignedInUser, hub: Fak
         assert (await operator.browser.get(f"/api/jobs/{visible_id}")).status_code == 200
         assert problem(await operator.browser.get(f"/api/jobs/{other}")) == "no-such-job"
         assert problem(await operator.post(f"/api/jobs/{other}/cancel")) == "no-such-job"
-    assert not (await Job.objects.aget(pk=remote.pk)).cancelling
+    assert not (await Job.objects.aget(pk=remote.pk)).canceling
 
 
 async def test_export_can_be_imported_and_diffed(operator: SignedInUser, hub: FakeTree) -> None:

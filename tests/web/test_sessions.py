@@ -22,25 +22,37 @@ async def audit_entries() -> list[AuditEntry]:
 
 async def test_operator_expires_session(operator: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
     configure_cluster(monkeypatch, allow_changes=True, protected=("/kept",))
-    hub.outcome = {"id": SESSION_ID, "server": "zk1:2181", "duration_ms": 17.0, "owned": 2}
-    response = await operator.post(EXPIRE, {"owned": 2})
+    hub.outcome = {"id": SESSION_ID, "server": "zk1:2181", "duration_ms": 17.0, "ephemeral_count": 2}
+    response = await operator.post(EXPIRE, {"ephemeral_count": 2})
     assert response.status_code == 200 and response.json() == {"result": "ok", **hub.outcome}
     assert hub.calls == [
-        ("session.expire", {"id": SESSION_ID, "owned": 2, "spared": ["/zookeeper", "/kept"]}, "operator")
+        (
+            "session.expire",
+            {"id": SESSION_ID, "ephemeral_count": 2, "protected_paths": ["/zookeeper", "/kept"]},
+            "operator",
+        )
     ]
     [entry] = await audit_entries()
     assert (entry.action, entry.target, entry.result) == ("session.expire", SESSION_ID, "ok")
-    assert json.loads(entry.parameters) == {"id": SESSION_ID, "owned": 2}
+    assert json.loads(entry.parameters) == {"id": SESSION_ID, "ephemeral_count": 2}
 
 
 async def test_preview_state_is_forwarded(operator: SignedInUser, hub: FakeHub) -> None:
-    await operator.post(EXPIRE, {"owned": 2, "mark": "2a-0123456789ab"})
+    await operator.post(EXPIRE, {"ephemeral_count": 2, "fingerprint": "2a-0123456789ab"})
     (params,) = hub.get_calls("session.expire")
-    assert (params["owned"], params["mark"]) == (2, "2a-0123456789ab")
+    assert (params["ephemeral_count"], params["fingerprint"]) == (2, "2a-0123456789ab")
 
 
 @pytest.mark.parametrize(
-    "body", [{"owned": -1}, {"owned": "2"}, {"colour": "red"}, {"owned": 1.5}, {"mark": 1}, {"mark": "2a-xyz"}]
+    "body",
+    [
+        {"ephemeral_count": -1},
+        {"ephemeral_count": "2"},
+        {"colour": "red"},
+        {"ephemeral_count": 1.5},
+        {"fingerprint": 1},
+        {"fingerprint": "2a-xyz"},
+    ],
 )
 async def test_invalid_body_is_rejected(operator: SignedInUser, hub: FakeHub, body: dict[str, Any]) -> None:
     response = await operator.post(EXPIRE, body)
@@ -82,15 +94,15 @@ async def test_expiry_requires_csrf_token(operator: SignedInUser, hub: FakeHub) 
 
 async def test_lost_result_gets_a_verdict(operator: SignedInUser, hub: FakeHub) -> None:
     hub.fail_with("unknown", "session.expire")
-    hub.outcomes["session.verdict"] = {"verdict": "applied", "words": "The session is gone."}
-    response = await operator.post(EXPIRE, {"owned": 2})
+    hub.outcomes["session.verdict"] = {"verdict": "applied", "message": "The session is gone."}
+    response = await operator.post(EXPIRE, {"ephemeral_count": 2})
     assert response.status_code == 504 and response.json()["problem"]["code"] == "unknown"
     url = f"/api/actions/{response.json()['audit_id']}"
     async with asyncio.timeout(10 * TIMEOUT_SCALE):
         await asyncio.gather(*actions._verdict_tasks)
     assert (await operator.browser.get(url)).json()["verdict"] == "applied"
     (params,) = hub.get_calls("session.verdict")
-    assert params["id"] == SESSION_ID and params["at"] > 1e12 and params["owned"] == 2
+    assert params["id"] == SESSION_ID and params["at"] > 1e12 and params["ephemeral_count"] == 2
     assert len(hub.get_calls("session.expire")) == 1, "the expiry is not retried"
 
 

@@ -274,7 +274,7 @@ async def test_conflict_returns_current_data_without_auditing_it(operator: Signe
     responses = [await operator.send(*REQUESTS["znode.set"], headers=key) for _ in range(2)]
     for response in responses:
         assert response.status_code == 409 and problem(response) == "wrong-version"
-        assert response.json()["now"] == {"version": 3, "mzxid": "0x2", "length": 2, "data": "aGk="}
+        assert response.json()["current"] == {"version": 3, "mzxid": "0x2", "length": 2, "data": "aGk="}
     [row] = await audit_entries()
     assert "aGk=" not in row.response and (row.result, row.code) == ("failed", "wrong-version")
     assert len(hub.get_calls("znode.set")) == 1
@@ -324,7 +324,7 @@ async def test_lost_result_gets_a_verdict(operator: SignedInUser, hub: FakeHub) 
     assert response.status_code == 504 and problem(response) == "unknown"
     url = f"/api/actions/{response.json()['audit_id']}"
     assert (await operator.browser.get(url)).json() == {"result": "unknown", "verdict": "", "verdict_message": ""}
-    hub.outcomes["znode.verdict"] = {"verdict": "applied", "words": "It has version 4."}
+    hub.outcomes["znode.verdict"] = {"verdict": "applied", "message": "It has version 4."}
     await wait_for_verdict()
     params = hub.get_calls("znode.verdict")[-1]
     assert params == {"method": "znode.set", "params": hub.get_calls("znode.set")[0], "mark": {"zxid": "0x5"}}
@@ -375,10 +375,10 @@ async def test_missing_znode_is_reported(viewer: SignedInUser, hub: FakeHub) -> 
         assert (response.status_code, problem(response)) == (404, "no-znode")
 
 
-async def test_unreadable_znode_is_reported_as_locked(viewer: SignedInUser, hub: FakeHub) -> None:
-    hub.outcomes["znode.read"] = {"path": "/a", "exists": True, "locked": True, "stat": STAT, "zxid": "0x9"}
+async def test_unreadable_znode_is_reported_without_data(viewer: SignedInUser, hub: FakeHub) -> None:
+    hub.outcomes["znode.read"] = {"path": "/a", "exists": True, "unreadable": True, "stat": STAT, "zxid": "0x9"}
     znode = (await viewer.browser.get(ZNODE_URL)).json()
-    assert znode["locked"] and "data" not in znode and "acl" not in znode and znode["length"] == 2
+    assert znode["unreadable"] and "data" not in znode and "acl" not in znode and znode["length"] == 2
     for url in ("/api/acl?path=%2Fa", "/api/data?path=%2Fa"):
         response = await viewer.browser.get(url)
         assert (response.status_code, problem(response)) == (403, "acl-denied")

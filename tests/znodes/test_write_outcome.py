@@ -101,7 +101,7 @@ class ZooKeeperModel:
         )
 
     def current_state(self, change: Change, baseline: WriteBaseline) -> CurrentState:
-        parent, ancestor = self.stat(parent_of(change.path)), self.stat(baseline.above)
+        parent, ancestor = self.stat(parent_of(change.path)), self.stat(baseline.ancestor)
         if isinstance(change, CreateZnode) and change.sequential:
             paths = candidate_paths(change, baseline, parent) or []
             return CurrentState(
@@ -159,7 +159,7 @@ def test_verdict_is_never_wrong(
         is_indistinguishable(ours, theirs) for theirs in (*concurrent, *after)
     ):
         assert applied, verdict
-    assert verdict.words.endswith(".")
+    assert verdict.message.endswith(".")
 
 
 @given(changes(), other_writes, st.booleans())

@@ -108,9 +108,9 @@ def test_ephemeral_owner_description_depends_on_the_kind(owner: int, owner_name:
 def test_unreadable_znode_has_no_stat_or_data() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.tree.apply({"/secret": MirroredZnode(is_unreadable=True)})
-    locked = znode_value(cluster, "/secret")
-    assert locked.locked and locked.stat is None and locked.data == ""
-    assert "no read access" in locked.summary
+    secret = znode_value(cluster, "/secret")
+    assert secret.unreadable and secret.stat is None and secret.data == ""
+    assert "no read access" in secret.summary
 
 
 def test_data_is_truncated_to_the_preview_size() -> None:

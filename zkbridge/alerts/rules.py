@@ -134,7 +134,7 @@ def _check_separate_installations(rule: Rule, inputs: RuleInputs) -> Evaluations
 
 def _check_lag(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
     def evaluate(server: Server) -> Evaluation:
-        behind = 0 if server.role in LEADER_ROLES else server.behind
+        behind = 0 if server.role in LEADER_ROLES else server.lag
         message = (
             f"is {format_count(behind or 0, 'transaction')} behind the leader, more than {_format_number(rule.above)}"
         )
@@ -147,7 +147,7 @@ def _check_latency(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
     def evaluate(server: Server) -> Evaluation:
         if server.requests == 0 and server.outstanding == 0:
             return IDLE
-        value = server.recent
+        value = server.recent_latency
         qualifier = "on average"
         if server.id in inputs.lifetime_latency_servers and server.role not in ("down", "unknown"):
             value = server.latency

@@ -299,9 +299,9 @@ def _member_status(
     if server.role == "observing" and spec.role == "participant":
         return MemberStatus("is an observer and does not count until it becomes a participant")
     if server.role in ("following", "observing"):
-        is_lagging = server.behind is not None and server.behind > MAX_SYNC_LAG_TXNS
+        is_lagging = server.lag is not None and server.lag > MAX_SYNC_LAG_TXNS
         description = {"following": "is a follower", "observing": "is an observer"}[server.role]
-        behind = f"{server.behind:,} transactions behind" if is_lagging else "in sync"
+        behind = f"{server.lag:,} transactions behind" if is_lagging else "in sync"
         return MemberStatus(
             f"{description}, {behind}", server.role == "following" and not is_lagging, in_sync=not is_lagging
         )
@@ -460,9 +460,9 @@ class ReconfigCommands:
     async def verdict(self, query: ResolveReconfigOutcome) -> WriteOutcome:
         """Determine the outcome of a change whose reply was lost."""
         config = await self.read_configuration()
-        if _matches_request(config, query.wanted):
+        if _matches_request(config, query.request):
             return WriteOutcome("applied", f"The requested configuration is active, at version {config.version_hex}.")
-        if config.version_hex != query.wanted.version:
+        if config.version_hex != query.request.version:
             return WriteOutcome(
                 "undetermined",
                 f"The configuration is now at version {config.version_hex}, but differs from the requested one.",

@@ -159,7 +159,7 @@ def _find_blocker(next_id: str, ensemble: Ensemble, *, forced: bool) -> str:
         missing = [server_id for server_id, server in servers.items() if server.voter and server_id not in serving]
         missing_text = _format_servers(missing, "is not serving", "are not serving")
         return f"{missing_text}. Restarting server {next_id} now would lose the quorum."
-    lagging = [server_id for server_id, server in servers.items() if (server.behind or 0) > MAX_SYNC_LAG_TXNS]
+    lagging = [server_id for server_id, server in servers.items() if (server.lag or 0) > MAX_SYNC_LAG_TXNS]
     return f"{_format_servers(lagging, 'is', 'are')} still catching up with the leader." if lagging else ""
 
 

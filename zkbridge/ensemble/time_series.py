@@ -238,10 +238,10 @@ def server_samples(
     for server in servers:
         if server.role in UNMEASURED_ROLES or server.id in provisional_ids:
             continue
-        lag = 0 if server.role == "leading" else server.behind
+        lag = 0 if server.role == "leading" else server.lag
         average = server.latency if server.id in without_latency_totals else None
         metrics = (
-            ("latency", server.recent),
+            ("latency", server.recent_latency),
             ("average", average),
             ("lag", lag),
             ("connections", server.connections),

@@ -50,12 +50,12 @@ METRICS_INTERVAL_MS = 10_000
 
 # Fields, in any topic, whose changes do not trigger a frame.
 DETAILED_METRIC_FIELDS = frozenset(
-    ("cpu", "memory", "free", "open_files", "received", "checked", "requests", "recent", "outstanding")
+    ("cpu", "memory", "free", "open_files", "received", "checked", "requests", "recent_latency", "outstanding")
     + ("latency", "latency_min", "latency_max")
 )
 
 METRIC_FIELDS = DETAILED_METRIC_FIELDS | frozenset(
-    ("zxid", "behind", "rate", "rates", "znodes", "watches", "ephemerals", "data_size", "connections")
+    ("zxid", "lag", "rate", "rates", "znodes", "watches", "ephemerals", "data_size", "connections")
 )
 
 # Fields that are stale within a second, and are recorded only in the lab. Maps a topic to the collection that has them
@@ -430,6 +430,7 @@ def _has_non_metric_change(previous: Json, patch: Json, metric_fields: Collectio
     return any(
         field not in previous or _has_non_metric_change(previous[field], change, metric_fields)
         if isinstance(change, dict)
-        else field not in metric_fields
+        # A server's `ephemerals` is a count, but that of a node or session is a list of paths, which is not a metric.
+        else field not in metric_fields or (field == "ephemerals" and isinstance(change or previous.get(field), list))
         for field, change in patch.items()
     )

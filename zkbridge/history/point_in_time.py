@@ -96,7 +96,7 @@ class PointInTimeCommands:
             tree, at_ms, is_complete=all(directory.total <= MAX_CHILDREN_SCANNED for directory in directories)
         )
         value = znode_topic.build_znode(path, tree, groups, owner_name)
-        if not value.exists or value.locked:
+        if not value.exists or value.unreadable:
             return value
         is_live = await self._access.refresh([path], ACL_CHECK_TIMEOUT_SECONDS)
         (past_znode, *_) = result.znodes

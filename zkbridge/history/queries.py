@@ -193,9 +193,9 @@ class HistoryCommands:
             ttl=znode.ttl_ms,
             data=None if is_withheld else data,
             acl=None if is_withheld else acl,
-            locked=is_withheld,
+            unreadable=is_withheld,
             sequence_counter=0 if is_withheld else znode.sequence_counter,
-            unseen=missing_reason,
+            missing_reason=missing_reason,
         )
 
     def _build_change(self, row: Row, protected_until: Mapping[Path, int], *, is_live: bool) -> PastChange:

@@ -11,7 +11,7 @@ from zkbridge.model.observations import ResourceUsage
 from zkbridge.model.process_log import ProcessRecord, format_record_slowdown, server_id_of
 from zkbridge.model.quorum import ENSEMBLE, describe_quorum_loss, directed_links, server_pairs
 from zkbridge.protocol.base import Ms
-from zkbridge.protocol.lab import EndedNode, Fault, FaultKind, Lab, Link, Machine, Process
+from zkbridge.protocol.lab import EndedNode, Fault, FaultKind, Lab, Link, LinkFault, Machine, Process
 
 # Only the most recently exited nodes are listed.
 MAX_EXITED_NODES = 40
@@ -82,7 +82,7 @@ class LabTopicState:
                     )
         return links
 
-    def describe_links(self, process_name: str) -> str:
+    def describe_links(self, process_name: str) -> LinkFault:
         """Describe the links between a process and the servers, or return '' if all are healthy."""
         others = [name for name in self.servers() if name != process_name]
         links = self.links()
@@ -92,12 +92,12 @@ class LabTopicState:
         inbound = [links.get((name, process_name)) for name in others]
         cut_counts = [sum(link is not None and link.state == "cut" for link in side) for side in (outbound, inbound)]
         if cut_counts[0] == cut_counts[1] == len(others):
-            return "cut off"
+            return "partitioned"
         if any(cut_counts):
             is_fully_cut = [count == len(others) for count in cut_counts]
             if any(is_fully_cut):
-                return "cut one way"
-            return "partly cut off"
+                return "one-way partition"
+            return "partial partition"
         return "slow" if any(outbound) or any(inbound) else ""
 
     def get_fault_start(self, process_name: str) -> Ms | None:

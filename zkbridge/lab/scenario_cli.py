@@ -148,7 +148,7 @@ def _bridge_stopped_error() -> ScenarioUnavailableError:
     )
 
 
-_FINAL_STATE_LABELS = {"passed": "PASSED", "failed": "FAILED", "cancelled": "CANCELED"}
+_FINAL_STATE_LABELS = {"passed": "PASSED", "failed": "FAILED", "canceled": "CANCELED"}
 
 
 class RunPrinter:
@@ -229,7 +229,7 @@ READY_TIMEOUT_SECONDS = 60.0
 
 
 class ScenarioOutcome(NamedTuple):
-    """The result of a scenario. ``state`` is 'passed', 'failed', 'cancelled', or 'refused' if it could not start."""
+    """The result of a scenario. ``state`` is 'passed', 'failed', 'canceled', or 'refused' if it could not start."""
 
     name: str
     state: str
@@ -278,7 +278,7 @@ async def run_scenarios(
     for name in names:
         outcome = await _run_one(socket, name, terminal, hold)
         outcomes.append(outcome)
-        if outcome.state == "cancelled":
+        if outcome.state == "canceled":
             break
     return outcomes
 

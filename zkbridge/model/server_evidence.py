@@ -109,7 +109,7 @@ class ServerEvidence:
     def contact(self, server: str) -> Contact:
         probe = self._probes[server]
         if probe.mode:
-            return "answers"
+            return "responding"
         return (
             "lost" if probe.member.address_certainty == "known" and probe.member.address in self._reached else "never"
         )

@@ -123,7 +123,9 @@ class DiagramRenderer:
         timeout_ms = process.timeout_ms or session_info.timeout
         joined_at = self._joined_at(slot)
         state, since = self._node_state(process, slot, joined_at, bool(ephemerals), session_info, timeout_ms, now)
-        expires_at, is_exact = self._sessions.expiry(session_info) if state in ("silent", "paused") else (None, False)
+        expires_at, is_exact = (
+            self._sessions.expiry(session_info) if state in ("unresponsive", "paused") else (None, False)
+        )
         return Node(
             id=member_id,
             name=self.display_name(member_id, slot),
@@ -143,7 +145,7 @@ class DiagramRenderer:
             group=group,
             znode=slot.path,
             number=slot.member.number if slot.member is not None else None,
-            place=queue.index(slot.path) + 1 if slot.is_present and slot.path in queue else None,
+            position=queue.index(slot.path) + 1 if slot.is_present and slot.path in queue else None,
             leads=is_leader,
             leads_since=self._correlator.leader_since(group) if is_leader else None,
             watches=watches,
@@ -152,7 +154,7 @@ class DiagramRenderer:
             elected_at=process.elected_at if process.elected_path and process.elected_path == slot.path else None,
             acknowledges=self._correlator.owner_of(process.acknowledged_path),
             connection=process.connection,
-            owns=list(ephemerals),
+            ephemerals=list(ephemerals),
             expires_at=expires_at,
             expiry="" if expires_at is None else "server" if is_exact else "estimated",
             cause=_format_cause(process, slot, state, self._describe_link(member_id), self.participants.get(slot.path)),
@@ -186,25 +188,29 @@ class DiagramRenderer:
     ) -> tuple[NodeState, Ms]:
         started_at = joined_at or process.joined_at or process.connected_at or process.started_at
         if slot.is_persistent:
-            return "unheld", started_at
+            return "orphaned", started_at
         died_at = dead_since(process, slot, owns_ephemerals=slot.is_present or (owns_ephemerals and process.is_node))
         if died_at is not None:
             return "dead", died_at
         if process.exited_at is not None:
-            return "silent", process.exited_at
+            return "unresponsive", process.exited_at
         if process.paused_at is not None:
             return "paused", process.paused_at
         if slot.is_present:
             participant = self.participants.get(slot.path)
             if participant is not None:
-                return ("silent", participant.since) if participant.state == "silent" else ("alive", started_at)
+                return (
+                    ("unresponsive", participant.since)
+                    if participant.state == "unresponsive"
+                    else ("alive", started_at)
+                )
             if (
                 self._sessions.has_quorum
                 and session_info.last_seen_at is not None
                 and timeout_ms
                 and session_info.silence_ms > timeout_ms * 2 / 3
             ):
-                return "silent", session_info.last_seen_at
+                return "unresponsive", session_info.last_seen_at
             return "alive", started_at
         if slot.departed_at is None or _has_restarted(process, slot):
             return "starting", process.started_at or started_at
@@ -278,11 +284,11 @@ _SESSION_END_LABELS = {
 
 
 def _format_cause(process: Process, slot: Slot, state: NodeState, link: str, participant: Phone | None) -> str:
-    if state not in ("dead", "silent"):
+    if state not in ("dead", "unresponsive"):
         return ""
     if process.exited_at is not None:
         return process.exit_description
-    if state == "silent":
+    if state == "unresponsive":
         if participant is not None:
             return participant.reason
         return link if link.endswith(("off", "way")) else "unresponsive"
@@ -294,7 +300,7 @@ def _format_cause(process: Process, slot: Slot, state: NodeState, link: str, par
     if session_end is None:
         return "znode deleted"
     if isinstance(session_end.cause, (ev.ProcessPaused, ev.LinkPartitioned)):
-        return "paused too long" if isinstance(session_end.cause, ev.ProcessPaused) else "cut off too long"
+        return "paused too long" if isinstance(session_end.cause, ev.ProcessPaused) else "partitioned too long"
     return _SESSION_END_LABELS[session_end_cause(session_end)]
 
 
@@ -321,7 +327,7 @@ def _available_actions(process: Process, state: NodeState) -> list[str]:
 
 
 def _unresponsive_paths(participants: dict[Path, Phone]) -> set[Path]:
-    return {path for path, participant in participants.items() if participant.state == "silent"}
+    return {path for path, participant in participants.items() if participant.state == "unresponsive"}
 
 
 _MAX_OTHER_GROUPS = 16

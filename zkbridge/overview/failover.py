@@ -14,7 +14,7 @@ _FAILOVER_CAUSES: dict[type[Event], FailureCause] = {
     ev.ProcessExited: "killed",
     ev.ProcessStopping: "stopped",
     ev.ProcessPaused: "paused",
-    ev.LinkPartitioned: "cut off",
+    ev.LinkPartitioned: "partitioned",
     ev.ExpiryRequested: "ended",
 }
 

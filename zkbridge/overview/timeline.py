@@ -87,11 +87,11 @@ class SpanTracker:
             was_alive = (subject, "alive") in self._open
             self._end(event, subject, "alive", "paused", "leading")
             if was_alive and not (isinstance(event.cause, ev.ProcessStopping)):
-                self._begin(event, subject, "silent")
+                self._begin(event, subject, "unresponsive")
         elif isinstance(event, ev.ProcessPaused):
             self._begin(event, subject, "paused")
         elif isinstance(event, (ev.ProcessResumed, ev.SessionEnded)):
-            self._end(event, subject, "paused", "silent")
+            self._end(event, subject, "paused", "unresponsive")
         elif isinstance(event, (ev.MemberJoined, ev.JoinReported)):
             self._begin(event, subject, "alive", group)
         elif isinstance(event, ev.EphemeralDeleted):

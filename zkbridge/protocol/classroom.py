@@ -17,7 +17,7 @@ DepartureReason = Literal["", "left", "crashed", "asleep", "lost", "dismissed"]
 class Phone(Message, frozen=True):
     """A participant in the classroom's election."""
 
-    state: Literal["in", "silent", "gone"]
+    state: Literal["in", "unresponsive", "gone"]
     """``in``: it has a znode and a live session. ``unresponsive``: it still has a znode, but its session sends no pings
     and will expire. ``gone``: its znode was deleted.
     """

@@ -99,7 +99,7 @@ class ZnodeContents(Message, frozen=True):
     exists: bool
     kind: ZnodeKind = "persistent"
     sequential: bool = False
-    locked: bool = False
+    unreadable: bool = False
     data: bytes = b""
     stat: Stat | None = None
     acl: list[AclEntry] | None = None
@@ -127,7 +127,7 @@ class IdentityChild(Message, frozen=True):
     """A child, and whether the identity is denied read access to it."""
 
     name: str
-    locked: bool = False
+    unreadable: bool = False
 
 
 class IdentityReadResult(Message, frozen=True):
@@ -175,7 +175,7 @@ class WriteBaseline(Message, frozen=True):
     """The session timeout in ms."""
     at: Ms
     stat: Stat | None = None
-    above: Path = ""
+    ancestor: Path = ""
     parent: Stat | None = None
 
 
@@ -197,7 +197,7 @@ class WriteOutcome(Message, frozen=True):
     """
 
     verdict: Literal["applied", "not-applied", "undetermined"]
-    words: str
+    message: str
     """An explanation for the user."""
 
 
@@ -219,7 +219,7 @@ class SubtreeCount(Message, frozen=True):
     znodes: int = 0
     bytes: int = 0
     ephemerals: int = 0
-    locked: int = 0
+    unreadable: int = 0
     """The number of znodes that the bridge cannot read."""
     largest: int = 0
     """The size of the largest value in bytes."""
@@ -292,11 +292,11 @@ class SubtreeEntry(Message, frozen=True):
     ttl: int = 0
     data: bytes | None = None
     acl: list[AclEntry] | None = None
-    locked: bool = False
+    unreadable: bool = False
     unlisted: int = 0
     sequence_counter: int = 0
     """The number of its next sequential child, or 0 if that is unknown."""
-    unseen: MissingDataReason = ""
+    missing_reason: MissingDataReason = ""
     """Why a znode from the history is ``unreadable``."""
 
 

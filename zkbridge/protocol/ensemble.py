@@ -17,7 +17,7 @@ SERVING_ROLES = VOTING_ROLES | {"observing"}
 NOT_SERVING_ROLES: frozenset[Role] = frozenset({"looking", "read-only"})
 """Roles in which a server is running, but outside the quorum."""
 
-Contact = Literal["answers", "lost", "never"]
+Contact = Literal["responding", "lost", "never"]
 
 ProcessState = Literal["running", "stopped", "killed", "exited", "paused"]
 
@@ -37,7 +37,7 @@ class Server(Message, frozen=True):
     since: Ms
     """When it was first seen in this role."""
     voter: bool = True
-    decisive: bool = False
+    quorum_critical: bool = False
     """Whether the quorum is lost if this server alone fails."""
     group: str = ""
     """The ID of its group in a hierarchical quorum."""
@@ -45,7 +45,7 @@ class Server(Message, frozen=True):
     """The weight of its vote in the group."""
     version: str = ""
     zxid: Hex = ""
-    behind: int | None = None
+    lag: int | None = None
     """Transactions behind the leader. If its zxid is from an earlier epoch, the lag is known only if that zxid was the
     last one of the epoch on another server.
     """
@@ -61,7 +61,7 @@ class Server(Message, frozen=True):
     """Why it is down or unknown, or why a running server does not respond to Zooscope's probes."""
     guessed: bool = False
     """Whether ``address`` is a guess. If so, a missing response is no evidence of a failure."""
-    recent: float | None = None
+    recent_latency: float | None = None
     """The average request latency in ms between the last two ``mntr`` or ``monitor`` responses."""
     requests: int | None = None
     """The number of requests in that interval."""
@@ -73,7 +73,7 @@ class Server(Message, frozen=True):
     """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``remove``, ``wipe``."""
     since_or_earlier: bool = False
     """Whether it may have had this role before ``since``, because Zooscope did not see the change."""
-    contact: Contact = "answers"
+    contact: Contact = "responding"
     """Whether it responds to Zooscope, has stopped responding, or has never responded at its current address."""
 
 
@@ -327,7 +327,7 @@ class Preview(Message, frozen=True):
     quorum_after: Quorum
     message: str
     """A description, such as "4 voters, quorum of 3, fault tolerance stays at 1"."""
-    answers: dict[str, MemberStatus]
+    member_status: dict[str, MemberStatus]
     notes: list[str] = []
     """Side effects, such as a new election or a removed server that keeps running."""
     refused: Problem | None = None
@@ -349,5 +349,5 @@ class ResolveReconfigOutcome(Request, frozen=True):
     Fails with ``invalid-state`` while the change can still take effect.
     """
 
-    wanted: Reconfigure
+    request: Reconfigure
     at: Ms

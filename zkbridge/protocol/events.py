@@ -103,7 +103,7 @@ class TimelineEvent(Message, frozen=True):
     sources: Sources | None = None
 
 
-SpanKind = Literal["alive", "leading", "silent", "paused", "gap", "down"]
+SpanKind = Literal["alive", "leading", "unresponsive", "paused", "gap", "down"]
 
 
 class Span(Message, frozen=True):

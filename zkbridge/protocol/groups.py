@@ -145,7 +145,7 @@ class Groups(Message, frozen=True):
 
 # The ``diagram`` topic (or ``diagram?group=PATH``): an application's nodes, in fixed slots.
 
-NodeState = Literal["starting", "alive", "silent", "paused", "dead", "unheld"]
+NodeState = Literal["starting", "alive", "unresponsive", "paused", "dead", "orphaned"]
 
 
 class Fired(Message, frozen=True):
@@ -191,7 +191,7 @@ class Node(Message, frozen=True):
     znode: Path = ""
     """Its znode in the displayed group. For a dead node, its last one."""
     number: int | None = None
-    place: int | None = None
+    position: int | None = None
     """Its position in the election, where 1 is the leader. None if the order does not determine the leader, as with
     read locks or an explicit leader znode.
     """
@@ -210,7 +210,7 @@ class Node(Message, frozen=True):
     acknowledges: str = ""
     """The ID of the node that it considers the leader."""
     connection: Literal["", "connected", "suspended", "lost"] = ""
-    owns: list[Path] = []
+    ephemerals: list[Path] = []
     expires_at: Ms | None = None
     """When its session will expire, if it is unresponsive or paused."""
     expiry: Literal["", "server", "estimated"] = ""
@@ -231,7 +231,7 @@ class Node(Message, frozen=True):
     sources: Sources | None = None
 
 
-FailureCause = Literal["", "killed", "stopped", "paused", "cut off", "ended"]
+FailureCause = Literal["", "killed", "stopped", "paused", "partitioned", "ended"]
 
 
 class Failover(Message, frozen=True):

@@ -44,8 +44,8 @@ FIELDS: dict[type[Message], str] = {
         "servers quorum leader epoch tick missing processes answered lost_since unidentified_outside foreign"
     ),
     ensemble.Server: (
-        "id address role since voter decisive group weight version zxid behind latency connections outstanding znodes"
-        " process pid reason guessed recent requests link link_since actions since_or_earlier contact"
+        "id address role since voter quorum_critical group weight version zxid lag latency connections outstanding"
+        " znodes process pid reason guessed recent_latency requests link link_since actions since_or_earlier contact"
     ),
     ensemble.Quorum: (
         "size required up fault_tolerance has_quorum message unit uncertain unknown lower_bound membership_known"
@@ -71,7 +71,7 @@ FIELDS: dict[type[Message], str] = {
     ),
     sessions.Session: (
         "id name node client server connected timeout requested_timeout last_seen_at expires_at expiry requests"
-        " watches owned owns role_count roles own since"
+        " watches ephemeral_count ephemerals role_count roles own since"
     ),
     sessions.GroupRole: "group kind path leads znodes",
     sessions.EndedSession: "id at name client cause user",
@@ -91,8 +91,8 @@ FIELDS: dict[type[Message], str] = {
     ),
     groups.Node: (
         "id name slot numeral state since joined_at session timeout requested_timeout server last_seen_at group znode "
-        "number place leads leads_since watches traced elected_at acknowledges connection owns expires_at expiry "
-        "cause ended_at detection_ms fired link pid lab actions"
+        "number position leads leads_since watches traced elected_at acknowledges connection ephemerals "
+        "expires_at expiry cause ended_at detection_ms fired link pid lab actions"
     ),
     groups.Fired: "on path at",
     groups.Failover: "at before after detection_ms election_ms cause",
@@ -308,14 +308,14 @@ class TopicExporter:
     def _export_node(self, node: Json) -> bool:
         if not self._has_allowed_sources(node):
             node["name"] = f"session {node['id']}"
-        node["owns"] = [path for path in node.get("owns", ()) if self._is_allowed_path(path)]
+        node["ephemerals"] = [path for path in node.get("ephemerals", ()) if self._is_allowed_path(path)]
         return self._has_allowed_source_paths(node)
 
     def _export_session(self, session: Json) -> bool:
         if not self._has_allowed_sources(session):
             _remove(session, "name")
-        if "owns" in session:
-            session["owns"] = [path for path in session["owns"] if self._is_allowed_path(path)]
+        if "ephemerals" in session:
+            session["ephemerals"] = [path for path in session["ephemerals"] if self._is_allowed_path(path)]
         return True
 
     def _export_alerts(self, topic: Json) -> bool:

@@ -7,8 +7,8 @@ from typing import Literal
 from zkbridge.protocol.base import Hex, Message, Ms, Path, Request
 
 StepState = Literal["running", "done", "failed"]
-RunState = Literal["running", "holding", "resetting", "passed", "failed", "cancelled"]
-RunOutcome = Literal["passed", "failed", "cancelled"]
+RunState = Literal["running", "holding", "resetting", "passed", "failed", "canceled"]
+RunOutcome = Literal["passed", "failed", "canceled"]
 
 
 class RunScenario(Request, frozen=True):

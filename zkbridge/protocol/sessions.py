@@ -56,8 +56,8 @@ class Session(Message, frozen=True):
     """Its number of watches at `Sessions.watches_counted_at`. Absent if its server did not respond, or if the session
     is newer.
     """
-    owned: int = 0
-    owns: list[Path] = []
+    ephemeral_count: int = 0
+    ephemerals: list[Path] = []
     """Its first three ephemeral znodes."""
     role_count: int = 0
     roles: list[GroupRole] = []
@@ -148,16 +148,16 @@ class ExpiryPreview(Message, frozen=True):
     id: Hex
     exists: bool
     session: Session | None = None
-    owns: list[Path] = []
+    ephemerals: list[Path] = []
     """Its first 200 ephemeral znodes."""
-    losses: list[GroupImpact] = []
+    impacts: list[GroupImpact] = []
     """The first 50 groups that would change."""
-    groups: int = 0
+    group_count: int = 0
     """How many groups would change."""
     warnings: list[str] = []
     refusal: Problem | None = None
     """Why the session cannot be expired."""
-    mark: str = ""
+    fingerprint: str = ""
     """Identifies the previewed state: the newest of up to 5,000 ephemerals, and the groups that the session leads."""
     close_bytes: int = 0
     """The size of the transaction that closes the session."""
@@ -180,9 +180,9 @@ class ExpireSession(Request, frozen=True):
     """
 
     id: Hex
-    owned: int | None = None
-    mark: str = ""
-    spared: list[Path] = []
+    ephemeral_count: int | None = None
+    fingerprint: str = ""
+    protected_paths: list[Path] = []
     by: str = ""
     """The requesting user. The bridge sets this."""
 
@@ -195,7 +195,7 @@ class ExpiredSession(Message, frozen=True):
     """The host:port of the server that closed it."""
     duration_ms: float
     """The time from connecting to the server until its acknowledgement."""
-    owned: int
+    ephemeral_count: int
     """The number of ephemeral znodes that were deleted."""
     name: str = ""
     """The session's display name."""
@@ -210,7 +210,7 @@ class ResolveExpiryOutcome(Request, frozen=True):
 
     id: Hex
     at: Ms
-    owned: int = 0
+    ephemeral_count: int = 0
 
 
 # The ``watches.read`` command, which lists the watches on all servers once.

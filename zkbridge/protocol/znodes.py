@@ -41,7 +41,7 @@ class Row(Message, frozen=True):
     changed_at: Ms | None = None
     """When Zooscope last saw it change."""
     change: Literal["", "created", "data", "children"] = ""
-    locked: bool = False
+    unreadable: bool = False
     """Whether its ACL denies Zooscope read access."""
     redacted: bool = False
     """Whether the configuration redacts its data."""
@@ -106,7 +106,7 @@ class Znode(Message, frozen=True):
     exists: bool
     kind: ReportedZnodeKind = "persistent"
     sequential: bool = False
-    locked: bool = False
+    unreadable: bool = False
     redacted: bool = False
     """Whether the configuration redacts its data."""
     data: str = ""

@@ -63,7 +63,7 @@ class Channel:
             self.unsubscribe(topic, hub)
 
     async def run(self) -> None:
-        """Ends only when it is cancelled."""
+        """Ends only when it is canceled."""
         failing = False
         try:
             while True:

@@ -122,7 +122,7 @@ class SessionExpiryCommands:
         exists = self._exists(session)
         coverage = self._registry.coverage
         is_settled = self._client.clock() - request.at >= CLOSE_SETTLE_MS
-        if not exists and (request.owned or coverage == "all"):
+        if not exists and (request.ephemeral_count or coverage == "all"):
             return WriteOutcome(
                 "applied", "The session no longer exists. Either this request expired it, or it ended independently."
             )
@@ -172,7 +172,9 @@ class SessionExpiryCommands:
                 "invalid-state", "Another request is already expiring this session.", "Check whether it still exists."
             )
         ephemeral_paths = self._tree.owners.get(session, ())
-        protected_path = next((path for path in ephemeral_paths if prefixes.is_covered(request.spared, path)), "")
+        protected_path = next(
+            (path for path in ephemeral_paths if prefixes.is_covered(request.protected_paths, path)), ""
+        )
         if protected_path:
             raise CommandError(
                 "protected",
@@ -180,7 +182,9 @@ class SessionExpiryCommands:
                 "Use ZooKeeper's own tools.",
             )
         change_description = (
-            describe_fingerprint_change(request.mark, preview.mark) if request.mark and preview.exists else ""
+            describe_fingerprint_change(request.fingerprint, preview.fingerprint)
+            if request.fingerprint and preview.exists
+            else ""
         )
         if change_description:
             raise CommandError(
@@ -188,11 +192,11 @@ class SessionExpiryCommands:
                 f"{change_description}. The session was not expired.",
                 "Review the session and try again.",
             )
-        if request.owned is not None and len(ephemeral_paths) > request.owned:
+        if request.ephemeral_count is not None and len(ephemeral_paths) > request.ephemeral_count:
             raise CommandError(
                 "invalid-state",
-                f"The session now owns {len(ephemeral_paths):,} ephemeral znodes, up from {request.owned:,} in the "
-                "preview. It was not expired.",
+                f"The session now owns {len(ephemeral_paths):,} ephemeral znodes, up from {request.ephemeral_count:,} "
+                "in the preview. It was not expired.",
                 "Review the session and try again.",
             )
 

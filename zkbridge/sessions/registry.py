@@ -372,7 +372,7 @@ MAX_FINGERPRINT_EPHEMERALS = 5_000
 
 GROUP_COUNT_WARNING_THRESHOLD = 3
 
-ORDERS = ("name", "server", "client", "requests", "watches", "owned", "expires", "timeout", "newest", "id")
+ORDERS = ("name", "server", "client", "requests", "watches", "ephemeral_count", "expires", "timeout", "newest", "id")
 FILTERS = ("all", "unconnected", "owning", "members")
 
 OWN_SESSION_PROBLEM = Problem(
@@ -400,7 +400,7 @@ class SessionRow(msgspec.Struct, frozen=True):
     tracked: TrackedSession
     name: str
     node: str
-    owned: int
+    ephemeral_count: int
     roles: list[GroupRole]
     watches: int | None = None
 
@@ -510,7 +510,7 @@ class SessionTopics:
             len(matches),
             len(rows),
             sum(row.tracked.connected is False for row in rows),
-            sum(row.owned for row in rows),
+            sum(row.ephemeral_count for row in rows),
             self._build_ended(),
             registry.has_quorum,
             registry.lists_connections,
@@ -608,8 +608,8 @@ class SessionTopics:
             expiry="" if tracked.expires_at is None else "server" if tracked.is_expiry_exact else "estimated",
             requests=tracked.requests,
             watches=row.watches,
-            owned=row.owned,
-            owns=sorted(owned)[:MAX_LISTED_EPHEMERALS]
+            ephemeral_count=row.ephemeral_count,
+            ephemerals=sorted(owned)[:MAX_LISTED_EPHEMERALS]
             if len(owned) <= 1_000
             else list(islice(owned, MAX_LISTED_EPHEMERALS)),
             role_count=len(row.roles),
@@ -660,7 +660,7 @@ def parse_session_parameter(topic: Topic) -> str:
 def _matches_filter(row: SessionRow, show: str) -> bool:
     if show == "unconnected":
         return row.tracked.connected is False
-    return show == "all" or bool(row.owned if show == "owning" else row.roles)
+    return show == "all" or bool(row.ephemeral_count if show == "owning" else row.roles)
 
 
 _SORT_KEYS: dict[str, Callable[[SessionRow], Any]] = {
@@ -669,7 +669,7 @@ _SORT_KEYS: dict[str, Callable[[SessionRow], Any]] = {
     "client": lambda row: (not row.tracked.client, _natural_sort_key(row.tracked.client)),
     "requests": lambda row: (row.tracked.requests is None, -(row.tracked.requests or 0)),
     "watches": lambda row: (row.watches is None, -(row.watches or 0)),
-    "owned": lambda row: -row.owned,
+    "ephemeral_count": lambda row: -row.ephemeral_count,
     "expires": lambda row: (row.tracked.expires_at is None, row.tracked.expires_at or 0),
     "timeout": lambda row: row.tracked.timeout,
     "newest": lambda row: -(row.tracked.since or 0),

@@ -275,7 +275,7 @@ class ChildrenTopic:
                 is_leader=child == leader,
                 changed_at=highlight[0] if highlight else None,
                 change=highlight[1] if highlight else "",  # type: ignore[arg-type]
-                locked=znode.is_unreadable,
+                unreadable=znode.is_unreadable,
             )
         names = [name for name in names if name in rows]
         return Children(path, True, total, requested.offset, names, rows, deleted, unlisted)

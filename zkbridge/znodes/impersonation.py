@@ -82,7 +82,7 @@ class ImpersonationCommand:
             default=None,
         )
         granted, possibly_granted = granted_permissions(acl or [], digest, identities)
-        can_read = identity_view.exists and not (identity_view.locked or identity_view.redacted)
+        can_read = identity_view.exists and not (identity_view.unreadable or identity_view.redacted)
         verdict = check_password(acl or [], digest, identities, can_read)
         if verdict == "right":
             granted = _sort_permissions(granted + possibly_granted)

@@ -45,7 +45,7 @@ class CurrentState(msgspec.Struct, frozen=True):
         znode: The target of the write, with its full data.
         acl: The ACL of the target.
         parent: The parent of the target.
-        ancestor: The nearest ancestor that existed when the mark was taken (``Mark.above``).
+        ancestor: The nearest ancestor that existed when the mark was taken (``WriteBaseline.ancestor``).
         sequential_znodes: For a sequential create, the znode at each of the `candidate_paths`.
     """
 
@@ -100,7 +100,7 @@ def count_siblings_created(path: Path, mark: WriteBaseline, current: CurrentStat
             path, mark, current.parent
         )
     if (
-        mark.above == parent_of(path)
+        mark.ancestor == parent_of(path)
         or current.ancestor is None
         or mark.parent is None
         or not _is_same_znode(current.ancestor, mark.parent)
@@ -265,7 +265,7 @@ def _is_same_znode(znode: Znode, stat: Stat) -> bool:
 
 def _first_sequence_number(path: Path, mark: WriteBaseline, parent: Znode) -> int:
     """Return the lowest sequence number that ``parent`` can have assigned since the mark."""
-    if mark.parent is None or mark.above != parent_of(path) or not _is_same_znode(parent, mark.parent):
+    if mark.parent is None or mark.ancestor != parent_of(path) or not _is_same_znode(parent, mark.parent):
         return 0
     return next_sequence_number(mark.parent.cversion, mark.parent.children)
 
@@ -346,7 +346,7 @@ class WriteOutcomeCommand:
 
     async def _read_current_state(self, change: Change, mark: WriteBaseline) -> CurrentState:
         parent = self._absolute(parent_of(change.path))
-        ancestor = self._absolute(mark.above or "/")
+        ancestor = self._absolute(mark.ancestor or "/")
         requests: list[ZooKeeperRequest] = [ExistsRequest(parent), ExistsRequest(ancestor)]
         if isinstance(change, CreateZnode) and change.sequential:
             stats = [_parse_stat(reply) for reply in await self._synced_read(*requests)]

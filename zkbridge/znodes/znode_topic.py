@@ -36,7 +36,7 @@ def build_znode(
         return Znode(
             path,
             True,
-            locked=True,
+            unreadable=True,
             sequential=get_sequence_number(name_of(path)) is not None,
             summary="This znode exists, but Zooscope has no read access to it.",
         )

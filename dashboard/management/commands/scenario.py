@@ -61,7 +61,7 @@ class Command(ZooscopeCommand):
                 outcomes += asyncio.run(_cancel_on_signal(run_scenarios(socket, names, terminal, hold=hold)))
             else:
                 outcomes += self._run_in_temporary_lab(servers, names, terminal, hold)
-            if any(outcome.state == "cancelled" for outcome in outcomes):
+            if any(outcome.state == "canceled" for outcome in outcomes):
                 break
         if len(scenarios) > 1:
             terminal.print_line()

@@ -68,7 +68,7 @@ function checkWords({ checked = 0, mismatches = 0, last_mismatch_at: last }: Ove
 
 function summary(view: View): TemplateResult {
   const stage = view.stage;
-  const nodes = Object.values(stage?.nodes ?? {}).filter((node) => node.state !== "dead" && node.state !== "unheld");
+  const nodes = Object.values(stage?.nodes ?? {}).filter((node) => node.state !== "dead" && node.state !== "orphaned");
   const leader = stage?.leader ? stage.nodes[stage.leader] : undefined;
   const next = stage?.next ? stage.nodes[stage.next] : undefined;
   const name = (id: string, words: string) => html`<button class="name" @click=${() => view.send({ want: "select", what: { kind: "node", id } })}>${visible(words)}</button>`;

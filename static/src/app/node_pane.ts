@@ -59,8 +59,8 @@ function facts(view: View, node: Node, stage: Diagram): TemplateResult {
       : nothing}
     ${alive && node.server ? fact(node.state === "alive" ? "Connected" : "Session on", connected(view, node)) : nothing}
     ${node.link ? fact("Network", html`<b class="broken-link">${node.link}</b>`) : nothing}
-    ${node.owns?.length
-      ? fact("Ephemerals", html`${node.owns.slice(0, 8).map((path) => znode(view, path, glyphId("ephemeral", sequence(path) !== null)))}${more(node.owns.length - 8)}`)
+    ${node.ephemerals?.length
+      ? fact("Ephemerals", html`${node.ephemerals.slice(0, 8).map((path) => znode(view, path, glyphId("ephemeral", sequence(path) !== null)))}${more(node.ephemerals.length - 8)}`)
       : nothing}
     ${watched.length ? fact("Watches", watched.map((path) => znode(view, path, "i-bolt"))) : watchesUnknown(node) ? fact("Watches", unknownWatches(view)) : nothing}
     ${node.problem ? fact("Recipe error", html`<b class="broken-link">${visible(node.problem)}</b>`) : nothing}

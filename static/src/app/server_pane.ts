@@ -41,7 +41,7 @@ export function serverPane(view: View, id: string): TemplateResult {
       ${fact("Process", server.pid && server.process === "running" ? String(server.pid) : server.process ? server.process : undefined)}
       ${fact("Network", server.link ? html`<b class="broken-link">${server.link === "slow" ? "slow" : server.link} ${server.link === "slow" ? "links with" : "from"} the other servers</b>` : undefined)}
     </dl>
-    ${server.decisive && voters(ensemble) > 1 ? html`<p class="aside">If it fails, the quorum is lost.</p>` : nothing}
+    ${server.quorum_critical && voters(ensemble) > 1 ? html`<p class="aside">If it fails, the quorum is lost.</p>` : nothing}
     ${lacksOf(detail).map((lack) => html`<p class="aside">Missing metrics: ${visible(lack.reason)}.${lack.setting ? ` Requires ${visible(lack.setting)}.` : ""}</p>`)}
     ${actions(view, server, ensemble)}
   `;
@@ -66,7 +66,7 @@ function latency(server: Server, detail: ServerDetail | undefined): string | und
   const { latency_min: least, latency_max: most } = detail ?? {};
   const whole = `${round(server.latency)} ms on average since it started serving${least === undefined || most === undefined ? "" : `, ${Number(round(least))} to ${Number(round(most))}`}`;
   if (server.requests === undefined) return whole;
-  return `${server.recent === undefined ? "no recent requests" : `${round(server.recent)} ms recently, over ${plural(server.requests, "request")}`}; ${whole}`;
+  return `${server.recent_latency === undefined ? "no recent requests" : `${round(server.recent_latency)} ms recently, over ${plural(server.requests, "request")}`}; ${whole}`;
 }
 
 const fact = (name: string, value: unknown) =>
@@ -76,7 +76,7 @@ const fact = (name: string, value: unknown) =>
         <dd>${value}</dd>`;
 
 const lag = (server: Server) =>
-  server.behind === undefined || server.role === "leading" ? nothing : html`, ${server.behind === 0 ? "up to date" : `${count(server.behind)} behind`}`;
+  server.lag === undefined || server.role === "leading" ? nothing : html`, ${server.lag === 0 ? "up to date" : `${count(server.lag)} behind`}`;
 
 const round = (ms: number) => (ms < 10 ? ms.toFixed(1) : Math.round(ms).toString());
 

@@ -97,7 +97,7 @@ export function figure(value: Classroom, now: number, { narrow, own, marks }: { 
 function words({ leader, phones = {} }: Classroom, name: string, place?: number): string {
   const { state } = phones[name]!;
   if (state === "gone") return "gone";
-  return `${place ? ordinal(place) : "in line"}${name === leader ? ", leader" : ""}${state === "silent" ? ", silent" : ""}`;
+  return `${place ? ordinal(place) : "in line"}${name === leader ? ", leader" : ""}${state === "unresponsive" ? ", unresponsive" : ""}`;
 }
 
 /** True of all of them, or not said. */
@@ -111,7 +111,7 @@ function otherWords({ phones = {}, question }: Classroom, others: readonly strin
 function large(value: Classroom, name: string, slot: number, { place, own, mark }: { place: number | undefined; own: boolean; mark: number | undefined }): SVGTemplateResult {
   const phone = value.phones![name]!;
   const leads = name === value.leader;
-  const kind = phone.state === "gone" ? "is-gone" : phone.state === "silent" ? "is-silent" : leads ? "is-leader" : "";
+  const kind = phone.state === "gone" ? "is-gone" : phone.state === "unresponsive" ? "is-unresponsive" : leads ? "is-leader" : "";
   return svg`<g class="large ${kind} ${own ? "is-own" : ""}" style=${styles({ transform: `translate(${at(slot)}px, ${DISCS}px)` })}>
     ${
       phone.state === "gone"
@@ -120,7 +120,7 @@ function large(value: Classroom, name: string, slot: number, { place, own, mark 
           <circle class="disc" r=${DISC}></circle><text class="place" y="11">${place ? ordinal(place) : nothing}</text>`
     }
     <text class="name" y="64">${name}${own ? " (you)" : nothing}</text>
-    <text class="znode" y="87">${phone.state === "silent" ? "silent" : znodeOf(phone)}</text>
+    <text class="znode" y="87">${phone.state === "unresponsive" ? "unresponsive" : znodeOf(phone)}</text>
     ${mark ? svg`<g class="mark" transform=${phone.state === "gone" ? "translate(30 -32)" : "translate(32 30)"}><circle r="13"></circle><text y="6">${mark}</text></g>` : nothing}
   </g>`;
 }

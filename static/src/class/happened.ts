@@ -38,7 +38,7 @@ export function happened(value: Classroom, now: number): Happened {
   const none = new Map<string, number>();
   if (value.unreachable) return { sentence: say`The phones cannot reach any server, so there is no leader.`, marks: none, at: now, open: true };
   const line = lineOf(value);
-  const silent = line.filter((name) => phones[name]!.state === "silent" && phones[name]!.since > (last?.at ?? 0)).sort((a, b) => phones[b]!.since - phones[a]!.since);
+  const silent = line.filter((name) => phones[name]!.state === "unresponsive" && phones[name]!.since > (last?.at ?? 0)).sort((a, b) => phones[b]!.since - phones[a]!.since);
   if (silent[0]) {
     const many = silent.length >= MANY;
     const sentence = many ? manySilent(value, line, silent.length) : fellSilent(value, silent[0], phones[silent[0]]!);

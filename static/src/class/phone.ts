@@ -61,7 +61,7 @@ function content(view: PhoneView, mine: Place | null): TemplateResult {
       ${value.admission === "closed" && !name ? nothing : join(view, "Join")}`;
   }
   const result = question ? phoneResult({ question, answer: view.answer }) : nothing;
-  if (mine.phone.state === "silent") return html`${silent(view, value, mine)}${result}`;
+  if (mine.phone.state === "unresponsive") return html`${silent(view, value, mine)}${result}`;
   if (mine.phone.state === "gone") return html`${gone(view, value, mine)}${result}`;
   return html`${mine.leads ? leading(value, mine, name) : waiting(view, value, mine)}${result}${buttons(view)}`;
 }
@@ -73,7 +73,7 @@ function title(words: string, more: unknown): TemplateResult {
 
 function waiting(view: PhoneView, value: Classroom, mine: Place): TemplateResult {
   const { phone, ahead, place } = mine;
-  const asleep = value.phones?.[ahead]?.state === "silent";
+  const asleep = value.phones?.[ahead]?.state === "unresponsive";
   return html`<h1>You are ${view.name}, <span class="nw">${ordinal(place + 1)} in line</span></h1>
     <p class="say">
       Your znode is <b>${znodeOf(phone)}</b>.
@@ -166,7 +166,7 @@ function button(view: PhoneView, what: Act, label: string, more: string): Templa
 function picture(value: Classroom, { place, ahead, behind }: Place): TemplateResult {
   const arrow = (from: number, to: number) => svg`<path class="arc" d="M${from} 62C${from - 6} 28 ${to + 20} 28 ${to + 15} 56"></path><path class="tip" d="M${to + 14} 62L${to + 9} 50L${to + 21} 51Z"></path>`;
   const disc = (x: number, at: number, name: string) => {
-    const state = value.phones?.[name]?.state === "silent" ? "is-silent" : value.leader === name ? "is-leader" : "";
+    const state = value.phones?.[name]?.state === "unresponsive" ? "is-unresponsive" : value.leader === name ? "is-leader" : "";
     return svg`<g class=${state}><circle cx=${x} cy="92" r="25"></circle><text class="at" x=${x} y="99">${ordinal(at + 1)}</text><text x=${x} y="140">${name}</text></g>`;
   };
   return html`<svg class="phone-line" viewBox="0 0 350 150" aria-hidden="true">

@@ -43,11 +43,11 @@ export function withoutAnswers<Shown extends View>(view: Shown): Shown {
   return {
     ...view,
     story: null,
-    stage: stage && { ...stage, next: "", nodes: each(stage.nodes, ({ place: _, ...node }) => node) },
+    stage: stage && { ...stage, next: "", nodes: each(stage.nodes, ({ position: _, ...node }) => node) },
     ensemble: ensemble && {
       ...ensemble,
       quorum: { ...ensemble.quorum, membership_known: false, message: quorumWithoutThreshold(ensemble.quorum) },
-      servers: each(ensemble.servers, (server) => ({ ...server, decisive: false })),
+      servers: each(ensemble.servers, (server) => ({ ...server, quorum_critical: false })),
     },
   };
 }

@@ -186,13 +186,13 @@ export function stopNodeWords(node: Node, stage: Diagram): string {
 }
 
 function after(node: Node, stage: Diagram): string {
-  if (node.leads && !node.place) return "It is the leader.";
+  if (node.leads && !node.position) return "It is the leader.";
   if (node.leads) {
     const next = stage.next ? stage.nodes[stage.next] : undefined;
     return next ? `It is the leader. ${next.name} is next in line and will take over.` : "It is the leader and has no successor.";
   }
-  if (!node.place) return "";
-  return `It is ${ordinal(node.place)} in line. The leader does not change.`;
+  if (!node.position) return "";
+  return `It is ${ordinal(node.position)} in line. The leader does not change.`;
 }
 
 /** What ending or pausing a server does to the quorum. */
@@ -246,7 +246,7 @@ function withoutOfGroups(server: Server, ensemble: Ensemble, method: string): Qu
   const { up, has_quorum: held } = ensemble.quorum;
   const name = `server ${server.id}`;
   if (!held) return { up, lost: true, words: `${noQuorum(ensemble)}: the ensemble ${ensemble.quorum.message}.` };
-  if (server.decisive)
+  if (server.quorum_critical)
     return { up, lost: true, words: `${doing} ${name} would lose the quorum: the other servers do not have enough votes. Until it is ${method === "server.pause" ? "resumed" : "started again"} nothing can be written and no session can expire.` };
   return { up, lost: false, words: `${doing} ${name} keeps the quorum: the other servers have enough votes.` };
 }
@@ -296,7 +296,7 @@ export function placeWords(node: Node): string {
   if (node.state === "dead") return "down";
   if (node.state === "starting") return "starting";
   if (node.leads) return "leader";
-  return node.place ? `${ordinal(node.place)} in line` : node.znode ? "member" : "not a candidate";
+  return node.position ? `${ordinal(node.position)} in line` : node.znode ? "member" : "not a candidate";
 }
 
 /** One to three sentences on what the tree says of it. */
@@ -307,12 +307,12 @@ export function situation(node: Node, stage: Diagram, now: number): Said[] {
   if (node.state === "starting") return [me, " is starting. It has no session yet."];
   const said: Said[] = [];
   if (node.state === "paused") said.push(me, " is paused. It cannot send or receive anything. ", ...left(node, stage, now));
-  else if (node.state === "silent")
+  else if (node.state === "unresponsive")
     said.push(me, node.ended_at !== undefined ? " has exited, but its session is still alive. " : " is unresponsive. ", ...left(node, stage, now));
   if (node.leads) {
     const next = stage.next ? name(stage.next) : null;
     const dying = node.state !== "alive";
-    if (!node.place) {
+    if (!node.position) {
       said.push(dying ? "According to the tree it still leads." : "It leads.");
       return said;
     }
@@ -320,12 +320,12 @@ export function situation(node: Node, stage: Diagram, now: number): Said[] {
     said.push(...(next ? [dying ? "When its znode is deleted, " : "If it fails, ", next, " leads."] : ["It has no successor."]));
     return said;
   }
-  if (!node.place && !node.znode) return [...said, "It is not a candidate, so it cannot lead."];
-  const place = node.place ?? 0;
-  const ahead = place > 1 ? Object.values(stage.nodes).find((one) => one.place === place - 1) : undefined;
+  if (!node.position && !node.znode) return [...said, "It is not a candidate, so it cannot lead."];
+  const place = node.position ?? 0;
+  const ahead = place > 1 ? Object.values(stage.nodes).find((one) => one.position === place - 1) : undefined;
   said.push(...watching(node, stage, ahead));
   if (!ahead) return said;
-  const fate = ahead.state === "paused" || ahead.state === "silent" ? " expires, " : " fails, ";
+  const fate = ahead.state === "paused" || ahead.state === "unresponsive" ? " expires, " : " fails, ";
   said.push(" If ", name(ahead.id), fate, me, place === 2 ? " leads." : ` moves up to ${ordinal(place - 1)}.`);
   if (place === 3 && stage.leader && stage.leader !== ahead.id) said.push(" If ", name(stage.leader), " then fails, ", me, " leads.");
   return said;
@@ -343,7 +343,7 @@ function watching(node: Node, stage: Diagram, ahead: Node | undefined): Said[] {
 
 function condition(ahead: Node): string {
   if (ahead.state === "paused") return ", which is paused";
-  if (ahead.state === "silent") return ", which is unresponsive";
+  if (ahead.state === "unresponsive") return ", which is unresponsive";
   return ahead.leads ? ", the leader" : "";
 }
 

@@ -54,7 +54,7 @@ function owner(stage: Diagram, mark: Mark): Node | undefined {
   return (
     stage.nodes[mark.ref] ??
     nodes.find((one) => one.session !== undefined && one.session !== "" && one.session === mark.ref) ??
-    (path ? (nodes.find((one) => one.znode === path) ?? nodes.find((one) => one.owns?.includes(path))) : undefined)
+    (path ? (nodes.find((one) => one.znode === path) ?? nodes.find((one) => one.ephemerals?.includes(path))) : undefined)
   );
 }
 

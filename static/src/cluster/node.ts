@@ -242,8 +242,8 @@ function press(event: KeyboardEvent, then: () => void): void {
 function disc(d: NodeDrawing, r: number): SVGTemplateResult {
   const { node, now, stage } = d;
   const rest = sessionLeft(node, now);
-  const unheard = node.state === "paused" || node.state === "silent";
-  const sessionless = node.state === "starting" || node.state === "unheld";
+  const unheard = node.state === "paused" || node.state === "unresponsive";
+  const sessionless = node.state === "starting" || node.state === "orphaned";
   const part = sessionless || node.connection === "lost" ? 0 : rest ?? (unheard && !stage.leaderless ? 0 : 1);
   const thin = r < 30;
   const stroke = thin ? 3 : 4.5;

@@ -69,7 +69,7 @@ export function slabText(slab: Slab, now: number): { title: string; role: string
   const whole = !named && heading !== undefined;
   const [second, third] = serverLines(server, now);
   const size = slab.width < 160 ? 14 : 15;
-  const behind = (server.behind ?? 0) > 0;
+  const behind = (server.lag ?? 0) > 0;
   const tone = down ? "fail" : "";
   const pick = (choices: string[], bold: boolean): string => firstFit(choices, room, size, bold) || fit(choices[choices.length - 1] ?? "", room, size, bold);
   if (whole) return { title, role, roleBelow: false, size: heading, lines: [{ y: 42, text: pick(second, down), bold: down, tone }, { y: 60, text: pick(third, behind), bold: behind, tone: "" }] };
@@ -216,7 +216,7 @@ export interface SessionLine {
   end: Point;
   /** Where a numeral may stand on it, best first. */
   spots: Point[];
-  kind: "alive" | "silent" | "selected";
+  kind: "alive" | "unresponsive" | "selected";
   /** What became of the link below it, in words; '' while nothing did. */
   link: string;
 }
@@ -234,11 +234,11 @@ export function sessionLines(nodes: readonly Node[], feet: ReadonlyMap<string, P
       const x = from + ((to - from) * (i + 1)) / (here.length + 1);
       const end = { x: Math.round(x), y: slab.y - 1 };
       const rise = Math.max(14, (end.y - foot.y) * 0.52);
-      const silent = node.state === "silent" || node.state === "paused" || node.connection === "suspended" || node.connection === "lost";
+      const silent = node.state === "unresponsive" || node.state === "paused" || node.connection === "suspended" || node.connection === "lost";
       lines.push({
         node, end, path: `M${foot.x} ${foot.y}C${foot.x} ${foot.y + rise} ${end.x} ${end.y - rise} ${end.x} ${end.y}`,
         spots: [0.5, 0.38, 0.62, 0.26, 0.74].map((t) => ({ x: foot.x + (end.x - foot.x) * t * t * (3 - 2 * t), y: along(t, foot.y, foot.y + rise, end.y - rise, end.y) })),
-        kind: silent ? "silent" : node.id === selected ? "selected" : "alive", link: node.link ?? "",
+        kind: silent ? "unresponsive" : node.id === selected ? "selected" : "alive", link: node.link ?? "",
       });
     });
   }
@@ -262,7 +262,7 @@ export function drawSessions(lines: readonly SessionLine[], beats: boolean): SVG
   return svg`${repeat(lines, (one) => one.node.id, (one) => {
     const id = `session-${one.node.slot}`;
     return svg`<g class="session-line ${one.kind} ${one.link ? (one.link === "slow" ? "slow" : "broken") : ""}"><path id=${id} d=${one.path}></path><circle cx=${one.end.x} cy=${one.end.y} r="4.5"></circle>${
-      beats && one.kind !== "silent" && !one.link
+      beats && one.kind !== "unresponsive" && !one.link
         ? svg`<circle class="beat" r="3.4"><animateMotion dur="1.333s" begin=${`-${((one.node.slot * 0.31) % 1.333).toFixed(2)}s`} repeatCount="indefinite" calcMode="spline" keyTimes="0;1" keySplines=".3 0 .7 1"><mpath href=${`#${id}`}></mpath></animateMotion></circle>`
         : nothing
     }${one.link ? linkMark(one) : nothing}</g>`;

@@ -54,7 +54,7 @@ export function arrowWords(stage: Diagram, now = 0): string {
   if (!arrows.length) return unknown ? "watches unknown" : "";
   const since = stage.watches_listed_at ? `, as of ${age(now - stage.watches_listed_at)} ago` : "";
   if (unknown) return `each arrow is a watch${since}; other watches are unknown`;
-  if (arrows.every(({ node, watched }) => node.place !== undefined && watched.place === node.place - 1)) return `each node watches its predecessor${since}`;
+  if (arrows.every(({ node, watched }) => node.position !== undefined && watched.position === node.position - 1)) return `each node watches its predecessor${since}`;
   if (arrows.every(({ watched }) => watched.id === stage.leader)) return `all nodes watch the leader (herd effect)${since}`;
   return `each arrow is a watch${since}`;
 }
@@ -69,7 +69,7 @@ function lastGone(stage: Diagram, kind: Group["kind"], now: number): string {
 }
 
 /** A persistent znode is first in line. */
-function unheldWords(path: string, group: Group | undefined): string {
+function orphanedWords(path: string, group: Group | undefined): string {
   const { prefix, digits } = seqName(path);
   return `No ${group?.kind === "lock" ? "lock holder" : "leader"}: no session owns ${digits ? `${prefix}…${digits}` : prefix}, the lowest number.`;
 }
@@ -80,7 +80,7 @@ export function stageWords(stage: Diagram, group: Group | undefined, beside = fa
   if (!path) return "";
   if (group?.kind === "") return visible(group.reason ?? "");
   if (group?.kind === "membership" || group?.kind === "registry") return lastGone(stage, group.kind, now) || `Members of ${path}. This group has no leader.`;
-  if (stage.blocked_by) return unheldWords(stage.blocked_by, group);
+  if (stage.blocked_by) return orphanedWords(stage.blocked_by, group);
   const rule = group?.certain === false ? "A lock or an election. The lowest number wins" : group?.kind === "lock" ? "Lowest number holds the lock" : "Lowest number leads";
   const arrows = arrowWords(stage, now);
   if (group && (!group.line || groupWord(group) === group.layout)) return systemWords(stage, group);
@@ -291,7 +291,7 @@ function figure(view: View, size: Size): TemplateResult {
   const loads = loadsOf(working(view), stage);
   const lay = stageLayout(stage, ensemble, size, loads.size > 0, view.present);
   const seated = stage ? Object.values(stage.nodes).sort((a, b) => a.slot - b.slot) : [];
-  const named = seated.filter((one) => one.state !== "unheld");
+  const named = seated.filter((one) => one.state !== "orphaned");
   const numerals = numeralsOf(named.map(({ name }) => name));
   const nodes = seated.map((one) => (one.numeral ? one : { ...one, numeral: numerals[named.indexOf(one)] ?? "" }));
   const chapter = shownChapter(view.story, view.chapter);
@@ -315,7 +315,7 @@ function figure(view: View, size: Size): TemplateResult {
         node: one, stage: stage!, slots: lay.slots, centre: slotCentre(lay.slots, one.slot), text: words.get(one.id)!, now, selected: one.id === chosen,
         reachable: one.id === (stage!.nodes[chosen] ? chosen : nodes[0]!.id), aria: nodeAria(one, stage!, ensemble, now),
         mayDismiss: view.may.has("node.dismiss") && (one.actions ?? []).includes("dismiss"), chip: lay.slots.lines ? "" : (one.server ?? ""), load: loads.get(one.id),
-        select: () => view.send({ want: "select", what: one.state === "unheld" ? { kind: "znode", path: one.id } : { kind: "node", id: one.id } }), dismiss: () => view.send({ want: "act", method: "node.dismiss", id: one.id }),
+        select: () => view.send({ want: "select", what: one.state === "orphaned" ? { kind: "znode", path: one.id } : { kind: "node", id: one.id } }), dismiss: () => view.send({ want: "act", method: "node.dismiss", id: one.id }),
       }))}
     ${plates.length ? drawStorage(plates, lay.title, lay.width) : strip(view, lay, places)}
     ${numeralsFor(places, { ...sceneryOf(stage, lay, words, lines, arcs, now), plates, loads }).map(({ mark, at, r }) => numeral(mark.n, at.x, at.y, r, mark.label))}

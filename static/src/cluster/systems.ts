@@ -129,7 +129,7 @@ export function seatsOf(group: Group): Seat[] {
 const CROWN = html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`;
 
 export function disc({ name, numeral, leads, member }: Seat, nameless = false): TemplateResult {
-  const state = leads ? "leads" : !member ? "away" : !member.session ? "unheld" : nameless ? "nameless" : "";
+  const state = leads ? "leads" : !member ? "away" : !member.session ? "orphaned" : nameless ? "nameless" : "";
   return html`<span class="seat ${state}" title="${visible(name)}${member ? "" : " is missing"}">${leads ? CROWN : nothing}${numeral}</span>`;
 }
 
@@ -373,12 +373,12 @@ function ensembleLine(view: View, ensemble: Ensemble): TemplateResult {
     view.send({ want: "go", to: "ensemble" });
   };
   const leader = ensemble.leader ? ensemble.servers[ensemble.leader] : undefined;
-  const latency = leader?.recent ?? leader?.latency ?? 0;
+  const latency = leader?.recent_latency ?? leader?.latency ?? 0;
   const alone = ensemble.answered === false || ensemble.quorum.size <= 1;
   return html`<div class="ensemble-foot"><a class="ensemble-line ${view.liveness.held ? "of-then" : isLost(ensemble.quorum) ? "lost" : ""}" href=${at("/servers")} @click=${open}>
     <h2>Ensemble</h2>
     <span class="squares" aria-hidden="true">${servers.slice(0, 9).map((server) => html`<s class="is-${server.role}" title="server ${visible(server.id)}: ${roleWord(server, ROLE_WORDS)}">${visible(server.id).slice(0, 3)}</s>`)}</span>
-    <p>${view.liveness.held ? `As of ${timeOfDay(view.now)}: ` : nothing}${alone ? html`<b>${capital(ensembleNotes(ensemble)[0]!)}</b>` : html`<b>${quorumLine(ensemble)}</b> ${leader ? `Server ${visible(leader.id)} leads${latency < 0.1 ? "" : `, ${duration(latency)} per request${leader.recent === undefined ? " (lifetime average)" : ""}`}.` : nothing}`}
+    <p>${view.liveness.held ? `As of ${timeOfDay(view.now)}: ` : nothing}${alone ? html`<b>${capital(ensembleNotes(ensemble)[0]!)}</b>` : html`<b>${quorumLine(ensemble)}</b> ${leader ? `Server ${visible(leader.id)} leads${latency < 0.1 ? "" : `, ${duration(latency)} per request${leader.recent_latency === undefined ? " (lifetime average)" : ""}`}.` : nothing}`}
       ${alerts.length ? html`<b class="bad">${plural(alerts.length, "alert")}: ${visible(alerts[0]!.message)}</b>` : nothing}</p>
   </a></div>`;
 }

@@ -68,7 +68,7 @@ function drawPiece(piece: Piece, height: number): unknown {
   switch (piece.kind) {
     case "leading":
       return svg`<rect class="leading-bar" x=${from} y=${y - 4} width=${to - from} height="8"></rect>`;
-    case "silent":
+    case "unresponsive":
     case "paused":
       return svg`<path class="wedge" fill="url(#timeline-hatch)" d="M${from} ${y - 5.5}L${to} ${y - 1}V${y + 1}L${from} ${y + 5.5}Z"></path>`;
     case "down":

@@ -413,7 +413,7 @@ function spanLabels(timeline: Timeline, window: Window, pieces: readonly Piece[]
     const label = (text: string, mark: number, weight: number, tone: string): Label[] => [
       { id: `span ${piece.id}`, y: piece.y, x: piece.from, mark, weight, side: "right", bold: true, tone, wordings: fits([text], true).filter((one) => one.width + mark + 10 < piece.to - piece.from) },
     ];
-    if (piece.kind === "silent") return label(`no heartbeat ${duration(end - start)}`, 10, 5.2, "fail");
+    if (piece.kind === "unresponsive") return label(`no heartbeat ${duration(end - start)}`, 10, 5.2, "fail");
     if (piece.kind === "paused") return label(duration(end - start), 10, 5.2, "fail");
     return piece.kind === "leading" && piece.opensBefore ? label(piece.endsAfter ? "leads" : "led", 6, 5.1, "") : [];
   });

@@ -62,7 +62,7 @@ export function isBereft(node: Node): boolean {
 
 /** Of a dying session: how much is left, 1 to 0; null where nobody knows when it ends. */
 export function sessionLeft(node: Node, now: number): number | null {
-  if (node.expires_at === undefined || !(node.state === "paused" || node.state === "silent")) return null;
+  if (node.expires_at === undefined || !(node.state === "paused" || node.state === "unresponsive")) return null;
   return Math.min(1, Math.max(0, (node.expires_at - now) / (node.timeout || 4000)));
 }
 
@@ -99,10 +99,10 @@ export function nodeLines(node: Node, stage: Diagram, now: number): Line[] {
     if (node.detection_ms !== undefined) lines.push(line("plain", `detected after ${duration(node.detection_ms)}`, `after ${duration(node.detection_ms)}`, duration(node.detection_ms)));
     return lines;
   }
-  if (node.state === "unheld") return [line("fail", "persistent", "persists"), ...placeLines(node, now, false)];
+  if (node.state === "orphaned") return [line("fail", "persistent", "persists"), ...placeLines(node, now, false)];
   if (node.state === "starting") return [line("new", "starting"), line("plain", "no session yet", "no session", "")];
   const dying = remaining(node, now);
-  if (node.state === "paused" || node.state === "silent") {
+  if (node.state === "paused" || node.state === "unresponsive") {
     const word = node.state === "paused" ? "paused" : cause || "unresponsive";
     const first = node.leads ? line("fail", `${leaderWord(stage)}, ${word}`, word) : line("fail", word);
     if (stage.leaderless) return [first, line("fail", "no quorum: cannot expire", "cannot expire", "on hold")];
@@ -127,8 +127,8 @@ export function nodeLines(node: Node, stage: Diagram, now: number): Line[] {
 
 function placeLines(node: Node, now: number, withAge = true): Line[] {
   const since = withAge && node.joined_at !== undefined ? age(now - node.joined_at) : "";
-  const where = node.place !== undefined ? `${ordinal(node.place)} in line` : node.znode ? "member" : "not a candidate";
-  const short = node.place !== undefined ? [ordinal(node.place)] : [];
+  const where = node.position !== undefined ? `${ordinal(node.position)} in line` : node.znode ? "member" : "not a candidate";
+  const short = node.position !== undefined ? [ordinal(node.position)] : [];
   return [{ wordings: [...(since ? [`${where} · ${since}`] : []), where, ...short], tone: "plain" }];
 }
 
@@ -139,7 +139,7 @@ export function nodesWatchedBy(node: Node, stage: Diagram): Node[] {
 
 /** Whether it is not known whom it watches: it does not say so itself, and no server listed it. */
 export function watchesUnknown(node: Node): boolean {
-  return !node.lab && !node.traced && node.state !== "dead" && node.state !== "unheld" && Boolean(node.znode) && !node.watches?.length;
+  return !node.lab && !node.traced && node.state !== "dead" && node.state !== "orphaned" && Boolean(node.znode) && !node.watches?.length;
 }
 
 /** Everything about a node in one sentence, for those who hear the page. */
@@ -159,7 +159,7 @@ const ROLES: Record<Server["role"], string> = {
 };
 
 /** Whether nothing is known about the server because Zooscope gets no answer from it. */
-export const isUnreachable = (server: Server): boolean => server.role === "unknown" && (server.contact ?? "answers") !== "answers";
+export const isUnreachable = (server: Server): boolean => server.role === "unknown" && (server.contact ?? "responding") !== "responding";
 
 export function roleWord(server: Server, labels: Record<Server["role"], string> = ROLES): string {
   if (isUnreachable(server)) return "unreachable";
@@ -181,7 +181,7 @@ export function addressWords(server: Server): string {
 export function serverLines(server: Server, now: number): [string[], string[]] {
   const process = server.process && server.process !== "running" ? `process ${server.process}` : "";
   if (server.link && server.role !== "down" && server.role !== "unknown")
-    return [[server.link === "slow" ? "slow links" : `${server.link} from the others`, server.link === "slow" ? "slow" : server.link, ...(server.link.startsWith("partly") ? ["partly cut"] : [])], [server.link_since === undefined ? "" : `for ${age(now - server.link_since)}`]];
+    return [[server.link === "slow" ? "slow links" : `${server.link} from the others`, server.link === "slow" ? "slow" : server.link, ...(server.link.endsWith(" partition") ? [server.link.replace(" partition", "")] : [])], [server.link_since === undefined ? "" : `for ${age(now - server.link_since)}`]];
   if (server.role === "down" || server.role === "unknown") {
     const why = visible(server.reason || process || "no response");
     if (server.role === "unknown") return [server.address ? [why, "state unknown", "unknown"] : ["address unknown", "no address"], [""]];
@@ -189,11 +189,11 @@ export function serverLines(server: Server, now: number): [string[], string[]] {
   }
   if (server.role === "looking") return [[visible(server.reason || "no leader elected"), "no leader"], [roleDuration(server, now)]];
   const lifetimeAverage = server.latency === undefined ? "" : `avg ${duration(server.latency)}`;
-  const latency = server.recent === undefined ? lifetimeAverage : duration(server.recent);
+  const latency = server.recent_latency === undefined ? lifetimeAverage : duration(server.recent_latency);
   const count = server.connections;
   const load = count === undefined ? [] : [plural(count, "connection"), `${count} conn.`];
   const first = latency && load.length ? [...load.map((one) => `${latency} · ${one}`), latency] : latency ? [latency] : load;
-  const tail = server.role === "leading" ? "commits" : server.behind === undefined ? "" : `${server.behind} behind`;
+  const tail = server.role === "leading" ? "commits" : server.lag === undefined ? "" : `${server.lag} behind`;
   const zxid = server.zxid ? `zxid ${zxidWords(server.zxid)}` : "";
   return [first.length ? first : server.contact ? ["in sync, unreachable", "unreachable"] : ["responding"], zxid && tail ? [`${zxid} · ${tail}`, tail] : [zxid || tail]];
 }

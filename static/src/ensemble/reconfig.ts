@@ -153,7 +153,7 @@ interface Preview {
   quorum_before: Quorum;
   quorum_after: Quorum;
   message: string;
-  answers: Record<string, { message: string; counts?: boolean; in_sync?: boolean }>;
+  member_status: Record<string, { message: string; counts?: boolean; in_sync?: boolean }>;
   notes?: string[];
   refused?: Problem | null;
 }
@@ -242,7 +242,7 @@ export class ReconfigDialog extends FormDialog {
     const fate = draft.fate(spec);
     const leaves = draft.leaves(spec.id);
     const role = draft.roleOf(spec);
-    const now = preview.answers[spec.id]?.message ?? "";
+    const now = preview.member_status[spec.id]?.message ?? "";
     return html`<li data-fate=${fate}>
       <p><b>server ${visible(spec.id)}</b> ${fate ? html`<em>${fate}</em>` : html`<span>${role === "observer" ? "(observer)" : "(participant)"}${now ? ` ${visible(now)}` : ""}</span>`}<small class="mono"><span>${visible(address(spec.host, spec.quorum))}:${spec.election}</span>${spec.client ? html` · <span>${visible(address(spec.client_host || spec.host, spec.client))}</span>` : nothing}</small></p>
       <button type="button" class="btn-line" ?disabled=${leaves} @click=${() => this.edit(() => draft.setRole(spec, role === "observer" ? "participant" : "observer"))}>${role === "observer" ? "Make participant" : "Make observer"}<span class="sr"> server ${visible(spec.id)}</span></button>
@@ -253,7 +253,7 @@ export class ReconfigDialog extends FormDialog {
   private joining(joining: NewServer, preview: Preview): TemplateResult {
     const one = (name: FieldName, label: string, hint: string, first = false) =>
       field({ label, value: joining.values[name], hint, fault: joining.touched.has(name) ? joining.fault(name) : "", first, input: (value) => this.edit(() => joining.set(name, value)) });
-    const answer = preview.answers[joining.values.id];
+    const answer = preview.member_status[joining.values.id];
     return html`<fieldset class="rc-new">
       <legend>New server</legend>
       <div class="rc-fields">

@@ -37,8 +37,8 @@ export const COLUMNS: readonly Column[] = [
     key: "behind", name: "Lag", title: "Transactions behind the leader. Second line: last zxid",
     cell: (server) => {
       const zxid = server.zxid ? zxidWords(server.zxid) : "";
-      if (server.behind === undefined) return { main: server.role === "leading" || server.role === "standalone" ? "–" : "", small: zxid };
-      return { main: count(server.behind), small: zxid, bad: server.behind > 0 };
+      if (server.lag === undefined) return { main: server.role === "leading" || server.role === "standalone" ? "–" : "", small: zxid };
+      return { main: count(server.lag), small: zxid, bad: server.lag > 0 };
     },
   },
   {
@@ -48,7 +48,7 @@ export const COLUMNS: readonly Column[] = [
       const { latency_min: least, latency_max: most } = detail ?? {};
       const range = least === undefined || most === undefined ? "" : `${rounded(least)} – ${rounded(most)}`;
       if (server.requests === undefined) return { main: `${rounded(server.latency)} ms`, small: ["avg", range].filter(Boolean).join(", ") };
-      return { main: server.recent === undefined ? "idle" : `${rounded(server.recent)} ms`, small: [`avg ${rounded(server.latency)}`, range].filter(Boolean).join(", ") };
+      return { main: server.recent_latency === undefined ? "idle" : `${rounded(server.recent_latency)} ms`, small: [`avg ${rounded(server.latency)}`, range].filter(Boolean).join(", ") };
     },
   },
   { key: "queued", name: "Outstanding", title: "Outstanding requests", cell: (server) => whole(server.outstanding) },

@@ -61,7 +61,7 @@ const STATES: Record<ScenarioRun["state"], { glyph: string; word: string }> = {
   "resetting": { glyph: "i-undo", word: "resetting" },
   passed: { glyph: "i-check", word: "passed" },
   failed: { glyph: "i-x", word: "failed" },
-  cancelled: { glyph: "i-stop", word: "canceled" },
+  canceled: { glyph: "i-stop", word: "canceled" },
 };
 
 const MARKS: Record<NonNullable<Step["state"]>, { glyph: string; word: string }> = {

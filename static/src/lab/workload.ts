@@ -38,7 +38,7 @@ function order(view: View, workload: Workload | null): TemplateResult {
   const cut = view.liveness.held;
   const busy = (act: string): boolean => view.busy.has(`workload.${act} `);
   const fault = under ? "" : faultOf();
-  const nodes = Object.values(view.stage?.nodes ?? {}).filter((node) => node.state !== "dead" && node.state !== "unheld").length;
+  const nodes = Object.values(view.stage?.nodes ?? {}).filter((node) => node.state !== "dead" && node.state !== "orphaned").length;
   return html`<form class="workload-order" @submit=${(event: Event) => start(event, view)}>
     <fieldset class="workload-by" ?disabled=${under}>
       <legend class="sr">Workload type</legend>

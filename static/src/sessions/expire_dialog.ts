@@ -77,7 +77,7 @@ export class ExpireDialog extends FormDialog {
   }
 
   protected submit(): Submit {
-    const owned = this.parting?.session?.owned ?? 0;
+    const owned = this.parting?.session?.ephemeral_count ?? 0;
     return { label: owned ? `Expire session and delete ${plural(owned, "znode")}` : "Expire session", grave: true, ...(this.grave ? {} : { focus: "cancel" }) };
   }
 
@@ -88,22 +88,22 @@ export class ExpireDialog extends FormDialog {
 
   protected async send(): Promise<Outcome> {
     const { context, id, parting } = this;
-    const agreed = this.whatever ? {} : { owned: parting?.session?.owned ?? 0, mark: parting?.mark ?? "" };
+    const agreed = this.whatever ? {} : { ephemeral_count: parting?.session?.ephemeral_count ?? 0, fingerprint: parting?.fingerprint ?? "" };
     const outcome = await context.actions.request("POST", `/api/sessions/${encodeURIComponent(id)}/expire`, agreed);
     if (!outcome.ok) this.parting = context.store.value<ExpiryPreview>(sessionTopic(id)) ?? parting;
     return outcome;
   }
 
   protected done(value: Outcome["value"]): void {
-    const { duration_ms: took, owned } = value as { duration_ms?: number; owned?: number };
+    const { duration_ms: took, ephemeral_count: owned } = value as { duration_ms?: number; ephemeral_count?: number };
     const went = owned ? `${plural(owned, "znode")} ${owned === 1 ? "was" : "were"} deleted` : "No znodes were deleted";
     this.context.close();
     this.context.toasts.add("done", `Expired ${this.label}.`, `${went}${took === undefined ? "" : ` (${duration(took)})`}.`);
   }
 
   private words(parting: ExpiryPreview): TemplateResult {
-    const { session, owns = [], losses = [], groups = 0, warnings = [], close_bytes: closeBytes = 0, close_bytes_is_lower_bound: isLowerBound = false } = parting;
-    const owned = session?.owned ?? owns.length;
+    const { session, ephemerals: owns = [], impacts: losses = [], group_count: groups = 0, warnings = [], close_bytes: closeBytes = 0, close_bytes_is_lower_bound: isLowerBound = false } = parting;
+    const owned = session?.ephemeral_count ?? owns.length;
     const where = [session?.client ? `client ${visible(session.client)}` : "", session?.server ? `on ${/^\d+$/.test(session.server) ? "server " : ""}${visible(session.server)}` : ""].filter(Boolean).join(", ");
     return html`<p class="dialog-about">${visible(this.id)}${where ? `, ${where}` : ""}</p>
       <p>Zooscope takes over the session and closes it. You cannot undo this.</p>
@@ -125,8 +125,8 @@ export class ExpireDialog extends FormDialog {
   }
 
   private get grave(): boolean {
-    const { session, groups = 0 } = this.parting ?? {};
-    return (session?.owned ?? 0) > MANY_ZNODES || groups >= MANY_GROUPS;
+    const { session, group_count: groups = 0 } = this.parting ?? {};
+    return (session?.ephemeral_count ?? 0) > MANY_ZNODES || groups >= MANY_GROUPS;
   }
 }
 
@@ -138,7 +138,7 @@ export function expireAction(view: FullView, node: Node): TemplateResult | typeo
   const cut = view.liveness.held;
   const over = state === "dead";
   const stands = view.stage?.leaderless === true;
-  const words = over ? "Its session has ended." : stands ? "Sessions cannot expire while there is no quorum." : cut ? "Unavailable while disconnected." : `Closes its session and deletes its ephemeral znodes immediately.${node.ended_at === undefined && state !== "silent" ? " Its process keeps running." : ""}`;
+  const words = over ? "Its session has ended." : stands ? "Sessions cannot expire while there is no quorum." : cut ? "Unavailable while disconnected." : `Closes its session and deletes its ephemeral znodes immediately.${node.ended_at === undefined && state !== "unresponsive" ? " Its process keeps running." : ""}`;
   return html`<div class="act" data-cost="ends">
     <h3>${severityMeter(3)}Bypasses the session timeout</h3>
     <div class="do" aria-disabled=${over || cut || stands}>

@@ -194,17 +194,17 @@ function detail(view: FullView, list: SessionList, session: Session): TemplateRe
     </section>
     <section>
       <h3>Impact of expiry</h3>
-      ${parting.losses?.length ? html`<ul class="ss-losses">${parting.losses.map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.message ?? "")}</li>`)}</ul>` : html`<p class="ss-note">No detected group would be affected.</p>`}
-      ${more((parting.groups ?? 0) - (parting.losses?.length ?? 0))}
+      ${parting.impacts?.length ? html`<ul class="ss-losses">${parting.impacts.map((loss) => html`<li data-led=${loss.led ?? false}>${visible(loss.message ?? "")}</li>`)}</ul>` : html`<p class="ss-note">No detected group would be affected.</p>`}
+      ${more((parting.group_count ?? 0) - (parting.impacts?.length ?? 0))}
     </section>
     ${view.may.has("watches.read") ? html`<section><h3>Watches</h3>${watches(view, list, session)}</section>` : nothing}
   </div>`;
 }
 
-function owns(view: View, { owns = [], session }: ExpiryPreview): TemplateResult {
+function owns(view: View, { ephemerals: owns = [], session }: ExpiryPreview): TemplateResult {
   if (!owns.length) return html`<p class="ss-note">No visible ephemeral znodes.</p>`;
   return html`<div class="ss-owns">${owns.slice(0, SOME).map((path) => znodeLink(view, path))}</div>
-    ${more((session?.owned ?? owns.length) - Math.min(SOME, owns.length))}`;
+    ${more((session?.ephemeral_count ?? owns.length) - Math.min(SOME, owns.length))}`;
 }
 
 function ending(view: FullView, session: Session, { refusal }: ExpiryPreview): TemplateResult | typeof nothing {
@@ -237,12 +237,12 @@ const COLUMNS: readonly { order: SessionOrder | null; words: string }[] = [
   { order: null, words: "Last seen" },
   { order: "requests", words: "Requests/s" },
   { order: "watches", words: "Watches" },
-  { order: "owned", words: "Ephemerals" },
+  { order: "ephemeral_count", words: "Ephemerals" },
   { order: null, words: "Roles" },
 ];
 
 /** The most come first by themselves. */
-const MOST_FIRST: ReadonlySet<SessionOrder | null> = new Set(["requests", "watches", "owned"]);
+const MOST_FIRST: ReadonlySet<SessionOrder | null> = new Set(["requests", "watches", "ephemeral_count"]);
 
 /** Without those that no server tells, or that nobody has asked for. */
 function columns({ value }: SessionList): typeof COLUMNS {
@@ -273,7 +273,7 @@ function heading(list: SessionList, { order, words }: (typeof COLUMNS)[number]):
 function row(view: FullView, list: SessionList, { session, gone }: Line, shown: typeof COLUMNS): TemplateResult {
   const open = list.open === session.id && !gone;
   const fresh = session.since !== undefined && view.now - session.since < 6_000;
-  const { node, timeout = 0, requested_timeout: asked = 0, owned = 0, requests, watches } = session;
+  const { node, timeout = 0, requested_timeout: asked = 0, ephemeral_count: owned = 0, requests, watches } = session;
   const number = (column: SessionOrder, name: string, known: unknown) =>
     shown.some(({ order }) => order === column) ? html`<td data-name=${name} class="ss-number">${gone || known === undefined ? "—" : known}</td>` : nothing;
   return html`<tr class="ss-row" data-gone=${gone !== null} data-fresh=${fresh && !gone} data-open=${open} data-lost=${session.connected === false}>
@@ -381,7 +381,7 @@ function tools(view: FullView, list: SessionList): TemplateResult {
     </div>
     <label class="ss-order"><span>Sort by</span>
       <select .value=${live(list.asked.order)} @change=${(event: Event) => list.ask({ order: (event.target as HTMLSelectElement).value as never, reverse: false })}>
-        ${[["name", "name"], ["expires", "expiry time"], ["requests", "requests"], ["watches", "watches"], ["owned", "ephemerals"], ["server", "server"], ["client", "client"], ["timeout", "timeout"], ["newest", "newest"]].map(([order, words]) => html`<option value=${order} ?selected=${list.asked.order === order}>${words}</option>`)}
+        ${[["name", "name"], ["expires", "expiry time"], ["requests", "requests"], ["watches", "watches"], ["ephemeral_count", "ephemerals"], ["server", "server"], ["client", "client"], ["timeout", "timeout"], ["newest", "newest"]].map(([order, words]) => html`<option value=${order} ?selected=${list.asked.order === order}>${words}</option>`)}
       </select>
     </label>
     ${view.may.has("watches.read") ? countWatches(view, list) : nothing}

@@ -178,7 +178,7 @@ export class Gestures {
   /** All that is picked where this row is among it, else this row. */
   private targets(known: Known | null): Target[] {
     const { picks } = this;
-    if (picks?.size && (!known || picks.has(known.path))) return picks.all.map(({ path, children }) => ({ path, children, ephemeral: false, locked: false }));
+    if (picks?.size && (!known || picks.has(known.path))) return picks.all.map(({ path, children }) => ({ path, children, ephemeral: false, unreadable: false }));
     return known ? [targetOf(known)] : [];
   }
 
@@ -197,7 +197,7 @@ function pickOf(path: string, row: Row): Pick {
 }
 
 function targetOf({ path, row }: Known): Target {
-  return { path, children: row.children ?? 0, ephemeral: row.kind === "ephemeral", locked: row.locked ?? false, redacted: row.redacted ?? false };
+  return { path, children: row.children ?? 0, ephemeral: row.kind === "ephemeral", unreadable: row.unreadable ?? false, redacted: row.redacted ?? false };
 }
 
 function coarse(): boolean {

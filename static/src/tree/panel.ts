@@ -15,7 +15,7 @@ function bulkBar(view: FullView): TemplateResult | typeof nothing {
   const { znodes } = view;
   const { size, paths, all } = znodes.picked;
   if (!size) return nothing;
-  const targets: Target[] = all.map(({ path, children }) => ({ path, children, ephemeral: false, locked: false }));
+  const targets: Target[] = all.map(({ path, children }) => ({ path, children, ephemeral: false, unreadable: false }));
   const short: Record<string, string> = { "copy-path": "Copy paths", export: "Export…", acl: "ACL…", delete: "Delete…" };
   const actions = znodes.actionsFor(paths);
   return html`<div class="bulk" role="toolbar" aria-label="Selected znodes">

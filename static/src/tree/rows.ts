@@ -96,7 +96,7 @@ function znodeLooking(row: Row, path: string, line: Extract<Line, { kind: "znode
   if (children > 0 && line.depth === 1) classes.push("parent");
   if (changed) classes.push("chg");
   if (looks.owned.has(path)) classes.push("own");
-  const kind = row.locked ? "locked" : kindWords(row.kind, row.sequential);
+  const kind = row.unreadable ? "unreadable" : kindWords(row.kind, row.sequential);
   const title = [visible(path), kind, row.redacted ? REDACTED : ""].filter(Boolean).join(" · ");
   const face = (): Face => ({
     label: words(row, path, changed, numerals),
@@ -104,10 +104,10 @@ function znodeLooking(row: Row, path: string, line: Extract<Line, { kind: "znode
     content: html`
       <span class="ch">${changed}</span>
       ${children > 0 ? html`<span class="tw" data-twist>${icon(open ? "i-down" : "i-right")}</span>` : html`<span class="tw"></span>`}
-      ${row.locked ? lock : glyph(row.kind, row.sequential)}
+      ${row.unreadable ? lock : glyph(row.kind, row.sequential)}
       <span class="nm">${nameIn(line.depth === 1 ? `/${row.name}` : row.name, row.sequential ?? false, title)}</span>
       <span class="rt">${row.redacted ? redacted(row) : right(row)}${discs(numerals)}</span>
-      <span class="kw" aria-hidden="true">${row.locked ? "" : kind}</span>
+      <span class="kw" aria-hidden="true">${row.unreadable ? "" : kind}</span>
     `,
   });
   const of = ["znode", row, path, line.depth, open, changed, numerals?.join()];
@@ -191,7 +191,7 @@ const BARE = Object.fromEntries(ATTRIBUTES.map((name) => [name, null])) as Attri
 
 function right(row: Row) {
   const children = row.children ?? 0;
-  if (row.locked) return "locked";
+  if (row.unreadable) return "unreadable";
   if (row.is_leader || row.owner_name) return html`${row.is_leader ? crown : nothing}${row.owner_name ? html`<bdi>${visible(row.owner_name)}</bdi>` : nothing}`;
   if (children >= 1000) return html`<b class="bigcount">${count(children)}</b> <span>children</span>`;
   if (children > 0) return String(children);
@@ -211,7 +211,7 @@ function discs(numerals: readonly number[] | undefined) {
 
 function words(row: Row, path: string, changed: keyof typeof MARK_WORDS, numerals: readonly number[] | undefined): string {
   const children = row.children ?? 0;
-  const parts = [visible(path.slice(path.lastIndexOf("/") + 1)), row.locked ? "locked" : kindWords(row.kind, row.sequential)].filter(Boolean);
+  const parts = [visible(path.slice(path.lastIndexOf("/") + 1)), row.unreadable ? "unreadable" : kindWords(row.kind, row.sequential)].filter(Boolean);
   if (row.redacted) parts.push("data redacted");
   if (children) parts.push(children === 1 ? "1 child" : `${count(children)} children`);
   if (row.owner_name) parts.push(`owned by ${visible(row.owner_name)}`);
@@ -348,7 +348,7 @@ export function looksOf(view: FullView | null, late: number, expanded: (path: st
   return {
     now: (view?.now ?? 0) + (view && !view.still ? late : 0),
     selected: selection?.kind === "znode" ? selection.path : null,
-    owned: new Set(node?.owns),
+    owned: new Set(node?.ephemerals),
     numerals,
     expanded,
     active,

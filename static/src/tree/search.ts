@@ -67,7 +67,7 @@ export class Seek {
   /** Each search asks the history anew: a znode may have been deleted since the last one. */
   deleted = new Deleted();
   /** Ended by the person, before everything was looked at. */
-  cancelled = false;
+  canceled = false;
   /** Place of the hit that the keyboard is on; -1 for none. */
   active = -1;
   private limit = FEW;
@@ -95,7 +95,7 @@ export class Seek {
 
   /** Looking, and not at the end yet. */
   get busy(): boolean {
-    return this.wanted && !this.problem && !this.cancelled && this.places.some((place) => !this.values[place]?.done);
+    return this.wanted && !this.problem && !this.canceled && this.places.some((place) => !this.values[place]?.done);
   }
 
   get hits(): Found[] {
@@ -156,7 +156,7 @@ export class Seek {
 
   cancel(): void {
     this.end();
-    this.cancelled = true;
+    this.canceled = true;
     this.changed();
   }
 
@@ -173,7 +173,7 @@ export class Seek {
 
   /** The panel came into the page, perhaps again. */
   come(): void {
-    if (this.wanted && !this.stops.length && !this.cancelled) this.begin();
+    if (this.wanted && !this.stops.length && !this.canceled) this.begin();
   }
 
   /** Search now. */
@@ -184,7 +184,7 @@ export class Seek {
     this.values = {};
     this.whole = null;
     this.problem = null;
-    this.cancelled = false;
+    this.canceled = false;
     this.active = -1;
     if (this.wanted) this.ask();
     this.changed();
@@ -371,9 +371,9 @@ function told(tree: Tree): TemplateResult {
     return html`<span>${seek.hits.length ? `${capital(words)}, ${far}` : capital(far)}</span>
       <progress max=${slowest?.total || 1} value=${slowest?.searched ?? 0} aria-label="Search progress"></progress>
       <button type="button" class="seek-do" @click=${() => seek.cancel()}>Cancel</button>`;
-  return html`<span>${capital(words)}${seek.cancelled ? `, canceled: ${far}` : ""}.</span>
+  return html`<span>${capital(words)}${seek.canceled ? `, canceled: ${far}` : ""}.</span>
     ${seek.more && seek.hits.length < MANY ? html`<button type="button" class="seek-do" @click=${() => seek.showMore()}>Show ${count(MANY)}</button>` : nothing}
-    ${seek.cancelled ? html`<button type="button" class="seek-do" @click=${() => seek.begin()}>Search again</button>` : nothing} ${beyond(tree)}
+    ${seek.canceled ? html`<button type="button" class="seek-do" @click=${() => seek.begin()}>Search again</button>` : nothing} ${beyond(tree)}
     ${places.map((place) => (values[place]?.omitted_count ? html`<span>${leftOut(place, values[place].omitted_count)}</span>` : nothing))}`;
 }
 

@@ -380,7 +380,7 @@ export class AclReading {
           </p>`
         : nothing}
       ${may && acl?.fixed ? note("plain", acl.fixed.message) : nothing}
-      ${may && acl && target && !target.locked && !target.redacted && !acl.entries.some(({ scheme, perms }) => scheme === "world" && perms.includes("r")) ? note("plain", SEEN_HERE) : nothing}
+      ${may && acl && target && !target.unreadable && !target.redacted && !acl.entries.some(({ scheme, perms }) => scheme === "world" && perms.includes("r")) ? note("plain", SEEN_HERE) : nothing}
       <div class="acl-acts">
         ${may && !acl?.fixed ? html`<button type="button" class="btn-quiet" @click=${() => view.znodes.act("acl", [target!], view)}>Edit ACL…</button>` : nothing}
         ${can("identity") ? html`<button type="button" class="btn-quiet" @click=${() => view.znodes.act("identity", [target!], view)}>View as another identity…</button>` : nothing}

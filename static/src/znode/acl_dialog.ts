@@ -70,7 +70,7 @@ export class AclDialog extends JobForm {
     if (this.all) return this.begin("/api/jobs/acl", {}, { path, acl, confirm, mode, ...(mode === "remove" && force ? { force } : {}) });
     const outcome = await context.actions.request("PUT", withQuery("/api/acl", { path }), { acl, aversion: this.theirs?.aversion ?? this.acl?.aversion });
     if (outcome.problem?.code !== "wrong-version") return outcome;
-    this.theirs = aclIn((outcome.value["now"] as Record<string, unknown> | undefined) ?? {}) ?? (await readAcl(context.actions, path)).acl;
+    this.theirs = aclIn((outcome.value["current"] as Record<string, unknown> | undefined) ?? {}) ?? (await readAcl(context.actions, path)).acl;
     // Both are shown, which says more than the refusal.
     return this.theirs ? { ...outcome, problem: null } : outcome;
   }

@@ -25,7 +25,7 @@ export interface Target {
   children: number;
   ephemeral: boolean;
   /** The bridge's session may not read it. */
-  locked: boolean;
+  unreadable: boolean;
   /** Its data are not shown to this person. */
   redacted?: boolean;
 }
@@ -49,7 +49,7 @@ export interface ZnodeAction {
 
 const NOT_ROOT = (target: Target): string => (target.path === ROOT ? "Not available for the root znode." : "");
 const MAY_HAVE_CHILDREN = ({ ephemeral }: Target): string => (ephemeral ? "Ephemeral znodes cannot have children." : "");
-const READABLE = ({ locked }: Target): string => (locked ? "Zooscope has no read access." : "");
+const READABLE = ({ unreadable }: Target): string => (unreadable ? "Zooscope has no read access." : "");
 const SEEN = (target: Target): string => (target.redacted ? "The data is redacted." : READABLE(target));
 
 const ACTIONS: readonly ZnodeAction[] = [

@@ -50,7 +50,7 @@ export class Backup {
     if (this.state !== "offered") return;
     this.set({ state: "running", problem: null });
     const names: string[] = [];
-    let [znodes, locked] = [0, 0];
+    let [znodes, unreadable] = [0, 0];
     for (const path of this.paths) {
       const received = (bytes: number): void => this.set({ received: bytes });
       const { ok, value, problem } = await this.context.actions.request("GET", withQuery("/api/export", { path }), undefined, { file: true, received, signal: this.ended.signal });
@@ -59,9 +59,9 @@ export class Backup {
       if (!end || !(file instanceof Blob) || !(headers instanceof Headers)) return this.set({ state: "offered", problem: problem ?? CUT });
       names.push(save(file, headers));
       znodes += end.znodes;
-      locked += end.omitted_count ?? 0;
+      unreadable += end.omitted_count ?? 0;
     }
-    this.set({ state: "saved", words: `Exported ${plural(znodes, "znode")} to ${names.join(", ")}.${locked ? ` ${count(locked)} could not be read.` : ""}` });
+    this.set({ state: "saved", words: `Exported ${plural(znodes, "znode")} to ${names.join(", ")}.${unreadable ? ` ${count(unreadable)} could not be read.` : ""}` });
   }
 
   private set(what: { state?: "offered" | "running" | "saved"; received?: number; problem?: Problem | null; words?: string }): void {

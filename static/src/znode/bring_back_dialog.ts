@@ -10,7 +10,7 @@ import { Gaze } from "./live_znode";
 import { MISSING_VALUE_LABELS } from "./missing_value";
 import { TransferForm } from "./transfer_form";
 
-const LEFT_OUT: Record<string, string> = { ephemeral: "ephemeral", locked: "unreadable", ...MISSING_VALUE_LABELS };
+const LEFT_OUT: Record<string, string> = { ephemeral: "ephemeral", unreadable: "unreadable", ...MISSING_VALUE_LABELS };
 
 export class BringBackDialog extends TransferForm {
   readonly kind = "restore";

@@ -228,7 +228,7 @@ export class ZnodeController implements DialogContext {
   /** A job has ended: to its sheet, or where nobody looks at it, in a toast. */
   private tell(job: Job): void {
     if (this.dialog instanceof JobDialog && this.dialog.id === job.id) return this.dialog.ended(job);
-    const tone = { done: "done", unknown: "unknown", failed: "problem", cancelled: "problem", running: "done" } as const;
+    const tone = { done: "done", unknown: "unknown", failed: "problem", canceled: "problem", running: "done" } as const;
     this.toasts.add(tone[job.state], `${titleOf(job)}: ${job.state}.`, job.message);
   }
 

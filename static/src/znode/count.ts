@@ -14,7 +14,7 @@ export interface Counted {
   znodes: number;
   bytes: number;
   ephemerals: number;
-  locked: number;
+  unreadable: number;
   /** Children of these that are not counted, as Zooscope may not list them. */
   unlisted: number;
   /** Ephemeral znodes by the session that owns them. */
@@ -90,7 +90,7 @@ export class Count {
 export function countedView(value: Counted, view: View): TemplateResult {
   const held = Object.entries(value.sessions).sort((a, b) => b[1] - a[1]);
   return html`<div class="counted">
-    <p><b>${plural(value.znodes, "znode")}</b> with ${size(value.bytes)} of data${value.locked ? html`; ${value.locked} unreadable` : nothing}.</p>
+    <p><b>${plural(value.znodes, "znode")}</b> with ${size(value.bytes)} of data${value.unreadable ? html`; ${value.unreadable} unreadable` : nothing}.</p>
     ${value.unlisted ? html`<p>Zooscope cannot list the children of ${plural(value.unlisted, "znode")}, so they are not counted.</p>` : nothing}
     ${held.length
       ? html`<p>${value.ephemerals === 1 ? "1 is ephemeral" : `${count(value.ephemerals)} are ephemeral`}, owned by these sessions:</p>
@@ -106,7 +106,7 @@ function read(value: Record<string, unknown>): Counted {
   const number = (name: string): number => (typeof value[name] === "number" ? value[name] : 0);
   return {
     exists: value["exists"] === true,
-    znodes: number("znodes"), bytes: number("bytes"), ephemerals: number("ephemerals"), locked: number("locked"), unlisted: number("unlisted"),
+    znodes: number("znodes"), bytes: number("bytes"), ephemerals: number("ephemerals"), unreadable: number("unreadable"), unlisted: number("unlisted"),
     sessions: (value["sessions"] as Record<string, number> | undefined) ?? {},
   };
 }

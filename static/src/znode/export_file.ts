@@ -37,7 +37,7 @@ async function* textIn(file: Blob): AsyncGenerator<string> {
 export interface Exported {
   text?: string;
   base64?: string;
-  locked?: boolean;
+  unreadable?: boolean;
   acl?: readonly { scheme: string; id: string; perms: string }[] | null;
 }
 

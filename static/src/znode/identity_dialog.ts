@@ -22,13 +22,13 @@ export const NOBODY: OtherIdentity = { user: "", password: "", ticket: "" };
 
 /** The answer of `/api/identity`. */
 interface Seen {
-  znode: { exists: boolean; locked?: boolean; redacted?: boolean; data?: string; length?: number; acl?: Ace[] };
+  znode: { exists: boolean; unreadable?: boolean; redacted?: boolean; data?: string; length?: number; acl?: Ace[] };
   permissions: string;
   unverified_permissions: string;
   password: "right" | "wrong" | "";
   acl_known: boolean;
   no_acl_entry: boolean;
-  children: { name: string; locked: boolean }[] | null;
+  children: { name: string; unreadable: boolean }[] | null;
   omitted_count: number;
   ticket: string;
 }
@@ -96,7 +96,7 @@ export class IdentityDialog implements Dialog {
       ${found.password === "right" ? nothing : found.password ? note("problem", `The ACL has an entry for ${user} with a different password.`) : html`<p>The password cannot be verified against this ACL.</p>`}
       ${found.no_acl_entry ? note("unknown", `The ACL has no entry for ${user}. Access comes from Zooscope’s IP address or certificate, or the servers skip ACL checks.`) : nothing}
       <h3>Data</h3>
-      ${znode.redacted ? html`<p>${REDACTED}</p>` : znode.locked ? html`<p class="as-shut">${icon("i-unseen")}${user} cannot read the data.</p>` : data(znode.data ?? "", znode.length ?? 0)}
+      ${znode.redacted ? html`<p>${REDACTED}</p>` : znode.unreadable ? html`<p class="as-shut">${icon("i-unseen")}${user} cannot read the data.</p>` : data(znode.data ?? "", znode.length ?? 0)}
       <h3>Children</h3>
       ${this.children(found, user)}
       ${znode.acl ? html`<details><summary>ACL</summary>${aclList(znode.acl)}</details>` : nothing}`;
@@ -107,8 +107,8 @@ export class IdentityDialog implements Dialog {
     if (!children.length) return html`<p>None.</p>`;
     return html`<ul class="as-children">
         ${children.map(
-          ({ name, locked }) => html`<li>
-            <button type="button" data-locked=${locked} @click=${() => void this.look(join(this.path, name))}><b>${escaped(name)}</b>${locked ? html`<small>${icon("i-unseen")}no read access</small>` : nothing}</button>
+          ({ name, unreadable }) => html`<li>
+            <button type="button" data-unreadable=${unreadable} @click=${() => void this.look(join(this.path, name))}><b>${escaped(name)}</b>${unreadable ? html`<small>${icon("i-unseen")}no read access</small>` : nothing}</button>
           </li>`,
         )}
       </ul>

@@ -39,10 +39,10 @@ export function titleOf(job: Job): string {
   return `${verbOf(job)} ${brief(job.path)}`;
 }
 
-const STATES: Record<Job["state"], string> = { running: "Running.", done: "Done.", failed: "Failed.", cancelled: "Stopped.", unknown: "Outcome unknown." };
+const STATES: Record<Job["state"], string> = { running: "Running.", done: "Done.", failed: "Failed.", canceled: "Stopped.", unknown: "Outcome unknown." };
 
 export function stateWords(job: Job): string {
-  return job.state === "running" && job.cancelling ? "Stopping…" : STATES[job.state];
+  return job.state === "running" && job.canceling ? "Stopping…" : STATES[job.state];
 }
 
 /**

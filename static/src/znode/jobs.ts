@@ -24,7 +24,7 @@ export interface Job {
   kind: string;
   path: string;
   user: string;
-  state: "running" | "done" | "failed" | "cancelled" | "unknown";
+  state: "running" | "done" | "failed" | "canceled" | "unknown";
   done: number;
   /** How many there will be; null where nobody knows yet. */
   total: number | null;
@@ -34,7 +34,7 @@ export interface Job {
   /** What it was asked to do. */
   parameters: Record<string, unknown>;
   report: Record<string, unknown> | null;
-  cancelling: boolean;
+  canceling: boolean;
   /** ms since 1970; null while it runs. */
   ended_at: number | null;
 }
@@ -148,15 +148,15 @@ export class Jobs {
   }
 }
 
-const STATES: ReadonlySet<unknown> = new Set(["running", "done", "failed", "cancelled", "unknown"]);
+const STATES: ReadonlySet<unknown> = new Set(["running", "done", "failed", "canceled", "unknown"]);
 
 function read(value: unknown): Job | null {
-  const { id, kind, path, user, state, done, total, message, problem, parameters, report, cancelling, ended_at: ended } = (value ?? {}) as Record<string, unknown>;
+  const { id, kind, path, user, state, done, total, message, problem, parameters, report, canceling, ended_at: ended } = (value ?? {}) as Record<string, unknown>;
   if (typeof id !== "string" || typeof kind !== "string" || !STATES.has(state)) return null;
   return {
     id, kind, state: state as Job["state"], path: text(path), user: text(user), message: text(message),
     done: typeof done === "number" ? done : 0, total: typeof total === "number" ? total : null,
-    problem: (problem as Problem | null) ?? null, parameters: (parameters as Job["parameters"]) ?? {}, report: (report as Job["report"]) ?? null, cancelling: cancelling === true,
+    problem: (problem as Problem | null) ?? null, parameters: (parameters as Job["parameters"]) ?? {}, report: (report as Job["report"]) ?? null, canceling: canceling === true,
     ended_at: typeof ended === "number" ? ended : null,
   };
 }
@@ -207,7 +207,7 @@ const KINDS: Record<string, { sign: string; words: string; done?: string }> = {
   "no-acl": { sign: "!", words: "with hidden ACL digests" },
   refused: { sign: "!", words: "rejected" },
   differs: { sign: "≠", words: "differ" },
-  locked: { sign: "?", words: "unreadable" },
+  unreadable: { sign: "?", words: "unreadable" },
   "only-left": { sign: "−", words: "only on the left" },
   "only-right": { sign: "+", words: "only on the right" },
   create: { sign: "+", words: "to create", done: "created" },
@@ -232,7 +232,7 @@ export function wasDone({ state, parameters }: Job): boolean {
 }
 
 const IN_WHAT: Record<string, string> = {
-  data: "data", acl: "ACL", kind: "type", locked: "unreadable", secret: "password digest unknown", withheld: "no permission to copy the digest",
+  data: "data", acl: "ACL", kind: "type", unreadable: "unreadable", secret: "password digest unknown", withheld: "no permission to copy the digest",
   digests: "password digest not compared",
   written: "written, value not recorded",
   ...MISSING_VALUE_LABELS,
@@ -443,7 +443,7 @@ export class JobDialog implements Dialog {
       ${this.reading.view(job)}
       <div class="answers">
         ${runs
-          ? html`<button type="button" class="btn-quiet" ?disabled=${job.cancelling} @click=${() => void this.stop(job)}>${job.cancelling ? "Stopping…" : "Stop"}</button>`
+          ? html`<button type="button" class="btn-quiet" ?disabled=${job.canceling} @click=${() => void this.stop(job)}>${job.canceling ? "Stopping…" : "Stop"}</button>`
           : nothing}
         ${closeButton(() => context.close(), runs ? "Run in background" : "Close")}
         ${next.map(({ label, look, act }) => html`<button type="button" class=${`btn-${look}`} @click=${act}>${label}</button>`)}
@@ -575,7 +575,7 @@ function line(view: FullView, job: Job): TemplateResult {
   return html`<li data-state=${job.state}>
     <button class="tray-title" @click=${() => znodes.openJob(job.id)}>${titleOf(job)}</button>
     ${job.state === "running"
-      ? html`<button class="btn-quiet" ?disabled=${job.cancelling} aria-label="Stop: ${titleOf(job)}" @click=${() => void znodes.jobs.cancel(job.id)}>Stop</button>`
+      ? html`<button class="btn-quiet" ?disabled=${job.canceling} aria-label="Stop: ${titleOf(job)}" @click=${() => void znodes.jobs.cancel(job.id)}>Stop</button>`
       : job.ended_at === null ? nothing : html`<time title="Finish time">${momentWords(job.ended_at, view.clock)}</time>`}
     ${job.state === "running" ? progress(job) : nothing}
     <p class="job-words" data-state=${job.state}><b>${stateWords(job)}</b> ${job.message}</p>

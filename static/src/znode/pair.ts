@@ -160,11 +160,11 @@ export class Pair {
 
   private async exported(path: string, file: File): Promise<Side> {
     const found = await znodeIn(file, this.below);
-    const { text, base64, locked = false, acl } = found ?? {};
+    const { text, base64, unreadable = false, acl } = found ?? {};
     const data = base64 ?? toBase64(new TextEncoder().encode(text ?? ""));
     // What is different is on both sides.
     const why = !found && this.differs.length ? "Values can be previewed only for files in Zooscope’s export format." : "";
-    const side = sideOf({ exists: found !== null, data, locked, acl: acl ?? [] }, path, why, "file");
+    const side = sideOf({ exists: found !== null, data, unreadable, acl: acl ?? [] }, path, why, "file");
     return { ...side, of: found || why ? "" : "not in the file" };
   }
 
@@ -182,13 +182,13 @@ interface Read {
   exists: boolean;
   data: string;
   redacted: boolean;
-  locked: boolean;
+  unreadable: boolean;
   acl: readonly Ace[];
   stat: { version: number; mzxid: string; aversion: number };
 }
 
-function sideOf({ exists = false, data = "", redacted, locked, acl = [], stat }: Partial<Read>, path: string, problem: string, when: Side["when"]): Side {
-  const why = problem || (redacted ? REDACTED : locked ? "The ACL does not allow Zooscope to read this znode." : "");
+function sideOf({ exists = false, data = "", redacted, unreadable, acl = [], stat }: Partial<Read>, path: string, problem: string, when: Side["when"]): Side {
+  const why = problem || (redacted ? REDACTED : unreadable ? "The ACL does not allow Zooscope to read this znode." : "");
   const { version = 0, mzxid = "", aversion = 0 } = stat ?? {};
   return { path, of: exists ? `version ${version}` : "does not exist", when, exists, data: fromBase64(data), why, acl, version, mzxid, aversion };
 }

@@ -51,7 +51,7 @@ function hindrance(permits: Permits, path: string): string {
   return places.length && !places.some((place) => place === path || isUnder(path, place)) ? `You can change znodes only ${placesWords(places)}.` : "";
 }
 
-const AT_ROOT: readonly Target[] = [{ path: ROOT, children: 1, ephemeral: false, locked: false }];
+const AT_ROOT: readonly Target[] = [{ path: ROOT, children: 1, ephemeral: false, unreadable: false }];
 
 /** Over the rows: what can be done to the root, which has no row of its own. */
 export function rootBar(view: FullView): TemplateResult | typeof nothing {
@@ -104,7 +104,7 @@ function head(view: FullView, state: ZnodeState): TemplateResult {
       : nothing}
     <h2 class="zn-name">
       <span>${znodeName(name, last?.sequential ?? (crumbs.length > 0 && sequence(name) !== null))}</span>
-      ${last && !last.locked ? kindNote(last) : nothing}
+      ${last && !last.unreadable ? kindNote(last) : nothing}
     </h2>
     ${copyButton(state, "path", "Copy path", path)} ${deedBar(view, targetOfZnode(path, state.goneAt === null ? last : null))}`;
 }
@@ -117,7 +117,7 @@ function kindNote(last: Znode): TemplateResult {
 function body(view: FullView, state: ZnodeState): TemplateResult {
   const { last, goneAt } = state;
   if (!last) return missing(view, state);
-  if (last.locked) {
+  if (last.unreadable) {
     view.znodes.shownAcl.follow(view, state.path);
     return html`<p class="zn-why">No read access. The ACL of this znode does not grant Zooscope READ.</p>
       ${view.znodes.shownAcl.view(view, targetOfZnode(state.path, last)[0])}`;

@@ -54,10 +54,10 @@ export class SubtreeCounts {
 }
 
 export function sum(all: Iterable<Counted>): Counted {
-  const whole: Counted = { exists: true, znodes: 0, bytes: 0, ephemerals: 0, locked: 0, unlisted: 0, sessions: {} };
+  const whole: Counted = { exists: true, znodes: 0, bytes: 0, ephemerals: 0, unreadable: 0, unlisted: 0, sessions: {} };
   for (const one of all) {
     if (!one.exists) continue;
-    for (const what of ["znodes", "bytes", "ephemerals", "locked", "unlisted"] as const) whole[what] += one[what];
+    for (const what of ["znodes", "bytes", "ephemerals", "unreadable", "unlisted"] as const) whole[what] += one[what];
     for (const [session, znodes] of Object.entries(one.sessions)) whole.sessions[session] = (whole.sessions[session] ?? 0) + znodes;
   }
   return whole;

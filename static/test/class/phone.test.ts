@@ -45,12 +45,12 @@ describe("the page of a phone", () => {
     );
     expect([...page.querySelectorAll("button span")].map(text)).toEqual(["Close the session and delete your znode", "Stop sending heartbeats"]);
     // One that crashed keeps its znode for a while, but does not lead.
-    expect(drawn(having({ state: "silent", since: NOW, reason: "crashed" }, { leader: "maple" })).querySelector(".leading")).toBeNull();
+    expect(drawn(having({ state: "unresponsive", since: NOW, reason: "crashed" }, { leader: "maple" })).querySelector(".leading")).toBeNull();
   });
 
   it("tells a phone that slept why it stands at the end", () => {
     expect(text(drawn(having({ reason: "asleep", since: NOW - 5_000, number: 40 })).querySelector(".phone-news"))).toMatch(/stopped responding, so its session expired.*a new session/);
-    expect(text(drawn(having({ state: "silent", since: NOW - 1_500, reason: "crashed" })))).toContain("In about 3 s your session expires");
+    expect(text(drawn(having({ state: "unresponsive", since: NOW - 1_500, reason: "crashed" })))).toContain("In about 3 s your session expires");
   });
 
   it("tells a phone that moved up without being woken, and not the one that is about to be", () => {

@@ -25,7 +25,7 @@ function text(what: unknown): string {
 const told = (value: Classroom, now = NOW): string => happened(value, now).sentence.map((part) => part.text).join("");
 
 it("shows no leader and promises nothing while no server answers", () => {
-  const value: Classroom = { admission: "open", timeout: 4_000, phones: { fern: { state: "silent", since: 1, number: 1, reason: "asleep" } }, leader: "fern" };
+  const value: Classroom = { admission: "open", timeout: 4_000, phones: { fern: { state: "unresponsive", since: 1, number: 1, reason: "asleep" } }, leader: "fern" };
   expect(told(value)).toContain("Its session expires about 4 s after its last heartbeat.");
   const place = document.createElement("div");
   const crowns = (classroom: Classroom): number => {
@@ -63,7 +63,7 @@ describe("what happened in a class", () => {
   });
 
   it("tells of a leader that is silent, whose znode still stands", () => {
-    const silent: Phone = { ...value.phones!["otter"]!, state: "silent", since: NOW, reason: "crashed" };
+    const silent: Phone = { ...value.phones!["otter"]!, state: "unresponsive", since: NOW, reason: "crashed" };
     expect(told({ ...value, phones: { ...value.phones, otter: silent } })).toBe("otter crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone can take over.");
   });
 

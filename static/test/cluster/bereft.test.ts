@@ -28,12 +28,12 @@ const said = (list: readonly Said[]) => list.map((part) => (typeof part === "str
 const action = (method: string) => actionOf(method) as Action;
 
 describe("a cut-off leader whose session is gone", () => {
-  const cut = node(0, { state: "dead", cause: "cut off too long", link: "cut off", connection: "suspended", elected_at: NOW - 60_000, actions: ["stop", "kill", "pause"] });
+  const cut = node(0, { state: "dead", cause: "partitioned too long", link: "partitioned", connection: "suspended", elected_at: NOW - 60_000, actions: ["stop", "kill", "pause"] });
   const one = stage([cut, ...chain([node(1), node(2)])], { leader: "node-2" });
   it("is drawn and told as alive without a session", () => {
-    expect(nodeLines(cut, one, NOW).map((line) => line.wordings[0])).toEqual(["running, cut off", "claims to lead"]);
+    expect(nodeLines(cut, one, NOW).map((line) => line.wordings[0])).toEqual(["running, partitioned", "claims to lead"]);
     expect(placeWords(cut)).toBe("no session");
-    expect(said(situation(cut, one, NOW))).toBe("node-1 has lost its session and its znodes. The process is still running, cut off. It may still believe that it leads.");
+    expect(said(situation(cut, one, NOW))).toBe("node-1 has lost its session and its znodes. The process is still running, partitioned. It may still believe that it leads.");
     expect(testimony(cut, one)).toEqual({ says: expect.stringContaining("“I am the leader”"), disagrees: "The tree shows that node-2 leads." });
     expect(nodeConsequence(action("node.pause"), cut, one)).toBe("Pauses the process. Its session has already expired.");
   });
@@ -44,8 +44,8 @@ describe("a cut-off leader whose session is gone", () => {
 });
 
 describe("without a quorum", () => {
-  const dying = node(1, { state: "silent", ended_at: NOW - 9_000, cause: "kill -9", place: 2, watches: ["node-1"] });
-  const lost = stage([node(0, { place: 1, leads: true }), dying], { leaderless: true });
+  const dying = node(1, { state: "unresponsive", ended_at: NOW - 9_000, cause: "kill -9", position: 2, watches: ["node-1"] });
+  const lost = stage([node(0, { position: 1, leads: true }), dying], { leaderless: true });
   it("counts no session down", () => {
     expect(nodeLines(dying, lost, NOW).map((line) => line.wordings[0])).toEqual(["kill -9", "no quorum: cannot expire"]);
     expect(said(situation(dying, lost, NOW))).toContain("Its session cannot expire while there is no quorum.");
@@ -59,7 +59,7 @@ describe("without a quorum", () => {
     expect(root.querySelector("button")!.disabled).toBe(true);
   });
   it("promises no end of a session by Stop or Kill", () => {
-    const whole = node(1, { place: 2 });
+    const whole = node(1, { position: 2 });
     expect(nodeConsequence(action("node.stop"), whole, lost)).toBe("Stops the process. Its session and its znodes stay until there is a quorum.");
     expect(nodeConsequence(action("node.kill"), whole, lost)).toBe("Its session and its znodes stay until there is a quorum.");
     expect(stopNodeWords(whole, lost)).toContain("Its znodes stay until there is a quorum again");
@@ -82,7 +82,7 @@ describe("beside a server that looks for a leader", () => {
 });
 
 it("tells how long links are cut by the cut, not by the role", () => {
-  const cut = server(1, { link: "partly cut off", since: NOW - 480_000, link_since: NOW - 9_000 });
+  const cut = server(1, { link: "partial partition", since: NOW - 480_000, link_since: NOW - 9_000 });
   expect(serverLines(cut, NOW)[1]).toEqual(["for 9 s"]);
 });
 

@@ -68,7 +68,7 @@ describe("servers", () => {
 });
 
 describe("servers whose votes differ", () => {
-  const weighed = ensemble([server(1, { decisive: true, weight: 3 }), server(2, { role: "leading" }), server(3)], {
+  const weighed = ensemble([server(1, { quorum_critical: true, weight: 3 }), server(2, { role: "leading" }), server(3)], {
     quorum: { size: 5, required: 3, up: 5, fault_tolerance: 0, has_quorum: true, message: "needs 3 of 5 votes, can lose none", unit: "votes" },
   });
   const of = (id: string) => weighed.servers[id]!;
@@ -90,7 +90,7 @@ describe("servers whose votes differ", () => {
 });
 
 describe("nodes", () => {
-  const nodes = [node(0, { place: 1, leads: true }), node(1, { place: 2, watches: ["node-1"] }), node(2, { place: 3, watches: ["node-2"] })];
+  const nodes = [node(0, { position: 1, leads: true }), node(1, { position: 2, watches: ["node-1"] }), node(2, { position: 3, watches: ["node-2"] })];
   const three = stage(nodes, { leader: "node-1", next: "node-2", expiry_low: 2700, expiry_high: 6000 });
   const [one, two, third] = nodes as [Node, Node, Node];
 
@@ -114,7 +114,7 @@ describe("nodes", () => {
     const dead: Node = { ...two, state: "dead", ended_at: NOW, actions: ["start", "dismiss"] };
     delete dead.pid;
     expect(nodeConsequence(action("node.start"), dead, three)).toBe("Restarts it with the same name and a new session.");
-    expect(nodeConsequence(action("node.start"), { ...dead, state: "silent", actions: [] }, three)).toBe("Available after its session has expired.");
+    expect(nodeConsequence(action("node.start"), { ...dead, state: "unresponsive", actions: [] }, three)).toBe("Available after its session has expired.");
     expect(nodeConsequence(action("node.start"), two, three)).toBe("It is still running.");
   });
 
@@ -136,8 +136,8 @@ describe("nodes", () => {
   });
 
   it("claims no order where the tree tells none", () => {
-    const { place: _first, ...unplaced } = one;
-    const { place: _third, watches: _watches, ...reading } = third;
+    const { position: _first, ...unplaced } = one;
+    const { position: _third, watches: _watches, ...reading } = third;
     const shared = stage([unplaced, reading], { leader: "node-1" });
     expect(plainSaid(situation(unplaced, shared, NOW))).toBe("It leads.");
     expect(killNodeWords(unplaced, shared)).toContain("It is the leader.");
@@ -158,7 +158,7 @@ describe("nodes", () => {
   });
 
   it("says how long a session has, and that it is a guess", () => {
-    const silent: Node = { ...two, state: "silent", ended_at: NOW - 2000, expires_at: NOW + 1900, expiry: "estimated" };
+    const silent: Node = { ...two, state: "unresponsive", ended_at: NOW - 2000, expires_at: NOW + 1900, expiry: "estimated" };
     expect(plainSaid(situation(silent, three, NOW))).toContain("node-2 has exited, but its session is still alive. Its session expires in about 1.9 s.");
   });
 

@@ -39,7 +39,7 @@ it("claims no watch that nobody told", () => {
 });
 
 it("says that nobody leads where no session has the lowest number", () => {
-  const waiting = stage([node(1, { place: 2 })], { leader: "", blocked_by: "/election/c_0000000003" });
+  const waiting = stage([node(1, { position: 2 })], { leader: "", blocked_by: "/election/c_0000000003" });
   expect(stageWords(waiting, ELECTION)).toBe("No leader: no session owns c_…3, the lowest number.");
 });
 

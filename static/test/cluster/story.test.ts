@@ -130,7 +130,7 @@ describe("the story", () => {
     });
 
     it("tells of a class what its own page tells, with numerals at the phones", () => {
-      const classroom: Classroom = { admission: "open", timeout: 4_000, leader: "ember", phones: { ember: { state: "silent", since: 9_000, number: 0, reason: "crashed" }, basil: { state: "in", since: 1_000, number: 1 } } };
+      const classroom: Classroom = { admission: "open", timeout: 4_000, leader: "ember", phones: { ember: { state: "unresponsive", since: 9_000, number: 0, reason: "crashed" }, basil: { state: "in", since: 1_000, number: 1 } } };
       const shown = withItsStory(view({ classroom, stage: stageOf("/class") }));
       expect(drawn(shown).querySelector(".headline")!.textContent!.replace(/\s+/g, " ")).toBe("ember crashed 1. Its session expires about 4 s after its last heartbeat. Until then, no other phone can take over.");
       expect(shown.story!.entries["class"]!.marks).toMatchObject([{ n: 1, ref: "0xa", path: "/class/c_0" }]);

@@ -5,12 +5,12 @@ import { quorumLines } from "../../src/cluster/server";
 import type { Ensemble } from "../../src/protocol";
 import { chain, ensemble, node, NOW, server, stage } from "../../gallery/samples";
 
-const say = (more: Parameters<typeof node>[1]) => nodeLines(node(1, more), stage([node(0, { leads: true, place: 1 }), node(1, more)]), NOW).map((one) => one.wordings[0]);
+const say = (more: Parameters<typeof node>[1]) => nodeLines(node(1, more), stage([node(0, { leads: true, position: 1 }), node(1, more)]), NOW).map((one) => one.wordings[0]);
 
 describe("nodeLines", () => {
   it("says how long a dying session has, and when that is only reckoned", () => {
     expect(say({ state: "paused", expires_at: NOW + 1_900, expiry: "server" })).toEqual(["paused", "1.9 s left of 4 s"]);
-    expect(say({ state: "silent", cause: "kill -9", expires_at: NOW + 1_900, expiry: "estimated" })).toEqual(["kill -9", "about 1.9 s left"]);
+    expect(say({ state: "unresponsive", cause: "kill -9", expires_at: NOW + 1_900, expiry: "estimated" })).toEqual(["kill -9", "about 1.9 s left"]);
     expect(say({ state: "paused", expires_at: NOW - 5 })).toEqual(["paused", "expires now"]);
     expect(say({ state: "paused" })).toEqual(["paused"]);
   });
@@ -19,7 +19,7 @@ describe("nodeLines", () => {
     expect(nodeLines(one!, stage([one!]), NOW).map((line) => line.wordings[0])).toEqual(["LEADER", "for 3 min"]);
     const { elected_at: _, ...unaware } = one!;
     expect(nodeLines(unaware, stage([unaware]), NOW)[1]!.wordings[0]).toBe("not notified yet");
-    expect(say({ place: 2, acknowledges: "node-2" })[0]).toBe("still claims to lead");
+    expect(say({ position: 2, acknowledges: "node-2" })[0]).toBe("still claims to lead");
   });
   it("says of the dead what ended them and how long it took to notice", () => {
     const lines = say({ state: "dead", cause: "kill -9", ended_at: NOW, detection_ms: 4_212 });
@@ -27,14 +27,14 @@ describe("nodeLines", () => {
     expect(lines[1]).toBe("detected after 4.2 s");
   });
   it("marks who takes part wrongly", () => {
-    expect(say({ place: 3, joined_at: NOW - 12_000, problem: "Watches all children." })).toEqual(["3rd in line", "election bug"]);
+    expect(say({ position: 3, joined_at: NOW - 12_000, problem: "Watches all children." })).toEqual(["3rd in line", "election bug"]);
   });
   it("has a wording for a node outside of any line", () => {
     expect(say({ state: "starting" })[0]).toBe("starting");
-    expect(say({ place: 3, joined_at: NOW - 12_000 })).toEqual(["3rd in line · 12 s"]);
+    expect(say({ position: 3, joined_at: NOW - 12_000 })).toEqual(["3rd in line · 12 s"]);
   });
   it("calls no link cut where only the connection is lost, however little room there is", () => {
-    const [first] = nodeLines(node(1, { connection: "suspended", place: 2 }), stage([]), NOW);
+    const [first] = nodeLines(node(1, { connection: "suspended", position: 2 }), stage([]), NOW);
     expect(first!.wordings).toEqual(["connection lost", "conn. lost", "lost"]);
   });
 });
@@ -51,7 +51,7 @@ it("breaks the words of a quorum where a phone ends", () => {
 
 it("drains the ring by what is left of the timeout", () => {
   expect(sessionLeft(node(0, { state: "paused", expires_at: NOW + 1_000, timeout: 4_000 }), NOW)).toBe(0.25);
-  expect(sessionLeft(node(0, { state: "silent", expires_at: NOW - 1_000 }), NOW)).toBe(0);
+  expect(sessionLeft(node(0, { state: "unresponsive", expires_at: NOW - 1_000 }), NOW)).toBe(0);
   expect(sessionLeft(node(0, { state: "alive", expires_at: NOW + 1_000 }), NOW)).toBeNull();
 });
 
@@ -63,7 +63,7 @@ it("tells everything of a node to those who hear the page", () => {
 it("says why a server is away", () => {
   expect(serverLines(server(1, { role: "down", reason: "connection refused", since: NOW - 42_000 }), NOW)[0][0]).toBe("connection refused");
   expect(serverLines(server(1, { role: "down", process: "killed", reason: "" }), NOW)[0][0]).toBe("process killed");
-  expect(serverLines(server(3, { behind: 2 }), NOW)[1][0]).toBe("zxid 0x500001a2f · 2 behind");
+  expect(serverLines(server(3, { lag: 2 }), NOW)[1][0]).toBe("zxid 0x500001a2f · 2 behind");
 });
 
 it("takes the last segment of a path apart", () => {

@@ -203,8 +203,8 @@ describe("what is missing", () => {
 
   test("latency is that of late where it is told, and else called an average", () => {
     const cell = COLUMNS.find(({ key }) => key === "latency")!.cell;
-    const told = (more: Partial<Server>) => cell({ ...list[0]!, latency: 0.5, recent: undefined, requests: undefined, ...more } as Server, { latency_min: 0, latency_max: 508 }, NOW);
-    expect(told({ recent: 507, requests: 20 })).toEqual({ main: "507 ms", small: "avg 0.5, 0 – 508" });
+    const told = (more: Partial<Server>) => cell({ ...list[0]!, latency: 0.5, recent_latency: undefined, requests: undefined, ...more } as Server, { latency_min: 0, latency_max: 508 }, NOW);
+    expect(told({ recent_latency: 507, requests: 20 })).toEqual({ main: "507 ms", small: "avg 0.5, 0 – 508" });
     expect(told({ requests: 0 })).toEqual({ main: "idle", small: "avg 0.5, 0 – 508" });
     expect(told({})).toEqual({ main: "0.5 ms", small: "avg, 0 – 508" });
   });

@@ -83,7 +83,7 @@ describe("the scenarios", () => {
     expect(button(drawn({ ...view, recording: null }, scenarioLine), "Replay in slow motion")).toBeUndefined();
   });
 
-  it("cannot be cancelled while all is put back, nor while the page is cut off", () => {
+  it("cannot be canceled while all is put back, nor while the page is cut off", () => {
     expect(button(drawn(viewOf(SCENARIOS["resetting"]!())), "Cancel").disabled).toBe(true);
     const view = viewOf(SCENARIOS["running"]!());
     const cut = drawn({ ...view, liveness: { ...view.liveness, held: true } });
@@ -97,9 +97,9 @@ describe("the scenarios", () => {
     expect(text(failed.querySelector('.play-facts [data-holds="false"]'))).toBe("Failed: Clients notified after the kill: 2 (expected 1)");
     expect(text(failed.querySelector(".scenario-list li:nth-child(3) .scenario-last"))).toBe("failed");
     expect(text(drawn(viewOf(SCENARIOS["passed"]!())).querySelector(".play-state"))).toBe("passed5.2 s");
-    const cancelled = drawn(viewOf(SCENARIOS["cancelled"]!()));
-    expect(text(cancelled.querySelector('.play-steps > [data-state="failed"]'))).toContain("failed: Wait for its session to expire");
-    expect(cancelled.querySelector(".play button")).toBeNull();
+    const canceled = drawn(viewOf(SCENARIOS["canceled"]!()));
+    expect(text(canceled.querySelector('.play-steps > [data-state="failed"]'))).toContain("failed: Wait for its session to expire");
+    expect(canceled.querySelector(".play button")).toBeNull();
   });
 
   it("show tables with a head for each column and each row", () => {

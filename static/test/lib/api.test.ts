@@ -94,8 +94,8 @@ describe("Actions", () => {
 
   it("keeps what a refusal tells besides its problem", async () => {
     const problem = { code: "wrong-version", message: "It was changed.", hint: "" };
-    const { actions } = answering(() => json(409, { problem, now: { version: 8 } }));
-    expect(await actions.request("PUT", "/api/znodes?path=%2Fa", {})).toMatchObject({ ok: false, problem, value: { now: { version: 8 } } });
+    const { actions } = answering(() => json(409, { problem, current: { version: 8 } }));
+    expect(await actions.request("PUT", "/api/znodes?path=%2Fa", {})).toMatchObject({ ok: false, problem, value: { current: { version: 8 } } });
   });
 
   it("does not take a change for done whose answer broke off, nor a question for unknown", async () => {

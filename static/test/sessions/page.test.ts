@@ -188,13 +188,13 @@ describe("the end of a session", () => {
     const room = new Room(8, "", ({ address, verb, body }) => {
       if (verb !== "POST") return undefined;
       posted.push([address, body]);
-      return { result: "ok", duration_ms: 17.4, owned: 2 };
+      return { result: "ok", duration_ms: 17.4, ephemeral_count: 2 };
     });
     await open(room);
     expect(room.text(".dialog")).toContain("2 ephemeral znodes will be deleted");
     expect(room.text(".dialog")).toContain("node-2 (c_0000000001) is next in line");
     await room.submit();
-    expect(posted).toEqual([[`/api/sessions/${room.all[0]!.id}/expire`, { owned: 2, mark: "2a-0123456789ab" }]]);
+    expect(posted).toEqual([[`/api/sessions/${room.all[0]!.id}/expire`, { ephemeral_count: 2, fingerprint: "2a-0123456789ab" }]]);
     expect(room.view.znodes.dialog).toBeNull();
     expect(room.toasts.shown[0]!.text).toBe("2 znodes were deleted (17 ms).");
   });
@@ -202,7 +202,7 @@ describe("the end of a session", () => {
   it("wants the end of the id for one with many znodes", async () => {
     const posted: string[] = [];
     const room = new Room(3, "", ({ address, verb }) => (verb === "POST" ? (posted.push(address), { result: "ok" }) : undefined));
-    room.all[0] = { ...room.all[0]!, owned: 40 };
+    room.all[0] = { ...room.all[0]!, ephemeral_count: 40 };
     await open(room);
     expect(room.root.querySelector<HTMLButtonElement>(".btn-grave")!.disabled).toBe(true);
     await room.submit();
@@ -240,7 +240,7 @@ describe("the end of a session", () => {
     room.root.querySelector<HTMLInputElement>(".dialog .tick input")!.click();
     await room.draw();
     await room.submit();
-    expect(posted).toEqual([{ owned: 2, mark: "2a-0123456789ab" }, {}]);
+    expect(posted).toEqual([{ ephemeral_count: 2, fingerprint: "2a-0123456789ab" }, {}]);
     expect(room.view.znodes.dialog).toBeNull();
   });
 

@@ -258,7 +258,7 @@ test("the selected node's znodes are lit, the selected znode is framed", () => {
   draw();
   pass();
   twist("/election");
-  const node = { ...view.stage!.nodes["node-4"]!, owns: ["/election/c_0000000002"] };
+  const node = { ...view.stage!.nodes["node-4"]!, ephemerals: ["/election/c_0000000002"] };
   view = { ...view, selection: { kind: "node", id: "node-4" }, stage: { ...view.stage!, nodes: { "node-4": node } } };
   pass();
   expect(row("c_0000000002").className).toContain("own");

@@ -114,7 +114,7 @@ test("there can be more than are shown, and a thousand can be asked for", () => 
   expect(hits()).toHaveLength(400);
 });
 
-test("a search can be cancelled, and begun again", () => {
+test("a search can be canceled, and begun again", () => {
   forest.searching = 60_000;
   type("item");
   pass(400);

@@ -172,10 +172,10 @@ describe("Delete", () => {
 });
 
 const subtree = ({ address }: { address: string }) =>
-  address === "/api/subtree" ? { exists: true, znodes: 431, bytes: 68_412, ephemerals: 3, locked: 0, sessions: { "0x20003a7c5e0015": 2, "0xbeef": 1 } } : undefined;
+  address === "/api/subtree" ? { exists: true, znodes: 431, bytes: 68_412, ephemerals: 3, unreadable: 0, sessions: { "0x20003a7c5e0015": 2, "0xbeef": 1 } } : undefined;
 
 describe("Delete recursively", () => {
-  const job = { id: "j1", kind: "subtree.delete", path: "/app", user: "ann", state: "running", done: 0, total: 431, message: "", problem: null, parameters: {}, report: null, cancelling: false };
+  const job = { id: "j1", kind: "subtree.delete", path: "/app", user: "ann", state: "running", done: 0, total: 431, message: "", problem: null, parameters: {}, report: null, canceling: false };
 
   it("counts, names the holders, asks for the path and keeps to a cap", async () => {
     const bench = await Bench.operator(subtree, ({ address }) => (address === "/api/jobs/delete" ? [202, { job }] : undefined));
@@ -444,7 +444,7 @@ describe("The ready-made ACLs of a new znode", () => {
 
 describe("Import", () => {
   const done = (report: object) => ({
-    id: "j1", kind: "subtree.import", path: "/app", user: "ann", state: "done", done: 4, total: 4, message: "Nothing was changed.", parameters: { dry_run: true }, report, cancelling: false, ended_at: 1,
+    id: "j1", kind: "subtree.import", path: "/app", user: "ann", state: "done", done: 4, total: 4, message: "Nothing was changed.", parameters: { dry_run: true }, report, canceling: false, ended_at: 1,
   });
   const choose = async (bench: Bench, text = "{}\n"): Promise<void> => {
     const control = bench.control("Export file to import");

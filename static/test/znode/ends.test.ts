@@ -4,11 +4,11 @@ import type { Answer } from "../../gallery/office";
 import { Bench, target } from "./support";
 
 const subtree = ({ address }: { address: string }) =>
-  address === "/api/subtree" ? { exists: true, znodes: 431, bytes: 68_412, ephemerals: 3, locked: 0, sessions: { "0x20003a7c5e0015": 2, "0xbeef": 1 } } : undefined;
+  address === "/api/subtree" ? { exists: true, znodes: 431, bytes: 68_412, ephemerals: 3, unreadable: 0, sessions: { "0x20003a7c5e0015": 2, "0xbeef": 1 } } : undefined;
 
 describe("What a job has made", () => {
   const job = (kind: string, more: object) => ({
-    id: "j1", kind: `subtree.${kind}`, path: "/app/old", user: "ann", state: "done", done: 1, total: 1, message: "Done with it.", problem: null, parameters: {}, report: null, cancelling: false, ended_at: 1, ...more,
+    id: "j1", kind: `subtree.${kind}`, path: "/app/old", user: "ann", state: "done", done: 1, total: 1, message: "Done with it.", problem: null, parameters: {}, report: null, canceling: false, ended_at: 1, ...more,
   });
 
   it.each(["done", "running", "failed"])("is shown after a rename that is %s once it is done, and no other", async (state) => {
@@ -34,7 +34,7 @@ describe("What a job has made", () => {
     ["copy", { parameters: { to: "/there" } }, "/there"],
     ["import", { parameters: { dry_run: false } }, "/app/old"],
     ["import", { parameters: { dry_run: true } }, null],
-    ["copy", { parameters: { to: "/there" }, state: "cancelled" }, null],
+    ["copy", { parameters: { to: "/there" }, state: "canceled" }, null],
     ["delete", {}, null],
   ] as const)("by a %s %j can be gone to: %s", async (kind, more, path) => {
     const bench = await Bench.operator();

@@ -8,8 +8,8 @@ const seen = (more: object) => ({ password: "", znode: { exists: true, data: bto
 
 describe("looking as somebody else", () => {
   it("shows what the user sees, and asks for the password once a page", async () => {
-    const children = [{ name: "open", locked: false }, { name: "shut", locked: true }];
-    const answers = [seen({ children }), { ...seen({ permissions: "", password: "wrong", children: null }), znode: { exists: true, locked: true } }, seen({ password: "right" })];
+    const children = [{ name: "open", unreadable: false }, { name: "shut", unreadable: true }];
+    const answers = [seen({ children }), { ...seen({ permissions: "", password: "wrong", children: null }), znode: { exists: true, unreadable: true } }, seen({ password: "right" })];
     const bench = await Bench.operator(({ address }) => (address === "/api/identity" ? answers.shift() : undefined));
     await bench.open("identity", "/app");
     await bench.type("Username", "eve");

@@ -5,7 +5,7 @@ import { progress, titleOf } from "../../src/znode/job_view";
 import { Actions } from "../../src/lib/api";
 
 const job = (id: string, more: Partial<Job> = {}): Job => ({
-  id, kind: "subtree.delete", path: "/app", user: "ann", state: "running", done: 0, total: 500, message: "", problem: null, parameters: {}, report: null, cancelling: false, ended_at: null, ...more,
+  id, kind: "subtree.delete", path: "/app", user: "ann", state: "running", done: 0, total: 500, message: "", problem: null, parameters: {}, report: null, canceling: false, ended_at: null, ...more,
 });
 
 let listed: Job[];
@@ -63,9 +63,9 @@ describe("Jobs", () => {
   it("can be waited for; then nobody else tells of their end", async () => {
     const { value } = await jobs.begin("/api/jobs/delete", {}, {});
     const settled = jobs.settled(jobId(value));
-    listed = [job("new", { state: "cancelled", done: 412 })];
+    listed = [job("new", { state: "canceled", done: 412 })];
     await vi.advanceTimersByTimeAsync(600);
-    expect(await settled).toMatchObject({ state: "cancelled", done: 412 });
+    expect(await settled).toMatchObject({ state: "canceled", done: 412 });
     expect(ended).toEqual([]);
   });
 
@@ -107,7 +107,7 @@ describe("A report", () => {
     const words = (more: Partial<Job>) => differenceWords("create", wasDone(job("a", { kind: "subtree.copy", ...more })));
     expect(words({ state: "done" })).toBe("created");
     expect(words({ state: "done", parameters: { dry_run: true } })).toBe("to create");
-    expect(words({ state: "cancelled" })).toBe("to create");
+    expect(words({ state: "canceled" })).toBe("to create");
     expect(differenceWords("same", true)).toBe("identical");
   });
 });
@@ -122,7 +122,7 @@ describe("A job", () => {
     const bar = (more: Partial<Job>) => typeof progress(job("a", more)) === "object";
     expect(bar({ state: "running", total: null })).toBe(true);
     expect(bar({ state: "done", done: 500 })).toBe(true);
-    expect(bar({ state: "cancelled", done: 20 })).toBe(true);
+    expect(bar({ state: "canceled", done: 20 })).toBe(true);
     expect(bar({ state: "done", done: 0 })).toBe(false);
     expect(bar({ state: "done", done: 500, parameters: { dry_run: true } })).toBe(false);
   });

@@ -5,9 +5,9 @@ import { Bench, problem } from "./support";
 const OK: object = { result: "ok", zxid: "0x1" };
 const pick = (path: string, children = 0) => ({ path, version: 2, czxid: "0x2a", children });
 const weigh = (path: string, znodes: number, more: object = {}): Answer => ({ address, path: asked }) =>
-  address === "/api/subtree" && asked === path ? { exists: true, znodes, bytes: 100 * znodes, ephemerals: 0, locked: 0, sessions: {}, ...more } : undefined;
+  address === "/api/subtree" && asked === path ? { exists: true, znodes, bytes: 100 * znodes, ephemerals: 0, unreadable: 0, sessions: {}, ...more } : undefined;
 /** Each as a leaf. */
-const leaves: Answer = ({ address }) => (address === "/api/subtree" ? { exists: true, znodes: 1, bytes: 3, ephemerals: 0, locked: 0, sessions: {} } : undefined);
+const leaves: Answer = ({ address }) => (address === "/api/subtree" ? { exists: true, znodes: 1, bytes: 3, ephemerals: 0, unreadable: 0, sessions: {} } : undefined);
 
 async function picked(picks: readonly ReturnType<typeof pick>[], ...answers: Answer[]): Promise<Bench> {
   const bench = await Bench.operator(...answers);
@@ -66,7 +66,7 @@ describe("Several without children", () => {
 });
 
 describe("Several with children", () => {
-  const job = (path: string) => ({ id: `j${path}`, kind: "subtree.delete", path, user: "ann", state: "done", done: 1, total: 1, message: "Removed.", problem: null, parameters: {}, report: null, cancelling: false, ended_at: 1 });
+  const job = (path: string) => ({ id: `j${path}`, kind: "subtree.delete", path, user: "ann", state: "done", done: 1, total: 1, message: "Removed.", problem: null, parameters: {}, report: null, canceling: false, ended_at: 1 });
 
   it("are counted first: how many go, how much, and whose; that number is typed, and is the cap of each", async () => {
     let a = 4;

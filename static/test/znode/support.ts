@@ -109,7 +109,7 @@ export class Bench {
 }
 
 export function target(path: string, more: Partial<Target> = {}): Target {
-  return { path, children: 0, ephemeral: false, locked: false, ...more };
+  return { path, children: 0, ephemeral: false, unreadable: false, ...more };
 }
 
 export const problem = (code: string, text = "No.", more: object = {}): object => ({ problem: { code, message: text, hint: "" }, ...more });

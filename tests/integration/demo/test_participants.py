@@ -70,7 +70,7 @@ async def test_crash_notifies_only_the_successor_and_leaving_is_immediate(
     assert election.value().leader == first
 
     election.get_participant(names[first]).fall_silent("crashed")
-    assert election.value().phones[first].state == "silent"
+    assert election.value().phones[first].state == "unresponsive"
     assert election.value().leader == first, "its znode is still there, so the leader is unchanged"
     await wait_until("the next one leads", lambda: election.value().leader == second)
     departure = election.value().last
@@ -114,7 +114,10 @@ async def test_sleeping_participant_keeps_its_session_or_rejoins_last(
         election.record_heartbeats(logins)
 
     heartbeat_only(*(names[name] for name in others))
-    assert (election.value().phones[sleeper].state, election.value().phones[sleeper].reason) == ("silent", "asleep")
+    assert (election.value().phones[sleeper].state, election.value().phones[sleeper].reason) == (
+        "unresponsive",
+        "asleep",
+    )
     election.record_heartbeats([names[sleeper]])
     await wait_until("it is awake", lambda: election.value().phones[sleeper].state == "in")
     assert election.value().phones[sleeper].number == before.number and election.value().last is None

@@ -26,7 +26,7 @@ async def test_weighted_quorum_depends_on_one_server(make_ensemble: Factory) -> 
         async with LiveClient(stack, "status", "ensemble", "servers") as page:
             await wait_for_quorum(page, "live", "needs 3 of 5 votes, can lose none", "3 of 3 up: can lose none")
             servers = page.values["ensemble"]["servers"]
-            assert [server_id for server_id, server in servers.items() if server.get("decisive")] == ["1"]
+            assert [server_id for server_id, server in servers.items() if server.get("quorum_critical")] == ["1"]
             assert [server.get("weight", 1) for server in servers.values()] == [3, 1, 1]
             assert (
                 "The quorum depends on server 1 and is lost if it fails."

@@ -312,7 +312,7 @@ async def test_cancel_resets_the_lab(demo: Command, scenario_client: ScenarioCli
         "Wait for the herd", lambda _: cancel_tasks.append(asyncio.create_task(scenario_client.cancel()))
     )
     final_run = await scenario_client.run_scenario("herd-chain", on_update)
-    assert (final_run.state, final_run.message) == ("cancelled", "The scenario was canceled.")
+    assert (final_run.state, final_run.message) == ("canceled", "The scenario was canceled.")
     assert [step.state for step in final_run.steps[-2:]] == ["failed", "done"]
     assert await asyncio.to_thread(capture_state, demo) == before
 
@@ -413,7 +413,7 @@ async def test_run_is_refused_during_another_run_or_a_fault(demo: Command, scena
 
         running: list[asyncio.Task[None]] = []
         on_update = on_step("Start a node", lambda _: running.append(asyncio.create_task(try_second_run())))
-        assert (await scenario_client.run_scenario("chain", on_update)).state == "cancelled"
+        assert (await scenario_client.run_scenario("chain", on_update)).state == "canceled"
         await asyncio.gather(*running)
         assert [refusal.problem.code for refusal in refusals] == ["invalid-state"]
         assert "The scenario 'Joining the election' is running." in str(refusals[0])

@@ -72,7 +72,7 @@ async def test_killing_the_leader_is_shown_when_its_session_has_expired(
         started_at = time.monotonic()
         assert (await post(operator, f"/api/nodes/{old_leader}/kill"))[0] == 200
         await browser.until(
-            "it is silent", lambda: browser.values["diagram"]["nodes"][old_leader]["state"] == "silent", 3
+            "it is silent", lambda: browser.values["diagram"]["nodes"][old_leader]["state"] == "unresponsive", 3
         )
         await browser.until("there is a new leader", lambda: leader(browser) not in ("", old_leader), limit + 5)
         elapsed_seconds = time.monotonic() - started_at
@@ -135,7 +135,7 @@ async def test_diagram_shows_the_watch_of_an_external_client(demo: Command, view
                 nodes = browser.values["diagram"]["nodes"].values()
                 return next((node for node in nodes if node.get("znode") == path), {})
 
-            await browser.until("it is in line", lambda: own_node().get("place", 0) > 2)
+            await browser.until("it is in line", lambda: own_node().get("position", 0) > 2)
             assert "watches" not in own_node()
             await asyncio.to_thread(client.exists, browser.values["diagram"]["nodes"][first]["znode"], watch=print)
             await browser.until("its watch is drawn", lambda: own_node().get("watches") == [first])

@@ -275,7 +275,7 @@ def test_redacted_data_is_never_returned(stack: Stack, admin: TokenClient, share
         admin.send("POST", "/api/jobs/diff-file?path=/keys/one", EXPORT.replace('"x"}', f'"{guess}"}}'))[1]
         for guess in (SECRET, WRONG_GUESS)
     ]
-    assert normalize(guesses[0], "/-") == normalize(guesses[1], "/-") and '"locked"' in guesses[0]
+    assert normalize(guesses[0], "/-") == normalize(guesses[1], "/-") and '"unreadable"' in guesses[0]
     with shared_ensemble.client() as client:
         client.sync("/")
         assert not client.exists("/moved") and client.get("/keys/one")[0] == SECRET.encode()

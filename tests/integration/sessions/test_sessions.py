@@ -238,23 +238,23 @@ async def test_expiry_is_previewed_applied_and_attributed_to_the_user(
         await page.until("it is listed", lambda: page.values["sessions"]["sessions"].get(hex_id, {}).get("server"))
         listed = page.values["sessions"]["sessions"][hex_id]
         assert listed["name"] == "node 0" and listed["server"] == "1" and listed["timeout"] == 6_000
-        assert listed["connected"] and listed["expiry"] == "estimated" and listed["owned"] == 1
+        assert listed["connected"] and listed["expiry"] == "estimated" and listed["ephemeral_count"] == 1
         own = page.values["status"]["session"]
         assert page.values["sessions"]["sessions"][own]["own"]
 
         # The bridge may not have seen the others' znodes yet.
         await page.until("all are members", lambda: page.values["sessions"].get("ephemerals") == 3)
         preview = await asyncio.to_thread(user.get, f"/api/sessions/{hex_id}")
-        assert preview["losses"][0]["led"] and preview["losses"][0]["successor_name"] == "node 1"
+        assert preview["impacts"][0]["led"] and preview["impacts"][0]["successor_name"] == "node 1"
         _, rejection = await asyncio.to_thread(user.post, f"/api/sessions/{own}/expire", {})
         assert rejection["problem"]["code"] == "invalid-state" and "Zooscope's own" in rejection["problem"]["message"]
-        _, outdated = await asyncio.to_thread(user.post, f"/api/sessions/{hex_id}/expire", {"owned": 0})
+        _, outdated = await asyncio.to_thread(user.post, f"/api/sessions/{hex_id}/expire", {"ephemeral_count": 0})
         assert outdated["problem"]["code"] == "invalid-state" and "LOST" not in first.states()
 
-        _, response = await asyncio.to_thread(user.post, f"/api/sessions/{hex_id}/expire", {"owned": 1})
+        _, response = await asyncio.to_thread(user.post, f"/api/sessions/{hex_id}/expire", {"ephemeral_count": 1})
         assert (
             response["result"] == "ok"
-            and response["owned"] == 1
+            and response["ephemeral_count"] == 1
             and response["duration_ms"] < MAX_CLOSE_LATENCY_MS * TIMEOUT_SCALE
         )
         await page.until("the session is listed as ended", lambda: page.values["sessions"].get("ended", {}).get(hex_id))

@@ -115,7 +115,7 @@ class Shell:
 
     def owns(self, session: int) -> bool:
         """Whether the bridge knows that the session has an ephemeral."""
-        return "true" in self.run(f"zk /api/sessions/0x{session:x} | jq '.owns != null'")
+        return "true" in self.run(f"zk /api/sessions/0x{session:x} | jq '.ephemerals != null'")
 
     def close(self) -> None:
         self._process.kill()

@@ -57,7 +57,7 @@ FOR_VIEWERS = {
     "POST /api/jobs/diff-history",
     "POST /api/jobs/{id}/cancel",
 }
-"""What is no change: a job of one's own, which compares, can be cancelled."""
+"""What is no change: a job of one's own, which compares, can be canceled."""
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout((2 * SECONDS + 240) * TIMEOUT_SCALE)]
 

@@ -219,7 +219,7 @@ def test_deleting_while_others_create(caller: ApiClient, client: KazooClient) ->
     assert job["done"] == 2_000 + len(made), "each znode that was there is counted, and none twice"
 
 
-def test_a_cap_and_a_cancelled_deletion_say_what_was_removed(caller: ApiClient, client: KazooClient) -> None:
+def test_a_cap_and_a_canceled_deletion_say_what_was_removed(caller: ApiClient, client: KazooClient) -> None:
     grow(client, "/app", 8_000)
     shown(caller, "/app", 8_000)
     refused = caller.wait_for_job(deletion(caller, "/app", 7_999))
@@ -228,7 +228,7 @@ def test_a_cap_and_a_cancelled_deletion_say_what_was_removed(caller: ApiClient, 
     caller.post(f"/api/jobs/{begun['job']['id']}/cancel")
     job = caller.wait_for_job(begun)
     left = count(client, "/app")
-    assert job["state"] == "cancelled" and job["done"] == 8_000 - left > 0 or left == 8_000, (job, left)
+    assert job["state"] == "canceled" and job["done"] == 8_000 - left > 0 or left == 8_000, (job, left)
     assert job["message"] == f"Deleted {8_000 - left:,} of 8,000 znodes before the job was canceled."
     shown(caller, "/app", left)
     assert caller.wait_for_job(deletion(caller, "/app", left))["message"] == f"Deleted all {left:,} znodes."
@@ -272,7 +272,7 @@ def test_a_move_leaves_what_is_kept_at_the_new_place(caller: ApiClient, client: 
 
 
 @pytest.mark.thorough
-def test_an_import_goes_on_where_it_was_cancelled(caller: ApiClient, client: KazooClient, tmp_path: Path) -> None:
+def test_an_import_goes_on_where_it_was_canceled(caller: ApiClient, client: KazooClient, tmp_path: Path) -> None:
     grow(client, "/app", 1_500)
     shown(caller, "/app", 1_500)
     file = tmp_path / "export"
@@ -282,7 +282,7 @@ def test_an_import_goes_on_where_it_was_cancelled(caller: ApiClient, client: Kaz
         if job["done"]:
             caller.post(f"/api/jobs/{job['id']}/cancel")
     made = count(client, "/again")
-    assert job["state"] in ("cancelled", "done"), job
+    assert job["state"] in ("canceled", "done"), job
     assert job["message"].startswith(f"Imported {made:,} of 1,500 znodes to /again"), job
     shown(caller, "/again", made)
     again = caller.wait_for_job(caller.upload("/api/jobs/import", file, path="/again"))
@@ -389,7 +389,7 @@ def test_what_may_not_be_read_any_more_is_neither_copied_nor_moved(
     assert client.get("/app/pw")[0] == b"s3cret" and client.get_acls("/app/pw")[0] == BOB_ONLY_ACL
     assert client.get_children("/copy") == client.get_children("/moved") == ["other"]
     both = caller.wait_for_job(caller.post("/api/jobs/diff", {"left": "/app", "right": "/app"}))
-    assert both["report"]["counts"]["locked"] == 1 and "1 unreadable" in both["message"], both
+    assert both["report"]["counts"]["unreadable"] == 1 and "1 unreadable" in both["message"], both
 
 
 @pytest.mark.thorough
@@ -401,7 +401,7 @@ def test_what_may_not_be_listed_is_told_as_such(caller: ApiClient, client: Kazoo
     client.set_acls("/app/mid", BOB_ONLY_ACL)
     client.create("/app/mid/new", b"x", acl=BOB_ONLY_ACL)
     counted = caller.get("/api/subtree", path="/app")
-    assert (counted["locked"], counted["unlisted"]) == (1, 3), counted
+    assert (counted["unreadable"], counted["unlisted"]) == (1, 3), counted
     refused = caller.wait_for_job(deletion(caller, "/app", 4))
     assert (
         refused["problem"]["code"] == "acl-denied"

@@ -48,12 +48,14 @@ async def test_data_is_withdrawn_soon_after_an_acl_change(stack: Stack, shared_e
             await page.until("the data is shown", lambda: page.values.get(later, {}).get("preview"))
             client.set_acls("/app/before", BOB_ONLY_ACL)
             async with LiveClient(stack, before, SEARCH_TOPIC) as new_page:
-                await new_page.until("the znode is unreadable", lambda: new_page.values.get(before, {}).get("locked"))
+                await new_page.until(
+                    "the znode is unreadable", lambda: new_page.values.get(before, {}).get("unreadable")
+                )
                 await new_page.until("the search is done", lambda: new_page.values.get(SEARCH_TOPIC, {}).get("done"))
                 assert [hit["path"] for hit in new_page.values[SEARCH_TOPIC]["hits"].values()] == ["/app/while"]
                 client.set_acls("/app/while", BOB_ONLY_ACL)
                 restricted_at = time.monotonic()
-                await page.until("the open page withdraws the data", lambda: page.values[later].get("locked"))
+                await page.until("the open page withdraws the data", lambda: page.values[later].get("unreadable"))
                 await new_page.until("the search hit is removed", lambda: not new_page.values[SEARCH_TOPIC]["hits"])
                 assert time.monotonic() - restricted_at < 5 * TIMEOUT_SCALE
                 frames = json.dumps([frame for frame in new_page.frames if frame.get("topic") == before])
@@ -101,4 +103,4 @@ async def test_unlistable_children_are_counted_and_reachable_by_path(
         with shared_ensemble.client() as client:
             client.create("/app/private", b"x", acl=BOB_ONLY_ACL)
         await page.until("the unreadable znode is listed", lambda: "private" in page.values[app]["order"])
-        assert page.values[app]["rows"]["private"]["locked"]
+        assert page.values[app]["rows"]["private"]["unreadable"]

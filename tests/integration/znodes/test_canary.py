@@ -141,7 +141,7 @@ class Deployment:
     def notice_acls(self, *paths: str) -> None:
         """Wait until Zooscope knows that these znodes are unreadable. No watch event reports that."""
         for path in paths:
-            wait_for(f"{path} is unreadable", lambda: '"locked": 0' not in self.get(f"/api/subtree?path={path}"))  # noqa: B023
+            wait_for(f"{path} is unreadable", lambda: '"unreadable": 0' not in self.get(f"/api/subtree?path={path}"))  # noqa: B023
 
     async def read_everything(self) -> canary.Outputs:
         roots = [area.root for area in AREAS]

@@ -167,7 +167,7 @@ async def test_commands_respect_the_chroot(ensemble: RunningEnsemble, client: Sy
         assert client.exists("/app/a/b-0000000000")
         assert (await bridge.create("/a/b-", sequential=True)).path == "/a/b-0000000001"
         mark = await bridge.mark("/a/b/c")
-        assert mark.above == "/a" and (await bridge.read("/")).exists
+        assert mark.ancestor == "/a" and (await bridge.read("/")).exists
         assert (await bridge.verdict(mark, "znode.create", "/a/b/c")).verdict == "not-applied"
         problem = await bridge.expect_error("znode.set", "/zookeeper", data=b"", version=-1)
         assert problem.code == "no-znode" and "/app" not in problem.message
@@ -234,9 +234,9 @@ async def test_acl_error_names_the_missing_permission(bridge: Bridge, client: Sy
         assert problem.code == "acl-denied", problem
         assert f"ACL of {acl_path} does not grant Zooscope the '{permission}' permission" in problem.message
         assert "ip:127.0.0.1" in problem.message
-    locked = await bridge.read("/secret")
-    assert locked.exists and locked.locked and locked.data == b"" and locked.acl is None
-    assert locked.stat is not None and locked.stat.data_length == 1
+    secret = await bridge.read("/secret")
+    assert secret.exists and secret.unreadable and secret.data == b"" and secret.acl is None
+    assert secret.stat is not None and secret.stat.data_length == 1
     for path in ("/a", "/secret"):
         client.delete(path, recursive=True)  # Only this client has the permission.
 

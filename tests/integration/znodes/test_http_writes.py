@@ -109,7 +109,7 @@ def test_version_conflict_returns_the_current_data(user: SignedInUser, ensemble:
         client.set("/a", b"theirs")
     status, response = user.send("PUT", url_for("/a"), {"data": text("mine"), "version": 0})
     assert (status, response["problem"]["code"]) == (409, "wrong-version")
-    assert base64.b64decode(response["now"]["data"]) == b"theirs" and response["now"]["version"] == 1
+    assert base64.b64decode(response["current"]["data"]) == b"theirs" and response["current"]["version"] == 1
 
 
 def test_hostile_names_and_data_round_trip(user: SignedInUser, ensemble: RunningEnsemble) -> None:

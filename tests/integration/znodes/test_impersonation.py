@@ -82,13 +82,13 @@ async def test_result_shows_the_data_and_permissions_of_the_identity(read_as: Re
     )
     assert result.password == "right"  # noqa: S105
     wrong = await read_as("/own", "eve", "wrong")
-    assert (wrong.znode.locked, wrong.znode.data, wrong.permissions, wrong.children) == (True, b"", "", None)
+    assert (wrong.znode.unreadable, wrong.znode.data, wrong.permissions, wrong.children) == (True, b"", "", None)
     result = await read_as("/")
     assert result.children is not None
     assert [child for child in result.children if child.name != "zookeeper"] == [
         IdentityChild("app"),
         IdentityChild("own"),
-        IdentityChild("shut", locked=True),
+        IdentityChild("shut", unreadable=True),
     ]
 
 

@@ -106,8 +106,8 @@ async def test_pages_contain_every_znode_once_and_in_order(ensemble: RunningEnse
                 AclEntry("world", "anyone", "r"),
                 AclEntry("digest", "bob:x", "cdrwa"),
             ]
-            locked = by_path["/app/locked"]
-            assert locked.locked and locked.data is None and locked.acl is None
+            entry = by_path["/app/locked"]
+            assert entry.unreadable and entry.data is None and entry.acl is None
             plain = entries(await subtrees.pages("/app", data=False, acl=False))
             assert all(entry.data is None and entry.acl is None for entry in plain) and len(plain) == len(all_entries)
 
@@ -302,8 +302,8 @@ async def test_page_omits_data_that_just_became_unreadable(ensemble: RunningEnse
             assert mirrored.tree.get("/app/pw").data == b"s3cret"
             for options in ({}, {"acl": False}, {"data": False}):
                 root, *rest = entries(await subtrees.pages("/app", **options))
-                assert not root.locked and len(rest) == 3, options
-                assert all(entry.locked and entry.data is None for entry in rest), options
+                assert not root.unreadable and len(rest) == 3, options
+                assert all(entry.unreadable and entry.data is None for entry in rest), options
                 assert [entry.path for entry in rest if entry.acl is not None] in ([], ["/app/admin"])
             client.set_acls("/app/pw", OPEN_ACL_UNSAFE)
             (pw,) = entries(await subtrees.pages("/app/pw"))
@@ -320,7 +320,7 @@ async def test_unlistable_children_are_counted(ensemble: RunningEnsemble) -> Non
             await mirrored.wait_until_live()
             subtrees = SubtreeClient(mirrored)
             count = await subtrees.count("/app")
-            assert (count.znodes, count.locked, count.unlisted) == (2, 1, 2)
+            assert (count.znodes, count.unreadable, count.unlisted) == (2, 1, 2)
             assert [entry.unlisted for entry in entries(await subtrees.pages("/app"))] == [0, 2]
             assert [entry.path for entry in entries(await subtrees.pages("/app/mid/open"))] == [
                 "/app/mid/open",

@@ -109,7 +109,7 @@ async def test_expire_refuses_large_session_until_its_ephemerals_are_deleted(ens
             assert f"at least {preview.close_bytes:,} bytes" in preview.refusal.message
             assert await commands.refusal("session.expire", id=session) == preview.refusal
             delete_all(owner, paths[2:])
-            assert (await commands.call("session.expire", id=session)).owned == 2
+            assert (await commands.call("session.expire", id=session)).ephemeral_count == 2
 
 
 @pytest.mark.parametrize("chroot", ["/app", ""], ids=["outside the chroot", "unreadable"])

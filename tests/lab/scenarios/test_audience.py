@@ -105,7 +105,7 @@ async def test_unanswered_question_is_removed_when_the_run_ends() -> None:
 
 
 async def test_scenario_does_not_wait_without_awake_participants() -> None:
-    for state in ("", "silent", "gone"):
+    for state in ("", "unresponsive", "gone"):
         classroom = FakeClassroom(state)
         await asyncio.wait_for(classroom.audience.wait_for_votes(QUESTION), 1)
         assert classroom.question is None

@@ -80,7 +80,7 @@ class FakeLab:
                         str(slot),
                         "alive",
                         0.0,
-                        place=slot + 1,
+                        position=slot + 1,
                         leads=not slot,
                         lab=not name.startswith("0x"),
                         pid=slot + 1,
@@ -273,7 +273,7 @@ async def test_cancel_resets_the_lab() -> None:
     await asyncio.sleep(0.02)
     await harness.engine.cancel(CancelScenario("one"))
     run = await harness.wait_for_end()
-    assert (run.state, run.message) == ("cancelled", "The scenario was canceled.")
+    assert (run.state, run.message) == ("canceled", "The scenario was canceled.")
     assert harness.lab.down == set() and harness.lab.nodes == 3
     with pytest.raises(CommandError, match="No scenario is running"):
         await harness.engine.cancel(CancelScenario())
@@ -285,7 +285,7 @@ async def test_second_cancel_does_not_interrupt_the_reset() -> None:
     await asyncio.sleep(0.02)
     for _ in (2, 3):
         await harness.engine.cancel(CancelScenario())
-    assert (await harness.wait_for_end()).state == "cancelled" and harness.lab.down == set()
+    assert (await harness.wait_for_end()).state == "canceled" and harness.lab.down == set()
 
 
 async def test_refusals_explain_the_reason() -> None:
@@ -487,7 +487,7 @@ async def test_cancel_waits_for_the_call_in_progress() -> None:
         await asyncio.sleep(0.02)
     assert harness.lab.calls == ["server.kill 2"] and harness.lab.down == set()
     harness.lab.gate.set()
-    assert (await harness.wait_for_end()).state == "cancelled"
+    assert (await harness.wait_for_end()).state == "canceled"
     assert harness.lab.calls == ["server.kill 2", "server.start 2"] and harness.lab.down == set()
 
 

@@ -87,7 +87,7 @@ async def test_canceled_run_does_not_hold() -> None:
     await harness.run(hold=True)
     await asyncio.sleep(0.02)
     await harness.engine.cancel(CANCEL)
-    assert (await harness.wait_for_end()).state == "cancelled" and harness.lab.down == set()
+    assert (await harness.wait_for_end()).state == "canceled" and harness.lab.down == set()
     assert "holding" not in [value.current.state for value in harness.published if value.current is not None]
 
 
@@ -95,7 +95,7 @@ async def test_immediate_cancel_still_resets_the_lab() -> None:
     harness = EngineHarness(wait_forever)
     await harness.run()
     await harness.engine.cancel(CANCEL)
-    assert (await harness.wait_for_end()).state == "cancelled"
+    assert (await harness.wait_for_end()).state == "canceled"
     assert [record.kind for record in harness.records] == ["playing", "played"]
 
 
@@ -195,5 +195,5 @@ async def test_cancel_interrupts_a_pause(monkeypatch: pytest.MonkeyPatch) -> Non
     await asyncio.sleep(0.02)
     await harness.engine.cancel(CANCEL)
     ended = await harness.wait_for_end()
-    assert ended.state == "cancelled"
+    assert ended.state == "canceled"
     assert [step.description for step in ended.steps] == ["Step 0", "Reset the lab"]

@@ -200,7 +200,7 @@ class Candidate:
             return
         self.session.pings_enabled.clear()
         self.silent_since = clock()
-        fields: dict[str, Any] = {"state": "silent", "since": self.silent_since} if self.path else {}
+        fields: dict[str, Any] = {"state": "unresponsive", "since": self.silent_since} if self.path else {}
         self.update(reason=reason, **fields)
 
     def wake(self) -> None:
@@ -253,7 +253,7 @@ class Candidate:
         """Ignore connection problems, which the ``status`` topic already reports."""
 
     def on_znode_deleted(self, at: Ms) -> None:
-        expected = self.phone.state == "silent" or self.session is None
+        expected = self.phone.state == "unresponsive" or self.session is None
         self.path = ""
         self.watched_path = ""
         self.is_leader = False
@@ -300,7 +300,7 @@ class Candidate:
             if name_of(self.path) not in order:  # Another client deleted it.
                 self._election.record_departure(self.path, clock())
                 return
-            if self.phone.state == "silent" and self.silent_since is None:
+            if self.phone.state == "unresponsive" and self.silent_since is None:
                 self.update(state="in", since=clock(), reason="")
             position = order.index(name_of(self.path))
             if position == 0:
@@ -619,7 +619,7 @@ class ClassroomElection:
         if candidate is None:
             return
         was_leader = candidate.is_leader
-        silent_since = candidate.phone.since if candidate.phone.state == "silent" else None
+        silent_since = candidate.phone.since if candidate.phone.state == "unresponsive" else None
         candidate.on_znode_deleted(at)
         remaining_count = len(self._by_path)
         # Sequence numbers restart when ZooKeeper deletes the empty container, so a path can be reused.

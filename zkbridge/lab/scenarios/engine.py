@@ -114,7 +114,7 @@ class ScenarioEngine:
         self._current_run: ScenarioRun | None = None
         self._driver: LabDriver | None = None
         self._task: asyncio.Task[None] | None = None
-        self._is_cancelled = False
+        self._is_canceled = False
         self._hold = Hold()
         # The start record of a run that another bridge began and has not reset.
         self._unfinished_record: ProcessRecord | None = None
@@ -233,7 +233,7 @@ class ScenarioEngine:
                 "failed", f"The scenario was not started because it cannot be recorded: {error.strerror}."
             ) from error
         self._driver = driver
-        self._is_cancelled = False
+        self._is_canceled = False
         self._hold = Hold()
         self._lock = lock
         script = Script(driver, run, self._set_current_run, scenario.questions, slow=request.slow)
@@ -248,9 +248,9 @@ class ScenarioEngine:
         if run.state == "holding":
             # The run has finished and keeps its result. Only the reset remains.
             self._hold.release()
-        elif run.state == "running" and not self._is_cancelled:
+        elif run.state == "running" and not self._is_canceled:
             # Cancel only once, so that an action in progress can finish.
-            self._is_cancelled = True
+            self._is_canceled = True
             assert self._task is not None
             self._task.cancel()
         return RunReference(run.run)
@@ -280,7 +280,7 @@ class ScenarioEngine:
     async def _run_and_reset(self, scenario: Scenario, script: Script, initial_state: LabState, hold: bool) -> None:
         state, message = await self._run_script(scenario, script)
         script.slow = False
-        if hold and state != "cancelled":
+        if hold and state != "canceled":
             await self._hold.wait(script, message)
         script.update(state="resetting", until=None)
         await self._finish(script, initial_state, state, message)
@@ -319,7 +319,7 @@ class ScenarioEngine:
             message = " ".join([message, "The reset was incomplete:", *errors])
         script.update(state=state, message=message, ended_at=script.driver.now)
         finished = script.run
-        assert finished.ended_at is not None and finished.state in ("passed", "failed", "cancelled")
+        assert finished.ended_at is not None and finished.state in ("passed", "failed", "canceled")
         self._finished_runs.appendleft(
             FinishedRun(
                 finished.run,
@@ -348,7 +348,7 @@ class ScenarioEngine:
             await scenario.play(script)
             await script.pause()
         except asyncio.CancelledError:
-            return "cancelled", "The scenario was canceled."
+            return "canceled", "The scenario was canceled."
         except ScenarioError as error:
             return "failed", str(error)
         except Exception as error:

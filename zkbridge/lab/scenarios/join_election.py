@@ -52,7 +52,7 @@ async def play(script: Script) -> None:
                 )
             )[-1]
             result.text = (
-                f"<{new_id}> joined at position {node.place} [member_joined {node.znode}]. It watches only its "
+                f"<{new_id}> joined at position {node.position} [member_joined {node.znode}]. It watches only its "
                 f"predecessor, {' and '.join(map('<{}>'.format, node.watches))} [watch_set {new_id}]."
             )
         watched = " and ".join(node.watches)
@@ -100,7 +100,7 @@ async def play(script: Script) -> None:
 
 def _find_placed_node(driver: LabDriver, node_id: str) -> Node | None:
     node = driver.diagram().nodes.get(node_id)
-    return node if node is not None and node.state == "alive" and node.place is not None and node.watches else None
+    return node if node is not None and node.state == "alive" and node.position is not None and node.watches else None
 
 
 def _describe_chain(candidates: Candidates) -> str:

@@ -66,7 +66,9 @@ async def _kill_leader(script: Script, graceful_failover_ms: float) -> None:
         await driver.call("node.kill", id=leader.id)
         exited_at = await wait_for_exit(driver, leader)
         await driver.wait_until(
-            "its session stays open without heartbeats", lambda: driver.get_node_in_state(leader.id, "silent"), 5.0
+            "its session stays open without heartbeats",
+            lambda: driver.get_node_in_state(leader.id, "unresponsive"),
+            5.0,
         )
         result.text = (
             f"<{leader.name}> was killed [process_killed {leader.id}]. Its session expires only after "

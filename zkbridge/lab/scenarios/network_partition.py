@@ -135,7 +135,7 @@ async def _run_long_partition(script: Script) -> None:
             f"{format_duration(loss_record.at - healed_at)} after the partition healed, "
             f"<{leader.name}> finally learned that its "
             f"session had expired [session_loss_noticed {leader.id}]. It rejoined with a new session, at position "
-            f"{rejoined.place}."
+            f"{rejoined.position}."
         )
     script.check(
         "Session after rejoining", f"not {leader.session}", rejoined.session, rejoined.session != leader.session

@@ -21,7 +21,7 @@ SCENARIO_ROOT: Path = "/scenario"
 # The reset deletes these unless they existed before the run.
 CREATED_PATHS: tuple[Path, ...] = (SCENARIO_ROOT, HERD.election, HERD.registry)
 
-LIVE_STATES = ("alive", "starting", "silent", "paused")
+LIVE_STATES = ("alive", "starting", "unresponsive", "paused")
 
 # Deleting a znode fails if it gains children in the meantime.
 MAX_DELETE_ATTEMPTS = 100
@@ -51,7 +51,7 @@ def find_blocking_problem(driver: LabDriver) -> str:
     down = [server.id for server in ensemble.servers.values() if not _is_serving(server)]
     if down:
         return f"Server {' and '.join(down)} is not serving requests. Start it, or heal everything."
-    unready = [node.name for node in driver.nodes("silent", "paused", "starting")]
+    unready = [node.name for node in driver.nodes("unresponsive", "paused", "starting")]
     if unready:
         return f"Not ready: {', '.join(unready[:3])}. Wait for starting nodes, and resume or stop the others."
     if SCENARIO_ROOT.strip("/") in driver.children("/").order:
@@ -143,7 +143,7 @@ async def _restore_nodes(driver: LabDriver, initial_state: LabState) -> None:
 
     def have_settled() -> bool:
         # A killed node counts as gone, even if its session is still open.
-        chain = _lab_nodes(driver, "starting", "paused", "silent")
+        chain = _lab_nodes(driver, "starting", "paused", "unresponsive")
         herd = _lab_nodes(driver, "starting", "paused", group=HERD.election)
         return not any(node.ended_at is None for node in (*chain, *herd))
 
@@ -184,7 +184,7 @@ async def _scale_nodes(
 
 
 def _is_chain_stable(driver: LabDriver) -> bool:
-    return not _lab_nodes(driver, "silent", "starting", "paused") and not any(
+    return not _lab_nodes(driver, "unresponsive", "starting", "paused") and not any(
         node.pid for node in _lab_nodes(driver, "dead")
     )
 

@@ -151,9 +151,9 @@ class LabDriver:
         nodes = [
             node
             for node in self.diagram(group).nodes.values()
-            if (node.state in states if states else node.state != "unheld")
+            if (node.state in states if states else node.state != "orphaned")
         ]
-        return sorted(nodes, key=lambda node: (node.place or 1_000, node.slot))
+        return sorted(nodes, key=lambda node: (node.position or 1_000, node.slot))
 
     def node(self, node_id: str, group: Path = CHAIN.election) -> Node:
         node = self.diagram(group).nodes.get(node_id)
@@ -528,7 +528,7 @@ class Failover(msgspec.Struct, frozen=True):
 
 def get_candidates(driver: LabDriver, group: Path = CHAIN.election, minimum: int = 2) -> Candidates:
     """Return the live candidates. Raise `ScenarioError` if there are fewer than ``minimum`` or none is the leader."""
-    nodes = tuple(node for node in driver.nodes("alive", group=group) if node.place is not None)
+    nodes = tuple(node for node in driver.nodes("alive", group=group) if node.position is not None)
     if len(nodes) < minimum:
         raise ScenarioError(f"The scenario needs {minimum} candidates, but the election has {len(nodes)}.")
     if not nodes[0].leads:

@@ -98,7 +98,7 @@ async def play(script: Script) -> None:
         )
         result.text = (
             f"The fencing token stopped <{leader.name}>'s write [write_refused {leader.id}]. It stepped down and "
-            f"rejoined at position {rejoined.place}."
+            f"rejoined at position {rejoined.position}."
         )
     script.check(
         "Session after rejoining", f"not {leader.session}", rejoined.session, rejoined.session != leader.session

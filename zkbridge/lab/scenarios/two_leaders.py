@@ -121,7 +121,7 @@ def _with_known_leader(ensemble: Ensemble) -> Ensemble | None:
 def _read_votes(ensemble: Ensemble) -> dict[str, tuple[int, int, int]] | None:
     """Return (epoch, zxid, ID) for each voter, or None until all are known and the followers have caught up."""
     voters = [server for server in ensemble.servers.values() if server.voter]
-    if not all(server.zxid for server in voters) or any(server.behind for server in voters):
+    if not all(server.zxid for server in voters) or any(server.lag for server in voters):
         return None
     try:
         return {

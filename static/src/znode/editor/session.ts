@@ -212,7 +212,7 @@ export class Session {
       this.problem = { code: "not-permitted", message: REDACTED, hint: "" };
       return null;
     }
-    if (value["locked"] === true || typeof value["data"] !== "string") {
+    if (value["unreadable"] === true || typeof value["data"] !== "string") {
       this.problem = { code: "acl-denied", message: "The ACL does not allow Zooscope to read this znode.", hint: "" };
       return null;
     }
@@ -230,7 +230,7 @@ function stampOf(value: Record<string, unknown>): Omit<Value, "data"> {
 }
 
 function nowOf(value: Record<string, unknown>): Value | null {
-  const now = value["now"] as { version?: unknown; mzxid?: unknown; data?: unknown } | undefined;
+  const now = value["current"] as { version?: unknown; mzxid?: unknown; data?: unknown } | undefined;
   if (typeof now?.version !== "number" || typeof now.data !== "string") return null;
   return { version: now.version, mzxid: typeof now.mzxid === "string" ? now.mzxid : "", data: fromBase64(now.data) };
 }

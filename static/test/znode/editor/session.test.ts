@@ -11,7 +11,7 @@ import type { Decoded } from "../../../src/znode/content";
 const encoded = (text: string): Uint8Array => new TextEncoder().encode(text);
 const stat = (version: number, mzxid: string) => ({ version, mzxid, czxid: "0x1", pzxid: "0x1", ctime: 0, mtime: 0, cversion: 0, aversion: 0, owner: "0x0", data_length: 1, children: 0 });
 const wrong = (text: string, version: number, mzxid: string): [number, object] => [
-  409, { problem: { code: "wrong-version", message: "It was changed since.", hint: "" }, now: { version, mzxid, data: btoa(text), length: text.length } },
+  409, { problem: { code: "wrong-version", message: "It was changed since.", hint: "" }, current: { version, mzxid, data: btoa(text), length: text.length } },
 ];
 
 let office: Office;
