@@ -2,8 +2,9 @@
 
 import os
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, cast
 
+from asgiref.typing import ASGI3Application
 from django.core.asgi import get_asgi_application
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", "dashboard.web_settings")
@@ -63,7 +64,9 @@ class ClusterMiddleware(BaseMiddleware):
 
 
 def create_application(hubs: Sequence[tuple[Cluster, Hub]], origins: list[str], decoders: DecodingService) -> Any:
-    http = StaticFiles(DatabaseThreadMiddleware(django_application), settings.STATIC_ROOT, settings.STATIC_URL)
+    http = StaticFiles(
+        DatabaseThreadMiddleware(cast(ASGI3Application, django_application)), settings.STATIC_ROOT, settings.STATIC_URL
+    )
     websocket = OriginMiddleware(AuthMiddlewareStack(URLRouter(websocket_urlpatterns)), origins)
     router = ProtocolTypeRouter({"http": http, "websocket": websocket})
     return ReverseProxyMiddleware(ClusterMiddleware(router, hubs, decoders))

@@ -83,7 +83,9 @@ class General(msgspec.Struct, frozen=True):
     """Public URL of the dashboard. It determines links, cookies, the path prefix and the allowed hosts."""
     origins: Annotated[tuple[Origin, ...], Meta(title="comma-separated origins such as https://zoo.example:8443")] = ()
     """Additional origins from which browsers may open the dashboard."""
-    trusted_proxies: Annotated[Networks, Meta(title="comma-separated IP addresses or networks such as 10.0.0.0/8")] = ()
+    trusted_proxies: Annotated[Networks, Meta(title="comma-separated IP addresses or networks such as 10.0.0.0/8")] = (
+        Networks("")
+    )
     """Reverse proxies whose `X-Forwarded-For` header is trusted."""
     max_upload_bytes: Annotated[int, Meta(gt=0, title="a positive integer")] = 1_000_000_000
     """Maximum size of an export file that is uploaded for an import or a diff."""
@@ -252,7 +254,7 @@ def configure_database(url: str, password_file: str, state_dir: Path) -> dict[st
     if not url:
         return _configure_sqlite(state_dir / "zooscope.sqlite3")
     try:
-        config = dict(dj_database_url.parse(url, conn_health_checks=True))
+        config: dict[str, Any] = dict(dj_database_url.parse(url, conn_health_checks=True))
     except ValueError:
         config = {}
     if config.get("ENGINE") == "django.db.backends.postgresql":

@@ -131,12 +131,12 @@ class AuditEntryQuerySet(models.QuerySet["AuditEntry"]):
     def _reject(self, *args: Any, **kwargs: Any) -> NoReturn:
         raise ImmutableEntryError("Audit log entries cannot be modified or deleted.")
 
-    update = delete = bulk_update = update_or_create = _update = _raw_delete = _reject  # type: ignore[assignment]
+    update = delete = bulk_update = update_or_create = _update = _raw_delete = _reject
 
-    def bulk_create(self, entries: Any, *args: Any, **kwargs: Any) -> Any:
+    def bulk_create(self, objs: Any, *args: Any, **kwargs: Any) -> Any:
         if kwargs.get("update_conflicts") or len(args) > 2:
             self._reject()
-        return super().bulk_create(entries, *args, **kwargs)
+        return super().bulk_create(objs, *args, **kwargs)
 
 
 class AuditEntry(models.Model):

@@ -93,7 +93,7 @@ class _RecordDecoder:
         """Return the record in ``line`` (base64 of gzipped JSON), and a newly encoded line for it."""
         try:
             compressed = base64.b64decode(line, validate=True)
-            record = msgspec.json.decode(self._decompress(compressed), type=record_type)
+            record: Any = msgspec.json.decode(self._decompress(compressed), type=record_type)
         except (ValueError, zlib.error, msgspec.DecodeError, RecursionError):
             raise InvalidRecordingError(DAMAGED_MESSAGE) from None
         return record, recording_file.encode_line(compressed)

@@ -38,6 +38,8 @@ from django.conf import settings
 from django.utils.module_loading import import_string
 from twisted.internet import reactor
 from twisted.internet.defer import Deferred, DeferredList
+from twisted.internet.protocol import connectionDone
+from twisted.python.failure import Failure
 from twisted.web.http import HTTPChannel
 
 from dashboard.core import addresses, errors
@@ -120,6 +122,8 @@ class ChannelState(Enum):
 class LimitedChannel(HTTPChannel):
     """An HTTP connection with deadlines, which calls the application before it reads a large body."""
 
+    transport: Any  # A TCP or Unix socket transport, which offers more than ITransport.
+
     def __init__(self, pending: PendingConnections) -> None:
         super().__init__()
         self._pending = pending
@@ -137,7 +141,7 @@ class LimitedChannel(HTTPChannel):
         super().connectionMade()
         self._pending.add(self)
 
-    def connectionLost(self, reason: Any) -> None:
+    def connectionLost(self, reason: Failure = connectionDone) -> None:
         self._pending.discard(self)
         self._writable.set()
         super().connectionLost(reason)
@@ -384,7 +388,7 @@ class Server(daphne.server.Server):
 
     def run(self) -> None:
         # Triggers run in the order of registration, so this one runs before daphne cancels the consumers.
-        reactor.addSystemEventTrigger("before", "shutdown", self._close_websockets)
+        reactor.addSystemEventTrigger("before", "shutdown", self._close_websockets)  # type: ignore[arg-type]
         super().run()
 
     def create_application(self, protocol: Any, scope: dict[str, Any]) -> Any:

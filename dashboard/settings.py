@@ -22,6 +22,7 @@ from django.core.exceptions import ImproperlyConfigured
 
 from dashboard import environment
 from dashboard.core import clusters
+from zkbridge.protocol.clusters import ConfigError
 
 PACKAGE_DIR = Path(__file__).resolve().parent
 # The root of the checkout, or site-packages.
@@ -71,7 +72,7 @@ try:
         Path(_general.bridge_socket or RUN / "bridge.sock"),
         RUN,
     )
-except clusters.ConfigError as error:
+except ConfigError as error:
     raise ImproperlyConfigured(str(error)) from None
 
 # Public URL. Every path starts with PREFIX, which `dashboard.core.proxies` restores if a proxy strips it.

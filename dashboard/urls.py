@@ -2,13 +2,13 @@
 
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
-from django.urls import path
+from django.urls import URLPattern, URLResolver, path
 
 from dashboard.accounts import access_links, login
 from dashboard.api import api, openapi_view
 from dashboard.pages import api_docs, audit, health, metrics, password, tokens, users, views
 
-urlpatterns = [
+urlpatterns: list[URLPattern | URLResolver] = [
     path("", views.shell_view, name="cluster"),
     path("znodes", views.shell_view, name="znodes"),
     path("servers", views.shell_view, name="servers"),

@@ -17,7 +17,7 @@ from typing import Literal
 
 from asgiref.sync import sync_to_async
 from django.contrib.auth import get_user_model, login
-from django.contrib.auth.models import AbstractUser, Group
+from django.contrib.auth.models import Group, User
 from django.contrib.sessions.models import Session
 from django.db import transaction
 from django.db.models import Q
@@ -108,7 +108,7 @@ def redeem(token: str, role: Role | None = None) -> AccessLink:
     return link
 
 
-def get_operator_user() -> AbstractUser:
+def get_operator_user() -> User:
     """Return the account shared by all operators who sign in with a link, creating it if necessary."""
     user, created = get_user_model().objects.get_or_create(username=OPERATOR_USERNAME)
     if created:

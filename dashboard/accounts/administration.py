@@ -13,14 +13,14 @@ from typing import Any
 
 from django.conf import settings
 from django.contrib.auth import get_user_model
-from django.contrib.auth.models import AbstractUser, Group
+from django.contrib.auth.models import Group, User
 from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
 from dashboard.accounts import access_links, api_tokens, permissions, users
 from dashboard.accounts.audit_log import Actor
-from dashboard.accounts.permissions import User
+from dashboard.accounts.permissions import AnyUser
 from dashboard.accounts.users import ROLES, UserChangeError
 from dashboard.core.errors import RequestError, make_problem
 from dashboard.models import ApiToken, SsoGroupMembership
@@ -42,7 +42,7 @@ class UserAdministration:
         RequestError: ``user`` does not have ``users.manage`` on all clusters.
     """
 
-    def __init__(self, user: User, address: str) -> None:
+    def __init__(self, user: AnyUser, address: str) -> None:
         self.grant_set = permissions.load_user_grants(user)
         if not self.grant_set.covers(MANAGE_USERS, "/", ""):
             message = f"You need the {MANAGE_USERS} permission on all clusters."
@@ -168,10 +168,10 @@ class UserAdministration:
             ],
         }
 
-    def _serialize_grants(self, owner: AbstractUser | Group) -> list[dict[str, str]]:
+    def _serialize_grants(self, owner: User | Group) -> list[dict[str, str]]:
         return [
             {"permission": grant.permission, "prefix": grant.prefix, "cluster": grant.cluster}
-            for grant in owner.grants.all()  # type: ignore[union-attr]
+            for grant in owner.grants.all()
             if self.can_view_cluster(grant.cluster)
         ]
 
@@ -223,7 +223,7 @@ def has_administrator() -> bool:
     return any(user.has_usable_password() or is_sso_only(user) for user in administrators)
 
 
-def is_sso_only(user: AbstractUser) -> bool:
+def is_sso_only(user: User) -> bool:
     """Return whether single sign-on is the user's only way to sign in."""
     is_sso_enabled = settings.REMOTE_USER or settings.OIDC
     return (
@@ -233,5 +233,5 @@ def is_sso_only(user: AbstractUser) -> bool:
     )
 
 
-def _get_grantee(name: str, group: bool) -> AbstractUser | Group:
+def _get_grantee(name: str, group: bool) -> User | Group:
     return users.get_group(name) if group else users.get_user(name)

@@ -9,15 +9,17 @@ import re
 import secrets
 from collections.abc import Iterable
 from datetime import timedelta
+from typing import TypeGuard
 
-from django.contrib.auth.models import AbstractUser
+from django.contrib.auth.models import User
 from django.db import transaction
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from dashboard.accounts import audit_log
 from dashboard.accounts.access_links import OPERATOR_USERNAME
 from dashboard.accounts.audit_log import Actor
+from dashboard.accounts.permissions import SignedInUser
 from dashboard.models import ApiToken
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 
@@ -40,7 +42,7 @@ class TokenCreationError(ValueError):
 
 @transaction.atomic
 def create(
-    user: AbstractUser,
+    user: SignedInUser,
     name: str,
     scopes: Iterable[str],
     days: int | None,
@@ -91,7 +93,7 @@ def create(
 
 
 @transaction.atomic
-def revoke(user: AbstractUser, pk: int, actor: Actor | str) -> bool:
+def revoke(user: SignedInUser, pk: int, actor: Actor | str) -> bool:
     """Revoke one of the user's tokens. Return False if the user has no such active token."""
     token = active_tokens(user).filter(pk=pk).first()
     if token is None:
@@ -102,7 +104,7 @@ def revoke(user: AbstractUser, pk: int, actor: Actor | str) -> bool:
 
 
 @transaction.atomic
-def revoke_all(user: AbstractUser, actor: Actor | str) -> int:
+def revoke_all(user: SignedInUser, actor: Actor | str) -> int:
     """Revoke all of the user's tokens and return how many there were."""
     return sum(revoke(user, token.pk, actor) for token in active_tokens(user))
 
@@ -127,11 +129,11 @@ def authenticate(secret: str) -> ApiToken | None:
     return token
 
 
-def active_tokens(user: AbstractUser):  # type: ignore[no-untyped-def]
+def active_tokens(user: SignedInUser) -> QuerySet[ApiToken]:
     return ApiToken.objects.filter(user=user.pk, revoked_at=None, expires_at__gt=timezone.now())
 
 
-def list_tokens(user: AbstractUser) -> list[ApiToken]:
+def list_tokens(user: SignedInUser) -> list[ApiToken]:
     """Return the active tokens, newest first, followed by those that expired or were revoked in the last 30 days."""
     now = timezone.now()
     cutoff = now - timedelta(days=30)
@@ -159,11 +161,11 @@ def format_label(token: ApiToken) -> str:
     return f"{token.prefix}… {token.name}"
 
 
-def get_max_lifetime_days(user: AbstractUser) -> int:
+def get_max_lifetime_days(user: SignedInUser) -> int:
     return MAX_LIFETIME_DAYS if user.has_usable_password() else MAX_LINK_USER_LIFETIME_DAYS
 
 
-def can_have_tokens(user: AbstractUser) -> bool:
+def can_have_tokens(user: SignedInUser) -> TypeGuard[User]:
     """Return whether the user can own tokens. Invited viewers cannot, because they exist only in their session."""
     return user.has_usable_password() or user.get_username() == OPERATOR_USERNAME
 

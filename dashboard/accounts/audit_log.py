@@ -83,6 +83,11 @@ def record(actor: Actor | str, action: str, target: str, parameters: dict[str, A
     entries_written[action] += 1
 
 
+def _get_mutable_entries() -> models.QuerySet[AuditEntry]:
+    """Return a query set that, unlike the default one, allows updates."""
+    return models.QuerySet(AuditEntry)
+
+
 @sync_to_async
 def close_entry(entry: AuditEntry, result: Result, response: dict[str, Any], code: str = "") -> None:
     """Record the result of a pending entry.
@@ -90,7 +95,7 @@ def close_entry(entry: AuditEntry, result: Result, response: dict[str, Any], cod
     Raises:
         ImmutableEntryError: The entry is already closed.
     """
-    still_open = models.QuerySet(AuditEntry).filter(pk=entry.pk, result=Result.PENDING)
+    still_open = _get_mutable_entries().filter(pk=entry.pk, result=Result.PENDING)
     if not still_open.update(result=result, code=code, response=json.dumps(response), ended_at=timezone.now()):
         raise ImmutableEntryError(f"Audit log entry {entry.pk} already has a result.")
 
@@ -98,7 +103,7 @@ def close_entry(entry: AuditEntry, result: Result, response: dict[str, Any], cod
 @sync_to_async
 def record_verdict(entry: AuditEntry, verdict: str, message: str) -> None:
     """Record what an unknown result turned out to be. This is possible only once."""
-    unresolved = models.QuerySet(AuditEntry).filter(pk=entry.pk, result=Result.UNKNOWN, verdict=AuditEntry.Verdict.NONE)
+    unresolved = _get_mutable_entries().filter(pk=entry.pk, result=Result.UNKNOWN, verdict=AuditEntry.Verdict.NONE)
     if not unresolved.update(verdict=AuditEntry.Verdict(verdict), verdict_message=message):
         raise ImmutableEntryError(f"Audit log entry {entry.pk} already has a verdict, or its result is known.")
 

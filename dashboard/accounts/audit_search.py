@@ -17,7 +17,7 @@ from django.db.models.functions import Left, StrIndex
 from django.utils.dateparse import parse_date, parse_datetime
 
 from dashboard.accounts import permissions
-from dashboard.accounts.permissions import User
+from dashboard.accounts.permissions import AnyUser
 from dashboard.models import AuditEntry
 from zkbridge.protocol.calls import PERMISSIONS, SCENARIO, WORKLOAD
 
@@ -98,7 +98,7 @@ class Visibility:
     hidden_clusters: tuple[str, ...] = ()
 
 
-async def get_visibility(user: User) -> Visibility:
+async def get_visibility(user: AnyUser) -> Visibility:
     """Return which entries ``user`` can read. The caller has checked ``audit.read`` on the current cluster."""
     cluster = permissions.get_cluster(user)
     visible_names = await permissions.get_visible_clusters(user, settings.CLUSTERS)
@@ -169,7 +169,7 @@ def serialize_entry(entry: AuditEntry) -> dict[str, Any]:
     }
 
 
-async def stream_json(filters: Filters, user: User) -> AsyncIterator[str]:
+async def stream_json(filters: Filters, user: AnyUser) -> AsyncIterator[str]:
     """Stream the entries as a JSON array, one entry per line."""
     is_first = True
     yield "["
@@ -180,7 +180,7 @@ async def stream_json(filters: Filters, user: User) -> AsyncIterator[str]:
     yield "\n]\n"
 
 
-async def stream_csv(filters: Filters, user: User) -> AsyncIterator[str]:
+async def stream_csv(filters: Filters, user: AnyUser) -> AsyncIterator[str]:
     """Stream the entries as CSV with a header row."""
     yield _format_csv_line(COLUMNS)
     async for entries in _iterate_batches(filters, user):
@@ -196,7 +196,7 @@ def escape_formulas(text: str) -> str:
     return _FORMULA_START.sub(r"\1'", text)
 
 
-async def _iterate_batches(filters: Filters, user: User) -> AsyncIterator[list[AuditEntry]]:
+async def _iterate_batches(filters: Filters, user: AnyUser) -> AsyncIterator[list[AuditEntry]]:
     """Yield the matching entries in batches to bound memory use, rechecking permissions before each batch."""
     before: int | None = None
     while True:

@@ -7,15 +7,14 @@ depends on whether a password matches the existing one.
 from collections.abc import Iterable
 from math import ceil
 
-from django.http import HttpRequest
-
 from dashboard.accounts import permissions, rate_limit
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.core import acl, clusters, errors
 from dashboard.core.errors import RequestError
 from zkbridge.protocol.editing import AclEntry
 
 
-async def count_attempt(request: HttpRequest, zookeeper_user: str) -> None:
+async def count_attempt(request: ApiRequest, zookeeper_user: str) -> None:
     """Count an attempt at the password of ``zookeeper_user``. Raise `RequestError` if the client is over the limit."""
     buckets = rate_limit.identity_buckets(
         request.auth.get_username(),
@@ -31,7 +30,7 @@ async def count_attempt(request: HttpRequest, zookeeper_user: str) -> None:
         )
 
 
-async def count_acl_attempts(request: HttpRequest, path: str, entries: Iterable[AclEntry]) -> None:
+async def count_acl_attempts(request: ApiRequest, path: str, entries: Iterable[AclEntry]) -> None:
     """Count an attempt for each password in ``entries`` that will be compared with the ACL at ``path``.
 
     Users with ``subtree.export`` are exempt, because they can read the digests anyway.

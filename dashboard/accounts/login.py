@@ -11,7 +11,7 @@ from django.conf import settings
 from django.contrib.auth import BACKEND_SESSION_KEY, alogout, get_user_model
 from django.contrib.auth import login as sign_in
 from django.contrib.auth.hashers import UNUSABLE_PASSWORD_PREFIX, verify_password
-from django.contrib.auth.models import AbstractUser
+from django.contrib.auth.models import User
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import reverse
 from django.utils.http import url_has_allowed_host_and_scheme
@@ -30,7 +30,7 @@ MAX_USERNAME_LENGTH = 150
 MAX_PASSWORD_LENGTH = 4_096
 
 
-async def verify_credentials(name: str, password: str, address: str = "") -> AbstractUser | None:
+async def verify_credentials(name: str, password: str, address: str = "") -> User | None:
     """Return the active user with these credentials, or None.
 
     An unknown username takes as long as a known one. Hashing runs in a separate thread so that it does not block
@@ -89,7 +89,7 @@ async def login_view(request: HttpRequest) -> HttpResponse:
 
 
 @sync_to_async
-def _start_session(request: HttpRequest, user: AbstractUser) -> None:
+def _start_session(request: HttpRequest, user: User) -> None:
     sign_in(request, user, backend=MODEL_BACKEND)
     logger.info("%s signed in from %s", user.get_username(), request.META.get("REMOTE_ADDR"))
 

@@ -19,7 +19,8 @@ from allauth.socialaccount.providers.openid_connect import views
 from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.contrib.auth import login as sign_in
-from django.contrib.auth.models import AbstractUser
+from django.contrib.auth.models import User
+from django.core.handlers.asgi import ASGIRequest
 from django.db import transaction
 from django.http import HttpRequest, HttpResponse
 from django.urls import path, register_converter
@@ -42,7 +43,7 @@ provider_request_slots = FairQueue(16, 400)
 logger = logging.getLogger(__name__)
 
 
-class Adapter(DefaultSocialAccountAdapter):  # type: ignore[misc]
+class Adapter(DefaultSocialAccountAdapter):
     """Complete each sign-in in the adapter, so that allauth never continues to its own pages."""
 
     def pre_social_login(self, request: HttpRequest, sociallogin: SocialLogin) -> None:
@@ -94,7 +95,7 @@ def _get_claims(social_login: SocialLogin) -> dict[str, Any]:
     return {**data.get("id_token", {}), **data.get("userinfo", {})}
 
 
-def _claim_new_account(name: str) -> AbstractUser:
+def _claim_new_account(name: str) -> User:
     """Return the account for a first-time sign-in, or raise `RequestError` if the name belongs to another user.
 
     Many providers let users choose their own names, so a matching name does not prove ownership.
@@ -138,11 +139,11 @@ def _wrap_allauth_view(view: Callable[..., HttpResponse]) -> Any:
     """Wrap a synchronous allauth view with a concurrency limit and error handling."""
 
     @require_GET
-    async def wrapper(request: HttpRequest, provider_id: str) -> HttpResponse:
+    async def wrapper(request: ASGIRequest, provider_id: str) -> HttpResponse:
         # A proxy may have rewritten the Host header, but the provider must redirect to the public URL.
         public_url = urlsplit(settings.URL)
         request.META["HTTP_HOST"] = public_url.netloc
-        request.scope["scheme"] = public_url.scheme
+        request.scope["scheme"] = public_url.scheme  # type: ignore[index]  # The scope is a dict.
         old_session_key = request.session.session_key
         try:
             async with provider_request_slots.enqueue(

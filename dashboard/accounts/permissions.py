@@ -27,12 +27,12 @@ from typing import Literal, TypeVar
 from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.contrib.auth import get_user
-from django.contrib.auth.models import AbstractBaseUser, AnonymousUser, Group
+from django.contrib.auth.models import AnonymousUser, Group, User
 from django.contrib.sessions.backends.base import SessionBase
 from django.db import connection
 
 from dashboard.accounts import revision
-from dashboard.accounts.viewers import VIEWERS, SessionStore
+from dashboard.accounts.viewers import VIEWERS, SessionStore, Viewer
 from dashboard.core.errors import RequestError, make_problem
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
@@ -45,8 +45,9 @@ logger = logging.getLogger(__name__)
 # ZooKeeper's own subtree, which is protected on every cluster.
 SYSTEM_PATH = "/zookeeper"
 
-User = AbstractBaseUser | AnonymousUser
-U = TypeVar("U", bound=User)
+AnyUser = User | AnonymousUser
+SignedInUser = User | Viewer
+U = TypeVar("U", bound=AnyUser)
 Role = Literal["", "viewer", "operator", "admin"]
 ADMINS = "admins"
 OPERATORS = "operators"
@@ -101,19 +102,19 @@ class ClusterPermissions:
 
 
 @sync_to_async
-def get_session_user(session_key: str | None) -> User:
+def get_session_user(session_key: str | None) -> AnyUser:
     """Load the session's user, who is anonymous if the session has ended or the account is deactivated."""
     return _load_session_user(SessionStore(session_key))
 
 
-def _load_session_user(session: SessionBase) -> User:
+def _load_session_user(session: SessionBase) -> AnyUser:
     return get_user(SimpleNamespace(session=session))  # type: ignore[arg-type]
 
 
 @sync_to_async
 def load_session_access(
     session: SessionBase, cluster: Cluster, all_clusters: Iterable[Cluster] = ()
-) -> tuple[User, ClusterPermissions, frozenset[str]]:
+) -> tuple[AnyUser, ClusterPermissions, frozenset[str]]:
     """Load the session's user, their permissions on ``cluster``, and the names of the clusters that they can view.
 
     Hundreds of users can connect at once, and switching to the database thread costs as much as a query, so this does
@@ -126,14 +127,14 @@ def load_session_access(
     return user, _resolve_for_current_cluster(user, grant_set), grant_set.visible(all_clusters)
 
 
-async def get_permissions(user: User) -> ClusterPermissions:
+async def get_permissions(user: AnyUser) -> ClusterPermissions:
     """Return the user's permissions on the current cluster, limited by read-only mode and the API token's scopes."""
     authorization = _get_context(user).authorization
     latest_user = user if authorization is None else authorization.user  # `recheck` may have reloaded the user.
     return _resolve_for_current_cluster(user, await sync_to_async(_get_grants)(latest_user))
 
 
-def _resolve_for_current_cluster(user: User, grant_set: "GrantSet") -> ClusterPermissions:
+def _resolve_for_current_cluster(user: AnyUser, grant_set: "GrantSet") -> ClusterPermissions:
     context = _get_context(user)
     permissions = grant_set.for_cluster(context.cluster)
     if not context.cluster.allow_changes:
@@ -141,19 +142,19 @@ def _resolve_for_current_cluster(user: User, grant_set: "GrantSet") -> ClusterPe
     return permissions if context.scopes is None else permissions.limited_to(context.scopes)
 
 
-async def get_visible_clusters(user: User, clusters: Iterable[Cluster]) -> frozenset[str]:
+async def get_visible_clusters(user: AnyUser, clusters: Iterable[Cluster]) -> frozenset[str]:
     """Return the names of the ``clusters`` that ``user`` can view."""
     return (await sync_to_async(_get_grants)(user)).visible(clusters)
 
 
-async def require_view(user: User) -> None:
+async def require_view(user: AnyUser) -> None:
     """Raise `RequestError` unless ``user`` can view the current cluster."""
     context = _get_context(user)
     if not await get_visible_clusters(user, [context.cluster]):
         raise RequestError(no_access_problem(context.cluster))
 
 
-async def check(user: User, name: str, path: str, *, recursive: bool = False) -> None:
+async def check(user: AnyUser, name: str, path: str, *, recursive: bool = False) -> None:
     """Raise `RequestError` unless ``user`` has the permission ``name`` at ``path``.
 
     Args:
@@ -165,7 +166,7 @@ async def check(user: User, name: str, path: str, *, recursive: bool = False) ->
     _record_requirement(user, name, path, recursive)
 
 
-def _enforce(user: User, permissions: ClusterPermissions, name: str, path: str, recursive: bool) -> None:
+def _enforce(user: AnyUser, permissions: ClusterPermissions, name: str, path: str, recursive: bool) -> None:
     cluster = _get_context(user).cluster
     _check_writable(cluster, name)
     if not permissions.allows(name, path):
@@ -178,14 +179,14 @@ def _enforce(user: User, permissions: ClusterPermissions, name: str, path: str, 
     _check_not_hidden(cluster, name, path, recursive)
 
 
-async def require_anywhere(user: User, name: str) -> None:
+async def require_anywhere(user: AnyUser, name: str) -> None:
     """Raise `RequestError` unless ``user`` has the permission for some path. The caller must still check the path."""
     _check_writable(_get_context(user).cluster, name)
     if name not in (await get_permissions(user)).names:
         raise RequestError(missing_permission_problem(user, name))
 
 
-async def require(user: User, name: str) -> None:
+async def require(user: AnyUser, name: str) -> None:
     """Raise `RequestError` unless ``user`` has the permission on the whole current cluster."""
     if not await allows(user, name):
         logger.info("Denied %s to %s", name, user.get_username())
@@ -193,7 +194,7 @@ async def require(user: User, name: str) -> None:
         raise RequestError(missing_permission_problem(user, name))
 
 
-async def allows(user: User, name: str, path: str = "/") -> bool:
+async def allows(user: AnyUser, name: str, path: str = "/") -> bool:
     """Return whether ``user`` has the permission at ``path``.
 
     A positive answer is remembered for the request, and `recheck` fails if the permission is later revoked.
@@ -221,19 +222,19 @@ class Authorization:
         required: The permissions that the request relies on, as (name, path, recursive).
     """
 
-    user: User
-    reload_user: Callable[[], Awaitable[User]]
+    user: AnyUser
+    reload_user: Callable[[], Awaitable[AnyUser]]
     revision_number: int
     checked_at: float = field(default_factory=time.monotonic)
     required: set[tuple[str, str, bool]] = field(default_factory=set)
 
 
-def track_authorization(user: User, reload_user: Callable[[], Awaitable[User]], revision_number: int) -> None:
+def track_authorization(user: AnyUser, reload_user: Callable[[], Awaitable[AnyUser]], revision_number: int) -> None:
     """Enable `recheck` for ``user``, who was loaded after ``revision_number`` was read."""
     user.zooscope_access = replace(_get_context(user), authorization=Authorization(user, reload_user, revision_number))  # type: ignore[union-attr]
 
 
-async def recheck(user: User) -> None:
+async def recheck(user: AnyUser) -> None:
     """Raise `RequestError` unless the user is still signed in and has every permission that the request relies on.
 
     Call this
@@ -261,7 +262,7 @@ async def recheck(user: User) -> None:
     authorization.checked_at = now
 
 
-def _record_requirement(user: User, name: str, path: str, recursive: bool = False) -> None:
+def _record_requirement(user: AnyUser, name: str, path: str, recursive: bool = False) -> None:
     authorization = _get_context(user).authorization
     if authorization is not None:
         authorization.required.add((name, path, recursive))
@@ -291,7 +292,7 @@ _CREDENTIALS_EXPIRED = make_problem(
 )
 
 
-def missing_permission_problem(user: User, name: str, granted_paths: tuple[str, ...] = ()) -> Problem:
+def missing_permission_problem(user: AnyUser, name: str, granted_paths: tuple[str, ...] = ()) -> Problem:
     """Build the problem for a user who lacks the permission ``name``, or has it only under ``granted_paths``."""
     scope_problem = missing_scope_problem(user, name)
     if scope_problem is not None:
@@ -302,7 +303,7 @@ def missing_permission_problem(user: User, name: str, granted_paths: tuple[str, 
     return make_problem("not-permitted", f"You do not have the {name} permission.", "Ask an administrator.")
 
 
-def missing_scope_problem(user: User, name: str) -> Problem | None:
+def missing_scope_problem(user: AnyUser, name: str) -> Problem | None:
     """Return a problem if the request uses an API token without the scope ``name``."""
     scopes = _get_context(user).scopes
     if scopes is None or name in scopes:
@@ -327,16 +328,16 @@ def copy_for_cluster(user: U, cluster: Cluster) -> U:
     return other
 
 
-def uses_api_token(user: User) -> bool:
+def uses_api_token(user: AnyUser) -> bool:
     return _get_context(user).scopes is not None
 
 
-def get_cluster(user: User) -> Cluster:
+def get_cluster(user: AnyUser) -> Cluster:
     """Return the cluster that ``user`` is bound to."""
     return _get_context(user).cluster
 
 
-def get_token_label(user: User) -> str:
+def get_token_label(user: AnyUser) -> str:
     """Return the label of the request's API token, or "" for a browser session."""
     return _get_context(user).token_label
 
@@ -347,7 +348,7 @@ def get_protected_paths(cluster: Cluster) -> tuple[str, ...]:
     return tuple(prefix for prefix in paths if not prefixes.is_covered(cluster.hidden, prefix))
 
 
-def get_role(user: User, permissions: ClusterPermissions) -> Role:
+def get_role(user: AnyUser, permissions: ClusterPermissions) -> Role:
     """Return the role to display for a user.
 
     An operator has a cluster-wide permission to modify something, and an admin can also manage users. All other users
@@ -368,7 +369,7 @@ class _AccessContext:
     authorization: Authorization | None = None
 
 
-def _get_context(user: User) -> _AccessContext:
+def _get_context(user: AnyUser) -> _AccessContext:
     return getattr(user, "zooscope_access", None) or _AccessContext(settings.CLUSTERS[0])
 
 
@@ -417,7 +418,7 @@ class GrantSet:
         return ClusterPermissions(frozenset(cluster_wide), path_scoped, can_view=True)
 
 
-def _get_grants(user: User, revision_number: int | None = None) -> GrantSet:
+def _get_grants(user: AnyUser, revision_number: int | None = None) -> GrantSet:
     """Return the user's grants from the cache. Pass ``revision_number`` if it was just read, to save a query."""
     if not user.is_active:
         return GrantSet()
@@ -429,7 +430,7 @@ def _get_cached_grants(user_id: int, revision_number: int) -> GrantSet:
     return _query_grants(user_id)
 
 
-def _query_grants(user_id: int) -> GrantSet:
+def _query_grants(user_id: int | None) -> GrantSet:
     """Query the grants of a user. The ID 0 stands for all invited viewers, who have the same grants.
 
     This takes an ID because a user object may be stale.
@@ -455,7 +456,7 @@ _GRANTS_SQL = """
 """
 
 
-def load_user_grants(user: User) -> GrantSet:
+def load_user_grants(user: AnyUser) -> GrantSet:
     """Load the user's grants on all clusters, limited to the API token's scopes.
 
     This bypasses the cache, so it sees changes made in the current transaction. It ignores ``is_active``.

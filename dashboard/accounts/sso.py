@@ -15,7 +15,7 @@ from django.conf import settings
 from django.contrib.auth import BACKEND_SESSION_KEY, authenticate, get_user, get_user_model, login, logout
 from django.contrib.auth.backends import ModelBackend, RemoteUserBackend
 from django.contrib.auth.hashers import make_password
-from django.contrib.auth.models import AbstractUser, Group
+from django.contrib.auth.models import Group, User
 from django.core.exceptions import PermissionDenied
 from django.db import transaction
 from django.http import HttpRequest
@@ -54,17 +54,17 @@ def read_proxy_identity(scope: Mapping[str, Any]) -> tuple[str, frozenset[str]]:
 class ProxyBackend(RemoteUserBackend):
     """Authenticate the user in a proxy's identity header, creating the account at the first sign-in."""
 
-    def authenticate(self, request: HttpRequest, remote_user: str) -> AbstractUser | None:
+    def authenticate(self, request: HttpRequest | None, remote_user: str) -> User | None:  # type: ignore[override]
         if not is_valid_username(remote_user):
             logger.warning("Rejected a proxy identity header: the username is invalid or reserved")
             return None
         user = claim_account(remote_user, SsoAccount.Owner.PROXY)
         return user if self.user_can_authenticate(user) else None
 
-    def get_user(self, user_id: int) -> AbstractUser | None:
-        user: Any = super().get_user(user_id)
+    def get_user(self, user_id: int) -> User | None:
+        user = super().get_user(user_id)
         if user is not None:
-            user.authenticated_by_proxy = True
+            user.authenticated_by_proxy = True  # type: ignore[attr-defined]
         return user
 
 
@@ -88,7 +88,7 @@ def is_valid_username(name: str) -> bool:
 
 
 @transaction.atomic
-def claim_account(name: str, owner: SsoAccount.Owner) -> AbstractUser:
+def claim_account(name: str, owner: SsoAccount.Owner) -> User:
     """Return the account ``name`` for a single sign-on method, creating it if necessary.
 
     Users can choose their own names at many identity providers, so a matching name does not prove ownership.
@@ -126,13 +126,14 @@ def sync_proxy_session(request: HttpRequest) -> None:
             logout(request)
         if not name:
             return
-        user = authenticate(request, remote_user=name)
-        if user is None:
+        proxy_user = authenticate(request, remote_user=name)
+        if proxy_user is None:
             raise PermissionDenied
+        user = proxy_user
         login(request, user)
         request.session.save()  # `permissions.recheck` may load the session before the response saves it.
         log_sign_in(user, groups, f"through a proxy from {request.META.get('REMOTE_ADDR')}")
-    if name:
+    if user.is_authenticated:
         sync_roles(user, groups)
 
 
@@ -141,7 +142,7 @@ def matches_proxy_identity(user: Any, scope: Mapping[str, Any]) -> bool:
     return not getattr(user, "authenticated_by_proxy", False) or user.get_username() == read_proxy_identity(scope)[0]
 
 
-def log_sign_in(user: AbstractUser, groups: Collection[str], method: str) -> None:
+def log_sign_in(user: User, groups: Collection[str], method: str) -> None:
     """Log a sign-in with the groups that the provider sent.
 
     If no group maps to a role, also record the groups in the audit log, once, so that administrators can see what is
@@ -157,7 +158,7 @@ def log_sign_in(user: AbstractUser, groups: Collection[str], method: str) -> Non
             audit_log.record(SSO_ACTOR, "user.role", name, parameters)
 
 
-def sync_roles(user: AbstractUser, groups: Collection[str]) -> None:
+def sync_roles(user: User, groups: Collection[str]) -> None:
     """Update the user's roles to match the provider's ``groups``. Roles that an administrator assigned are kept."""
     expected_groups = {
         ROLES[role] for group, role in settings.ROLES.items() if group == WILDCARD_GROUP or group in groups

@@ -4,7 +4,7 @@ import logging
 import math
 
 from asgiref.sync import sync_to_async
-from django.contrib.auth.models import AbstractBaseUser, AnonymousUser
+from django.contrib.auth.models import AnonymousUser, User
 from django.http import HttpRequest
 
 from dashboard.accounts import api_tokens, permissions, rate_limit
@@ -20,7 +20,7 @@ def get_bearer_token(request: HttpRequest) -> str | None:
     return secret.strip() if scheme.lower() == "bearer" else None
 
 
-async def authenticate(request: HttpRequest, secret: str) -> AbstractBaseUser:
+async def authenticate(request: HttpRequest, secret: str) -> User:
     """Return the token's user, limited to the token's scopes.
 
     Only invalid tokens are rate-limited; a valid token is always accepted.
@@ -44,7 +44,7 @@ async def authenticate(request: HttpRequest, secret: str) -> AbstractBaseUser:
     )
 
 
-async def get_token_user(secret: str) -> permissions.User:
+async def get_token_user(secret: str) -> permissions.AnyUser:
     """Return the token's user, or an anonymous user if the token is no longer valid."""
     token = await sync_to_async(api_tokens.authenticate)(secret)
     return AnonymousUser() if token is None else token.user

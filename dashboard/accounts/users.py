@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from django.contrib.auth import get_user_model
-from django.contrib.auth.models import AbstractUser, Group
+from django.contrib.auth.models import Group, User
 from django.contrib.auth.password_validation import validate_password
 from django.contrib.sessions.models import Session
 from django.core.exceptions import ValidationError
@@ -46,7 +46,7 @@ def resembles_other_username(name: str) -> bool:
 
 
 @transaction.atomic
-def add(name: str, password: str, role: str, actor: Actor | str) -> AbstractUser:
+def add(name: str, password: str, role: str, actor: Actor | str) -> User:
     """Create a user with a password and a role."""
     if get_user_model().objects.filter(username=name).exists() or resembles_other_username(name):
         raise UserChangeError(f"The username {name!r} is already in use.")
@@ -85,7 +85,7 @@ def set_password(name: str, password: str | None, actor: Actor | str) -> None:
 
 @transaction.atomic
 def change_password(
-    user: AbstractUser, password_hash: str, keep_session_key: str, address: str, *, keep_tokens: bool
+    user: User, password_hash: str, keep_session_key: str, address: str, *, keep_tokens: bool
 ) -> list[str]:
     """Apply a user's own password change, which the caller has validated and hashed.
 
@@ -111,7 +111,7 @@ def set_role(name: str, role: str, actor: Actor | str) -> None:
 
 
 @transaction.atomic
-def grant(grantee: AbstractUser | Group, permission: str, prefix: str, cluster: str, actor: Actor | str) -> None:
+def grant(grantee: User | Group, permission: str, prefix: str, cluster: str, actor: Actor | str) -> None:
     """Grant a permission at and under ``prefix``, on one ``cluster`` or on all ("")."""
     available = (*PERMISSIONS, VIEW)
     if permission not in available:
@@ -129,7 +129,7 @@ def grant(grantee: AbstractUser | Group, permission: str, prefix: str, cluster: 
 
 
 @transaction.atomic
-def revoke(grantee: AbstractUser | Group, permission: str, prefix: str, cluster: str, actor: Actor | str) -> None:
+def revoke(grantee: User | Group, permission: str, prefix: str, cluster: str, actor: Actor | str) -> None:
     """Remove the grant that matches exactly."""
     deleted_count, _ = Grant.objects.filter(
         permission=permission, prefix=prefix, cluster=cluster, **grantee_fields(grantee)
@@ -156,7 +156,7 @@ def set_active(name: str, active: bool, actor: Actor | str) -> None:
         api_tokens.revoke_all(user, actor)
 
 
-def end_sessions(user: AbstractUser, keep_session_key: str = "") -> list[str]:
+def end_sessions(user: User, keep_session_key: str = "") -> list[str]:
     """Delete the user's other sessions and return their keys. Open WebSockets close within a second."""
     session_keys = []
     for session in Session.objects.exclude(pk=keep_session_key):
@@ -166,8 +166,8 @@ def end_sessions(user: AbstractUser, keep_session_key: str = "") -> list[str]:
     return session_keys
 
 
-def get_user(name: str) -> AbstractUser:
-    user: AbstractUser | None = get_user_model().objects.filter(username=name).first()
+def get_user(name: str) -> User:
+    user: User | None = get_user_model().objects.filter(username=name).first()
     if user is None:
         raise UserChangeError(f"Unknown user {name!r}.")
     return user
@@ -181,7 +181,7 @@ def get_group(name: str) -> Group:
     return group
 
 
-def list_users() -> Iterator[AbstractUser]:
+def list_users() -> Iterator[User]:
     """Yield all users. Accounts for link sign-ins are included only if they have active tokens."""
     for user in get_user_model().objects.order_by("username").prefetch_related("groups", "grants"):
         if not LINK_USERNAME_PATTERN.fullmatch(user.username) or api_tokens.active_tokens(user).exists():
@@ -194,12 +194,12 @@ def get_highest_role(groups: Iterable[Group]) -> str:
     return next((role for role in reversed(ROLES) if ROLES[role] in names), "")
 
 
-def _set_password(user: AbstractUser, password: str) -> None:
+def _set_password(user: User, password: str) -> None:
     check_password(user, password)
     user.set_password(password)
 
 
-def check_password(user: AbstractUser, password: str) -> None:
+def check_password(user: User, password: str) -> None:
     """Raise `UserChangeError` if the password is too easy to guess."""
     try:
         validate_password(password, user)
@@ -211,12 +211,12 @@ def _group(name: str) -> Group:
     return Group.objects.get(name=name)
 
 
-def grantee_fields(grantee: AbstractUser | Group) -> dict[str, Any]:
+def grantee_fields(grantee: User | Group) -> dict[str, Any]:
     """Return the `Grant` fields that identify a user or a group."""
     return {"group": grantee, "user": None} if isinstance(grantee, Group) else {"user": grantee, "group": None}
 
 
-def _format_grantee(grantee: AbstractUser | Group) -> str:
+def _format_grantee(grantee: User | Group) -> str:
     return f"group {grantee.name}" if isinstance(grantee, Group) else str(grantee.get_username())
 
 

@@ -50,10 +50,13 @@ VIEWER_NAME_PATTERN = re.compile(r"(viewer-[0-9a-f]{6})[0-9a-f]{6}")
 class Viewer(AnonymousUser):
     """A signed-in viewer, who has a generated name and the permissions of the viewers group but no database row."""
 
-    pk = 0  # No user has this ID, so queries that filter by it return nothing.
-    is_active = True
-    is_authenticated = True
-    is_anonymous = False
+    # The stubs declare these attributes of AnonymousUser as literals. No user has the ID 0, so queries that filter by
+    # it return nothing.
+    pk: int = 0  # type: ignore[assignment]
+    is_active: bool = True  # type: ignore[assignment]
+    is_authenticated: bool = True  # type: ignore[assignment]
+    is_anonymous: bool = False  # type: ignore[assignment]
+    username: str  # type: ignore[assignment]
 
     def __init__(self, name: str) -> None:
         self.username = name
@@ -102,7 +105,7 @@ class SessionStore(db.SessionStore):
         return {}
 
     def save(self, must_create: bool = False) -> None:
-        data = self._get_session(no_load=must_create)
+        data = self._get_session(no_load=must_create)  # type: ignore[attr-defined]
         if data.get(BACKEND_SESSION_KEY) == VIEWER_BACKEND:
             self._session_key = signing.dumps(data, salt=_SALT)
         else:

@@ -16,11 +16,12 @@ from typing import Any, Literal
 from uuid import UUID
 
 from asgiref.sync import sync_to_async
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from ninja import Router, Schema
 from pydantic import ConfigDict
 
 from dashboard.accounts import audit_log, permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.accounts.audit_log import Result
 from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
@@ -72,7 +73,7 @@ class Command:
 
 
 async def run_action(
-    request: HttpRequest,
+    request: ApiRequest,
     method: str,
     target: str = "",
     *,
@@ -95,7 +96,7 @@ async def run_action(
     return await execute_command(request, Command(method, audit_target or target, parameters), status)
 
 
-async def execute_command(request: HttpRequest, command: Command, status: int = 200) -> HttpResponse:
+async def execute_command(request: ApiRequest, command: Command, status: int = 200) -> HttpResponse:
     """Audit and run a command, and respond with its result. The caller must have checked the permission."""
     try:
         entry = await open_audit_entry(request, command.method, command.target, command.audit_parameters)
@@ -109,7 +110,7 @@ async def execute_command(request: HttpRequest, command: Command, status: int = 
 
 
 async def open_audit_entry(
-    request: HttpRequest, method: str, target: str, audit_parameters: dict[str, Any]
+    request: ApiRequest, method: str, target: str, audit_parameters: dict[str, Any]
 ) -> AuditEntry:
     """Write a pending audit log entry. See `handle_audit_errors` for the exceptions."""
     entry = build_audit_entry(request, method, target, audit_parameters)
@@ -119,7 +120,7 @@ async def open_audit_entry(
 
 
 def build_audit_entry(
-    request: HttpRequest, method: str, target: str, audit_parameters: dict[str, Any], other_cluster: str = ""
+    request: ApiRequest, method: str, target: str, audit_parameters: dict[str, Any], other_cluster: str = ""
 ) -> AuditEntry:
     """Build an unsaved audit log entry. Only the entry for the request's own cluster gets the request ID."""
     return AuditEntry(
@@ -181,7 +182,7 @@ def _request_fingerprint(entry: AuditEntry) -> tuple[object, ...]:
     return entry.action, entry.cluster, entry.target, json.loads(entry.parameters)
 
 
-async def _execute_and_record(request: HttpRequest, command: Command, entry: AuditEntry, status: int) -> HttpResponse:
+async def _execute_and_record(request: ApiRequest, command: Command, entry: AuditEntry, status: int) -> HttpResponse:
     result = Result.UNKNOWN
     payload: dict[str, Any] = {"problem": serialize_problem(_RESULT_LOST)}
     code = _RESULT_LOST.code
@@ -206,7 +207,7 @@ async def _execute_and_record(request: HttpRequest, command: Command, entry: Aud
     return await _build_response(request, command, entry, payload, status)
 
 
-async def _replay_response(request: HttpRequest, command: Command, entry: AuditEntry) -> HttpResponse:
+async def _replay_response(request: ApiRequest, command: Command, entry: AuditEntry) -> HttpResponse:
     """Wait for the original request with this request ID to finish, and repeat its response."""
     deadline = asyncio.get_running_loop().time() + max(DUPLICATE_WAIT_SECONDS, PATIENCE.get(command.method, 0) + 4)
     while entry.result == Result.PENDING:
@@ -219,7 +220,7 @@ async def _replay_response(request: HttpRequest, command: Command, entry: AuditE
 
 
 async def _build_response(
-    request: HttpRequest, command: Command, entry: AuditEntry, payload: dict[str, Any], status: int
+    request: ApiRequest, command: Command, entry: AuditEntry, payload: dict[str, Any], status: int
 ) -> HttpResponse:
     if "problem" not in payload:
         return JsonResponse(payload, status=status)
@@ -231,7 +232,7 @@ async def _build_response(
     return errors.json_response(problem, **extra)
 
 
-def get_hub(request: HttpRequest) -> AuthorizedHub:
+def get_hub(request: ApiRequest) -> AuthorizedHub:
     """Return the hub of the request's cluster on behalf of its user. Raise `CallError` if there is none."""
     hub = getattr(request, "scope", {}).get("hub")
     if hub is None:
@@ -249,7 +250,7 @@ class AuthorizedHub:
     Every bridge call on behalf of a user goes through this class, including those made long after the request.
     """
 
-    def __init__(self, hub: Any, user: permissions.User, *, recheck: bool = True) -> None:
+    def __init__(self, hub: Any, user: permissions.AnyUser, *, recheck: bool = True) -> None:
         self._hub = hub
         self._user = user
         self._should_recheck = recheck
@@ -284,7 +285,7 @@ class AuthorizedHub:
             raise CallError(error.problem) from None
 
 
-def _get_request_id(request: HttpRequest) -> UUID | None:
+def _get_request_id(request: ApiRequest) -> UUID | None:
     text = request.headers.get("X-Request-Id")
     if text is None:
         return None
@@ -294,7 +295,7 @@ def _get_request_id(request: HttpRequest) -> UUID | None:
         raise RequestError(errors.make_problem("bad-request", "X-Request-Id is not a UUID.")) from None
 
 
-async def query_bridge(request: HttpRequest, method: str, parameters: dict[str, Any]) -> dict[str, Any]:
+async def query_bridge(request: ApiRequest, method: str, parameters: dict[str, Any]) -> dict[str, Any]:
     """Make a read-only, unaudited call to the bridge. Raise `RequestError` if it fails."""
     try:
         return await get_hub(request).call(method, parameters, request.auth.get_username())
@@ -324,11 +325,11 @@ class ActionStatus(Schema):
 
 
 @router.get("/{int:audit_id}", response=ActionStatus, summary="Get the outcome of one of your actions")
-async def get_outcome(request: HttpRequest, audit_id: int) -> ActionStatus:
+async def get_outcome(request: ApiRequest, audit_id: int) -> ActionStatus:
     entry = await audit_log.get_user_entry(request.auth.get_username(), audit_id)
     if entry is None:
         raise RequestError(errors.make_problem("no-such-action"))
-    return ActionStatus(result=entry.result, verdict=entry.verdict, verdict_message=entry.verdict_message)
+    return ActionStatus.from_orm(entry)
 
 
 # The last delay repeats.

@@ -2,11 +2,12 @@
 
 from typing import Annotated, Any
 
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from ninja import Router, Schema
 from pydantic import ConfigDict, Field
 
 from dashboard.accounts import permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge, run_action
 from dashboard.api.schemas import protocol_response
 from zkbridge.protocol.alerts import AlertRules, RuleTestResult
@@ -36,13 +37,13 @@ class RuleTestRequest(Schema):
 
 
 @router.get("", summary="List alert rules", openapi_extra=protocol_response(AlertRules))
-async def list_rules(request: HttpRequest) -> HttpResponse:
+async def list_rules(request: ApiRequest) -> HttpResponse:
     await permissions.require(request.auth, PERMISSION)
     return JsonResponse(await query_bridge(request, "alerts.read", {}))
 
 
 @router.put("", summary="Replace alert rules", openapi_extra=protocol_response(AlertRules, is_action=True))
-async def replace_rules(request: HttpRequest, body: RulesRequest) -> HttpResponse:
+async def replace_rules(request: ApiRequest, body: RulesRequest) -> HttpResponse:
     """Replace all rules. They persist across restarts and override the configuration until they are reset."""
     return await run_action(request, PERMISSION, audit_target=", ".join(body.rules)[:200], rules=body.rules)
 
@@ -50,12 +51,12 @@ async def replace_rules(request: HttpRequest, body: RulesRequest) -> HttpRespons
 @router.delete(
     "", summary="Reset alert rules to the configuration", openapi_extra=protocol_response(AlertRules, is_action=True)
 )
-async def reset_rules(request: HttpRequest) -> HttpResponse:
+async def reset_rules(request: ApiRequest) -> HttpResponse:
     return await run_action(request, PERMISSION, audit_target="as configured", rules=None)
 
 
 @router.post("/test", summary="Test an alert rule", openapi_extra=protocol_response(RuleTestResult))
-async def test_rule(request: HttpRequest, body: RuleTestRequest) -> HttpResponse:
+async def test_rule(request: ApiRequest, body: RuleTestRequest) -> HttpResponse:
     """Evaluate a rule against the current state without saving it."""
     if body.send:
         return await run_action(

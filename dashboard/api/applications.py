@@ -3,9 +3,10 @@
 from typing import Annotated
 
 import msgspec
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from ninja import Field, Router, Schema
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
@@ -39,7 +40,7 @@ class Application(Schema):
 
 
 @router.get("", response=list[Application], summary="List applications with their leader and status")
-async def list_applications(request: HttpRequest) -> HttpResponse:
+async def list_applications(request: ApiRequest) -> HttpResponse:
     """Returns 503 without a live connection to the ensemble.
 
     If the list is truncated, applications that need attention come first, and the `Zooscope-Omitted-Count` header gives

@@ -4,12 +4,13 @@ import contextlib
 from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Annotated, Any
 
-from django.http import HttpRequest, HttpResponse, JsonResponse, StreamingHttpResponse
+from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
 from ninja import Field, Query, Router, Schema
 
 from dashboard.accounts import audit_search, permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.accounts.audit_search import Filters, InvalidFilterError, Visibility
-from dashboard.accounts.permissions import User
+from dashboard.accounts.permissions import AnyUser
 from dashboard.api.schemas import file_response
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
@@ -17,7 +18,7 @@ from dashboard.core.errors import RequestError
 router = Router(tags=["audit"])
 
 Text = Annotated[str, Field(max_length=4_096)]
-Stream = Callable[[Filters, User], AsyncIterator[str]]
+Stream = Callable[[Filters, AnyUser], AsyncIterator[str]]
 
 
 class AuditQuery(Schema):
@@ -68,7 +69,7 @@ class AuditPage(Schema):
 
 
 @router.get("/audit", response=AuditPage, summary="List audit log entries, newest first")
-async def list_entries(request: HttpRequest, query: Query[AuditPageQuery]) -> HttpResponse:
+async def list_entries(request: ApiRequest, query: Query[AuditPageQuery]) -> HttpResponse:
     visibility = await _require_audit_access(request)
     with _reject_invalid_filters():
         entries, next_cursor = await audit_search.get_page(query.filters(), visibility, query.before, query.limit)
@@ -76,7 +77,7 @@ async def list_entries(request: HttpRequest, query: Query[AuditPageQuery]) -> Ht
 
 
 @router.get("/audit.csv", summary="Export the audit log as CSV", openapi_extra=file_response("text/csv"))
-async def export_csv(request: HttpRequest, query: Query[AuditQuery]) -> Any:
+async def export_csv(request: ApiRequest, query: Query[AuditQuery]) -> Any:
     return await _stream_file(request, query, audit_search.stream_csv, "csv", "text/csv; charset=utf-8")
 
 
@@ -85,12 +86,12 @@ async def export_csv(request: HttpRequest, query: Query[AuditQuery]) -> Any:
     summary="Export the audit log as JSON",
     openapi_extra=file_response("application/json", {"type": "array"}),
 )
-async def export_json(request: HttpRequest, query: Query[AuditQuery]) -> Any:
+async def export_json(request: ApiRequest, query: Query[AuditQuery]) -> Any:
     return await _stream_file(request, query, audit_search.stream_json, "json", "application/json")
 
 
 async def _stream_file(
-    request: HttpRequest, query: AuditQuery, stream: Stream, extension: str, content_type: str
+    request: ApiRequest, query: AuditQuery, stream: Stream, extension: str, content_type: str
 ) -> StreamingHttpResponse:
     visibility = await _require_audit_access(request)
     with _reject_invalid_filters():
@@ -100,7 +101,7 @@ async def _stream_file(
     return response
 
 
-async def _require_audit_access(request: HttpRequest) -> Visibility:
+async def _require_audit_access(request: ApiRequest) -> Visibility:
     """Require ``audit.read`` and return which entries the user can read."""
     await permissions.require(request.auth, "audit.read")
     return await audit_search.get_visibility(request.auth)

@@ -3,10 +3,11 @@
 from functools import partial
 
 from django.conf import settings
-from django.contrib.auth.models import AbstractBaseUser
 from django.http import HttpRequest
 
 from dashboard.accounts import permissions, revision, token_auth, viewers
+from dashboard.accounts.api_request import ApiRequest
+from dashboard.accounts.permissions import SignedInUser
 from dashboard.core import clusters, csrf, errors
 from dashboard.core.addresses import get_client_network
 from dashboard.core.errors import RequestError
@@ -18,12 +19,13 @@ SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 large_body_slots = FairQueue(80, 800)
 
 
-async def authenticate(request: HttpRequest) -> AbstractBaseUser:
+async def authenticate(request: HttpRequest) -> SignedInUser:
     """Return the user of the request's API token or session.
 
     A session-authenticated write must also have the CSRF token. A large body is read only after authentication: JSON
     here, and files in `dashboard.api.uploads`.
     """
+    user: permissions.AnyUser
     token = token_auth.get_bearer_token(request)
     if token is not None:
         revision_number = await revision.aget_current()
@@ -51,7 +53,7 @@ async def authenticate(request: HttpRequest) -> AbstractBaseUser:
     return user
 
 
-async def _read_large_body(request: HttpRequest, user: AbstractBaseUser) -> None:
+async def _read_large_body(request: HttpRequest, user: SignedInUser) -> None:
     """Wait for a free slot, and then read a large body from the socket into memory."""
     body = getattr(request, "scope", {}).get("body")
     if body is None:
@@ -64,12 +66,12 @@ async def _read_large_body(request: HttpRequest, user: AbstractBaseUser) -> None
         raise RequestError(errors.make_problem("too-many", message, "Try again in a minute.")) from None
 
 
-def get_requester(request: HttpRequest, *, is_write: bool = False) -> Claimant:
+def get_requester(request: ApiRequest, *, is_write: bool = False) -> Claimant:
     """Return the identity that quotas and fair scheduling charge for this request."""
     return _get_quota_identity(request, request.auth, is_write)
 
 
-def _get_quota_identity(request: HttpRequest, user: AbstractBaseUser, is_write: bool = False) -> Claimant:
+def _get_quota_identity(request: HttpRequest, user: SignedInUser, is_write: bool = False) -> Claimant:
     return viewers.get_quota_identity(
         user.get_username(), get_client_network(request.META.get("REMOTE_ADDR") or ""), is_write
     )

@@ -3,11 +3,12 @@
 Participants need only read access. Their actions are not audited, because a class of 300 would flood the audit log.
 """
 
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpResponse
 from ninja import Body, Router, Schema
 from pydantic import ConfigDict
 
 from dashboard.accounts import permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import schemas
 from dashboard.api.actions import EmptyRequest, get_hub, run_action
 from dashboard.core import errors
@@ -59,31 +60,31 @@ class CloseQuestionRequest(Schema):
 
 
 @router.post("", response=PhoneResponse, summary="Join the classroom, or resume heartbeats")
-async def join(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> PhoneResponse:  # noqa: B008
+async def join(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> PhoneResponse:
     return await _call_as_participant(request, "phone.join")
 
 
 @router.post("/leave", response=PhoneResponse, summary="Close your phone's session")
-async def leave(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> PhoneResponse:  # noqa: B008
+async def leave(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> PhoneResponse:
     return await _call_as_participant(request, "phone.leave")
 
 
 @router.post("/crash", response=PhoneResponse, summary="Stop your phone's heartbeats")
-async def crash(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> PhoneResponse:  # noqa: B008
+async def crash(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> PhoneResponse:
     return await _call_as_participant(request, "phone.crash")
 
 
 @router.get("", response=PhoneResponse, summary="Get your phone and your vote")
-async def get_participant(request: HttpRequest) -> PhoneResponse:
+async def get_participant(request: ApiRequest) -> PhoneResponse:
     return await _call_as_participant(request, "phone.read")
 
 
 @router.post("/answer", response=PhoneResponse, summary="Cast or change your vote")
-async def vote(request: HttpRequest, body: VoteRequest) -> PhoneResponse:
+async def vote(request: ApiRequest, body: VoteRequest) -> PhoneResponse:
     return await _call_as_participant(request, "phone.answer", **body.dict())
 
 
-async def _call_as_participant(request: HttpRequest, method: str, **parameters: str) -> PhoneResponse:
+async def _call_as_participant(request: ApiRequest, method: str, **parameters: str) -> PhoneResponse:
     if permissions.uses_api_token(request.auth):
         raise RequestError(
             errors.make_problem("not-permitted", "API tokens cannot join a class.", "Open /phone in a browser.")
@@ -95,36 +96,36 @@ async def _call_as_participant(request: HttpRequest, method: str, **parameters: 
 
 
 @lecturer_router.post("/open", response=schemas.ActionResult, summary="Open the class to new phones")
-async def open_class(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def open_class(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
     return await run_action(request, "classroom.open", permission=PERMISSION)
 
 
 @lecturer_router.post("/close", response=schemas.ActionResult, summary="Close the class to new phones")
-async def close_class(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def close_class(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
     return await run_action(request, "classroom.close", permission=PERMISSION)
 
 
 @lecturer_router.post("/end", response=schemas.ActionResult, summary="End the class and close all phone sessions")
-async def end_class(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def end_class(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
     return await run_action(request, "classroom.end", permission=PERMISSION)
 
 
 @lecturer_router.post("/show", response=schemas.ActionResult, summary="Present a page to the class")
-async def present(request: HttpRequest, body: PresentRequest) -> HttpResponse:
+async def present(request: ApiRequest, body: PresentRequest) -> HttpResponse:
     return await run_action(request, "classroom.show", permission=PERMISSION, url=body.url)
 
 
 @lecturer_router.post("/question", response=schemas.ActionResult, summary="Ask the class a question")
-async def ask_question(request: HttpRequest, body: QuestionRequest) -> HttpResponse:
+async def ask_question(request: ApiRequest, body: QuestionRequest) -> HttpResponse:
     return await run_action(request, "classroom.question", permission=PERMISSION, **body.dict())
 
 
 @lecturer_router.post("/question/close", response=schemas.ActionResult, summary="Close voting or reveal the answer")
-async def close_question(request: HttpRequest, body: CloseQuestionRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def close_question(request: ApiRequest, body: Body[CloseQuestionRequest | None] = None) -> HttpResponse:
     request_body = body or CloseQuestionRequest()
     return await run_action(request, "classroom.question.close", permission=PERMISSION, **request_body.dict())
 
 
 @lecturer_router.post("/question/skip", response=schemas.ActionResult, summary="Remove the question")
-async def skip_question(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def skip_question(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
     return await run_action(request, "classroom.question.skip", permission=PERMISSION)

@@ -4,10 +4,10 @@ import base64
 from typing import Annotated, Any, Literal
 
 import msgspec
-from django.http import HttpRequest
 from ninja import Query, Router, Schema
 from pydantic import ConfigDict, Field
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.auth import get_requester
 from dashboard.api.schemas import Data, ZnodePath
 from dashboard.api.znodes import read_unredacted_znode, validate_path
@@ -103,9 +103,9 @@ class Encoded(Schema):
 
 @router.get("/decoded", response=DecodedZnode, summary="Decode a znode's data")
 async def decode_znode(
-    request: HttpRequest,
+    request: ApiRequest,
     path: ZnodePath,
-    decoder_name: str = Query(AUTO, alias="as", pattern=_DECODER_NAME_PATTERN),  # noqa: B008
+    decoder_name: Annotated[str, Query(alias="as", pattern=_DECODER_NAME_PATTERN)] = AUTO,
 ) -> dict[str, Any]:
     """Reads the complete value and decodes it. ``as`` is 'auto' or a decoder name."""
     znode = await read_unredacted_znode(request, path)
@@ -124,12 +124,12 @@ async def decode_znode(
 
 
 @router.post("/decode", response=Decoded, summary="Decode bytes")
-async def decode(request: HttpRequest, body: DecodeRequest) -> dict[str, Any]:
+async def decode(request: ApiRequest, body: DecodeRequest) -> dict[str, Any]:
     return await _run_decoder(request, body.data.to_bytes(request.body), validate_path(body.path), body.as_)
 
 
 @router.post("/encode", response=Encoded, summary="Encode text in a character encoding")
-async def encode(request: HttpRequest, body: EncodeRequest) -> dict[str, str]:
+async def encode(request: ApiRequest, body: EncodeRequest) -> dict[str, str]:
     encoding = next((candidate for candidate in ENCODINGS if candidate.name == body.as_), None)
     if encoding is None:
         raise RequestError(errors.make_problem("bad-request", "Unknown encoding.", "See /api/decoders."))
@@ -145,7 +145,7 @@ async def encode(request: HttpRequest, body: EncodeRequest) -> dict[str, str]:
 
 
 @router.get("/decoders", response=DecoderList, summary="List decoders")
-async def list_decoders(request: HttpRequest) -> dict[str, Any]:
+async def list_decoders(request: ApiRequest) -> dict[str, Any]:
     try:
         return {
             "decoders": [
@@ -163,16 +163,16 @@ async def list_decoders(request: HttpRequest) -> dict[str, Any]:
         ) from None
 
 
-async def _run_decoder(request: HttpRequest, data: bytes, path: str, decoder_name: str) -> dict[str, Any]:
+async def _run_decoder(request: ApiRequest, data: bytes, path: str, decoder_name: str) -> dict[str, Any]:
     try:
-        return msgspec.to_builtins(
-            await _get_decoders(request).decode(data, path, decoder_name, get_requester(request))
-        )
+        decoded = await _get_decoders(request).decode(data, path, decoder_name, get_requester(request))
+        fields: dict[str, Any] = msgspec.to_builtins(decoded)
+        return fields
     except CapacityError:
         raise RequestError(_BUSY) from None
 
 
-def _get_decoders(request: HttpRequest) -> DecodingService:
+def _get_decoders(request: ApiRequest) -> DecodingService:
     decoders = getattr(request, "scope", {}).get("decoders")
     assert isinstance(decoders, DecodingService)
     return decoders

@@ -4,17 +4,18 @@ import time
 from dataclasses import dataclass
 from typing import Annotated, Any, Literal
 
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from ninja import Body, Router, Schema
 from pydantic import ConfigDict, Field
 
 from dashboard.accounts import permissions
-from dashboard.accounts.audit_log import AuditEntry
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
 from dashboard.api.actions import Command, EmptyRequest, execute_command, query_bridge, run_action
 from dashboard.api.schemas import ActionResult, protocol_response
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
+from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import ACCEPT
 from zkbridge.protocol.ensemble import Preview, Reconfigured, RollingRestart
@@ -74,7 +75,7 @@ class Reconfiguration(Command):
 
 
 @router.post("/preview", summary="Preview a reconfiguration", openapi_extra=protocol_response(Preview))
-async def preview(request: HttpRequest, body: ReconfigRequest) -> HttpResponse:
+async def preview(request: ApiRequest, body: ReconfigRequest) -> HttpResponse:
     """Changes nothing. New servers are probed on their client ports."""
     await permissions.require(request.auth, "ensemble.reconfig")
     return JsonResponse(await query_bridge(request, "ensemble.preview", body.dict()))
@@ -83,7 +84,7 @@ async def preview(request: HttpRequest, body: ReconfigRequest) -> HttpResponse:
 @router.post(
     "/reconfig", summary="Reconfigure the ensemble", openapi_extra=protocol_response(Reconfigured, is_action=True)
 )
-async def reconfig(request: HttpRequest, body: ReconfigRequest) -> HttpResponse:
+async def reconfig(request: ApiRequest, body: ReconfigRequest) -> HttpResponse:
     """Applies the change only if the configuration still has this ``version``. It is never retried."""
     await permissions.require(request.auth, "ensemble.reconfig")
     if not body.version:
@@ -110,7 +111,7 @@ class RollingRestartRequest(Schema):
     summary="Control a rolling restart",
     openapi_extra=protocol_response(RollingRestart, is_action=True),
 )
-async def restart(request: HttpRequest, body: RollingRestartRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def restart(request: ApiRequest, body: Body[RollingRestartRequest | None] = None) -> HttpResponse:
     """In a lab, Zooscope restarts the servers.
 
     Otherwise it reports which server is safe to restart next, and detects each restart. The `servers` topic reports the
@@ -124,6 +125,6 @@ async def restart(request: HttpRequest, body: RollingRestartRequest | None = Bod
 @router.post(
     "/accept", response=ActionResult, summary="Accept the current state of an ensemble that has lost transactions"
 )
-async def accept(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def accept(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
     """Does not modify the ensemble. Fails if Zooscope has not detected lost transactions."""
     return await run_action(request, ACCEPT)

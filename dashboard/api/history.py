@@ -8,10 +8,11 @@ from datetime import UTC, datetime
 from typing import Annotated, Any, Literal
 
 import msgspec
-from django.http import HttpRequest, HttpResponse, JsonResponse, StreamingHttpResponse
+from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
 from ninja import Field, Query, Router, Schema
 
-from dashboard.accounts import audit_log, permissions
+from dashboard.accounts import permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions, schemas
 from dashboard.api.actions import query_bridge
 from dashboard.api.auth import get_requester
@@ -25,6 +26,7 @@ from dashboard.jobs.compare import classify_change, serialize_side
 from dashboard.jobs.context import BridgeClient, format_znodes
 from dashboard.jobs.subtree import ZnodeItem
 from dashboard.live.bridge_connection import CallError
+from dashboard.models import AuditEntry
 from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE, DiffPage, History, PastChange
 from zkbridge.protocol.usage import SessionActivityDetail, SessionActivityList
 from zkbridge.protocol.znodes import MissingDataReason
@@ -103,7 +105,7 @@ class RecordedChange(Schema):
 
 
 @router.get("", response=list[RecordedChange], summary="List recorded changes, oldest first")
-async def list_changes(request: HttpRequest, query: Query[HistoryQuery]) -> HttpResponse:
+async def list_changes(request: ApiRequest, query: Query[HistoryQuery]) -> HttpResponse:
     """Requires read access to the cluster. Values that the current ACL does not let Zooscope read are omitted."""
     validate_path(query.path)
     return JsonResponse(
@@ -125,7 +127,7 @@ class SessionActivityQuery(Schema):
 @router.get(
     "/sessions", summary="List sessions by number of writes", openapi_extra=protocol_response(SessionActivityList)
 )
-async def list_session_activity(request: HttpRequest, query: Query[SessionActivityQuery]) -> HttpResponse:
+async def list_session_activity(request: ApiRequest, query: Query[SessionActivityQuery]) -> HttpResponse:
     """Includes closed sessions.
 
     Without the transaction stream (``--learner``), only ephemeral znodes can be attributed to a session, and
@@ -140,7 +142,7 @@ async def list_session_activity(request: HttpRequest, query: Query[SessionActivi
     summary="Get a session's recorded activity",
     openapi_extra=protocol_response(SessionActivityDetail),
 )
-async def get_session_activity(request: HttpRequest, id: str) -> HttpResponse:
+async def get_session_activity(request: ApiRequest, id: str) -> HttpResponse:
     return JsonResponse(await query_bridge(request, "session.life", {"id": validate_session_id(id)}))
 
 
@@ -156,7 +158,7 @@ class HistoryDiffQuery(Schema):
     summary="Download a diff of a subtree between two points in time",
     openapi_extra=file_response(NDJSON),
 )
-async def download_diff(request: HttpRequest, query: Query[HistoryDiffQuery]) -> StreamingHttpResponse:
+async def download_diff(request: ApiRequest, query: Query[HistoryDiffQuery]) -> StreamingHttpResponse:
     """Returns NDJSON: a header, one line per znode, and a trailer. Requires the subtree.export permission."""
     path = validate_path(query.path)
     since = query.since
@@ -195,13 +197,13 @@ async def _stream_diff(
     first_page: DiffPageWithPairs,
     pages: AsyncIterator[DiffPageWithPairs],
     header: dict[str, Any],
-    entry: audit_log.AuditEntry,
+    entry: AuditEntry,
 ) -> AsyncIterator[bytes]:
     """Stream the diff as NDJSON. An interrupted download lacks the trailer."""
     count = 0
     async with actions.audit_download(entry, lambda: f"Exported a diff of {format_znodes(count)}"):
         lines = [header]
-        page = first_page
+        page: DiffPageWithPairs | None = first_page
         while page:
             for then, now in page[0]:
                 status, changed_fields = classify_change(then, now)
@@ -239,7 +241,7 @@ class StreamQuery(Schema):
     summary="Stream changes as server-sent events",
     openapi_extra=file_response("text/event-stream", {"type": "string"}),
 )
-async def stream_changes(request: HttpRequest, query: Query[StreamQuery]) -> Any:
+async def stream_changes(request: ApiRequest, query: Query[StreamQuery]) -> Any:
     """Each event has a change's ``id``, and the change as JSON in ``data``, as in /api/history.
 
     If the stream closes, reconnect with the last ID to resume without losing changes.
@@ -263,7 +265,7 @@ async def stream_changes(request: HttpRequest, query: Query[StreamQuery]) -> Any
 
 
 async def _stream_events(
-    request: HttpRequest, parameters: dict[str, Any], after: str, changes: list[PastChange], requester: Claimant
+    request: ApiRequest, parameters: dict[str, Any], after: str, changes: list[PastChange], requester: Claimant
 ) -> AsyncIterator[bytes]:
     """Yield server-sent events until the client disconnects or a bridge call fails."""
     stream_id = object()
@@ -287,7 +289,7 @@ async def _stream_events(
         open_streams.release(stream_id)
 
 
-async def _read_changes(request: HttpRequest, parameters: dict[str, Any]) -> list[PastChange]:
+async def _read_changes(request: ApiRequest, parameters: dict[str, Any]) -> list[PastChange]:
     return msgspec.convert(await query_bridge(request, "history.read", parameters), History).changes
 
 

@@ -9,12 +9,13 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 from django.core import signing
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from django.utils.crypto import constant_time_compare, salted_hmac
 from ninja import Field, Router, Schema
 from pydantic import ConfigDict
 
 from dashboard.accounts import identity_rate_limit, permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import schemas
 from dashboard.api.actions import Command, execute_command
 from dashboard.api.schemas import ZnodePath
@@ -89,7 +90,7 @@ class IdentityRead(Command):
 
 
 @router.post("", response=IdentityView, summary="View a znode as another ZooKeeper identity")
-async def view_as_identity(request: HttpRequest, body: IdentityRequest) -> HttpResponse:
+async def view_as_identity(request: ApiRequest, body: IdentityRequest) -> HttpResponse:
     await permissions.check(request.auth, IDENTITY, "/")
     validate_path(body.path)
     username = request.auth.get_username()

@@ -10,12 +10,13 @@ from typing import Annotated, Any, Literal
 from uuid import UUID
 
 import msgspec
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from ninja import Query, Router, Schema
 from pydantic import ConfigDict, Field
 
 from dashboard import models
 from dashboard.accounts import audit_log, identity_rate_limit, permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions, schemas
 from dashboard.api.auth import get_requester
 from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, file_request
@@ -34,6 +35,7 @@ from dashboard.jobs.runner import JobWork
 from dashboard.jobs.sources import FileSource, HistorySource, LiveSource
 from dashboard.jobs.transfer import Transfer, TransferRules
 from dashboard.live.bridge_connection import CallError
+from dashboard.models import AuditEntry
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
@@ -203,7 +205,7 @@ class DiffRequest(Schema):
 
 
 @router.post("/delete", response=ACCEPTED_RESPONSE, summary="Delete a subtree recursively")
-async def delete(request: HttpRequest, body: DeleteRequest) -> HttpResponse:
+async def delete(request: ApiRequest, body: DeleteRequest) -> HttpResponse:
     _check_confirmation(body.path, body.confirm)
     await permissions.check(request.auth, "subtree.delete", _validate_non_root_path(body.path), recursive=True)
     max_znodes = body.max_znodes or body.znodes
@@ -214,7 +216,7 @@ async def delete(request: HttpRequest, body: DeleteRequest) -> HttpResponse:
 
 
 @router.post("/copy", response=ACCEPTED_RESPONSE, summary="Copy a subtree")
-async def copy(request: HttpRequest, body: CopyRequest) -> HttpResponse:
+async def copy(request: ApiRequest, body: CopyRequest) -> HttpResponse:
     destination = None
     if body.cluster in ("", clusters.get_cluster(request).name):
         _check_disjoint(body.path, body.to)
@@ -251,7 +253,7 @@ async def copy(request: HttpRequest, body: CopyRequest) -> HttpResponse:
 
 
 @router.post("/move", response=ACCEPTED_RESPONSE, summary="Move or rename a subtree")
-async def move(request: HttpRequest, body: MoveRequest) -> HttpResponse:
+async def move(request: ApiRequest, body: MoveRequest) -> HttpResponse:
     _check_confirmation(body.path, body.confirm)
     _check_disjoint(body.path, body.to)
     for path in (body.path, body.to):
@@ -269,7 +271,7 @@ async def move(request: HttpRequest, body: MoveRequest) -> HttpResponse:
 
 
 @router.post("/acl", response=ACCEPTED_RESPONSE, summary="Set ACLs recursively")
-async def set_acl(request: HttpRequest, body: RecursiveAclRequest) -> HttpResponse:
+async def set_acl(request: ApiRequest, body: RecursiveAclRequest) -> HttpResponse:
     _check_confirmation(body.path, body.confirm)
     await permissions.check(request.auth, "subtree.acl", validate_path(body.path), recursive=True)
     entries = parse_acl(body.acl)
@@ -293,7 +295,7 @@ async def set_acl(request: HttpRequest, body: RecursiveAclRequest) -> HttpRespon
     openapi_extra=file_request(NDJSON),
 )
 async def import_(
-    request: HttpRequest,
+    request: ApiRequest,
     path: ZnodePath | None = None,
     existing: Annotated[ExistingPolicy, Query()] = "fail",
     ephemerals: Annotated[EphemeralPolicy, Query()] = "skip",
@@ -339,7 +341,7 @@ async def _get_original_path(source: FileSource) -> str:
 
 
 @router.post("/restore", response=ACCEPTED_RESPONSE, summary="Restore a subtree from the history")
-async def restore(request: HttpRequest, body: RestoreRequest) -> HttpResponse:
+async def restore(request: ApiRequest, body: RestoreRequest) -> HttpResponse:
     """Equivalent to importing the result of `GET /api/export?before=`."""
     await permissions.check(request.auth, "subtree.export", validate_path(body.path))
     await permissions.check(request.auth, "subtree.import", body.path, recursive=True)
@@ -352,7 +354,7 @@ async def restore(request: HttpRequest, body: RestoreRequest) -> HttpResponse:
 
 
 @router.post("/diff", response=ACCEPTED_RESPONSE, summary="Diff two subtrees")
-async def diff(request: HttpRequest, body: DiffRequest) -> HttpResponse:
+async def diff(request: ApiRequest, body: DiffRequest) -> HttpResponse:
     for path in (body.left, body.right):
         validate_path(path)
 
@@ -371,7 +373,7 @@ async def diff(request: HttpRequest, body: DiffRequest) -> HttpResponse:
     summary="Diff a subtree (left) against an export file (right)",
     openapi_extra=file_request(NDJSON),
 )
-async def diff_file(request: HttpRequest, path: ZnodePath) -> HttpResponse:
+async def diff_file(request: ApiRequest, path: ZnodePath) -> HttpResponse:
     validate_path(path)
     upload = await diff_uploads.receive(request)
 
@@ -385,7 +387,7 @@ async def diff_file(request: HttpRequest, path: ZnodePath) -> HttpResponse:
 
 
 @router.post("/diff-history", response=ACCEPTED_RESPONSE, summary="Diff a subtree between two points in time")
-async def diff_history(request: HttpRequest, body: HistoryDiffRequest) -> HttpResponse:
+async def diff_history(request: ApiRequest, body: HistoryDiffRequest) -> HttpResponse:
     """`GET /api/history/diff` returns the same diff as a file that includes the data."""
     validate_path(body.path)
     parameters = {"left": body.path, "from": body.since, "to": body.until}
@@ -396,7 +398,7 @@ async def diff_history(request: HttpRequest, body: HistoryDiffRequest) -> HttpRe
     return await start_job(request, "subtree.diff", body.path, parameters, create_work, audited=False)
 
 
-async def _unmask_digests(request: HttpRequest, path: str, entries: list[AclEntry]) -> list[AclEntry]:
+async def _unmask_digests(request: ApiRequest, path: str, entries: list[AclEntry]) -> list[AclEntry]:
     """Replace masked digests with those in the ACL of ``path``.
 
     This requires ``subtree.export`` at ``path``, because a user who can export a descendant could then read them.
@@ -418,7 +420,7 @@ def _audit_parameters(body: DestinationRequest) -> dict[str, Any]:
     return {"path": body.path, "to": body.to, **msgspec.structs.asdict(body.rules), "parents": body.parents}
 
 
-async def _get_topmost_parent(user: permissions.User, permission: str, path: str, parents: bool) -> str | None:
+async def _get_topmost_parent(user: permissions.AnyUser, permission: str, path: str, parents: bool) -> str | None:
     """Return the topmost ancestor that the job is allowed to create, or None if all ancestors must exist."""
     return await find_topmost_creatable(user, permission, path) if parents else None
 
@@ -430,11 +432,11 @@ class RemoteDestination:
     cluster: Cluster
     path: str
     # The requesting user, bound to the destination cluster.
-    user: permissions.User
+    user: permissions.AnyUser
     hub: Any
 
 
-async def _get_remote_destination(request: HttpRequest, name: str, path: str) -> RemoteDestination:
+async def _get_remote_destination(request: ApiRequest, name: str, path: str) -> RemoteDestination:
     """Look up another cluster. An unknown cluster and an inaccessible one raise the same `RequestError`."""
     for cluster, hub in clusters.get_other_hubs(request):
         if cluster.name == name and await permissions.get_visible_clusters(request.auth, [cluster]):
@@ -488,7 +490,7 @@ def _check_disjoint(path: str, to: str) -> None:
 
 
 @router.get("", response=Jobs, summary="List your recent jobs (all users' jobs with audit.read)")
-async def list_jobs(request: HttpRequest) -> HttpResponse:
+async def list_jobs(request: ApiRequest) -> HttpResponse:
     await store.close_abandoned()
     username = None if await _can_view_all_jobs(request) else request.auth.get_username()
     cluster = clusters.get_cluster(request)
@@ -497,13 +499,13 @@ async def list_jobs(request: HttpRequest) -> HttpResponse:
 
 
 @router.get("/{id}", response=JobResponse, summary="Get a job's progress or result")
-async def get(request: HttpRequest, id: JobId) -> HttpResponse:
+async def get(request: ApiRequest, id: JobId) -> HttpResponse:
     await store.close_abandoned()
     return JsonResponse({"job": serialize_job(await _get_visible_job(request, id))})
 
 
 @router.post("/{id}/cancel", response=JobResponse, summary="Cancel a job after its current step")
-async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
+async def cancel(request: ApiRequest, id: JobId) -> HttpResponse:
     job = await _get_visible_job(request, id)
     if job.user != request.auth.get_username() and not await permissions.allows(request.auth, job.kind, job.path):
         raise RequestError(
@@ -517,7 +519,7 @@ async def cancel(request: HttpRequest, id: JobId) -> HttpResponse:
     return JsonResponse({"job": serialize_job(await _get_visible_job(request, id))})
 
 
-async def _get_visible_job(request: HttpRequest, id: str) -> models.Job:
+async def _get_visible_job(request: ApiRequest, id: str) -> models.Job:
     job = await _find_job(request, id)
     is_own = job is not None and job.user == request.auth.get_username()
     if (
@@ -533,14 +535,14 @@ async def _get_visible_job(request: HttpRequest, id: str) -> models.Job:
     return job
 
 
-async def _find_job(request: HttpRequest, id: str) -> models.Job | None:
+async def _find_job(request: ApiRequest, id: str) -> models.Job | None:
     try:
         return await store.get(UUID(id), clusters.get_cluster(request).name)
     except ValueError:
         return None
 
 
-async def _can_view_all_jobs(request: HttpRequest) -> bool:
+async def _can_view_all_jobs(request: ApiRequest) -> bool:
     """Return whether the user can view other users' jobs, whose messages may mention hidden or redacted paths."""
     cluster = clusters.get_cluster(request)
     return not (cluster.hidden or cluster.redacted) and await permissions.allows(request.auth, "audit.read")
@@ -552,7 +554,7 @@ WorkFactory = Callable[[JobContext], JobWork]
 
 
 async def start_job(
-    request: HttpRequest,
+    request: ApiRequest,
     kind: str,
     path: str,
     parameters: dict[str, Any],
@@ -578,7 +580,7 @@ async def start_job(
 
 
 async def _start_job(
-    request: HttpRequest,
+    request: ApiRequest,
     kind: str,
     path: str,
     parameters: dict[str, Any],
@@ -649,7 +651,7 @@ def serialize_job(job: models.Job) -> dict[str, Any]:
     return fields
 
 
-async def _replay_response(entry: audit_log.AuditEntry) -> HttpResponse:
+async def _replay_response(entry: AuditEntry) -> HttpResponse:
     job = await store.get_by_audit_entry(entry)
     if job is None:
         raise RequestError(

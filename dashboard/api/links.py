@@ -2,10 +2,11 @@
 
 from typing import Annotated
 
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpResponse
 from ninja import Body, Field, Router, Schema
 from pydantic import ConfigDict
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import schemas
 from dashboard.api.actions import EmptyRequest, run_action
 from dashboard.core import errors
@@ -43,7 +44,7 @@ class LinkActionRequest(Schema):
 
 
 @router.post("/{action}", response=schemas.ActionResult, summary="Partition, slow down or heal a link")
-async def run_link_action(request: HttpRequest, action: str, body: LinkActionRequest) -> HttpResponse:
+async def run_link_action(request: ApiRequest, action: str, body: LinkActionRequest) -> HttpResponse:
     if action not in LINK_ACTIONS:
         hint = f"Available actions: {', '.join(LINK_ACTIONS)}."
         raise RequestError(errors.make_problem("no-such-method", "Unknown link action.", hint))
@@ -53,5 +54,5 @@ async def run_link_action(request: HttpRequest, action: str, body: LinkActionReq
 
 
 @lab_router.post("/heal", response=schemas.ActionResult, summary="Heal all faults in the lab")
-async def heal(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def heal(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
     return await run_action(request, "lab.heal")

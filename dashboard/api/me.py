@@ -2,10 +2,10 @@
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
-from django.http import HttpRequest
 from ninja import Router, Schema
 
 from dashboard.accounts import access_links, permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.core import clusters
 
 router = Router(tags=["users"])
@@ -37,7 +37,7 @@ class Me(Schema):
 
 
 @router.get("", response=Me, summary="Get the current user and their permissions")
-async def get_current_user(request: HttpRequest) -> Me:
+async def get_current_user(request: ApiRequest) -> Me:
     cluster = clusters.get_cluster(request)
     cluster_permissions = await permissions.get_permissions(request.auth)
     role = permissions.get_role(request.auth, cluster_permissions)
@@ -47,7 +47,7 @@ async def get_current_user(request: HttpRequest) -> Me:
         role=role,
         permissions=cluster_permissions.names,
         grants=[Granted(permission=permission, prefix=prefix) for permission, prefix in cluster_permissions.grants],
-        protected=permissions.get_protected_paths(cluster),
+        protected=list(permissions.get_protected_paths(cluster)),
         read_only=not cluster.allow_changes,
         has_zookeeper_auth=cluster.has_credentials,
         copy_targets=[
@@ -62,7 +62,7 @@ async def get_current_user(request: HttpRequest) -> Me:
     )
 
 
-def _get_public_origin(request: HttpRequest) -> str:
+def _get_public_origin(request: ApiRequest) -> str:
     """Return the origin for links that are shared with others.
 
     This is ZOOSCOPE_URL if set. Otherwise it is the request's origin, unless that is local and a public one exists.

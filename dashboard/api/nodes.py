@@ -3,10 +3,11 @@
 import re
 from typing import Annotated, Literal
 
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpResponse
 from ninja import Body, Field, Router, Schema
 from pydantic import ConfigDict
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import schemas
 from dashboard.api.actions import run_action
 from dashboard.api.links import Seconds
@@ -35,7 +36,7 @@ class NodeActionRequest(Schema):
 
 
 @router.post("", response={201: schemas.ActionResult}, summary="Start one or more nodes")
-async def add(request: HttpRequest, body: AddNodesRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def add(request: ApiRequest, body: Body[AddNodesRequest | None] = None) -> HttpResponse:
     return await run_action(request, "node.add", status=201, **(body.model_dump(exclude_defaults=True) if body else {}))
 
 
@@ -43,10 +44,10 @@ async def add(request: HttpRequest, body: AddNodesRequest | None = Body(None)) -
     "/{id}/{action}", response=schemas.ActionResult, summary="Stop, kill, pause, resume, start or dismiss a node"
 )
 async def run_node_action(
-    request: HttpRequest,
+    request: ApiRequest,
     id: str,
     action: str,
-    body: NodeActionRequest | None = Body(None),  # noqa: B008
+    body: Body[NodeActionRequest | None] = None,
 ) -> HttpResponse:
     if action not in NODE_ACTIONS:
         raise RequestError(errors.make_problem("no-such-method", "Unknown node action.", _AVAILABLE_ACTIONS_HINT))

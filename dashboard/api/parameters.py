@@ -11,8 +11,8 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from django.conf import settings
-from django.http import HttpRequest
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.auth import SAFE_METHODS
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
@@ -24,7 +24,7 @@ def reject_unknown_parameters(view: View) -> View:
     """Decorate a view whose arguments are its path parameters, its query parameters and, optionally, ``body``."""
 
     @functools.wraps(view)
-    async def checked_view(request: HttpRequest, **arguments: Any) -> Any:
+    async def checked_view(request: ApiRequest, **arguments: Any) -> Any:
         if request.method not in SAFE_METHODS:
             assert request.resolver_match is not None
             _check_query(request, [name for name in arguments if name not in ("body", *request.resolver_match.kwargs)])
@@ -36,7 +36,7 @@ def reject_unknown_parameters(view: View) -> View:
     return checked_view
 
 
-def _check_query(request: HttpRequest, accepted: list[str]) -> None:
+def _check_query(request: ApiRequest, accepted: list[str]) -> None:
     for name, values in request.GET.lists():
         if name not in accepted:
             hint = f"Accepted: {', '.join(accepted)}." if accepted else "This endpoint accepts no query parameters."

@@ -6,9 +6,10 @@ import time
 from collections import OrderedDict
 from typing import Annotated
 
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpResponse
 from ninja import Field, Query, Router, Schema
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge
 from dashboard.core import clusters
 from zkbridge.protocol.topics import MAX_TOPIC_KEY_LENGTH
@@ -36,7 +37,7 @@ class RecordedTopic(Schema):
 
 
 @router.get("", response=RecordedTopic, summary="Get a znode topic at a point in time")
-async def get_topic(request: HttpRequest, query: Query[RecordedTopicQuery]) -> HttpResponse:
+async def get_topic(request: ApiRequest, query: Query[RecordedTopicQuery]) -> HttpResponse:
     """The value is reconstructed from the history. Requires read access to the cluster."""
     key = clusters.get_cluster(request).name, query.topic, int(query.at)
     requested_at, task = _cache.get(key, (0.0, None))
@@ -50,7 +51,7 @@ async def get_topic(request: HttpRequest, query: Query[RecordedTopicQuery]) -> H
     return HttpResponse(await asyncio.shield(task), content_type="application/json")
 
 
-async def _read_topic(request: HttpRequest, query: RecordedTopicQuery) -> bytes:
+async def _read_topic(request: ApiRequest, query: RecordedTopicQuery) -> bytes:
     return json.dumps(
         await query_bridge(request, "history.topic", {"topic": query.topic, "at": int(query.at)})
     ).encode()

@@ -13,12 +13,13 @@ from weakref import WeakKeyDictionary
 
 import msgspec
 from django.conf import settings
-from django.http import HttpRequest, HttpResponse, StreamingHttpResponse
+from django.http import HttpResponse, StreamingHttpResponse
 from django.utils.cache import patch_vary_headers
 from ninja import Field, Query, Router, Schema
 
 from dashboard import recording_file
 from dashboard.accounts import permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
 from dashboard.api.actions import query_bridge
 from dashboard.api.history import UnixMs, serialize_change
@@ -58,7 +59,7 @@ class RecordingCache:
         self._overview: tuple[float, dict[str, Any], Overview] | None = None
         self._in_flight: dict[str, asyncio.Event] = {}
 
-    async def get_segment(self, request: HttpRequest, at: float) -> EncodedSegment:
+    async def get_segment(self, request: ApiRequest, at: float) -> EncodedSegment:
         """Return the segment at the time ``at``, or raise `RequestError`."""
 
         async def read() -> EncodedSegment:
@@ -80,7 +81,7 @@ class RecordingCache:
                 return segment
         return None
 
-    async def get_overview(self, request: HttpRequest, query: dict[str, Any]) -> Overview:
+    async def get_overview(self, request: ApiRequest, query: dict[str, Any]) -> Overview:
         """Return the overview for ``query``, or raise `RequestError`."""
 
         def find() -> Overview | None:
@@ -112,7 +113,7 @@ class RecordingCache:
 _caches: WeakKeyDictionary[Any, RecordingCache] = WeakKeyDictionary()
 
 
-def get_cache(request: HttpRequest) -> RecordingCache:
+def get_cache(request: ApiRequest) -> RecordingCache:
     """Return the cache of the request's cluster."""
     hub = getattr(request, "scope", {}).get("hub")
     if hub is None:
@@ -145,7 +146,7 @@ class RecordingSegment(Schema):
 
 
 @router.get("", response=RecordingSegment, summary="Get a segment of the recording")
-async def get_segment(request: HttpRequest, at: UnixMs) -> HttpResponse:
+async def get_segment(request: ApiRequest, at: UnixMs) -> HttpResponse:
     """Returns the segment that contains `at` (Unix time in ms), or else the next segment, or else the last one.
 
     A segment starts with a snapshot of every recorded topic.
@@ -168,7 +169,7 @@ class OverviewQuery(Schema):
 
 
 @router.get("/overview", summary="Get activity and events in a time range", openapi_extra=protocol_response(Overview))
-async def get_overview(request: HttpRequest, query: Query[OverviewQuery]) -> HttpResponse:
+async def get_overview(request: ApiRequest, query: Query[OverviewQuery]) -> HttpResponse:
     """Returns a histogram of znode changes, the gaps in the recording, and notable events."""
     overview = await get_cache(request).get_overview(request, query.model_dump())
     return HttpResponse(msgspec.json.encode(overview), content_type="application/json")
@@ -192,7 +193,7 @@ class RecordingFileQuery(Schema):
 
 
 @router.get("/file", summary="Export a time range as a standalone HTML file", openapi_extra=file_response("text/html"))
-async def export_file(request: HttpRequest, query: Query[RecordingFileQuery]) -> StreamingHttpResponse:
+async def export_file(request: ApiRequest, query: Query[RecordingFileQuery]) -> StreamingHttpResponse:
     """Requires `subtree.export` on the whole tree.
 
     The file contains only znodes that have been world-readable since the start of the range. The Zooscope-Omitted-Count

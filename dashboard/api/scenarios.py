@@ -2,11 +2,12 @@
 
 import re
 
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpResponse
 from ninja import Body, Router, Schema
 from pydantic import ConfigDict
 
 from dashboard.accounts import permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import Command, EmptyRequest, execute_command
 from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
@@ -38,7 +39,7 @@ class ScenarioRunRequest(Schema):
 
 
 @router.post("/{name}/run", response={202: ScenarioRunResponse}, summary="Run a scenario")
-async def run(request: HttpRequest, name: str, body: ScenarioRunRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def run(request: ApiRequest, name: str, body: Body[ScenarioRunRequest | None] = None) -> HttpResponse:
     await _check_request(request, name)
     await _check_no_running_jobs(request)
     options = body.model_dump(exclude_defaults=True) if body is not None else {}
@@ -46,25 +47,25 @@ async def run(request: HttpRequest, name: str, body: ScenarioRunRequest | None =
 
 
 @router.post("/{name}/cancel", response={202: ScenarioRunResponse}, summary="Cancel the running scenario")
-async def cancel(request: HttpRequest, name: str, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def cancel(request: ApiRequest, name: str, body: Body[EmptyRequest | None] = None) -> HttpResponse:
     await _check_request(request, name)
     return await execute_command(request, Command("scenario.cancel", name, {"name": name}), 202)
 
 
 @router.post("/{name}/reset", response={202: ScenarioRunResponse}, summary="Reset the lab after a scenario")
-async def reset(request: HttpRequest, name: str, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def reset(request: ApiRequest, name: str, body: Body[EmptyRequest | None] = None) -> HttpResponse:
     await _check_request(request, name)
     return await execute_command(request, Command("scenario.reset", name, {"name": name}), 202)
 
 
-async def _check_request(request: HttpRequest, name: str) -> None:
+async def _check_request(request: ApiRequest, name: str) -> None:
     await permissions.require(request.auth, PERMISSION)
     if not _SCENARIO_NAME_PATTERN.fullmatch(name) or len(name) > 40:
         message = "Invalid scenario name."
         raise RequestError(errors.make_problem("bad-request", message, "A name looks like 'kill-leader'."))
 
 
-async def _check_no_running_jobs(request: HttpRequest) -> None:
+async def _check_no_running_jobs(request: ApiRequest) -> None:
     """Reject the request while a subtree job is running, because killing servers could make the job fail."""
     await store.close_abandoned()
     jobs = await store.list_recent(clusters.get_cluster(request).name, None, MAX_JOBS_CHECKED)

@@ -181,7 +181,7 @@ class ZooscopeApi(NinjaAPI):
     def urls(self) -> tuple[list[Any], str, str]:
         """The URL patterns without Ninja's synchronous root view, which only returns 404."""
         patterns, application, namespace = super().urls
-        return [pattern for pattern in patterns if pattern.name != "api-root"], application, namespace
+        return [pattern for pattern in patterns if getattr(pattern, "name", None) != "api-root"], application, namespace
 
     @functools.cache  # noqa: B019 - the API is a singleton
     def get_openapi_json(self, root: str) -> str:

@@ -2,9 +2,10 @@
 
 from typing import Annotated, Literal
 
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from ninja import Query, Router
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge
 from dashboard.api.schemas import protocol_response
 from zkbridge.protocol.search import MAX_SEARCH_LIMIT, SearchResults
@@ -14,7 +15,7 @@ router = Router(tags=["znodes"])
 
 @router.get("", summary="Search znode paths and data", openapi_extra=protocol_response(SearchResults))
 async def search(
-    request: HttpRequest,
+    request: ApiRequest,
     q: Annotated[str, Query(min_length=1, max_length=1_000)],
     mode: Literal["substring", "glob", "regex"] = "substring",
     limit: Annotated[int, Query(ge=1, le=MAX_SEARCH_LIMIT)] = 200,

@@ -3,10 +3,11 @@
 import re
 from typing import Literal
 
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpResponse
 from ninja import Body, Router, Schema
 from pydantic import ConfigDict
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import schemas
 from dashboard.api.actions import run_action
 from dashboard.api.links import Seconds
@@ -37,7 +38,7 @@ class NewServer(Schema):
 
 
 @router.post("", response={201: schemas.ActionResult}, summary="Add a server to the lab and to its ensemble")
-async def add(request: HttpRequest, body: NewServer | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def add(request: ApiRequest, body: Body[NewServer | None] = None) -> HttpResponse:
     """Responds once the server has joined, which takes a few seconds. On failure, the change is rolled back."""
     return await run_action(request, "server.add", status=201, role=body.role if body is not None else "participant")
 
@@ -46,10 +47,10 @@ async def add(request: HttpRequest, body: NewServer | None = Body(None)) -> Http
     "/{id}/{action}", response=schemas.ActionResult, summary="Stop, kill, pause, resume, start, wipe or remove a server"
 )
 async def run_server_action(
-    request: HttpRequest,
+    request: ApiRequest,
     id: str,
     action: str,
-    body: ServerCall | None = Body(None),  # noqa: B008
+    body: Body[ServerCall | None] = None,
 ) -> HttpResponse:
     if action not in SERVER_ACTIONS:
         raise RequestError(errors.make_problem("no-such-method", "Unknown server action.", _AVAILABLE_ACTIONS_HINT))

@@ -5,17 +5,18 @@ import time
 from dataclasses import dataclass
 from typing import Annotated, Any
 
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from ninja import Body, Router, Schema
 from pydantic import ConfigDict, Field
 
 from dashboard.accounts import permissions
-from dashboard.accounts.audit_log import AuditEntry
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
 from dashboard.api.actions import Command, execute_command, query_bridge
 from dashboard.api.schemas import protocol_response
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
+from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.sessions import ExpiredSession, ExpiryPreview
 
@@ -63,14 +64,14 @@ class SessionExpiry(Command):
 
 
 @router.get("/{id}", summary="Preview the impact of expiring a session", openapi_extra=protocol_response(ExpiryPreview))
-async def preview_expiry(request: HttpRequest, id: str) -> HttpResponse:
+async def preview_expiry(request: ApiRequest, id: str) -> HttpResponse:
     return JsonResponse(await query_bridge(request, "session.preview", {"id": validate_session_id(id)}))
 
 
 @router.post(
     "/{id}/expire", summary="Expire a session", openapi_extra=protocol_response(ExpiredSession, is_action=True)
 )
-async def expire(request: HttpRequest, id: str, body: ExpireSessionRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def expire(request: ApiRequest, id: str, body: Body[ExpireSessionRequest | None] = None) -> HttpResponse:
     await permissions.check(request.auth, "session.expire", "/")
     parameters: dict[str, Any] = {"id": validate_session_id(id)}
     if body is not None and body.ephemeral_count is not None:

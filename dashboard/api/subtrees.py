@@ -6,12 +6,13 @@ from datetime import UTC, datetime
 from typing import Any
 
 import msgspec
-from django.http import HttpRequest, HttpResponse, JsonResponse, StreamingHttpResponse
+from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
 from django.utils.http import content_disposition_header
 from msgspec.structs import replace
 from ninja import Router, Schema
 
-from dashboard.accounts import audit_log, permissions
+from dashboard.accounts import permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
 from dashboard.api.actions import query_bridge
 from dashboard.api.schemas import NDJSON, ChangeId, ZnodePath, file_response, protocol_response
@@ -23,13 +24,14 @@ from dashboard.jobs.context import BridgeClient, format_uncopyable_acls, format_
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
 from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests
 from dashboard.live.bridge_connection import CallError
+from dashboard.models import AuditEntry
 from zkbridge.protocol.editing import MAX_DATA_BYTES, ReadSubtreePage, SubtreeCount, SubtreePage
 
 router = Router(tags=["subtrees"])
 
 
 @router.get("/subtree", summary="Count the znodes in a subtree", openapi_extra=protocol_response(SubtreeCount))
-async def count(request: HttpRequest, path: ZnodePath) -> HttpResponse:
+async def count(request: ApiRequest, path: ZnodePath) -> HttpResponse:
     validate_path(path)
     value = await query_bridge(request, "subtree.count", {"path": path})
     return JsonResponse(msgspec.structs.asdict(msgspec.convert(value, SubtreeCount)))
@@ -44,7 +46,7 @@ class HiddenAcls(Schema):
 
 
 @router.get("/subtree/acls", response=HiddenAcls, summary="Count ACLs with hidden password digests")
-async def count_hidden_acls(request: HttpRequest, path: ZnodePath) -> HttpResponse:
+async def count_hidden_acls(request: ApiRequest, path: ZnodePath) -> HttpResponse:
     page_request = ReadSubtreePage(validate_path(path), data=False, bytes=1_000_000)
     page = msgspec.convert(await query_bridge(request, "subtree.page", msgspec.to_builtins(page_request)), SubtreePage)
     hidden = sum(has_hidden_digests(entry.acl or []) for entry in page.entries)
@@ -53,7 +55,7 @@ async def count_hidden_acls(request: HttpRequest, path: ZnodePath) -> HttpRespon
 
 @router.get("/export", summary="Export a subtree", openapi_extra=file_response(NDJSON))
 async def export(
-    request: HttpRequest, path: ZnodePath, acl: bool = True, before: ChangeId = ""
+    request: ApiRequest, path: ZnodePath, acl: bool = True, before: ChangeId = ""
 ) -> StreamingHttpResponse:
     """Exports a subtree as NDJSON.
 
@@ -90,7 +92,7 @@ async def export(
 
 
 async def _export_from_history(
-    request: HttpRequest, client: BridgeClient, parameters: dict[str, Any]
+    request: ApiRequest, client: BridgeClient, parameters: dict[str, Any]
 ) -> StreamingHttpResponse:
     """Export the subtree as it was before a recorded change. Raise `CallError` if the bridge call fails."""
     pages = client.iterate_past_pages(parameters["path"], parameters["before"])
@@ -109,7 +111,7 @@ async def _export_from_history(
 
 
 async def _build_export_response(
-    request: HttpRequest, parameters: dict[str, Any], pages: AsyncIterator[list[ZnodeItem]], zxid: str, *, partial: bool
+    request: ApiRequest, parameters: dict[str, Any], pages: AsyncIterator[list[ZnodeItem]], zxid: str, *, partial: bool
 ) -> StreamingHttpResponse:
     path = parameters["path"]
     acl = parameters["acl"]
@@ -139,7 +141,7 @@ def _build_filename(cluster: str, path: str, exported_at: datetime) -> str:
 
 
 async def _stream_export(
-    pages: AsyncIterator[list[ZnodeItem]], header: Header, entry: audit_log.AuditEntry
+    pages: AsyncIterator[list[ZnodeItem]], header: Header, entry: AuditEntry
 ) -> AsyncIterator[bytes]:
     """Stream the export file. An interrupted download lacks the trailer, so an import detects it."""
     writer = ExportWriter()

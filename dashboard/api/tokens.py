@@ -4,12 +4,12 @@ from datetime import datetime
 from typing import Annotated, Any
 
 from asgiref.sync import sync_to_async
-from django.http import HttpRequest
 from ninja import Field, Router, Schema, Status
 from pydantic import ConfigDict
 
 from dashboard.accounts import api_tokens, permissions
 from dashboard.accounts.access_links import LINK_SESSION_KEY
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from dashboard.models import ApiToken
@@ -56,14 +56,14 @@ class TokenRevoked(Schema):
 
 
 @router.get("", response=list[Token], summary="List your API tokens")
-async def list_tokens(request: HttpRequest) -> list[Token]:
+async def list_tokens(request: ApiRequest) -> list[Token]:
     return [
         _serialize_token(token) for token in await sync_to_async(api_tokens.list_tokens)(_require_session_user(request))
     ]
 
 
 @router.post("", response={201: CreatedToken}, summary="Create an API token")
-async def create(request: HttpRequest, body: TokenRequest) -> Status[CreatedToken]:
+async def create(request: ApiRequest, body: TokenRequest) -> Status[CreatedToken]:
     user = _require_session_user(request)
     link = await request.session.aget(LINK_SESSION_KEY)
     try:
@@ -76,7 +76,7 @@ async def create(request: HttpRequest, body: TokenRequest) -> Status[CreatedToke
 
 
 @router.delete("/{int:id}", response=TokenRevoked, summary="Revoke an API token")
-async def revoke(request: HttpRequest, id: int) -> TokenRevoked:
+async def revoke(request: ApiRequest, id: int) -> TokenRevoked:
     user = _require_session_user(request)
     if not await sync_to_async(api_tokens.revoke)(user, id, user.get_username()):
         raise RequestError(
@@ -85,7 +85,7 @@ async def revoke(request: HttpRequest, id: int) -> TokenRevoked:
     return TokenRevoked()
 
 
-def _require_session_user(request: HttpRequest):  # type: ignore[no-untyped-def]
+def _require_session_user(request: ApiRequest) -> permissions.SignedInUser:
     """Return the user, rejecting API tokens so that a token cannot create others that outlive it."""
     if permissions.uses_api_token(request.auth):
         raise RequestError(

@@ -1,8 +1,9 @@
 """/api/tracing: the clients that connect through the tracing proxy, and how each takes part in elections."""
 
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from ninja import Router
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
 from dashboard.api.schemas import protocol_response
 from dashboard.core import errors
@@ -16,7 +17,7 @@ SNAPSHOT_TIMEOUT_SECONDS = 5.0
 
 
 @router.get("", summary="List traced clients and their verdicts", openapi_extra=protocol_response(Tracing))
-async def list_clients(request: HttpRequest) -> HttpResponse:
+async def list_clients(request: ApiRequest) -> HttpResponse:
     """``address`` is the connect string of the tracing proxy, or '' if tracing is disabled."""
     try:
         snapshots = await actions.get_hub(request).get_snapshots(("tracing",), SNAPSHOT_TIMEOUT_SECONDS)

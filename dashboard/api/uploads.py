@@ -9,8 +9,8 @@ from typing import Any
 
 import msgspec
 from django.conf import settings
-from django.http import HttpRequest
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 
@@ -58,10 +58,10 @@ class UploadSpace:
     def __init__(self) -> None:
         self._uploads: set[_PendingUpload] = set()
 
-    async def receive(self, request: HttpRequest) -> Upload:
+    async def receive(self, request: ApiRequest) -> Upload:
         """Store the request body, or raise `RequestError`. The caller must have checked the permission."""
         try:
-            return await self._receive(request.auth.get_username(), _iterate_body(request))  # type: ignore[attr-defined]
+            return await self._receive(request.auth.get_username(), _iterate_body(request))
         except _QuotaExceededError:
             message = "The upload quota is in use by other large files."
             raise RequestError(errors.make_problem("too-many", message, "Try again in a few minutes.")) from None
@@ -110,9 +110,9 @@ class UploadSpace:
         return sum(other.length for other in list(self._uploads) if username in ("", other.username))
 
 
-async def _iterate_body(request: HttpRequest) -> AsyncIterator[bytes]:
+async def _iterate_body(request: ApiRequest) -> AsyncIterator[bytes]:
     """Yield the body in chunks. A small body has already been read, and is a single chunk."""
-    body = request.scope.get("body")  # type: ignore[attr-defined]
+    body = request.scope.get("body")
     if body is None:
         yield request.read()
     else:

@@ -2,9 +2,10 @@
 
 from typing import Annotated
 
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from ninja import Query, Router
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge
 from dashboard.api.schemas import protocol_response
 from zkbridge.protocol.usage import MAX_USAGE_HOURS, Usage
@@ -17,6 +18,6 @@ router = Router(tags=["znodes"])
     summary="List the top subtrees by size, children, writes and growth",
     openapi_extra=protocol_response(Usage),
 )
-async def get_usage(request: HttpRequest, hours: Annotated[int, Query(ge=0, le=MAX_USAGE_HOURS)] = 0) -> HttpResponse:
+async def get_usage(request: ApiRequest, hours: Annotated[int, Query(ge=0, le=MAX_USAGE_HOURS)] = 0) -> HttpResponse:
     """Counts changes in the last ``hours``, or in the whole history if 0. Responses are cached for a few seconds."""
     return JsonResponse(await query_bridge(request, "usage.read", {"hours": hours}))

@@ -4,12 +4,12 @@ from datetime import datetime
 from typing import Annotated, Any, Literal
 
 from asgiref.sync import sync_to_async
-from django.http import HttpRequest
 from ninja import Field, Router, Schema
 from pydantic import ConfigDict
 
 from dashboard.accounts import administration
 from dashboard.accounts.administration import LastAdministratorError, UserAdministration
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.accounts.users import UserChangeError
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
@@ -99,12 +99,12 @@ class UserActionResult(Schema):
 
 
 @router.get("", response=UserDirectory, summary="List users, groups, links and API tokens")
-async def list_users(request: HttpRequest) -> dict[str, Any]:
+async def list_users(request: ApiRequest) -> dict[str, Any]:
     return await sync_to_async(lambda: _get_administration(request).get_directory())()
 
 
 @router.post("/{action}", response=UserActionResult, summary="Create a user, or change or revoke access")
-async def run_user_action(request: HttpRequest, action: str, body: UserActionRequest) -> UserActionResult:
+async def run_user_action(request: ApiRequest, action: str, body: UserActionRequest) -> UserActionResult:
     if action not in administration.ACTIONS:
         hint = f"Available actions: {', '.join(administration.ACTIONS)}."
         raise RequestError(errors.make_problem("no-such-method", "Unknown user management action.", hint))
@@ -120,5 +120,5 @@ async def run_user_action(request: HttpRequest, action: str, body: UserActionReq
     return UserActionResult()
 
 
-def _get_administration(request: HttpRequest) -> UserAdministration:
+def _get_administration(request: ApiRequest) -> UserAdministration:
     return UserAdministration(request.auth, request.META.get("REMOTE_ADDR") or "")

@@ -1,9 +1,10 @@
 """/api/watches: list watches by path or session. Each request queries the servers, so it requires a permission."""
 
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from ninja import Router
 
 from dashboard.accounts import permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import sessions
 from dashboard.api.actions import query_bridge
 from dashboard.api.schemas import protocol_response
@@ -15,7 +16,7 @@ router = Router(tags=["sessions"])
 
 
 @router.get("", summary="List watches", openapi_extra=protocol_response(Watches))
-async def list_watches(request: HttpRequest, path: str = "", session: str = "") -> HttpResponse:
+async def list_watches(request: ApiRequest, path: str = "", session: str = "") -> HttpResponse:
     await permissions.check(request.auth, "watches.read", "/")
     if path:
         validate_path(path)

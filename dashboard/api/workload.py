@@ -1,9 +1,10 @@
 """/api/workload: tasks for the lab's nodes."""
 
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpResponse
 from ninja import Body, Router, Schema
 from pydantic import ConfigDict
 
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import schemas
 from dashboard.api.actions import EmptyRequest, run_action
 
@@ -34,15 +35,15 @@ class WorkloadEnded(schemas.ActionResult):
 
 
 @router.post("", response={201: WorkloadStarted}, summary="Start a workload")
-async def start(request: HttpRequest, body: WorkloadRequest) -> HttpResponse:
+async def start(request: ApiRequest, body: WorkloadRequest) -> HttpResponse:
     return await run_action(request, "workload.start", status=201, permission=PERMISSION, **body.dict())
 
 
 @router.post("/stop", response=WorkloadEnded, summary="Stop creating tasks")
-async def stop(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def stop(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
     return await run_action(request, "workload.stop", permission=PERMISSION)
 
 
 @router.post("/clear", response=WorkloadEnded, summary="Delete the workload and its znodes")
-async def clear(request: HttpRequest, body: EmptyRequest | None = Body(None)) -> HttpResponse:  # noqa: B008
+async def clear(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
     return await run_action(request, "workload.clear", permission=PERMISSION)

@@ -10,11 +10,12 @@ from dataclasses import dataclass, field
 from typing import Annotated, Any, Literal
 
 import msgspec
-from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.http import HttpResponse, JsonResponse
 from ninja import Query, Router, Schema
 from pydantic import ConfigDict, Field
 
 from dashboard.accounts import identity_rate_limit, permissions
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions, schemas
 from dashboard.api.actions import Command, execute_command, query_bridge
 from dashboard.api.schemas import EMPTY_DATA, Data, ZnodePath, file_response
@@ -94,12 +95,12 @@ class SetDataRequest(Schema):
 
 
 @router.get("/znodes", response={200: schemas.Znode}, summary="Get a znode")
-async def get(request: HttpRequest, path: ZnodePath) -> HttpResponse:
+async def get(request: ApiRequest, path: ZnodePath) -> HttpResponse:
     return JsonResponse(schemas.serialize_znode(await read_znode(request, path)))
 
 
 @router.post("/znodes", response={201: schemas.Changed}, summary="Create a znode")
-async def create(request: HttpRequest, body: CreateRequest) -> HttpResponse:
+async def create(request: ApiRequest, body: CreateRequest) -> HttpResponse:
     name = body.path + SEQUENCE_PLACEHOLDER if body.sequential else body.path
     await permissions.check(request.auth, "znode.create", validate_path(name, new=True))
     parameters: dict[str, Any] = {"path": body.path, "kind": body.kind, "sequential": body.sequential}
@@ -114,7 +115,7 @@ async def create(request: HttpRequest, body: CreateRequest) -> HttpResponse:
 
 
 @router.put("/znodes", response={200: schemas.Changed}, summary="Set a znode's data")
-async def set_data(request: HttpRequest, path: ZnodePath, body: SetDataRequest) -> HttpResponse:
+async def set_data(request: ApiRequest, path: ZnodePath, body: SetDataRequest) -> HttpResponse:
     await permissions.check(request.auth, "znode.set", validate_path(path))
     data = base64.b64encode(body.data.to_bytes(request.body)).decode()
     parameters = {"path": path, "data": data, "version": body.version}
@@ -125,7 +126,7 @@ async def set_data(request: HttpRequest, path: ZnodePath, body: SetDataRequest) 
 
 @router.delete("/znodes", response={200: schemas.Changed}, summary="Delete a znode that has no children")
 async def delete(
-    request: HttpRequest,
+    request: ApiRequest,
     path: ZnodePath,
     version: schemas.Version,
     czxid: schemas.Zxid = "",
@@ -142,7 +143,7 @@ async def delete(
     )
 
 
-async def find_topmost_creatable(user: permissions.User, permission: str, path: str) -> str:
+async def find_topmost_creatable(user: permissions.AnyUser, permission: str, path: str) -> str:
     """Return the topmost ancestor of ``path`` that the user is allowed to create, or ``path`` itself."""
     topmost = path
     for _ in range(MAX_CREATED_PARENTS):
@@ -161,7 +162,7 @@ async def find_topmost_creatable(user: permissions.User, permission: str, path: 
 
 
 @router.get("/acl", response={200: Acl}, summary="Get a znode's ACL")
-async def get_acl(request: HttpRequest, path: ZnodePath) -> HttpResponse:
+async def get_acl(request: ApiRequest, path: ZnodePath) -> HttpResponse:
     znode = await read_existing_znode(request, path)
     assert znode.stat is not None
     payload = {"acl": schemas.serialize_acl(_require_readable_acl(znode.acl)), "aversion": znode.stat.aversion}
@@ -172,7 +173,7 @@ async def get_acl(request: HttpRequest, path: ZnodePath) -> HttpResponse:
 
 
 @router.put("/acl", response={200: schemas.Changed}, summary="Set a znode's ACL")
-async def set_acl(request: HttpRequest, path: ZnodePath, body: AclRequest) -> HttpResponse:
+async def set_acl(request: ApiRequest, path: ZnodePath, body: AclRequest) -> HttpResponse:
     await permissions.check(request.auth, "znode.acl", validate_path(path))
     entries = parse_acl(body.acl)
     if masked_ids := {ace.id for ace in entries if acl.is_masked(ace)}:
@@ -238,7 +239,7 @@ class Children(Schema):
 
 @router.get("/children", response=Children, summary="List a znode's children")
 async def list_children(
-    request: HttpRequest,
+    request: ApiRequest,
     path: ZnodePath,
     after: Annotated[str, Query(max_length=4_096)] = "",
     limit: Annotated[int, Field(ge=1, le=MAX_CHILDREN_PER_PAGE)] = 1_000,
@@ -262,7 +263,7 @@ async def list_children(
 
 
 @router.get("/data", summary="Download a znode's data", openapi_extra=file_response("application/octet-stream"))
-async def download_data(request: HttpRequest, path: ZnodePath) -> HttpResponse:
+async def download_data(request: ApiRequest, path: ZnodePath) -> HttpResponse:
     znode = await read_unredacted_znode(request, path)
     assert znode.stat is not None
     if znode.unreadable:
@@ -291,7 +292,7 @@ def validate_path(path: str, *, new: bool = False) -> str:
     return path
 
 
-async def read_znode(request: HttpRequest, path: str) -> ZnodeContents:
+async def read_znode(request: ApiRequest, path: str) -> ZnodeContents:
     """Read a znode after a sync, or raise `RequestError`."""
     validate_path(path)
     try:
@@ -300,7 +301,7 @@ async def read_znode(request: HttpRequest, path: str) -> ZnodeContents:
         raise RequestError(error.problem) from None
 
 
-async def read_existing_znode(request: HttpRequest, path: str) -> ZnodeContents:
+async def read_existing_znode(request: ApiRequest, path: str) -> ZnodeContents:
     """Read a znode, and raise `RequestError` if it does not exist."""
     znode = await read_znode(request, path)
     if not znode.exists:
@@ -310,7 +311,7 @@ async def read_existing_znode(request: HttpRequest, path: str) -> ZnodeContents:
     return znode
 
 
-async def read_unredacted_znode(request: HttpRequest, path: str) -> ZnodeContents:
+async def read_unredacted_znode(request: ApiRequest, path: str) -> ZnodeContents:
     """Read a znode, and raise `RequestError` if it does not exist or its data is redacted."""
     znode = await read_existing_znode(request, path)
     if znode.redacted:

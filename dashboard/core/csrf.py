@@ -30,7 +30,7 @@ SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
 class CsrfMiddleware(CsrfViewMiddleware):
     """Require the session's token from signed-in users, and Django's token from everyone else."""
 
-    def process_view(
+    def process_view(  # type: ignore[override]  # The stubs allow only HttpResponseForbidden.
         self, request: HttpRequest, view: Callable[..., Any], args: Any, kwargs: Any
     ) -> HttpResponse | None:
         if (

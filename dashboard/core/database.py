@@ -48,7 +48,7 @@ def _format_error(error: Error) -> str:
 
 
 def _is_sqlite_file_missing() -> bool:
-    if connection.vendor == "sqlite" and not connection.is_in_memory_db():
+    if connection.vendor == "sqlite" and not connection.is_in_memory_db():  # type: ignore[attr-defined]
         try:
             Path(_get_database_name()).stat()
         except FileNotFoundError:

@@ -48,7 +48,7 @@ class DatabaseThreadMiddleware:
         thread = self._idle_threads.pop() if self._idle_threads else DatabaseThread()
         # The context is deliberately never exited. Jobs and audit log updates continue after their request, and
         # asgiref would reject their calls after the exit. The context is collected with the last task that uses it.
-        await ThreadSensitiveContext(executor=thread).__aenter__()
+        await ThreadSensitiveContext(executor=thread).__aenter__()  # type: ignore[no-untyped-call]
         try:
             await self._application(scope, receive, send)
         finally:

@@ -2,9 +2,11 @@
 
 import logging
 from collections.abc import Awaitable, Callable
+from typing import cast
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
+from django.core.handlers.asgi import ASGIRequest
 from django.http import HttpRequest, HttpResponseBase
 from django.utils.decorators import async_only_middleware
 
@@ -98,7 +100,7 @@ def proxy_auth_middleware(get_response: Handler) -> Handler:
         try:
             await sync_to_async(sso.sync_proxy_session)(request)
         except errors.RequestError as error:
-            username, _ = sso.read_proxy_identity(request.scope)
+            username, _ = sso.read_proxy_identity(cast(ASGIRequest, request).scope)
             logger.warning("Rejected the proxy identity %.150r: %s", username, error.problem.message)
             # The owner of a local account must still be able to reach the password form through the proxy.
             if request.path_info not in SIGN_IN_PATHS:

@@ -104,7 +104,7 @@ class LayeredDecoder:
             raise WorkerRequiredError("guess")
         self._on_decoder(RAW.name)
         encoding = encodings.guess_encoding(self._data)
-        return encoding and Choice(encoding.name, encoding.label)
+        return Choice(encoding.name, encoding.label) if encoding else None
 
     def _decode_automatically(self, data: bytes, candidates: list[tuple[float, Decoder]]) -> Result:
         while True:

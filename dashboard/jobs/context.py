@@ -133,7 +133,10 @@ class BridgeClient:
             page = await self._read("history.differences", request, DiffPage)
             pairs = [pair for pair in page.pairs if path != "/" or not is_system_path(pair.path)]
             sides = [
-                (pair.then and subtree.from_entry(pair.then, path), pair.now and subtree.from_entry(pair.now, path))
+                (
+                    subtree.from_entry(pair.then, path) if pair.then else None,
+                    subtree.from_entry(pair.now, path) if pair.now else None,
+                )
                 for pair in pairs
             ]
             yield sides, page

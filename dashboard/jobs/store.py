@@ -18,7 +18,7 @@ from django.utils import timezone
 
 from dashboard.accounts import audit_log
 from dashboard.jobs.context import Outcome
-from dashboard.models import AuditEntry, Job
+from dashboard.models import AuditEntry, ImmutableEntryError, Job
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
@@ -83,7 +83,7 @@ async def close_abandoned() -> None:
     for job in await _mark_abandoned_jobs():
         response = {"job": str(job.pk), "message": job.message, "problem": msgspec.to_builtins(ABANDONED)}
         for entry in job.audit_entries:
-            with contextlib.suppress(audit_log.ImmutableEntryError):  # The worker closed the entry before it exited.
+            with contextlib.suppress(ImmutableEntryError):  # The worker closed the entry before it exited.
                 await audit_log.close_entry(entry, audit_log.Result.UNKNOWN, response, ABANDONED.code)
 
 

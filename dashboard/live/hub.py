@@ -132,6 +132,7 @@ class Hub:
         self._browser_slots = FairPool[BrowserConnection](MAX_CONNECTIONS, MAX_USER_CONNECTIONS)
         self._topic_slots = FairPool[str](MAX_TOPICS, MAX_USER_TOPICS)
         self._search_slots = FairPool[str](MAX_SEARCHES, MAX_USER_SEARCHES)
+        self._pools: tuple[FairPool[Any], ...] = (self._browser_slots, self._topic_slots, self._search_slots)
         self._call_queue = FairQueue(MAX_RUNNING_CALLS, MAX_WAITING_CALLS)
         self._cache: dict[str, CachedTopic] = {}
         self._bridge_hello = Hello("", cluster.title, 0)
@@ -396,7 +397,7 @@ class Hub:
 
     def _apply_user_limits(self, limits_by_user: dict[str, QuotaUsage]) -> None:
         """Apply the limits of users who have reached their quota across all web processes."""
-        for index, pool in enumerate((self._browser_slots, self._topic_slots, self._search_slots)):
+        for index, pool in enumerate(self._pools):
             pool.user_limits = {name: limits[index] for name, limits in limits_by_user.items()}
         for browser in self._browser_slots.trim():
             self._evict(browser)
@@ -406,7 +407,7 @@ class Hub:
     def _get_usage(self) -> dict[str, QuotaUsage]:
         """Return each user's connections, topics and searches in this process."""
         usage: dict[str, list[int]] = {}
-        for index, pool in enumerate((self._browser_slots, self._topic_slots, self._search_slots)):
+        for index, pool in enumerate(self._pools):
             for claimant, count in pool.counts.items():
                 usage.setdefault(claimant.name, [0, 0, 0])[index] = count
         return {name: (connections, topics, searches) for name, (connections, topics, searches) in usage.items()}

@@ -12,10 +12,11 @@ import json
 import os
 import re
 from collections.abc import Iterable, Iterator
+from typing import cast
 
 import django
 import msgspec
-from django.core.management import load_command_class
+from django.core.management import CommandParser, load_command_class
 
 from dashboard import environment
 from zkbridge.launcher import readiness
@@ -130,7 +131,7 @@ def render() -> str:
     options = _collect_options()
     flags = {variable: option[0] for variable, option in options.items()}
     subtables = [
-        f"### `[clusters.NAME.{name}]`\n\n{_unwrap(struct.__doc__)}\n\n{_render_cluster_table(struct, name, {})}"
+        f"### `[clusters.NAME.{name}]`\n\n{_unwrap(struct.__doc__ or '')}\n\n{_render_cluster_table(struct, name, {})}"
         for name, struct in clusters.SUBTABLES.items()
     ]
     cluster_variables = {*clusters.list_cluster_variables(), "ZOOSCOPE_NAME"}
@@ -156,11 +157,13 @@ def _collect_options() -> dict[str, tuple[str, str, str, list[str]]]:
     options: dict[str, tuple[str, str, str, list[str]]] = {}
     for command in _COMMANDS:
         recorder = _OptionRecorder()
-        load_command_class("dashboard", command).add_arguments(recorder)
+        load_command_class("dashboard", command).add_arguments(cast(CommandParser, recorder))
         for flag, help_text in recorder.help_by_flag.items():
             if match := _OPTION_HELP.fullmatch(help_text):
-                option = (flag, match["summary"], match["default"] or "", [])
-                options.setdefault(match["variable"], option)[-1].append(command)
+                *_, commands = options.setdefault(
+                    match["variable"], (flag, match["summary"], match["default"] or "", [])
+                )
+                commands.append(command)
     return options
 
 
@@ -192,10 +195,11 @@ def _render_cluster_table(struct: type[msgspec.Struct], subtable: str, flags: di
 
 def _describe_fields(struct: type[msgspec.Struct]) -> Iterator[tuple[str, str, str]]:
     """Yield the name, default and description of each field that has a docstring."""
-    statements = ast.parse(inspect.getsource(struct)).body[0].body
+    definition = ast.parse(inspect.getsource(struct)).body[0]
+    assert isinstance(definition, ast.ClassDef)
     docstrings = {
-        assignment.target.id: _unwrap(following.value.value)
-        for assignment, following in itertools.pairwise(statements)
+        ast.unparse(assignment.target): _unwrap(ast.literal_eval(following.value))
+        for assignment, following in itertools.pairwise(definition.body)
         if isinstance(assignment, ast.AnnAssign) and isinstance(following, ast.Expr)
     }
     for field in msgspec.structs.fields(struct):

@@ -2,8 +2,10 @@ import uuid
 
 import django.db.models.deletion
 import django.utils.timezone
+from django.apps.registry import Apps
 from django.conf import settings
 from django.db import migrations, models
+from django.db.backends.base.schema import BaseDatabaseSchemaEditor
 
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 
@@ -17,7 +19,7 @@ GROUP_PERMISSIONS = {
 }
 
 
-def create_groups(apps, schema_editor):
+def create_groups(apps: Apps, schema_editor: BaseDatabaseSchemaEditor) -> None:
     """Create the built-in roles, and their permissions, which Django would create only after all migrations."""
     content_type, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
         app_label="dashboard", model="action"

@@ -9,7 +9,7 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
-from dashboard.accounts.permissions import ClusterPermissions, User
+from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.core import errors
 from dashboard.core.assets import NotBuiltError, load_assets
 from dashboard.pages.views import sign_in_required
@@ -17,7 +17,9 @@ from dashboard.pages.views import sign_in_required
 
 @require_safe
 @sign_in_required()
-async def api_docs_view(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
+async def api_docs_view(
+    request: HttpRequest, user: SignedInUser, cluster_permissions: ClusterPermissions
+) -> HttpResponse:
     try:
         assets = load_assets(settings.STATIC_ROOT, "api_docs")
     except NotBuiltError as error:

@@ -9,7 +9,7 @@ from django.views.decorators.http import require_safe
 
 from dashboard.accounts import audit_search
 from dashboard.accounts.audit_search import ACTIONS, RESULTS, Filters, InvalidFilterError
-from dashboard.accounts.permissions import ClusterPermissions, User
+from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.models import AuditEntry
 from dashboard.pages.views import render_page, sign_in_required
 
@@ -24,7 +24,7 @@ _VERDICT_LABELS = {
 
 @require_safe
 @sign_in_required("audit.read")
-async def audit_view(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
+async def audit_view(request: HttpRequest, user: SignedInUser, cluster_permissions: ClusterPermissions) -> HttpResponse:
     filter_values = {name: request.GET.get(name, "") for name in Filters.__dataclass_fields__}
     filters = Filters(**filter_values)
     error_message = ""

@@ -47,7 +47,7 @@ def collect_families(clusters: Iterable[ClusterSnapshot]) -> Iterator[Metric]:
 
 class _MetricBuilder:
     def __init__(self) -> None:
-        self.families: dict[str, Metric] = {}
+        self.families: dict[str, CounterMetricFamily | GaugeMetricFamily] = {}
 
     def gauge(self, name: str, help_text: str, value: float | None, /, **labels: str) -> None:
         self._add(GaugeMetricFamily, name, help_text, value, labels)

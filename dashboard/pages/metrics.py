@@ -9,7 +9,7 @@ import asyncio
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from django.contrib.auth.models import AbstractBaseUser
+from django.contrib.auth.models import User
 from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 from prometheus_client import CONTENT_TYPE_PLAIN_0_0_4, CollectorRegistry, ProcessCollector, generate_latest
@@ -114,7 +114,7 @@ async def _get_snapshots(hub: Any) -> dict[str, Any]:
     return snapshots
 
 
-async def _authenticate(request: HttpRequest) -> AbstractBaseUser:
+async def _authenticate(request: HttpRequest) -> User:
     token = token_auth.get_bearer_token(request)
     if token is not None:
         return await token_auth.authenticate(request, token)
@@ -124,7 +124,7 @@ async def _authenticate(request: HttpRequest) -> AbstractBaseUser:
     return user
 
 
-async def _filter_permitted(user: AbstractBaseUser, hubs: Hubs) -> Hubs:
+async def _filter_permitted(user: User, hubs: Hubs) -> Hubs:
     """Keep the clusters where ``user`` has ``metrics.read``. Raise `RequestError` if there are none."""
     permitted = []
     for cluster, hub in hubs:

@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from asgiref.sync import sync_to_async
 from django.contrib.auth import HASH_SESSION_KEY
 from django.contrib.auth.hashers import make_password
-from django.contrib.auth.models import AbstractUser
+from django.contrib.auth.models import User
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import reverse
 from django.views.decorators.http import require_http_methods
 
 from dashboard.accounts import api_tokens, login, open_sockets, rate_limit, users
-from dashboard.accounts.permissions import ClusterPermissions, User
+from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.core import devices
 from dashboard.core.sharing import CapacityError
 from dashboard.pages.views import render_page, sign_in_required
@@ -34,7 +34,9 @@ class PasswordChangeError(Exception):
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @sign_in_required()
-async def password_view(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
+async def password_view(
+    request: HttpRequest, user: SignedInUser, cluster_permissions: ClusterPermissions
+) -> HttpResponse:
     tokens = await sync_to_async(lambda: list(api_tokens.active_tokens(user).order_by("-id")))()
     keep_tokens = request.POST.get("tokens") == "keep"
     context = {"changed": "changed" in request.GET, "tokens": tokens, "keep": keep_tokens}
@@ -51,9 +53,9 @@ async def password_view(request: HttpRequest, user: User, cluster_permissions: C
     return HttpResponseRedirect(f"{reverse('password')}?changed", status=303)
 
 
-async def _change_password(request: HttpRequest, user: AbstractUser, *, keep_tokens: bool) -> None:
+async def _change_password(request: HttpRequest, user: SignedInUser, *, keep_tokens: bool) -> None:
     """Validate the form and change the password, or raise `PasswordChangeError`."""
-    if not user.has_usable_password():
+    if not isinstance(user, User) or not user.has_usable_password():
         raise PasswordChangeError("Your account has no password, because you signed in with a link or SSO.", 403)
     new_password = request.POST.get("new", "")
     if new_password != request.POST.get("confirmation", ""):
@@ -72,7 +74,7 @@ async def _change_password(request: HttpRequest, user: AbstractUser, *, keep_tok
         open_sockets.close_session_sockets(request, session_key)
 
 
-async def _verify_current_password(request: HttpRequest, user: AbstractUser) -> None:
+async def _verify_current_password(request: HttpRequest, user: User) -> None:
     """Check the current password, with the same rate limits as the login form."""
     name = user.get_username()
     address = request.META.get("REMOTE_ADDR") or ""
@@ -98,7 +100,7 @@ async def _verify_current_password(request: HttpRequest, user: AbstractUser) -> 
 
 
 @sync_to_async
-def _save_password(request: HttpRequest, user: AbstractUser, password_hash: str, *, keep_tokens: bool) -> list[str]:
+def _save_password(request: HttpRequest, user: User, password_hash: str, *, keep_tokens: bool) -> list[str]:
     """Save the new password, keep this session under a new key, and return the session keys that are now invalid."""
     old_session_key = request.session.session_key or ""
     address = request.META.get("REMOTE_ADDR") or ""

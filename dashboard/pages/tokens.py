@@ -9,7 +9,7 @@ from django.views.decorators.http import require_http_methods, require_POST
 
 from dashboard.accounts import api_tokens
 from dashboard.accounts.access_links import LINK_SESSION_KEY
-from dashboard.accounts.permissions import ClusterPermissions, User
+from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.pages.views import render_page, sign_in_required
 
 # The heading of each group, and the prefixes of the permission names in it.
@@ -25,7 +25,9 @@ PERMISSION_GROUPS = (
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @sign_in_required()
-async def tokens_view(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
+async def tokens_view(
+    request: HttpRequest, user: SignedInUser, cluster_permissions: ClusterPermissions
+) -> HttpResponse:
     if request.method == "POST":
         return await _create_token(request, user, cluster_permissions)
     return await _render_page(request, user, cluster_permissions, {})
@@ -34,13 +36,15 @@ async def tokens_view(request: HttpRequest, user: User, cluster_permissions: Clu
 @require_POST
 @sign_in_required()
 async def revoke_view(
-    request: HttpRequest, user: User, cluster_permissions: ClusterPermissions, id: int
+    request: HttpRequest, user: SignedInUser, cluster_permissions: ClusterPermissions, id: int
 ) -> HttpResponse:
     await sync_to_async(api_tokens.revoke)(user, id, user.get_username())  # An inactive token is not an error.
     return HttpResponseRedirect(reverse("tokens"), status=303)
 
 
-async def _create_token(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
+async def _create_token(
+    request: HttpRequest, user: SignedInUser, cluster_permissions: ClusterPermissions
+) -> HttpResponse:
     name = request.POST.get("name", "")
     scopes = request.POST.getlist("scope")
     days = request.POST.get("days", "")
@@ -56,7 +60,7 @@ async def _create_token(request: HttpRequest, user: User, cluster_permissions: C
 
 async def _render_page(
     request: HttpRequest,
-    user: User,
+    user: SignedInUser,
     cluster_permissions: ClusterPermissions,
     context: dict[str, Any],
     status: int = 200,

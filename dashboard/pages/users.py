@@ -11,7 +11,7 @@ from django.views.decorators.http import require_http_methods
 
 from dashboard.accounts import administration
 from dashboard.accounts.administration import MANAGE_USERS, LastAdministratorError, UserAdministration
-from dashboard.accounts.permissions import ClusterPermissions, User
+from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.accounts.users import ROLES, UserChangeError
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
@@ -26,7 +26,7 @@ NUMBER_FIELDS = ("link", "token")
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @sign_in_required(MANAGE_USERS)
-async def users_view(request: HttpRequest, user: User, cluster_permissions: ClusterPermissions) -> HttpResponse:
+async def users_view(request: HttpRequest, user: SignedInUser, cluster_permissions: ClusterPermissions) -> HttpResponse:
     try:
         admin = await sync_to_async(UserAdministration)(user, request.META.get("REMOTE_ADDR") or "")
     except RequestError as error:
@@ -58,7 +58,7 @@ def _parse_form(request: HttpRequest) -> dict[str, Any]:
 async def _render_page(
     request: HttpRequest,
     admin: UserAdministration,
-    user: User,
+    user: SignedInUser,
     cluster_permissions: ClusterPermissions,
     context: dict[str, Any],
     status: int = 200,

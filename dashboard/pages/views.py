@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable, Coroutine
 from typing import Any
 
 from django.conf import settings
@@ -12,7 +12,7 @@ from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
 from dashboard.accounts import access_links, login, permissions
-from dashboard.accounts.permissions import ClusterPermissions, User
+from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.core import clusters, csrf, errors
 from dashboard.core.assets import Assets, NotBuiltError, load_assets
 from dashboard.models import AccessLink
@@ -74,7 +74,7 @@ def _render_phone(request: HttpRequest, csrf_token: str = "") -> HttpResponse:
     return render(request, "phone.html", {"assets": assets, "token": csrf_token})
 
 
-View = Callable[..., Awaitable[HttpResponse]]
+View = Callable[..., Coroutine[Any, Any, HttpResponse]]
 
 
 def sign_in_required(permission: str = "") -> Callable[[View], View]:
@@ -108,7 +108,7 @@ def sign_in_required(permission: str = "") -> Callable[[View], View]:
 async def render_page(
     request: HttpRequest,
     template: str,
-    user: User,
+    user: SignedInUser,
     cluster_permissions: ClusterPermissions,
     context: dict[str, Any],
     status: int = 200,

@@ -47,7 +47,7 @@ def _lock_migrations() -> Iterator[None]:
                 yield
             finally:
                 cursor.execute("SELECT pg_advisory_unlock(%s)", [ADVISORY_LOCK_ID])
-    elif connection.is_in_memory_db():
+    elif connection.is_in_memory_db():  # type: ignore[attr-defined]
         yield
     else:
         directory_fd = os.open(Path(connection.settings_dict["NAME"]).parent, os.O_RDONLY)

@@ -17,7 +17,7 @@ class Command(SiteCommand):
         "stored per port in ZOOSCOPE_HOME, and persist across restarts. For TLS, credentials and alerts, see "
         "docs/operations/clusters.md."
     )
-    examples = (
+    examples: tuple[str, ...] = (
         "zooscope serve --zookeeper zk1:2181,zk2:2181,zk3:2181",
         "zooscope serve --zookeeper zk1:2181/kafka --allow-changes",
         "zooscope serve --config zooscope.toml --host 0.0.0.0 --port 9000",

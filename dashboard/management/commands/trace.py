@@ -28,8 +28,8 @@ class Command(serve.Command):
         super().add_arguments(parser)
         start.add_trace_port_argument(parser)
 
-    def prepare(self, *, trace_port: str, **arguments: Any) -> SiteFactory:
-        proxy_port = start.read_trace_port(trace_port)
+    def prepare(self, **arguments: Any) -> SiteFactory:
+        proxy_port = start.read_trace_port(arguments.pop("trace_port"))
         clusters = start.select_clusters(**arguments)
         if len(clusters) > 1:
             raise ConfigError("Client tracing supports only one cluster. Select it with --zookeeper.")

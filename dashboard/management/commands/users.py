@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from django.contrib.auth.models import AbstractUser, Group
+from django.contrib.auth.models import Group, User
 from django.core.management.base import CommandError, CommandParser
 
 from dashboard.accounts import api_tokens, users
@@ -128,12 +128,12 @@ class Command(RunCommand):
         users.set_active(username, True, get_audit_actor())
         self.stdout.write(f"Activated {username}.")
 
-    def _print_grants(self, grantee: AbstractUser | Group) -> None:
+    def _print_grants(self, grantee: User | Group) -> None:
         for grant in Grant.objects.filter(**users.grantee_fields(grantee)).order_by("prefix", "permission"):
             self.stdout.write(f"    {_format_grant(grant.permission, grant.prefix, grant.cluster)}")
 
 
-def _get_grantee(name: str, is_group: bool) -> AbstractUser | Group:
+def _get_grantee(name: str, is_group: bool) -> User | Group:
     return users.get_group(name) if is_group else users.get_user(name)
 
 

@@ -11,6 +11,7 @@ from dashboard.management import start
 from dashboard.management.base import ZooscopeCommand
 from zkbridge.launcher.options import OptionError
 from zkbridge.launcher.site import IMPORT_ROOT, build_web_command
+from zkbridge.protocol.clusters import ConfigError
 
 
 class Command(ZooscopeCommand):
@@ -32,13 +33,13 @@ class Command(ZooscopeCommand):
             raise CommandError("--socket cannot be used with --host or --port.")
         try:
             if socket:
-                server_arguments = ("--socket", os.path.abspath(socket))
+                server_arguments = ["--socket", os.path.abspath(socket)]
             else:
-                server_arguments = ("--host", start.read_host(host), "--port", str(start.read_port(port)))
+                server_arguments = ["--host", start.read_host(host), "--port", str(start.read_port(port))]
             for cluster in settings.CLUSTERS:
                 clusters.resolve_redis_url(cluster)
             database.check()
-        except (OptionError, clusters.ConfigError, database.UnusableDatabaseError) as error:
+        except (OptionError, ConfigError, database.UnusableDatabaseError) as error:
             raise CommandError(str(error)) from None
         command = build_web_command(*server_arguments)
         os.chdir(IMPORT_ROOT)
