@@ -11,7 +11,7 @@ from tests.benchmarks.figures import Figure
 from tests.benchmarks.forest import forest, plant
 from tests.benchmarks.running import Rounds, main
 from tests.benchmarks.servers import servers
-from tests.integration.web.test_bridges import TwoBridges, started
+from tests.integration.web.test_bridges import TwoBridges, run_stack
 from tests.support.ensemble import wait_for
 from tests.support.stack import LiveClient
 
@@ -34,15 +34,15 @@ async def figure(stack: TwoBridges, name: str) -> Figure:
         killed = time.monotonic()
         await page.until("it goes on", lambda: live() and len(page.values) == len(page.topics))
         late = (time.monotonic() - killed) * 1000
-    stack.begin(name)
-    wait_for("it listens again", lambda: stack.listens(name))
+    stack.launch_named_bridge(name)
+    wait_for("it listens again", lambda: stack.is_listening(name))
     return Figure(f"{ZNODES:,} znodes, from a killed bridge to the values of another", late, "ms", GOAL)
 
 
 def rounds() -> Rounds:
     with servers(3) as ensemble, ensemble.client(20.0) as client, tempfile.TemporaryDirectory() as folder:
         plant(client, forest(ZNODES))
-        with started(TwoBridges(ensemble.hosts, Path(folder))) as stack:
+        with run_stack(TwoBridges(ensemble.hosts, Path(folder))) as stack:
             while True:
                 for name in ("first", "second"):
                     yield [asyncio.run(figure(stack, name))]

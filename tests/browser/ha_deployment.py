@@ -17,7 +17,7 @@ from pathlib import Path
 from tests.browser.demo import Demo
 from tests.browser.nginx import HOST, Nginx
 from tests.integration.web.test_bridges import TwoBridges
-from tests.integration.web.test_sign_on import SECRET, Provider
+from tests.integration.web.test_sign_on import SECRET, FakeIdentityProvider
 from tests.support import postgres
 from tests.support.ensemble import wait_for
 from tests.support.stack import MANAGE
@@ -65,8 +65,8 @@ class HaDeployment(Demo):
 
     def begin(self, name: str) -> None:
         """Start a process, and wait until it listens."""
-        self._processes.begin(name)
-        wait_for(f"{name} listens", lambda: self._processes.listens(name))
+        self._processes.launch_named_bridge(name)
+        wait_for(f"{name} listens", lambda: self._processes.is_listening(name))
 
     def kill(self, name: str) -> None:
         process = self._processes.process(name)
@@ -75,10 +75,10 @@ class HaDeployment(Demo):
 
     def restart_next_process(self) -> str:
         """Kill the next process and restart it immediately, as a service manager would. Return its name."""
-        wait_for("all processes listen", lambda: all(map(self._processes.listens, (*WEB_NAMES, *BRIDGE_NAMES))))
+        wait_for("all processes listen", lambda: all(map(self._processes.is_listening, (*WEB_NAMES, *BRIDGE_NAMES))))
         name = next(self._victims)
         self.kill(name)
-        self._processes.begin(name)
+        self._processes.launch_named_bridge(name)
         return name
 
     @contextmanager
@@ -101,7 +101,7 @@ class HaDeployment(Demo):
 
 
 class _Processes(TwoBridges):
-    def __init__(self, demo: Demo, provider: Provider, database: dict[str, str]) -> None:
+    def __init__(self, demo: Demo, provider: FakeIdentityProvider, database: dict[str, str]) -> None:
         folder = demo.home / "company"
         run = demo.run_dir
         folder.mkdir()
@@ -119,21 +119,21 @@ class _Processes(TwoBridges):
         }
         self.environment.pop("ZOOSCOPE_ORIGINS")
 
-    def begin(self, name: str) -> None:
+    def launch_named_bridge(self, name: str) -> None:
         if name in BRIDGE_NAMES:
-            super().begin(name)
+            super().launch_named_bridge(name)
         else:
             self._launch(name, *MANAGE, "web", "--port", str(self.ports[name]))
 
-    def listens(self, name: str) -> bool:
-        return super().listens(name) if name in BRIDGE_NAMES else not is_free("127.0.0.1", self.ports[name])
+    def is_listening(self, name: str) -> bool:
+        return super().is_listening(name) if name in BRIDGE_NAMES else not is_free("127.0.0.1", self.ports[name])
 
 
 @contextmanager
-def run_identity_provider() -> Iterator[Provider]:
+def run_identity_provider() -> Iterator[FakeIdentityProvider]:
     """Run an OIDC provider in its own thread, because Playwright occupies the main thread."""
     loop = asyncio.new_event_loop()
-    identity_provider = Provider()
+    identity_provider = FakeIdentityProvider()
     thread = threading.Thread(target=loop.run_forever)
     thread.start()
     runner = asyncio.run_coroutine_threadsafe(identity_provider.start(), loop).result()

@@ -30,18 +30,18 @@ from zkbridge.protocol.calls import VIEW
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import Snapshot
 
-ONE = Cluster("one", title="One", label="production", allow_changes=True)
-TWO = Cluster("two", title="Two", protected=("/kafka",))
+FIRST_CLUSTER = Cluster("one", title="One", label="production", allow_changes=True)
+SECOND_CLUSTER = Cluster("two", title="Two", protected=("/kafka",))
 
 
 class TwoClusters:
     """Two clusters, each with a bridge, and the application that shows them."""
 
     def __init__(self, directory: Path) -> None:
-        self.bridges = [FakeBridge(directory / f"{cluster.name}.sock") for cluster in (ONE, TWO)]
+        self.bridges = [FakeBridge(directory / f"{cluster.name}.sock") for cluster in (FIRST_CLUSTER, SECOND_CLUSTER)]
         board = ClusterBoard()
         cluster_hubs = []
-        for cluster in (ONE, TWO):
+        for cluster in (FIRST_CLUSTER, SECOND_CLUSTER):
             configured = msgspec.structs.replace(cluster, socket=str(directory / f"{cluster.name}.sock"))
             cluster_hubs.append((cluster, Hub(configured, board)))
         for pair in cluster_hubs:
@@ -69,7 +69,7 @@ def get_states(browser: FakeBrowser) -> dict[str, str]:
 
 
 async def test_browser_receives_states_of_all_clusters(site: TwoClusters) -> None:
-    one, two = site.bridges
+    first_bridge, second_bridge = site.bridges
     browser = FakeBrowser()
     site.hubs[0].join(browser.connection)
     await until("hello is sent", lambda: browser.get_frames("hello"))
@@ -77,12 +77,14 @@ async def test_browser_receives_states_of_all_clusters(site: TwoClusters) -> Non
     assert hello["name"] == "one"
     first, second = hello["clusters"]
     assert first == {"name": "one", "title": "One", "label": "production"} and second == {"name": "two", "title": "Two"}
-    await until("each bridge has one subscription", lambda: one.subscribed == two.subscribed == ["status"])
+    await until(
+        "each bridge has one subscription", lambda: first_bridge.subscribed == second_bridge.subscribed == ["status"]
+    )
     assert set(get_states(browser).values()) <= {"connecting"}
-    await one.send(Snapshot("status", 1, 1, {"state": "live"}))
-    await two.send(Snapshot("status", 1, 1, {"state": "no-quorum"}))
+    await first_bridge.send(Snapshot("status", 1, 1, {"state": "live"}))
+    await second_bridge.send(Snapshot("status", 1, 1, {"state": "no-quorum"}))
     await until("both states are reported", lambda: get_states(browser) == {"one": "live", "two": "no-quorum"})
-    await two.stop()
+    await second_bridge.stop()
     await until("the outage is reported", lambda: get_states(browser) == {"one": "live", "two": "down"})
     assert browser.get_frames("heartbeat")[-1].get("bridge", "up") == "up"
     site.hubs[0].leave(browser.connection)
@@ -172,7 +174,9 @@ async def test_request_url_selects_cluster(site: TwoClusters) -> None:
 async def test_proxy_can_strip_or_keep_prefix(site: TwoClusters, settings: Any) -> None:
     settings.PREFIX = "/zoo"
     cookie = await sign_in()
-    app = create_application([(ONE, site.hubs[0]), (TWO, site.hubs[1])], [ORIGIN], DecodingService())
+    app = create_application(
+        [(FIRST_CLUSTER, site.hubs[0]), (SECOND_CLUSTER, site.hubs[1])], [ORIGIN], DecodingService()
+    )
     for path, root in (("/", "/zoo"), ("/c/two/", "/zoo/c/two")):
         for request_path in (path, f"/zoo{path}"):
             assert b'<html lang="en" data-home="/zoo">' in (await get(app, request_path, cookie))[1]
@@ -211,8 +215,8 @@ async def test_health_check_passes_while_any_bridge_is_up(site: TwoClusters) -> 
 
 @pytest.mark.usefixtures("database")
 async def test_readiness_check_omits_private_clusters(site: TwoClusters) -> None:
-    hidden = msgspec.structs.replace(TWO, private=True)
-    app = create_application([(ONE, site.hubs[0]), (hidden, site.hubs[1])], [ORIGIN], DecodingService())
+    hidden = msgspec.structs.replace(SECOND_CLUSTER, private=True)
+    app = create_application([(FIRST_CLUSTER, site.hubs[0]), (hidden, site.hubs[1])], [ORIGIN], DecodingService())
     assert msgspec.json.decode((await get(app, "/readyz"))[1])["bridges"] == {"one": "up"}
 
 

@@ -1,4 +1,4 @@
-"""ACLs in words, masks that hide every digest and lose nothing, and data in each encoding. Pure."""
+"""Tests for ACL descriptions, digest masking, and the encodings of znode data."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ from dashboard.core.acl import (
 from zkbridge.protocol.editing import AclEntry
 
 names = st.text(st.characters(exclude_categories=["Cs"], exclude_characters=":"), min_size=1, max_size=8)
-perms = st.sets(st.sampled_from("cdrwa"), min_size=1).map(lambda found: "".join(x for x in "cdrwa" if x in found))
+perms = st.sets(st.sampled_from("cdrwa"), min_size=1).map(lambda letters: "".join(x for x in "cdrwa" if x in letters))
 secrets = st.binary(min_size=20, max_size=20).map(lambda secret: base64.b64encode(secret).decode())
 digests = st.builds(lambda user, secret, perms: AclEntry("digest", f"{user}:{secret}", perms), names, secrets, perms)
-others = st.builds(AclEntry, st.sampled_from(["world", "ip", "auth", "sasl", "x509", "custom"]), names, perms)
+other_entries = st.builds(AclEntry, st.sampled_from(["world", "ip", "auth", "sasl", "x509", "custom"]), names, perms)
 
 
 @pytest.mark.parametrize(
@@ -46,12 +46,12 @@ others = st.builds(AclEntry, st.sampled_from(["world", "ip", "auth", "sasl", "x5
         ("super", "", "r", "The superuser can read."),
     ],
 )
-def test_schemes_in_words(scheme: str, id: str, perms: str, sentence: str) -> None:
+def test_describe_entry(scheme: str, id: str, perms: str, sentence: str) -> None:
     assert describe_entry(AclEntry(scheme, id, perms)) == sentence
 
 
-def test_a_digest_is_zookeepers() -> None:
-    # As DigestAuthenticationProvider.generateDigest("super:test") has it in ZooKeeper's own tests.
+def test_digest_matches_zookeeper() -> None:
+    # The expected value is from ZooKeeper's own tests of DigestAuthenticationProvider.generateDigest.
     assert make_digest_acl_credential("super", "test") == "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
     assert parse_entry("digest", "", "wr", "super", "test", 1) == AclEntry(
         "digest", make_digest_acl_credential("super", "test"), "rw"
@@ -59,47 +59,46 @@ def test_a_digest_is_zookeepers() -> None:
 
 
 @given(digests)
-def test_no_mask_and_no_sentence_has_the_digest(ace: AclEntry) -> None:
+def test_mask_and_description_omit_digest(ace: AclEntry) -> None:
     secret = ace.id.rpartition(":")[2]
-    for spelled in (ace, AclEntry(ace.scheme, f"{ace.id}:", ace.perms)):  # ZooKeeper keeps both
-        shown = mask_digest(spelled)
-        assert is_masked(shown)
-        assert not [text for text in (shown.id, describe_entry(spelled), describe_entry(shown)) if secret in text]
+    for variant in (ace, AclEntry(ace.scheme, f"{ace.id}:", ace.perms)):  # ZooKeeper keeps both
+        masked = mask_digest(variant)
+        assert is_masked(masked)
+        assert not [text for text in (masked.id, describe_entry(variant), describe_entry(masked)) if secret in text]
 
 
-@given(st.lists(others | digests, max_size=6, unique_by=lambda ace: (ace.scheme, mask_digest(ace).id)))
-def test_what_is_sent_back_masked_stays_as_it_is(acl: list[AclEntry]) -> None:
+@given(st.lists(other_entries | digests, max_size=6, unique_by=lambda ace: (ace.scheme, mask_digest(ace).id)))
+def test_masked_acl_round_trips(acl: list[AclEntry]) -> None:
     assert restore_digests([mask_digest(ace) for ace in acl], acl) == acl
 
 
 @given(digests, secrets)
-def test_a_mask_that_can_mean_two_digests_or_none_is_refused(ace: AclEntry, secret: str) -> None:
+def test_ambiguous_or_unknown_mask_is_rejected(ace: AclEntry, secret: str) -> None:
     user = ace.id.rpartition(":")[0]
     other = AclEntry("digest", f"{user}:{secret}", "r")
-    present = [ace, other] if other.id != ace.id else []
+    current_acl = [ace, other] if other.id != ace.id else []
     with pytest.raises(InvalidAclError, match="ACL entry 1"):
-        restore_digests([mask_digest(ace)], present)
+        restore_digests([mask_digest(ace)], current_acl)
     with pytest.raises(InvalidAclError, match="password"):
-        restore_digests(
-            [mask_digest(ace)], [AclEntry("digest", f"{user}:x", "r")]
-        )  # as a server tells it that hides it itself
+        # ZooKeeper itself replaces the digest with "x" for clients without the admin permission.
+        restore_digests([mask_digest(ace)], [AclEntry("digest", f"{user}:x", "r")])
     assert MASK not in secret
 
 
-def read(encoding: str, value: Any) -> bytes:
+def decode_data(encoding: str, value: Any) -> bytes:
     data = {"encoding": encoding, "value": value}
     return Data(**data).to_bytes(json.dumps({"data": data}).encode())
 
 
 @given(st.binary(max_size=60))
 def test_bytes_survive_hex_and_base64(data: bytes) -> None:
-    assert read("hex", data.hex(" ")) == data
-    assert read("base64", base64.b64encode(data).decode()) == data
+    assert decode_data("hex", data.hex(" ")) == data
+    assert decode_data("base64", base64.b64encode(data).decode()) == data
 
 
 @given(st.text(st.characters(exclude_categories=["Cs"])))
 def test_characters_survive_text(text: str) -> None:
-    assert read("text", text).decode() == text
+    assert decode_data("text", text).decode() == text
 
 
 numbers = st.integers() | st.floats(allow_nan=False, allow_infinity=False)
@@ -112,4 +111,4 @@ values = st.recursive(
 
 @given(values)
 def test_values_survive_json(value: Any) -> None:
-    assert read("json", value) == json.dumps(value).encode()
+    assert decode_data("json", value) == json.dumps(value).encode()

@@ -1,4 +1,4 @@
-"""Which clusters there are, as the web process reads it, and which a request is about."""
+"""Tests for loading the cluster configuration and selecting a request's cluster."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ from dashboard.core import clusters
 from zkbridge.protocol.clusters import Cluster, ConfigError
 
 
-def test_a_file_of_clusters_and_where_their_sockets_are(tmp_path: Path) -> None:
+def test_config_file_defines_clusters_and_sockets(tmp_path: Path) -> None:
     file = tmp_path / "z.toml"
     file.write_text("[clusters.a]\nzookeeper='zk'\n[clusters.b]\nzookeeper='zk'\nsocket='b.socket'")
-    found = clusters.load_clusters({"ZOOSCOPE_CONFIG": str(file)}, "", Path("/no"), Path("/run"))
-    assert [cluster.socket for cluster in found] == ["/run/a.sock", f"{tmp_path}/b.socket"]
+    loaded = clusters.load_clusters({"ZOOSCOPE_CONFIG": str(file)}, "", Path("/no"), Path("/run"))
+    assert [cluster.socket for cluster in loaded] == ["/run/a.sock", f"{tmp_path}/b.socket"]
     as_json = tmp_path / "z.json"
     as_json.write_text('{"clusters": {"a": {"zookeeper": "zk"}}}')
     assert clusters.read_config_file(as_json) == (Cluster("a", "zk", "a"),)
 
 
-def test_without_a_file_there_is_the_one_of_the_environment() -> None:
-    (found,) = clusters.load_clusters({"ZOOSCOPE_PROTECTED": "/a"}, "my zoo", Path("/run/b.sock"), Path("/run"))
-    assert found == Cluster("my-zoo", "", "my zoo", socket="/run/b.sock", protected=("/a",))
+def test_environment_defines_single_cluster_without_file() -> None:
+    (cluster,) = clusters.load_clusters({"ZOOSCOPE_PROTECTED": "/a"}, "my zoo", Path("/run/b.sock"), Path("/run"))
+    assert cluster == Cluster("my-zoo", "", "my zoo", socket="/run/b.sock", protected=("/a",))
 
 
 @pytest.mark.parametrize(
-    ("name", "content", "words"),
+    ("name", "content", "message"),
     [
         ("z.toml", None, "cannot be read: No such file or directory."),
         ("z.toml", b"\xff", "is not UTF-8 text."),
@@ -39,15 +39,15 @@ def test_without_a_file_there_is_the_one_of_the_environment() -> None:
         ("z.toml", b"#" * (clusters.MAX_CONFIG_FILE_BYTES + 1), "bytes, but the limit is 1048576."),
     ],
 )
-def test_a_file_that_cannot_be_read_is_named(name: str, content: bytes | None, words: str, tmp_path: Path) -> None:
+def test_unreadable_file_error_names_the_file(name: str, content: bytes | None, message: str, tmp_path: Path) -> None:
     if content is not None:
         (tmp_path / name).write_bytes(content)
     with pytest.raises(ConfigError) as caught:
         clusters.read_config_file(tmp_path / name)
-    assert str(caught.value).startswith(str(tmp_path / name)) and str(caught.value).endswith(words)
+    assert str(caught.value).startswith(str(tmp_path / name)) and str(caught.value).endswith(message)
 
 
-def test_a_request_is_about_the_cluster_of_its_address_else_the_first() -> None:
+def test_request_cluster_defaults_to_first() -> None:
     request = RequestFactory().get("/")
     assert clusters.get_cluster(request) == settings.CLUSTERS[0]
     request.scope = {"cluster": Cluster("other")}  # type: ignore[attr-defined]

@@ -1,4 +1,4 @@
-"""300 people get in and work beside somebody greedy, all from one address or through one reverse proxy."""
+"""300 students sign in and work alongside a greedy user, from one address or through one reverse proxy."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from dashboard.accounts import access_links
 from dashboard.asgi import create_application
 from dashboard.core.addresses import parse_networks
 from dashboard.decoding.service import DecodingService
-from dashboard.live import hub as hubs
+from dashboard.live import hub as hub_module
 from dashboard.live.hub import Hub
 from tests.live.conftest import bridge, hub, socket_path
 from tests.live.support import FakeBridge, until
@@ -29,14 +29,14 @@ from zkbridge.protocol.znodes import Stat
 __all__ = ["bridge", "hub", "socket_path"]
 
 STUDENTS = 300
-HERE, PROXY = "192.0.2.1", "127.0.0.1"
-WHOLE = ZnodeContents(
+SHARED_ADDRESS, PROXY = "192.0.2.1", "127.0.0.1"
+ZNODE = ZnodeContents(
     path="/a", exists=True, stat=Stat("0x1", "0x2", "0x1", 1, 1, 7, 0, 0, "0x0", 8, 0), data=b'{"a": 1}'
 )
 
 
 class Student:
-    """``address``: where from; through `PROXY`, where that is trusted."""
+    """A viewer at ``address``, who connects through `PROXY` if proxies are trusted."""
 
     def __init__(self, hub: Hub, app: Any, decoders: DecodingService, address: str) -> None:
         self.browser = Browser(hub, address)  # type: ignore[arg-type]
@@ -47,13 +47,13 @@ class Student:
         assert (await self.browser.get(link)).status_code == 200
         cookie = self.browser.cookies[settings.SESSION_COOKIE_NAME].value
         self.socket = LiveSocket(self._hub, cookie, app=self._app)
-        self.socket.scope["client"] = [PROXY if settings.PROXIES else HERE, 50_000]
+        self.socket.scope["client"] = [PROXY if settings.PROXIES else SHARED_ADDRESS, 50_000]
         self.socket.scope["headers"].append((b"x-forwarded-for", self.browser.address.encode()))
         assert (await self.socket.connect(20 * TIMEOUT_SCALE))[0]
         for topic in topics:
             await self.socket.send_text(json.dumps({"op": "subscribe", "topic": topic}))
 
-    async def decoded(self) -> int:
+    async def get_decoded_status(self) -> int:
         return (await self.browser.get("/api/decoded?path=%2Fa")).status_code
 
 
@@ -68,34 +68,37 @@ async def decoders() -> AsyncIterator[DecodingService]:
 @pytest.mark.timeout(180 * TIMEOUT_SCALE)
 @pytest.mark.usefixtures("database")
 @pytest.mark.parametrize("behind", ["one address", "one reverse proxy"])
-async def test_three_hundred_get_in_and_work(
+async def test_300_students_are_served_despite_greedy_user(
     hub: Hub, bridge: FakeBridge, decoders: DecodingService, monkeypatch: pytest.MonkeyPatch, behind: str
 ) -> None:
     proxied = behind == "one reverse proxy"
     monkeypatch.setattr(settings, "PROXIES", parse_networks(PROXY) if proxied else ())
-    monkeypatch.setattr(hubs, "ACK_TIMEOUT_SECONDS", 600.0)  # these pages acknowledge nothing
-    bridge.handle_call = lambda call: Result(call.id, msgspec.to_builtins(WHOLE))
+    monkeypatch.setattr(hub_module, "ACK_TIMEOUT_SECONDS", 600.0)  # These clients send no acknowledgements.
+    bridge.handle_call = lambda call: Result(call.id, msgspec.to_builtins(ZNODE))
     await until("the bridge is up", lambda: hub.get_bridge_state() == "up")
     app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], decoders)
     link = f"/invite/{await sync_to_async(access_links.create_link)(access_links.Role.VIEWER)}"
 
-    await asyncio.gather(*(Browser(hub, HERE).get(link) for _ in range(60)))  # type: ignore[arg-type]
-    greedy = Student(hub, app, decoders, HERE)
+    await asyncio.gather(*(Browser(hub, SHARED_ADDRESS).get(link) for _ in range(60)))  # type: ignore[arg-type]
+    greedy = Student(hub, app, decoders, SHARED_ADDRESS)
     await greedy.open(link, *(f"children?path=%2Fwide&offset={n}" for n in range(500)))
 
-    homes = [f"198.51.{n // 250}.{n % 250}" if proxied else HERE for n in range(STUDENTS)]
-    students = [Student(hub, app, decoders, home) for home in homes]
-    wanted = [f"znode?path=%2F{number}" for number in range(STUDENTS)]
+    addresses = [f"198.51.{n // 250}.{n % 250}" if proxied else SHARED_ADDRESS for n in range(STUDENTS)]
+    students = [Student(hub, app, decoders, address) for address in addresses]
+    znode_topics = [f"znode?path=%2F{number}" for number in range(STUDENTS)]
     await asyncio.gather(
-        *(one.open(link, "status", "children?path=%2F", own) for one, own in zip(students, wanted, strict=True))
+        *(
+            student.open(link, "status", "children?path=%2F", own_topic)
+            for student, own_topic in zip(students, znode_topics, strict=True)
+        )
     )
-    await until("all was asked for", lambda: {*wanted} <= {*bridge.subscribed}, 20)
-    assert {viewer.address for viewer in hub._browsers} == {HERE, *homes}
+    await until("all topics are subscribed", lambda: {*znode_topics} <= {*bridge.subscribed}, 20)
+    assert {viewer.address for viewer in hub._browsers} == {SHARED_ADDRESS, *addresses}
     await bridge.send(Snapshot("status", 1, 1, {"state": "live"}))
-    for student, own in zip(students, wanted, strict=True):
-        await bridge.send(Snapshot(own, 1, 1, {"exists": True}))
+    for student, own_topic in zip(students, znode_topics, strict=True):
+        await bridge.send(Snapshot(own_topic, 1, 1, {"exists": True}))
         frames = [await student.socket.receive_frame("snapshot", "error") for _ in range(2)]
-        assert {frame["topic"] for frame in frames} == {"status", own}
-    assert await asyncio.gather(*(student.decoded() for student in students)) == [200] * STUDENTS
+        assert {frame["topic"] for frame in frames} == {"status", own_topic}
+    assert await asyncio.gather(*(student.get_decoded_status() for student in students)) == [200] * STUDENTS
     for student in (greedy, *students):
         await student.socket.disconnect()

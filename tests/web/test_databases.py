@@ -1,4 +1,4 @@
-"""Which database: what is understood, what is refused without repeating it, and a real PostgreSQL."""
+"""Tests for parsing DATABASE_URL without leaking its password, and for running on a real PostgreSQL."""
 
 from __future__ import annotations
 
@@ -20,30 +20,32 @@ ROOT = Path(__file__).resolve().parents[2]
 RUN = Path("/run/zooscope")
 
 
-def test_sqlite_is_in_the_run_unless_it_is_named() -> None:
+def test_sqlite_defaults_to_state_directory() -> None:
     assert configure_database("", "", RUN)["NAME"] == RUN / "zooscope.sqlite3"
-    named = configure_database("sqlite:////var/lib/my%20zoo.sqlite3", "", RUN)
-    assert named["NAME"] == Path("/var/lib/my zoo.sqlite3") and named["OPTIONS"]["transaction_mode"] == "IMMEDIATE"
+    explicit = configure_database("sqlite:////var/lib/my%20zoo.sqlite3", "", RUN)
+    assert (
+        explicit["NAME"] == Path("/var/lib/my zoo.sqlite3") and explicit["OPTIONS"]["transaction_mode"] == "IMMEDIATE"
+    )
 
 
-def test_postgresql(tmp_path: Path) -> None:
+def test_postgresql_url_is_parsed(tmp_path: Path) -> None:
     url = "postgres://ann%40x:s3%3Acret@db.example:5433/zoo?sslmode=verify-full&sslrootcert=/ca.pem"
-    found = configure_database(url, "", RUN)
-    assert {key: found[key] for key in ("NAME", "USER", "PASSWORD", "HOST", "PORT")} == {
+    config = configure_database(url, "", RUN)
+    assert {key: config[key] for key in ("NAME", "USER", "PASSWORD", "HOST", "PORT")} == {
         "NAME": "zoo",
         "USER": "ann@x",
         "PASSWORD": "s3:cret",
         "HOST": "db.example",
         "PORT": 5433,
     }
-    assert found["OPTIONS"]["sslmode"] == "verify-full" and found["OPTIONS"]["connect_timeout"] == 5
+    assert config["OPTIONS"]["sslmode"] == "verify-full" and config["OPTIONS"]["connect_timeout"] == 5
     (tmp_path / "password").write_text("of the file\n")
-    found = configure_database("postgresql:///zoo?host=/var/run/postgresql", str(tmp_path / "password"), RUN)
-    assert (found["HOST"], found["PORT"], found["PASSWORD"]) == ("/var/run/postgresql", "", "of the file")
+    config = configure_database("postgresql:///zoo?host=/var/run/postgresql", str(tmp_path / "password"), RUN)
+    assert (config["HOST"], config["PORT"], config["PASSWORD"]) == ("/var/run/postgresql", "", "of the file")
 
 
 @pytest.mark.parametrize(
-    ("url", "words"),
+    ("url", "message"),
     [
         ("mysql://a:s3cret@b/c", "DATABASE_URL must be postgres://"),
         ("s3cret", "DATABASE_URL must be postgres://"),
@@ -56,22 +58,22 @@ def test_postgresql(tmp_path: Path) -> None:
         ("sqlite://s3cret/a", "must contain an absolute path"),
     ],
 )
-def test_what_cannot_be_used_is_refused_and_not_repeated(url: str, words: str) -> None:
+def test_invalid_url_is_rejected_without_echoing_it(url: str, message: str) -> None:
     with pytest.raises(ImproperlyConfigured) as caught:
         configure_database(url, "", RUN)
-    assert words in str(caught.value) and "s3cret" not in str(caught.value)
+    assert message in str(caught.value) and "s3cret" not in str(caught.value)
 
 
-@pytest.mark.parametrize(("content", "words"), [(None, "No such file"), (b" \n", "one line"), (b"a\nb", "one line")])
-def test_a_password_that_cannot_be_read(content: bytes | None, words: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("content", "message"), [(None, "No such file"), (b" \n", "one line"), (b"a\nb", "one line")])
+def test_unreadable_password_file_is_rejected(content: bytes | None, message: str, tmp_path: Path) -> None:
     file = tmp_path / "password"
     if content is not None:
         file.write_bytes(content)
-    with pytest.raises(ImproperlyConfigured, match=f"^ZOOSCOPE_DATABASE_PASSWORD_FILE .*{words}"):
+    with pytest.raises(ImproperlyConfigured, match=f"^ZOOSCOPE_DATABASE_PASSWORD_FILE .*{message}"):
         configure_database("postgres://a@b/c", str(file), RUN)
 
 
-def test_a_driver_that_is_missing_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_driver_error_names_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: None)
     with pytest.raises(ImproperlyConfigured, match=r"pip install 'zooscope\[postgres\]'"):
         configure_database("postgres://a@b/c", "", RUN)
@@ -81,19 +83,18 @@ def test_a_driver_that_is_missing_is_named(monkeypatch: pytest.MonkeyPatch) -> N
 @pytest.mark.timeout(300 * TIMEOUT_SCALE)
 @pytest.mark.skipif(postgres.find_bin_dir() is None, reason=postgres.NOT_INSTALLED_MESSAGE)
 @pytest.mark.skipif("DATABASE_URL" in os.environ, reason="these tests run on a database that was named")
-def test_a_real_postgresql(tmp_path: Path) -> None:
-    """Commands, migrations, and where races and rules rest on it. `make test-postgres` runs all of tests/web."""
+def test_commands_and_database_specific_tests_pass_on_postgresql(tmp_path: Path) -> None:
+    """Run only the tests that depend on locking or triggers. `make test-postgres` runs all of tests/web."""
     names = (
         "gets_in or works_once or applied_once or no_row or rows_are_not_changed or counted_and_forgotten or "
         "does_not_name_it or raises_the_revision"
     )
     files = ("joining", "actions", "hidden", "lasting")
-    chosen = (*(f"tests/web/test_{name}.py" for name in files), "-k", names)
+    pytest_arguments = (*(f"tests/web/test_{name}.py" for name in files), "-k", names)
     with postgres.run_postgres() as database:
         environment = os.environ | database | {"ZOOSCOPE_STATE_DIR": str(tmp_path)}
 
-        # A manage.py that somebody types beside a dashboard that runs, before and after the migration.
-        def begin(*command: str) -> subprocess.Popen[str]:
+        def start(*command: str) -> subprocess.Popen[str]:
             return subprocess.Popen(
                 [sys.executable, *command],
                 cwd=ROOT,
@@ -103,16 +104,16 @@ def test_a_real_postgresql(tmp_path: Path) -> None:
                 stderr=subprocess.PIPE,
             )
 
-        def ended(command: subprocess.Popen[str], code: int = 0) -> str:
-            said, wrong = command.communicate()
-            assert command.returncode == code, wrong + said[-3000:]
-            assert "Traceback" not in wrong and (code == 0 or "zooscope migrate'" in wrong)
-            return said
+        def finish(command: subprocess.Popen[str], code: int = 0) -> str:
+            stdout, stderr = command.communicate()
+            assert command.returncode == code, stderr + stdout[-3000:]
+            assert "Traceback" not in stderr and (code == 0 or "zooscope migrate'" in stderr)
+            return stdout
 
-        ended(begin("manage.py", "links"), 1)
-        ended(begin("manage.py", "migrate", "-v", "0"))  # which makes the secret key, too
-        tests = begin("-m", "pytest", "-v", "-x", "-p", "no:cacheprovider", *chosen)  # in a database of their own
-        for command in [begin("manage.py", "links"), begin("manage.py", "audit")]:
-            ended(command)
-        assert " passed" in ended(tests)
+        finish(start("manage.py", "links"), 1)
+        finish(start("manage.py", "migrate", "-v", "0"))  # This also creates the secret key.
+        tests = start("-m", "pytest", "-v", "-x", "-p", "no:cacheprovider", *pytest_arguments)  # Uses a test database.
+        for command in [start("manage.py", "links"), start("manage.py", "audit")]:
+            finish(command)
+        assert " passed" in finish(tests)
     assert not list(tmp_path.glob("*.sqlite3"))

@@ -42,7 +42,7 @@ def test_command_help_has_valid_examples_and_no_django_options(name: str) -> Non
         parser.parse_args(example.split(f"zooscope {name}")[1].split())
 
 
-def test_it_does_not_say_that_kept_folders_run(tmp_path: Path) -> None:
+def test_persistent_state_directories_are_not_reported_as_running(tmp_path: Path) -> None:
     for port in (8000, 8001):
         (tmp_path / f"kept-{port}/web").mkdir(parents=True)
         (tmp_path / f"kept-{port}/web/secret-key").touch()

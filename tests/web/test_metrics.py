@@ -296,11 +296,11 @@ def bearer(created: HttpResponse) -> dict[str, str]:
 
 
 async def test_metrics_include_only_permitted_clusters(viewer: SignedInUser, hub: FakeHub) -> None:
-    one, two = Cluster("one", title="one"), Cluster("two", title="two")
+    first, second = Cluster("one", title="one"), Cluster("two", title="two")
 
     class Both(Browser):
         def _base_scope(self, **request: Any) -> dict[str, Any]:
-            return {**super()._base_scope(**request), "hubs": ((one, hub), (two, hub))}
+            return {**super()._base_scope(**request), "hubs": ((first, hub), (second, hub))}
 
     both = Both(hub)
     both.cookies = viewer.browser.cookies

@@ -79,9 +79,9 @@ async def test_change_revokes_tokens_unless_user_keeps_them(ann: Any, hub: FakeH
     _, text = await sync_to_async(api_tokens.create)(ann, "<backup>", [], 30, "ann")
     page = (await browser.get("/password")).content.decode()
     assert f"&lt;backup&gt; (<code>{text[:8]}…" in page and 'value="revoke" checked' in page
-    again = (await change_password(browser, WRONG, **choice)).content.decode()
+    form_html = (await change_password(browser, WRONG, **choice)).content.decode()
     chosen = choice.get("tokens", "revoke")
-    assert f'value="{chosen}" checked' in again and again.count(" checked") == 1, "the form keeps the choice"
+    assert f'value="{chosen}" checked' in form_html and form_html.count(" checked") == 1, "the form keeps the choice"
     assert await sync_to_async(api_tokens.authenticate)(text), "a failed change keeps the tokens"
     assert (await change_password(browser, **choice)).status_code == 303
     is_token_active = await sync_to_async(api_tokens.authenticate)(text) is not None

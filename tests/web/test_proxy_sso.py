@@ -203,7 +203,7 @@ async def test_groups_without_role_are_logged(browser: ProxiedBrowser, caplog: p
     assert [msgspec.json.decode(entry.parameters) for entry in entries] == [{"role": "", "groups": "ops, zk-admin"}]
 
 
-async def test_manually_assigned_role_is_kept(browser: ProxiedBrowser) -> None:
+async def test_manually_assigned_role_is_retained(browser: ProxiedBrowser) -> None:
     browser.set_identity("ann", STAFF)
     assert await browser.get_identity() == "ann viewer"
     await sync_to_async(users.set_role)("ann", "operator", "a test")

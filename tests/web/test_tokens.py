@@ -178,8 +178,8 @@ async def test_tokens_are_created_listed_and_revoked(operator: SignedInUser, hub
     response = await operator.browser.delete(f"/api/tokens/{payload['id']}", headers={"X-CSRFToken": operator.csrf})
     assert response.json() == {"result": "ok"}
     assert (await TokenClient(hub, payload["token"]).call("get", "/api/me")).status_code == 401
-    again = await operator.browser.delete(f"/api/tokens/{payload['id']}", headers={"X-CSRFToken": operator.csrf})
-    assert (again.status_code, problem(again)) == (404, "no-such-token")
+    repeated = await operator.browser.delete(f"/api/tokens/{payload['id']}", headers={"X-CSRFToken": operator.csrf})
+    assert (repeated.status_code, problem(repeated)) == (404, "no-such-token")
     methods = [entry.action async for entry in AuditEntry.objects.order_by("id")]
     assert methods == ["token.create", "token.revoke"]
 

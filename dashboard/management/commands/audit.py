@@ -27,8 +27,8 @@ class Command(RunCommand):
             return
         for entry in reversed(AuditEntry.objects.all()[: max(last, 0)]):
             self.stdout.write(
-                f"{entry.at:%Y-%m-%d %H:%M:%S}Z  {entry.user}  {entry.client_ip}  {entry.action}  {entry.target or '-'}  "
-                f"{entry.result}{f' ({entry.code})' if entry.code else ''}"
+                f"{entry.at:%Y-%m-%d %H:%M:%S}Z  {entry.user}  {entry.client_ip}  {entry.action}  "
+                f"{entry.target or '-'}  {entry.result}{f' ({entry.code})' if entry.code else ''}"
             )
 
     def _prune(self, day: str) -> None:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.web.test_clusters import Visitor
+from tests.integration.web.test_clusters import Viewer
 from tests.support.cli import Command
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.proxy import Proxy
@@ -91,14 +91,16 @@ async def test_charts_and_alerts_survive_a_restart(
 
     restarted = start("--config", str(config))
     await asyncio.to_thread(restarted.wait_until_ready)
-    visitor = await asyncio.to_thread(Visitor, restarted)
-    snapshot = await visitor.watch("here", lambda frame: frame.get("data", {}).get("rows"), topic="charts?span=10m")
+    visitor = await asyncio.to_thread(Viewer, restarted)
+    snapshot = await visitor.wait_for_frame(
+        "here", lambda frame: frame.get("data", {}).get("rows"), topic="charts?span=10m"
+    )
     assert snapshot["data"]["persistent"] and "problem" not in snapshot["data"]
     assert {str(number) for number in before} <= snapshot["data"]["rows"].keys()
     assert not {str(number) for number in range(old, old + ROWS_PER_FILE)} & snapshot["data"]["rows"].keys(), (
         "too old to be shown"
     )
-    snapshot = await visitor.watch("away", lambda frame: frame.get("data", {}).get("firing"), topic="alerts")
+    snapshot = await visitor.wait_for_frame("away", lambda frame: frame.get("data", {}).get("firing"), topic="alerts")
     (alert,) = snapshot["data"]["firing"].values()
     assert alert["since"] == receiver.find("gone", "firing")[0]["since"]
 

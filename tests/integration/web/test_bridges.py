@@ -1,4 +1,4 @@
-"""Two bridges for one cluster, which web processes reach over TLS."""
+"""Tests for failover between two bridges of one cluster, which web processes reach over TLS."""
 
 from __future__ import annotations
 
@@ -21,8 +21,7 @@ from zkbridge.protocol.frames import USER_QUOTA
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
-SEARCHES = USER_QUOTA[2]
-"""That one person may have open."""
+MAX_USER_SEARCHES = USER_QUOTA[2]
 
 CONFIG = """
 [clusters.tested]
@@ -41,17 +40,18 @@ addresses = {addresses}
 
 
 class TwoBridges(Stack):
-    """``first`` and ``second`` each have a configuration and a Unix socket of their own, as on two hosts.
+    """A stack with the bridges ``first`` and ``second``, each with its own configuration and Unix socket.
 
-    ``settings`` are further lines for the cluster, ``more`` for its table 'bridges', and ``options`` those of the
-    command."""
+    ``settings`` and ``more`` are extra TOML lines for the cluster's table and its ``bridges`` table. ``options`` are
+    extra arguments of the bridge command.
+    """
 
     options: Sequence[str] = ()
 
-    def __init__(self, hosts: str, folder: Path, more: str = "", settings: str = "") -> None:
+    def __init__(self, hosts: str, directory: Path, more: str = "", settings: str = "") -> None:
         super().__init__(hosts)
         del self.environment["ZOOSCOPE_ALLOW_CHANGES"]
-        authority = CertificateAuthority(folder / "certificates")
+        authority = CertificateAuthority(directory / "certificates")
         certificate, key = authority.issue("host", "127.0.0.1")
         addresses = [f"127.0.0.1:{port}" for port in free_ports(2)]
         for name, listen in zip(("first", "second"), addresses, strict=True):
@@ -67,13 +67,18 @@ class TwoBridges(Stack):
             )
             (self.directory / f"{name}.toml").write_text(text)
 
-    def begin(self, name: str) -> None:
+    def launch_named_bridge(self, name: str) -> None:
         (self.directory / f"{name}.log").unlink(missing_ok=True)
         self.environment["ZOOSCOPE_CONFIG"] = str(self.directory / f"{name}.toml")
-        own = ("--socket", str(self.directory / f"{name}.sock"), "--data-dir", str(self.directory / f"{name}-alerts"))
-        self._launch(name, *MANAGE, "bridge", "--cluster", "tested", *own, *self.options)
+        path_options = (
+            "--socket",
+            str(self.directory / f"{name}.sock"),
+            "--data-dir",
+            str(self.directory / f"{name}-alerts"),
+        )
+        self._launch(name, *MANAGE, "bridge", "--cluster", "tested", *path_options, *self.options)
 
-    def listens(self, name: str) -> bool:
+    def is_listening(self, name: str) -> bool:
         return "Listening for remote web processes" in self.log(name)
 
     def launch_web(self, port: int = 0) -> subprocess.Popen[bytes]:
@@ -83,95 +88,104 @@ class TwoBridges(Stack):
 
 @pytest.fixture
 def stack(ensemble: RunningEnsemble, tmp_path: Path) -> Iterator[TwoBridges]:
-    with started(TwoBridges(ensemble.hosts, tmp_path)) as stack:
+    with run_stack(TwoBridges(ensemble.hosts, tmp_path)) as stack:
         yield stack
 
 
 @contextmanager
-def started(stack: TwoBridges) -> Iterator[TwoBridges]:
+def run_stack(stack: TwoBridges) -> Iterator[TwoBridges]:
     try:
-        for name in ("first", "second"):  # the first one is used, because it begins earlier
-            stack.begin(name)
-            wait_for("it listens", lambda name=name: stack.listens(name))
+        for name in ("first", "second"):  # Web processes prefer the bridge that started first.
+            stack.launch_named_bridge(name)
+            wait_for("the bridge is listening", lambda name=name: stack.is_listening(name))
         stack.start(bridge=False)
         yield stack
     finally:
         stack.stop()
 
 
-async def test_pages_go_on_from_another_bridge_when_one_is_killed(stack: TwoBridges) -> None:
-    async with LiveClient(stack, "status") as page:
-        await page.until("it is live", lambda: page.values.get("status", {}).get("state") == "live", 60)
-        await changes_over(stack, page, "first")
-        stack.begin("first")
-        await page.until("it listens again", lambda: stack.listens("first"))
-        await changes_over(stack, page, "second")
+async def test_browser_fails_over_when_bridge_is_killed(stack: TwoBridges) -> None:
+    async with LiveClient(stack, "status") as browser:
+        await browser.until("the cluster is live", lambda: browser.values.get("status", {}).get("state") == "live", 60)
+        await assert_failover(stack, browser, "first")
+        stack.launch_named_bridge("first")
+        await browser.until("the bridge is listening again", lambda: stack.is_listening("first"))
+        await assert_failover(stack, browser, "second")
 
 
-async def test_limits_presence_and_signing_out_hold_over_all_web_processes(stack: TwoBridges) -> None:
-    """Within 2 s, also in one that begins when the bridge that was killed is back: it uses the same one as the
-    others."""
+async def test_quotas_presence_and_sign_out_span_web_processes(stack: TwoBridges) -> None:
+    """Each takes effect within 2 s. A web process that starts after a failover joins the others on their bridge."""
     ann = SignedInUser(stack.links["operator"])
-    elsewhere = copy(ann)
+    ann_on_second_web = copy(ann)
     (port,) = free_ports(1)
-    elsewhere.origin = f"http://127.0.0.1:{port}"
+    ann_on_second_web.origin = f"http://127.0.0.1:{port}"
     stack.process("first").kill()
-    stack.begin("first")
-    wait_for("it listens again", lambda: stack.listens("first"))
+    stack.launch_named_bridge("first")
+    wait_for("the bridge is listening again", lambda: stack.is_listening("first"))
     stack.launch_web(port)
-    wait_for("one more web process listens", lambda: not is_free("127.0.0.1", port))
-    async with LiveClient(ann) as one, LiveClient(elsewhere) as other:
-        pages = (one, other)
-        await one.until("both know their bridge", lambda: all(page.frames_of_type("heartbeat") for page in pages))
-        began = time.monotonic()
-        for page in pages:
-            for number in range(SEARCHES):
-                await page.send({"op": "subscribe", "topic": f"search?q={number}"})
-        await one.until(
-            "each sees two pages", lambda: {page.frames_of_type("heartbeat")[-1]["viewers"] for page in pages} == {2}
+    wait_for("the second web process is listening", lambda: not is_free("127.0.0.1", port))
+    async with LiveClient(ann) as first_browser, LiveClient(ann_on_second_web) as second_browser:
+        browsers = (first_browser, second_browser)
+        await first_browser.until(
+            "both receive a heartbeat", lambda: all(browser.frames_of_type("heartbeat") for browser in browsers)
         )
-        await one.until(
-            "each keeps half", lambda: [len(page.frames_of_type("error")) for page in pages] == [SEARCHES // 2] * 2
+        start_time = time.monotonic()
+        for browser in browsers:
+            for number in range(MAX_USER_SEARCHES):
+                await browser.send({"op": "subscribe", "topic": f"search?q={number}"})
+        await first_browser.until(
+            "each reports two viewers",
+            lambda: {browser.frames_of_type("heartbeat")[-1]["viewers"] for browser in browsers} == {2},
         )
-        assert time.monotonic() - began < 2 * TIMEOUT_SCALE
-        assert one.frames_of_type("hello")[-1]["run"] == other.frames_of_type("hello")[-1]["run"]
-        began = time.monotonic()
+        await first_browser.until(
+            "each keeps half of its searches",
+            lambda: [len(browser.frames_of_type("error")) for browser in browsers] == [MAX_USER_SEARCHES // 2] * 2,
+        )
+        assert time.monotonic() - start_time < 2 * TIMEOUT_SCALE
+        assert first_browser.frames_of_type("hello")[-1]["run"] == second_browser.frames_of_type("hello")[-1]["run"]
+        start_time = time.monotonic()
         ann.sign_out()
-        await one.until("both are closed", lambda: all(page.close_code for page in pages))
-        assert time.monotonic() - began < 2 * TIMEOUT_SCALE
+        await first_browser.until("both are closed", lambda: all(browser.close_code for browser in browsers))
+        assert time.monotonic() - start_time < 2 * TIMEOUT_SCALE
 
 
 @pytest.mark.thorough
-async def test_topics_come_through_redis_from_the_bridge_that_is_used(
+async def test_redis_updates_follow_the_active_bridge(
     ensemble: RunningEnsemble, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     redis = RedisServer()
     monkeypatch.setenv("REDIS", redis.address)
     try:
-        with started(TwoBridges(ensemble.hosts, tmp_path, 'redis_url_env = "REDIS"')) as stack:
-            async with LiveClient(stack, "status", "children?path=%2F") as page:
-                for turn, name in enumerate(("first", "second"), 1):
-                    await page.until("it is live", lambda: page.values.get("status", {}).get("state") == "live", 60)
-                    await page.until(
+        with run_stack(TwoBridges(ensemble.hosts, tmp_path, 'redis_url_env = "REDIS"')) as stack:
+            async with LiveClient(stack, "status", "children?path=%2F") as browser:
+                for expected_count, name in enumerate(("first", "second"), 1):
+                    await browser.until(
+                        "the cluster is live", lambda: browser.values.get("status", {}).get("state") == "live", 60
+                    )
+                    await browser.until(
                         "Receiving updates through Redis",
-                        lambda turn=turn: stack.log("web").count("Receiving updates through Redis") == turn,
+                        lambda expected_count=expected_count: (
+                            stack.log("web").count("Receiving updates through Redis") == expected_count
+                        ),
                     )
                     with ensemble.client() as client:
                         client.create(f"/by-{name}")
-                    await page.until("a change comes", lambda name=name: f"by-{name}" in str(page.values))
+                    await browser.until("the change arrives", lambda name=name: f"by-{name}" in str(browser.values))
                     if name == "first":
-                        await changes_over(stack, page, name)
+                        await assert_failover(stack, browser, name)
     finally:
         redis.stop()
 
 
-async def changes_over(stack: TwoBridges, page: LiveClient, name: str) -> None:
-    """Kill the bridge ``name``, from which the page gets its values."""
-    run, snapshots = page.frames_of_type("hello")[-1]["run"], len(page.frames_of_type("snapshot"))
+async def assert_failover(stack: TwoBridges, browser: LiveClient, name: str) -> None:
+    """Kill the active bridge ``name``, and assert that the browser switches within 2 s without seeing an outage."""
+    run, snapshot_count = browser.frames_of_type("hello")[-1]["run"], len(browser.frames_of_type("snapshot"))
     stack.process(name).kill()
-    killed = time.monotonic()
-    await page.until("the values of another one come", lambda: len(page.frames_of_type("snapshot")) > snapshots)
-    assert time.monotonic() - killed < 2 * TIMEOUT_SCALE
-    assert page.frames_of_type("hello")[-1]["run"] != run and {
-        beat.get("bridge", "up") for beat in page.frames_of_type("heartbeat")
+    kill_time = time.monotonic()
+    await browser.until(
+        "the other bridge sends snapshots", lambda: len(browser.frames_of_type("snapshot")) > snapshot_count
+    )
+    assert time.monotonic() - kill_time < 2 * TIMEOUT_SCALE
+    assert browser.frames_of_type("hello")[-1]["run"] != run and {
+        heartbeat.get("bridge", "up") for heartbeat in browser.frames_of_type("heartbeat")
     } == {"up"}

@@ -17,13 +17,15 @@ from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import ROOT, Stack
 
-ABSENT = [tool for tool in ("bash", "curl", "jq") if shutil.which(tool) is None]
+MISSING_TOOLS = [tool for tool in ("bash", "curl", "jq") if shutil.which(tool) is None]
 
 pytestmark = [
     pytest.mark.ensemble,
     pytest.mark.thorough,
     pytest.mark.timeout(120 * TIMEOUT_SCALE),
-    pytest.mark.skipif(bool(ABSENT), reason=f"not installed: {', '.join(ABSENT)}; .ci/need curl jq installs them"),
+    pytest.mark.skipif(
+        bool(MISSING_TOOLS), reason=f"not installed: {', '.join(MISSING_TOOLS)}; .ci/need curl jq installs them"
+    ),
 ]
 
 SCOPES = (
@@ -38,29 +40,28 @@ SCOPES = (
     "audit.read",
 )
 
-END = "\x1e"
-"""Which the shell prints after each block."""
+BLOCK_END = "\x1e"  # The shell prints this after each block.
 
-_BLOCK = re.compile(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
-
-
-def blocks(document: str) -> list[tuple[str, str]]:
-    """Commands, and what they print; `…` in it is whatever it is."""
-    return _BLOCK.findall(document)  # type: ignore[no-any-return]
+_BLOCK_PATTERN = re.compile(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
 
 
-def section(document: str, heading: str) -> str:
-    found = re.search(rf"^## {heading}\n(.*?)(?=^## )", document, re.MULTILINE | re.DOTALL)
-    assert found is not None, heading
-    return found[1]
+def parse_examples(document: str) -> list[tuple[str, str]]:
+    """Return each example's commands and expected output, in which `…` matches anything."""
+    return _BLOCK_PATTERN.findall(document)  # type: ignore[no-any-return]
 
 
-README = blocks(section((ROOT / "README.md").read_text(), "REST API"))
-DOCUMENT = blocks((ROOT / "docs/reference/curl.md").read_text())
+def extract_section(document: str, heading: str) -> str:
+    match = re.search(rf"^## {heading}\n(.*?)(?=^## )", document, re.MULTILINE | re.DOTALL)
+    assert match is not None, heading
+    return match[1]
+
+
+README_EXAMPLES = parse_examples(extract_section((ROOT / "README.md").read_text(), "REST API"))
+REFERENCE_EXAMPLES = parse_examples((ROOT / "docs/reference/curl.md").read_text())
 
 
 class Shell:
-    """One bash in ``home``. In place of curl it has one that writes its arguments down before it is curl."""
+    """A bash session in ``home``, with a wrapper around curl that records its arguments."""
 
     def __init__(self, home: Path, origin: str, token: str) -> None:
         self._home = home
@@ -91,30 +92,30 @@ class Shell:
 
     @property
     def arguments(self) -> str:
-        """All that curl was ever given."""
+        """All arguments that curl has received."""
         return (self._home / "arguments").read_text()
 
     def run(self, commands: str) -> str:
-        """What they print, errors among it."""
+        """Run commands, and return their combined stdout and stderr."""
         assert self._process.stdin is not None and self._process.stdout is not None
         self._count += 1
         script = self._home / f"block-{self._count}"
         script.write_text(commands)
         self._process.stdin.write(f". {script} </dev/null\nprintf '\\036'\n")
         self._process.stdin.flush()
-        said = ""
-        while not said.endswith(END):
-            letter = self._process.stdout.read(1)
-            assert letter, f"bash has ended: {said}"
-            said += letter
-        return said.removesuffix(END)
+        output = ""
+        while not output.endswith(BLOCK_END):
+            character = self._process.stdout.read(1)
+            assert character, f"bash exited: {output}"
+            output += character
+        return output.removesuffix(BLOCK_END)
 
-    def znodes(self) -> int:
-        """How many the bridge's tree has."""
+    def count_znodes(self) -> int:
+        """Return the number of znodes in the bridge's mirror."""
         return int(json.loads(self.run("zk '/api/subtree?path=/'"))["znodes"])
 
-    def owns(self, session: int) -> bool:
-        """Whether the bridge knows that the session has an ephemeral."""
+    def owns_ephemeral(self, session: int) -> bool:
+        """Return whether the bridge knows that the session owns an ephemeral znode."""
         return "true" in self.run(f"zk /api/sessions/0x{session:x} | jq '.ephemerals != null'")
 
     def close(self) -> None:
@@ -132,42 +133,44 @@ def stack(ensemble: RunningEnsemble) -> Iterator[Stack]:
 
 @pytest.fixture
 def shell(stack: Stack, tmp_path: Path) -> Iterator[Shell]:
-    operator = SignedInUser(stack.links["operator"])  # who is there from their first visit on
+    operator = SignedInUser(stack.links["operator"])  # The first sign-in creates the user.
 
-    def recorded() -> bool:
+    def has_history() -> bool:
         status, changes = operator.send("GET", "/api/history?path=/&recursive=true")
         return status == 200 and bool(changes)
 
-    wait_for("changes are recorded", recorded)
-    scopes = [word for scope in SCOPES for word in ("--scope", scope)]
+    wait_for("changes are recorded", has_history)
+    scopes = [argument for scope in SCOPES for argument in ("--scope", scope)]
     token = stack.manage("users", "token", "operator", "--name", "curl", *scopes).strip()
     shell = Shell(tmp_path, stack.origin, token)
     yield shell
     shell.close()
     assert "Authorization" not in shell.arguments and token not in shell.arguments
-    assert "-H\n@/dev/fd/" in shell.arguments, "it was looked at the wrong arguments"
+    assert "-H\n@/dev/fd/" in shell.arguments, "the wrapper did not record the arguments"
 
 
-def there(client: KazooClient, top: str = "/") -> list[str]:
-    found = []
-    for name in sorted(client.get_children(top)):
-        path = f"{top.rstrip('/')}/{name}"
-        found += [path, *there(client, path)]
-    return found
+def list_descendants(client: KazooClient, root: str = "/") -> list[str]:
+    paths = []
+    for name in sorted(client.get_children(root)):
+        path = f"{root.rstrip('/')}/{name}"
+        paths += [path, *list_descendants(client, path)]
+    return paths
 
 
-def test_each_one_liner_prints_what_the_document_says(stack: Stack, shell: Shell, ensemble: RunningEnsemble) -> None:
-    assert len(README) == 2 and len(DOCUMENT) > 10, "the documents are read wrongly"
+def test_examples_print_documented_output(stack: Stack, shell: Shell, ensemble: RunningEnsemble) -> None:
+    assert len(README_EXAMPLES) == 2 and len(REFERENCE_EXAMPLES) > 10, "the examples were not parsed"
     with ensemble.client() as client, ensemble.client() as worker:
-        for commands, printed in [*README, *DOCUMENT]:
+        for commands, documented_output in [*README_EXAMPLES, *REFERENCE_EXAMPLES]:
             if "/app/worker" in commands:
                 worker.create("/app/worker", ephemeral=True)
-                wait_for("it is known whose it is", lambda: shell.owns(worker.client_id[0]))
-            said = shell.run(commands)
-            expected = ".*".join(map(re.escape, printed.split("…")))
-            assert re.fullmatch(expected, said), f"{commands}printed\n{said}and was to print\n{printed}"
+                wait_for("the bridge knows the owner", lambda: shell.owns_ephemeral(worker.client_id[0]))
+            output = shell.run(commands)
+            expected = ".*".join(map(re.escape, documented_output.split("…")))
+            assert re.fullmatch(expected, output), f"{commands}printed\n{output}instead of\n{documented_output}"
             client.sync("/")
-            known = 1 + len(there(client))
-            wait_for("the bridge's tree has caught up", lambda known=known: shell.znodes() == known)
-        left = [path for path in there(client) if not path.startswith("/zookeeper")]
-        assert left == ["/app", "/app/db", "/app/db/eu", "/app/db/eu/primary", "/app/job-0000000000"]
+            znode_count = 1 + len(list_descendants(client))
+            wait_for(
+                "the bridge's tree has caught up", lambda znode_count=znode_count: shell.count_znodes() == znode_count
+            )
+        remaining = [path for path in list_descendants(client) if not path.startswith("/zookeeper")]
+        assert remaining == ["/app", "/app/db", "/app/db/eu", "/app/db/eu/primary", "/app/job-0000000000"]

@@ -1,7 +1,7 @@
-"""Whatever is asked of the API, it answers as it says, and nothing breaks: a real ensemble, bridge and web process.
+"""Fuzz the API on a real ensemble, bridge and web process. Responses must match the schema, and nothing may crash.
 
-`make fuzz` does the same for longer: SECONDS=600 SEED=7. A defect that is found so gets a test of its own, by name.
-No route is left out: processes of the ensemble cannot be stopped from here, as no lab has started them.
+`make fuzz SECONDS=600 SEED=7` runs longer. Add a regression test for each defect that it finds. All routes are
+included: without a lab, none of them can stop the ensemble's processes.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ from tests.support.fuzzing import fuzz
 from tests.support.stack import Stack
 from zkbridge.protocol.calls import PERMISSIONS
 
-SECONDS = int(os.environ.get("FUZZ_SECONDS", "") or 0)
-"""Of which an admin's script has half, a viewer's page a third, and an admin's page the rest. 0: a few examples."""
+# An admin's API token gets half of this time, a viewer a third, and an admin's browser the rest. 0 runs a few examples.
+DURATION_SECONDS = int(os.environ.get("FUZZ_SECONDS", "") or 0)
 
 SEED = int(os.environ.get("FUZZ_SEED", "") or 7)
 
-NO_HISTORY = ("/api/history", "/api/recording")
-NO_LAB = (
+HISTORY_ROUTES = ("/api/history", "/api/recording")
+LAB_ROUTES = (
     "/api/nodes",
     "/api/servers",
     "/api/links",
@@ -39,7 +39,7 @@ NO_LAB = (
     "/api/phones",
     "/api/classroom",
 )
-UNLIKELY = {
+UNLIKELY_TO_SUCCEED = {
     "GET /api/actions/{audit_id}",
     "POST /api/jobs/move",
     "POST /api/jobs/restore",
@@ -49,7 +49,8 @@ UNLIKELY = {
     "POST /api/users/{action}",
     "POST /api/alerts/test",
 }
-FOR_VIEWERS = {
+# These POST requests do not modify the cluster. Viewers can cancel their own diff jobs.
+VIEWER_OPERATIONS = {
     "POST /api/decode",
     "POST /api/encode",
     "POST /api/jobs/diff",
@@ -57,31 +58,33 @@ FOR_VIEWERS = {
     "POST /api/jobs/diff-history",
     "POST /api/jobs/{id}/cancel",
 }
-"""What is no change: a job of one's own, which compares, can be canceled."""
 
-pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout((2 * SECONDS + 240) * TIMEOUT_SCALE)]
+pytestmark = [
+    pytest.mark.ensemble,
+    pytest.mark.thorough,
+    pytest.mark.timeout((2 * DURATION_SECONDS + 240) * TIMEOUT_SCALE),
+]
 
 
-PLANTED = ("/app/a", "/app/b/c")
-AGAIN = 0.2
-"""Seconds after which what was deleted is there again; else soon all would be asked of nothing."""
+FIXTURE_PATHS = ("/app/a", "/app/b/c")
+RECREATE_INTERVAL_SECONDS = 0.2
 
 
 @contextlib.contextmanager
-def planted(ensemble: RunningEnsemble) -> Iterator[None]:
-    """Meanwhile somebody else makes the same znodes, again and again."""
+def keep_fixture_znodes(ensemble: RunningEnsemble) -> Iterator[None]:
+    """Keep recreating the fixture znodes, because otherwise the fuzzer would soon have deleted them all."""
     stop = threading.Event()
 
-    def plant(client: KazooClient) -> None:
+    def recreate(client: KazooClient) -> None:
         while True:
-            for path in PLANTED:
-                with contextlib.suppress(KazooException):  # some of it was made shut, or ephemeral
+            for path in FIXTURE_PATHS:
+                with contextlib.suppress(KazooException):  # The fuzzer may have made a parent read-only or ephemeral.
                     client.ensure_path(path)
-            if stop.wait(AGAIN):
+            if stop.wait(RECREATE_INTERVAL_SECONDS):
                 return
 
     with ensemble.client() as client:
-        thread = threading.Thread(target=plant, args=[client])
+        thread = threading.Thread(target=recreate, args=[client])
         thread.start()
         try:
             yield
@@ -92,86 +95,97 @@ def planted(ensemble: RunningEnsemble) -> Iterator[None]:
 
 @pytest.fixture
 def admin(stack: Stack) -> ApiClient:
-    caller = ApiClient(stack)
+    client = ApiClient(stack)
     stack.manage("users", "role", "operator", "admin")
-    return caller
+    return client
 
 
-def of_page(caller: ApiClient) -> dict[str, str]:
-    """What a page's requests have."""
-    return {"Cookie": caller.cookie, "X-CSRFToken": caller.csrf, "Origin": caller.origin}
+def get_browser_headers(client: ApiClient) -> dict[str, str]:
+    return {"Cookie": client.cookie, "X-CSRFToken": client.csrf, "Origin": client.origin}
 
 
-def operations_of(answers: Counter[str]) -> set[str]:
-    return {key.rpartition(" ")[0] for key in answers}
+def get_called_operations(responses: Counter[str]) -> set[str]:
+    return {key.rpartition(" ")[0] for key in responses}
 
 
-def done(answers: Counter[str], operation: str) -> int:
-    """How often it was carried out."""
-    return sum(answers[f"{operation} {status}"] for status in (200, 201, 202))
+def count_successes(responses: Counter[str], operation: str) -> int:
+    return sum(responses[f"{operation} {status}"] for status in (200, 201, 202))
 
 
-def operations(admin: ApiClient) -> set[str]:
+def list_operations(admin: ApiClient) -> set[str]:
     paths = admin.get("/api/openapi.json")["paths"]
     return {f"{verb.upper()} {path}" for path, verbs in paths.items() for verb in verbs}
 
 
-def ask_as_script(stack: Stack, admin: ApiClient, folder: Path, every: set[str]) -> None:
-    """With a token that may do everything but make tokens."""
-    scopes = [word for name in PERMISSIONS for word in ("--scope", name)]
+def fuzz_with_api_token(stack: Stack, admin: ApiClient, work_dir: Path, all_operations: set[str]) -> None:
+    """Use a token that has every permission. Tokens can never manage other tokens."""
+    scopes = [argument for name in PERMISSIONS for argument in ("--scope", name)]
     token = stack.manage("users", "token", "operator", "--name", "fuzz", *scopes).strip()
-    # What it would make up of an ensemble's members is a seventh of all, and has tests of its own.
-    members = {operation for operation in every if "/api/ensemble" in operation}
-    short = ("--exclude-path-regex", "^/api/ensemble", "--mode", "positive")
+    # The ensemble routes would take a seventh of a short run, and have their own tests.
+    ensemble_operations = {operation for operation in all_operations if "/api/ensemble" in operation}
+    short_run_options = ("--exclude-path-regex", "^/api/ensemble", "--mode", "positive")
     phases = ("--phases", "coverage,fuzzing,stateful")
     headers = {"Authorization": f"Bearer {token}"}
-    answers = fuzz(stack.origin, headers, folder, SEED, SECONDS // 2, *phases, *(() if SECONDS else short))
-    assert operations_of(answers) == (every if SECONDS else every - members)
-    tokens = {operation for operation in every if "/api/tokens" in operation}
-    # It went as far as may be. There are no processes and no history, and what is unlikely needs more luck.
-    # How far it comes within a time nobody knows.
-    for operation in every - tokens - UNLIKELY:
-        if operation.split()[1].startswith((*NO_LAB, *NO_HISTORY)) or operation in members:
+    responses = fuzz(
+        stack.origin,
+        headers,
+        work_dir,
+        SEED,
+        DURATION_SECONDS // 2,
+        *phases,
+        *(() if DURATION_SECONDS else short_run_options),
+    )
+    assert get_called_operations(responses) == (
+        all_operations if DURATION_SECONDS else all_operations - ensemble_operations
+    )
+    token_operations = {operation for operation in all_operations if "/api/tokens" in operation}
+    # Each operation must succeed once, unless it needs a lab, a history or unlikely input.
+    # A time-limited run gives no such guarantee.
+    for operation in all_operations - token_operations - UNLIKELY_TO_SUCCEED:
+        if operation.split()[1].startswith((*LAB_ROUTES, *HISTORY_ROUTES)) or operation in ensemble_operations:
             continue
-        assert SECONDS or done(answers, operation), f"{operation}: {answers}"
-    for operation in tokens:
-        assert not done(answers, operation), f"a token did {operation}"
+        assert DURATION_SECONDS or count_successes(responses, operation), f"{operation}: {responses}"
+    for operation in token_operations:
+        assert not count_successes(responses, operation), f"a token did {operation}"
 
 
-def ask_as_viewer(stack: Stack, admin: ApiClient, folder: Path, every: set[str]) -> None:
-    headers = of_page(ApiClient(stack, "viewer"))
-    answers = fuzz(stack.origin, headers, folder, SEED, SECONDS // 3, "--phases", "fuzzing,stateful")
-    assert operations_of(answers) == every
-    for operation in every - FOR_VIEWERS:
-        assert operation.startswith("GET ") or not done(answers, operation), f"a viewer did {operation}"
+def fuzz_as_viewer(stack: Stack, admin: ApiClient, work_dir: Path, all_operations: set[str]) -> None:
+    headers = get_browser_headers(ApiClient(stack, "viewer"))
+    responses = fuzz(stack.origin, headers, work_dir, SEED, DURATION_SECONDS // 3, "--phases", "fuzzing,stateful")
+    assert get_called_operations(responses) == all_operations
+    for operation in all_operations - VIEWER_OPERATIONS:
+        assert operation.startswith("GET ") or not count_successes(responses, operation), f"a viewer did {operation}"
 
 
-def ask_for_tokens(stack: Stack, admin: ApiClient, folder: Path, every: set[str]) -> None:
-    """As an admin's page, which alone may make them."""
-    only = ("--phases", "coverage,fuzzing", "--include-path-regex", "^/api/tokens")
-    answers = fuzz(stack.origin, of_page(admin), folder, SEED, SECONDS // 6, *only)
-    assert operations_of(answers) == {operation for operation in every if "/api/tokens" in operation}
-    assert done(answers, "POST /api/tokens") and done(answers, "GET /api/tokens")
+def fuzz_token_routes(stack: Stack, admin: ApiClient, work_dir: Path, all_operations: set[str]) -> None:
+    """Use an admin's browser session, which is required to manage tokens."""
+    options = ("--phases", "coverage,fuzzing", "--include-path-regex", "^/api/tokens")
+    responses = fuzz(stack.origin, get_browser_headers(admin), work_dir, SEED, DURATION_SECONDS // 6, *options)
+    assert get_called_operations(responses) == {operation for operation in all_operations if "/api/tokens" in operation}
+    assert count_successes(responses, "POST /api/tokens") and count_successes(responses, "GET /api/tokens")
 
 
-@pytest.mark.parametrize("ask", [ask_as_viewer, ask_as_script, ask_for_tokens])
-def test_nothing_that_is_asked_breaks_it(
-    stack: Stack, admin: ApiClient, ensemble: RunningEnsemble, tmp_path: Path, ask: Callable[..., None]
+@pytest.mark.parametrize("run_fuzzer", [fuzz_as_viewer, fuzz_with_api_token, fuzz_token_routes])
+def test_api_survives_fuzzing(
+    stack: Stack, admin: ApiClient, ensemble: RunningEnsemble, tmp_path: Path, run_fuzzer: Callable[..., None]
 ) -> None:
     web, bridge = stack.process("web").pid, stack.process("bridge").pid
-    with planted(ensemble):
-        ask(stack, admin, tmp_path / "fuzz", operations(admin))
+    with keep_fixture_znodes(ensemble):
+        run_fuzzer(stack, admin, tmp_path / "fuzz", list_operations(admin))
 
-    # And all still stands.
+    # Both processes must have survived without errors.
     for name, pid in (("web", web), ("bridge", bridge)):
         assert stack.process(name).pid == pid and stack.process(name).poll() is None, name
         assert "Traceback" not in stack.log(name), stack.log(name)[-5_000:]
-    wait_for("no job goes on", lambda: all(job["state"] != "running" for job in admin.get("/api/jobs")["jobs"]))
+    wait_for("all jobs have finished", lambda: all(job["state"] != "running" for job in admin.get("/api/jobs")["jobs"]))
     with ensemble.client() as client:
         client.sync("/")
-        wait_for("the mirror is right", lambda: admin.get("/api/subtree", path="/").get("znodes") == 1 + below(client))
+        wait_for(
+            "the mirror matches ZooKeeper",
+            lambda: admin.get("/api/subtree", path="/").get("znodes") == 1 + count_descendants(client),
+        )
 
 
-def below(client: object, top: str = "/") -> int:
-    names = client.get_children(top)  # type: ignore[attr-defined]
-    return len(names) + sum(below(client, f"{top.rstrip('/')}/{name}") for name in names)
+def count_descendants(client: object, root: str = "/") -> int:
+    names = client.get_children(root)  # type: ignore[attr-defined]
+    return len(names) + sum(count_descendants(client, f"{root.rstrip('/')}/{name}") for name in names)

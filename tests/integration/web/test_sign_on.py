@@ -1,4 +1,4 @@
-"""Single sign-on in a real web process: with a small identity provider of the test's own, and as by a proxy."""
+"""Tests for single sign-on in a real web process, with a fake OIDC provider and with an authenticating proxy."""
 
 from __future__ import annotations
 
@@ -24,15 +24,16 @@ pytestmark = [pytest.mark.timeout(90 * TIMEOUT_SCALE), pytest.mark.asyncio(loop_
 
 
 SECRET = "known to both"  # noqa: S105
-PASSWORD = encode_basic_auth("proxy", SECRET)
+PROXY_AUTHORIZATION = encode_basic_auth("proxy", SECRET)
 
 
-class Provider:
-    """Confirms without a question that everybody is the person in ``claims``. Each code works once."""
+class FakeIdentityProvider:
+    """An OIDC provider that signs everyone in with ``claims``, without a prompt. Each code works once."""
 
     def __init__(self) -> None:
         self.claims: dict[str, Any] = {}
-        self.address = self.issuer = ""
+        self.address = ""
+        self.issuer = ""
         self._codes: dict[str, dict[str, str]] = {}
 
     async def start(self) -> web.AppRunner:
@@ -48,9 +49,11 @@ class Provider:
         return runner
 
     async def _describe(self, request: web.Request) -> web.Response:
-        ends = {name: f"{self.address}/{name.split('_')[0]}" for name in ("token_endpoint", "userinfo_endpoint")}
-        about = {"issuer": self.address, "authorization_endpoint": f"{self.address}/authorize", "jwks_uri": "unused"}
-        return web.json_response({**about, **ends, "token_endpoint_auth_methods_supported": ["client_secret_post"]})
+        endpoints = {name: f"{self.address}/{name.split('_')[0]}" for name in ("token_endpoint", "userinfo_endpoint")}
+        metadata = {"issuer": self.address, "authorization_endpoint": f"{self.address}/authorize", "jwks_uri": "unused"}
+        return web.json_response(
+            {**metadata, **endpoints, "token_endpoint_auth_methods_supported": ["client_secret_post"]}
+        )
 
     async def _authorize(self, request: web.Request) -> web.Response:
         code = f"code-{len(self._codes)}"
@@ -59,12 +62,12 @@ class Provider:
 
     async def _token(self, request: web.Request) -> web.Response:
         form = await request.post()
-        asked = self._codes.pop(str(form["code"]), {})
-        proof = urlsafe_b64encode(sha256(str(form["code_verifier"]).encode()).digest()).decode().rstrip("=")
-        if proof != asked.get("code_challenge") or form["client_secret"] != SECRET:
+        authorization = self._codes.pop(str(form["code"]), {})
+        challenge = urlsafe_b64encode(sha256(str(form["code_verifier"]).encode()).digest()).decode().rstrip("=")
+        if challenge != authorization.get("code_challenge") or form["client_secret"] != SECRET:
             return web.json_response({"error": "invalid_grant"}, status=400)
         now = int(time.time())
-        claims = {**self.claims, "iss": self.issuer, "aud": asked["client_id"], "iat": now, "exp": now + 60}
+        claims = {**self.claims, "iss": self.issuer, "aud": authorization["client_id"], "iat": now, "exp": now + 60}
         token = jwt.encode(claims, "k" * 32, "HS256")
         return web.json_response({"access_token": "access", "token_type": "Bearer", "id_token": token})
 
@@ -73,8 +76,9 @@ class Provider:
 
 
 class Site:
-    def __init__(self, provider: Provider, stack: Stack) -> None:
-        self.provider, self.stack = provider, stack
+    def __init__(self, provider: FakeIdentityProvider, stack: Stack) -> None:
+        self.provider = provider
+        self.stack = stack
 
     def browser(self, address: str = "") -> ClientSession:
         return ClientSession(address or f"{self.stack.origin}/", cookie_jar=CookieJar(unsafe=True))
@@ -82,7 +86,7 @@ class Site:
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
 async def site(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Site]:
-    provider = Provider()
+    provider = FakeIdentityProvider()
     runner = await provider.start()
     secret = tmp_path_factory.mktemp("sign-on") / "secret"
     secret.write_text(f"{SECRET}\n")
@@ -107,124 +111,128 @@ async def site(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Site]:
         await runner.cleanup()
 
 
-async def role(browser: ClientSession) -> str:
+async def get_identity(browser: ClientSession) -> str:
     async with browser.get("api/me", ssl=False) as response:
-        found = await response.json()
-        return f"{found['user']} {found['role']}" if response.status == 200 else found["problem"]["code"]
+        body = await response.json()
+        return f"{body['user']} {body['role']}" if response.status == 200 else body["problem"]["code"]
 
 
-def named(name: str, groups: str) -> dict[str, str]:
-    return {"X-Forwarded-Preferred-Username": name, "X-Forwarded-Groups": groups, "Authorization": PASSWORD}
+def make_proxy_headers(name: str, groups: str) -> dict[str, str]:
+    return {"X-Forwarded-Preferred-Username": name, "X-Forwarded-Groups": groups, "Authorization": PROXY_AUTHORIZATION}
 
 
-async def text(browser: ClientSession, path: str) -> str:
+async def get_text(browser: ClientSession, path: str) -> str:
     async with browser.get(path) as response:
         return await response.text()
 
 
-async def test_people_log_in_with_their_groups(site: Site) -> None:
+async def test_oidc_sign_in_maps_groups_to_roles(site: Site) -> None:
     provider = site.provider
     provider.claims = {"sub": "1", "preferred_username": "ann", "groups": ["zk-admins"]}
     async with site.browser() as browser:
-        found = re.search('href="([^"]+)">Sign in with Example Ltd', await text(browser, "/login?next=/znodes"))
-        assert found
-        assert 'data-onward="/znodes"' in await text(browser, found[1])
-        assert await role(browser) == "ann admin"
+        link = re.search('href="([^"]+)">Sign in with Example Ltd', await get_text(browser, "/login?next=/znodes"))
+        assert link
+        assert 'data-onward="/znodes"' in await get_text(browser, link[1])
+        assert await get_identity(browser) == "ann admin"
         async with browser.get("/login/oidc", allow_redirects=False) as response:
-            (age,) = (int(one["max-age"]) for one in response.cookies.values())
-            assert age < 12 * 3600, "to begin another login does not make the session last longer"
+            (max_age,) = (int(cookie["max-age"]) for cookie in response.cookies.values())
+            assert max_age < 12 * 3600, "starting another sign-in must not extend the session"
         provider.claims["groups"] = ["staff"]
-        assert await role(browser) == "ann admin", "until the next login"
-        await text(browser, "/login/oidc")
-        assert await role(browser) == "ann viewer"
+        assert await get_identity(browser) == "ann admin", "the role only changes at the next sign-in"
+        await get_text(browser, "/login/oidc")
+        assert await get_identity(browser) == "ann viewer"
         provider.claims["groups"] = []
-        await text(browser, "/login/oidc")
-        assert "none of your groups" in await text(browser, "/")
+        await get_text(browser, "/login/oidc")
+        assert "none of your groups" in await get_text(browser, "/")
     provider.claims = {"sub": "2", "preferred_username": "ann", "groups": ["zk-admins"]}
     async with site.browser() as browser:
-        assert "already has a user with your name" in await text(browser, "/login/oidc")
-        assert await role(browser) == "not-authenticated"
-    told = site.stack.log("web")
-    assert "OIDC sign-in refused for 'ann': Zooscope already has a user with your name" in told
-    assert re.search(r"ann signed in from \S+ with OIDC. Groups from the identity provider: 'zk-admins'", told)
+        assert "already has a user with your name" in await get_text(browser, "/login/oidc")
+        assert await get_identity(browser) == "not-authenticated"
+    log = site.stack.log("web")
+    assert "OIDC sign-in refused for 'ann': Zooscope already has a user with your name" in log
+    assert re.search(r"ann signed in from \S+ with OIDC. Groups from the identity provider: 'zk-admins'", log)
 
 
-async def test_what_the_provider_did_not_confirm_is_refused_in_words(site: Site) -> None:
+async def test_unconfirmed_oidc_sign_in_is_rejected_with_reason(site: Site) -> None:
     provider = site.provider
     provider.claims = {"sub": "1", "preferred_username": "ann", "groups": ["staff"]}
     async with site.browser() as browser:
-        assert "not started in this browser" in await text(browser, "/login/oidc/callback?code=code-0&state=wrong")
+        assert "not started in this browser" in await get_text(browser, "/login/oidc/callback?code=code-0&state=wrong")
         async with browser.get("/login/oidc", allow_redirects=False) as response:
             state = re.search("state=([^&]+)", response.headers["Location"])
         assert state
-        done = f"/login/oidc/callback?state={state[1]}"
-        assert "did not confirm the sign-in" in await text(browser, f"{done}&code=expired")
-        assert "not started in this browser" in await text(browser, f"{done}&code=expired"), "a state works once"
+        callback_url = f"/login/oidc/callback?state={state[1]}"
+        assert "did not confirm the sign-in" in await get_text(browser, f"{callback_url}&code=expired")
+        assert "not started in this browser" in await get_text(browser, f"{callback_url}&code=expired"), (
+            "a state works once"
+        )
         provider.issuer = "https://evil.example"
-        assert "unexpected issuer" in await text(browser, "/login/oidc")
+        assert "unexpected issuer" in await get_text(browser, "/login/oidc")
         provider.issuer = provider.address
-        assert await role(browser) == "not-authenticated"
+        assert await get_identity(browser) == "not-authenticated"
 
 
-async def test_first_requests_that_come_at_once_make_one_user(site: Site) -> None:
-    """Each has a thread and a connection of its own."""
+async def test_concurrent_first_requests_create_one_user(site: Site) -> None:
+    """Each request has its own thread and database connection."""
     async with site.browser() as browser:
-        browser.headers.update(named("bob", "zk-admins"))
-        assert await asyncio.gather(*(role(browser) for _ in range(8))) == ["bob admin"] * 8
+        browser.headers.update(make_proxy_headers("bob", "zk-admins"))
+        assert await asyncio.gather(*(get_identity(browser) for _ in range(8))) == ["bob admin"] * 8
         async with browser.get("/api/audit?user=single sign-on") as response:
             rows = (await response.json())["entries"]
         assert sorted(row["action"] for row in rows if row["target"] == "bob") == ["user.create", "user.role"]
     site.provider.claims = {"sub": "3", "preferred_username": "bob", "groups": ["staff"]}
     async with site.browser() as browser:
-        assert "already has a user with your name" in await text(browser, "/login/oidc")
+        assert "already has a user with your name" in await get_text(browser, "/login/oidc")
         await asyncio.to_thread(site.stack.manage, "users", "password", "bob", "--remove")
-        await text(browser, "/login/oidc")
-        assert await role(browser) == "bob viewer"
+        await get_text(browser, "/login/oidc")
+        assert await get_identity(browser) == "bob viewer"
 
 
 @pytest.mark.thorough
-async def test_nobody_says_through_nginx_who_they_are(site: Site, tmp_path: Path) -> None:
-    """With the file as it is in docs/deploy, and with the lines for 'auth_request' from sso.md. Nor do people learn
-    the password of the proxy, which oauth2-proxy adds to each answer for somebody who is logged in."""
+async def test_identity_headers_cannot_be_forged_through_nginx(site: Site, tmp_path: Path) -> None:
+    """Check docs/deploy/nginx.conf as shipped, and with the ``auth_request`` lines from sso.md.
 
-    async def knows(request: web.Request) -> web.Response:
+    Users must also not see the proxy's password, which oauth2-proxy adds to its responses for signed-in users.
+    """
+
+    async def authenticate(request: web.Request) -> web.Response:
         if "known" not in request.cookies:
             return web.Response(status=401)
         headers = {"X-Auth-Request-Preferred-Username": "eve", "X-Auth-Request-Groups": request.cookies["known"]}
-        return web.Response(status=202, headers={**headers, "Authorization": PASSWORD})
+        return web.Response(status=202, headers={**headers, "Authorization": PROXY_AUTHORIZATION})
 
     app = web.Application()
-    app.router.add_get("/oauth2/{any}", knows)
+    app.router.add_get("/oauth2/{any}", authenticate)
     runner = web.AppRunner(app)
     await runner.setup()
     await web.TCPSite(runner, "127.0.0.1", 0).start()
-    headers, places = re.findall("```nginx\n(.*?)```", (ROOT / "docs/operations/sso.md").read_text(), re.DOTALL)
+    headers, locations = re.findall("```nginx\n(.*?)```", (ROOT / "docs/operations/sso.md").read_text(), re.DOTALL)
     removed = re.findall(r' +proxy_set_header \S+ "";\n', (ROOT / "docs/deploy/nginx.conf").read_text())
     changes = {
         "".join(removed): headers,
-        "    location /zooscope/": places.replace("127.0.0.1:4180", f"127.0.0.1:{runner.addresses[0][1]}")
+        "    location /zooscope/": locations.replace("127.0.0.1:4180", f"127.0.0.1:{runner.addresses[0][1]}")
         + "    location /zooscope/",
     }
     (tmp_path / "asking").mkdir()
-    shipped, asking = (
+    default_nginx, auth_nginx = (
         Nginx(tmp_path, site.stack.port),
         Nginx(tmp_path / "asking", site.stack.port, replacements=changes),
     )
     try:
-        forged = {**named("mallory", "zk-admins"), "Host": site.stack.origin.removeprefix("http://")}
+        forged = {**make_proxy_headers("mallory", "zk-admins"), "Host": site.stack.origin.removeprefix("http://")}
         for nginx, cookies, expected in (
             (None, {}, "mallory admin"),
-            (shipped, {}, "not-authenticated"),
-            (asking, {"known": "staff"}, "eve viewer"),
-            (asking, {"known": ""}, "not-permitted"),
+            (default_nginx, {}, "not-authenticated"),
+            (auth_nginx, {"known": "staff"}, "eve viewer"),
+            (auth_nginx, {"known": ""}, "not-permitted"),
         ):
             async with site.browser(
                 f"https://127.0.0.1:{nginx.prefix_stripping_port}/zooscope/" if nginx else ""
             ) as browser:
                 browser.headers.update(forged)
                 browser.cookie_jar.update_cookies(cookies)
-                assert await role(browser) == expected
-        address = f"https://127.0.0.1:{asking.prefix_stripping_port}/zooscope/"
+                assert await get_identity(browser) == expected
+        address = f"https://127.0.0.1:{auth_nginx.prefix_stripping_port}/zooscope/"
         async with (
             site.browser(address) as browser,
             browser.get("", headers=forged, ssl=False, allow_redirects=False) as response,
@@ -236,6 +244,6 @@ async def test_nobody_says_through_nginx_who_they_are(site: Site, tmp_path: Path
                 async with browser.get(path, ssl=False) as response:
                     assert response.status == status and "Authorization" not in response.headers
     finally:
-        shipped.stop()
-        asking.stop()
+        default_nginx.stop()
+        auth_nginx.stop()
         await runner.cleanup()

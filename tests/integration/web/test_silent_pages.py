@@ -1,4 +1,4 @@
-"""Pages that stop reading, on a real daphne: what they cost, that they delay nobody, and how they come back or end."""
+"""Tests for browsers that stop reading from a real daphne: memory use, isolation, recovery and disconnection."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ import pytest
 import pytest_asyncio
 
 from dashboard.live.browser_connection import MAX_UNACKED_BYTES
-from tests.benchmarks.crowd import Page as Plain
+from tests.benchmarks.crowd import Page as RawBrowser
 from tests.live.support import FakeBridge, until
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE
@@ -23,10 +23,10 @@ from tests.support.stack import LiveClient, Stack
 from tests.support.timeouts import SHORT_ACK_TIMEOUT_SECONDS
 from zkbridge.protocol.frames import Delta, Snapshot
 
-SILENT = 20
+STALLED_BROWSERS = 20
 TOPICS = ["status", "changes"]
-FILL = "x" * 10_000
-EVERY = 0.05
+PADDING = "x" * 10_000
+SEND_INTERVAL_SECONDS = 0.05
 
 
 @pytest.fixture
@@ -42,97 +42,100 @@ def stack() -> Iterator[Stack]:
 
 @pytest_asyncio.fixture
 async def bridge(stack: Stack) -> AsyncIterator[FakeBridge]:
-    """Sends each topic 20 times a second, with the moment in it."""
+    """A bridge that sends a timestamped delta for each topic 20 times per second."""
     bridge = FakeBridge(stack.directory / "bridge.sock")
     await bridge.start()
-    feeding = asyncio.create_task(feed(bridge))
+    feed_task = asyncio.create_task(feed(bridge))
     yield bridge
-    feeding.cancel()
+    feed_task.cancel()
     with contextlib.suppress(asyncio.CancelledError):
-        await feeding
+        await feed_task
     await bridge.stop()
 
 
 async def feed(bridge: FakeBridge) -> None:
-    await until("pages asked", lambda: set(TOPICS) <= set(bridge.subscribed), 30)
+    await until("the hub subscribes", lambda: set(TOPICS) <= set(bridge.subscribed), 30)
     for topic in TOPICS:
-        await bridge.send(Snapshot(topic, 1, 1, {"fill": FILL}))
+        await bridge.send(Snapshot(topic, 1, 1, {"fill": PADDING}))
     seq = 1
     while True:
         seq += 1
         for topic in TOPICS:
-            await bridge.send(Delta(topic, 1, seq, {"fill": FILL, "sent": time.monotonic()}))
-        await asyncio.sleep(EVERY)
+            await bridge.send(Delta(topic, 1, seq, {"fill": PADDING, "sent": time.monotonic()}))
+        await asyncio.sleep(SEND_INTERVAL_SECONDS)
 
 
-def ages(page: LiveClient) -> list[float]:
-    """Of the deltas, in seconds."""
+def get_delta_ages(browser: LiveClient) -> list[float]:
+    """Return the age in seconds of each delta on arrival."""
     return [
-        at - frame["patch"]["sent"]
-        for at, frame in zip(page.arrival_times, page.frames, strict=True)
+        arrival_time - frame["patch"]["sent"]
+        for arrival_time, frame in zip(browser.arrival_times, browser.frames, strict=True)
         if frame["type"] == "delta"
     ]
 
 
-def open_plain(stack: Stack) -> Plain:
-    """A page that reads no more than its first snapshots."""
-    page = Plain(stack.origin, stack.cookie, buffer=4_096)
-    page.socket.settimeout(10 * TIMEOUT_SCALE)
-    first = 0
-    while first < len(TOPICS):
-        first += sum(b'"type":"snapshot"' in payload[:30] for payload in page.read(TOPICS))
-    return page
+def open_stalled_browser(stack: Stack) -> RawBrowser:
+    """Open a connection that stops reading after its first snapshots."""
+    browser = RawBrowser(stack.origin, stack.cookie, buffer=4_096)
+    browser.socket.settimeout(10 * TIMEOUT_SCALE)
+    snapshot_count = 0
+    while snapshot_count < len(TOPICS):
+        snapshot_count += sum(b'"type":"snapshot"' in payload[:30] for payload in browser.read(TOPICS))
+    return browser
 
 
-def sockets(web: psutil.Process) -> int:
+def count_sockets(web: psutil.Process) -> int:
     return sum(connection.status == "ESTABLISHED" for connection in web.net_connections("tcp"))
 
 
 @pytest.mark.thorough
-async def test_twenty_pages_that_stop_reading(stack: Stack, bridge: FakeBridge) -> None:
+async def test_stalled_browsers_use_bounded_memory_and_delay_no_others(stack: Stack, bridge: FakeBridge) -> None:
     web = psutil.Process(stack.process("web").pid)
-    async with LiveClient(stack, *TOPICS) as reading:
-        await reading.until("it reads", lambda: len(ages(reading)) > 40)
-        lean, alone = web.memory_info().rss, sockets(web)
-        silent = [await asyncio.to_thread(open_plain, stack) for _ in range(SILENT)]
-        opened = time.monotonic()
-        await asyncio.sleep(2 * MAX_UNACKED_BYTES / (len(TOPICS) * len(FILL) / EVERY))
-        each = (web.memory_info().rss - lean) / SILENT
-        assert sockets(web) == alone + SILENT
+    async with LiveClient(stack, *TOPICS) as healthy:
+        await healthy.until("deltas arrive", lambda: len(get_delta_ages(healthy)) > 40)
+        baseline_rss = web.memory_info().rss
+        baseline_sockets = count_sockets(web)
+        stalled = [await asyncio.to_thread(open_stalled_browser, stack) for _ in range(STALLED_BROWSERS)]
+        opened_at = time.monotonic()
+        await asyncio.sleep(2 * MAX_UNACKED_BYTES / (len(TOPICS) * len(PADDING) / SEND_INTERVAL_SECONDS))
+        bytes_per_browser = (web.memory_info().rss - baseline_rss) / STALLED_BROWSERS
+        assert count_sockets(web) == baseline_sockets + STALLED_BROWSERS
 
-        back = silent.pop()
-        frames = await asyncio.to_thread(come_back, back)
-        await reading.until("the others are closed", lambda: sockets(web) == alone + 1, 30)
-        assert time.monotonic() - opened >= SHORT_ACK_TIMEOUT_SECONDS
-        back.socket.close()
-        latency_targets.assert_within("a frame's age beside twenty pages that do not read", max(ages(reading)), 1.0)
-        seqs = [frame["seq"] for frame in reading.frames_of_type("delta") if frame["topic"] == "status"]
+        resumed = stalled.pop()
+        frames = await asyncio.to_thread(resume_reading, resumed)
+        await healthy.until("the others are closed", lambda: count_sockets(web) == baseline_sockets + 1, 30)
+        assert time.monotonic() - opened_at >= SHORT_ACK_TIMEOUT_SECONDS
+        resumed.socket.close()
+        latency_targets.assert_within("frame age with 20 stalled browsers", max(get_delta_ages(healthy)), 1.0)
+        seqs = [frame["seq"] for frame in healthy.frames_of_type("delta") if frame["topic"] == "status"]
         assert seqs == list(range(seqs[0], seqs[0] + len(seqs)))
-    for page in silent:
-        page.socket.close()
-    in_kernel = len(msgspec.json.encode(frames[: kinds(frames).index("snapshot")]))
-    assert each + in_kernel <= 1e6, f"a page that does not read costs {each:.0f} bytes here and {in_kernel} on the way"
+    for browser in stalled:
+        browser.socket.close()
+    buffered_bytes = len(msgspec.json.encode(frames[: get_frame_types(frames).index("snapshot")]))
+    assert bytes_per_browser + buffered_bytes <= 1e6, f"{bytes_per_browser:.0f} bytes held, {buffered_bytes} in transit"
     for topic in TOPICS:
-        mine = [frame for frame in frames if frame.get("topic") == topic]
-        fresh = kinds(mine).index("snapshot")
-        assert kinds(mine).count("snapshot") == 1 and 0 < fresh < len(mine) - 1
-        before, after = ([frame["seq"] for frame in some] for some in (mine[:fresh], mine[fresh:]))
+        topic_frames = [frame for frame in frames if frame.get("topic") == topic]
+        snapshot_index = get_frame_types(topic_frames).index("snapshot")
+        assert get_frame_types(topic_frames).count("snapshot") == 1 and 0 < snapshot_index < len(topic_frames) - 1
+        before, after = (
+            [frame["seq"] for frame in part] for part in (topic_frames[:snapshot_index], topic_frames[snapshot_index:])
+        )
         assert before == list(range(before[0], before[0] + len(before)))
         assert after == list(range(after[0], after[0] + len(after))) and after[0] > before[-1] + 1
 
 
-def come_back(page: Plain) -> list[dict[str, Any]]:
-    """Read what had been waiting, acknowledge as a page does, and go on until deltas follow a snapshot."""
+def resume_reading(browser: RawBrowser) -> list[dict[str, Any]]:
+    """Read and acknowledge the backlog, until each topic has a new snapshot followed by deltas."""
     frames: list[dict[str, Any]] = []
     deadline = time.monotonic() + 10 * TIMEOUT_SCALE
-    page.socket.settimeout(1 * TIMEOUT_SCALE)
-    while kinds(frames).count("snapshot") < len(TOPICS) or kinds(frames)[-8:] != ["delta"] * 8:
-        assert time.monotonic() < deadline, kinds(frames)
+    browser.socket.settimeout(1 * TIMEOUT_SCALE)
+    while get_frame_types(frames).count("snapshot") < len(TOPICS) or get_frame_types(frames)[-8:] != ["delta"] * 8:
+        assert time.monotonic() < deadline, get_frame_types(frames)
         with contextlib.suppress(socket.timeout):
-            frames += [msgspec.json.decode(payload) for payload in page.read(TOPICS)]
-        page.acknowledge(time.monotonic())
+            frames += [msgspec.json.decode(payload) for payload in browser.read(TOPICS)]
+        browser.acknowledge(time.monotonic())
     return frames
 
 
-def kinds(frames: list[dict[str, Any]]) -> list[str]:
+def get_frame_types(frames: list[dict[str, Any]]) -> list[str]:
     return [frame["type"] for frame in frames if "topic" in frame]

@@ -1,4 +1,4 @@
-"""From a change in ZooKeeper to a page's WebSocket, through real processes, and what a page learns when one fails."""
+"""End-to-end tests of the path from a ZooKeeper change to a browser's WebSocket, including process failures."""
 
 from __future__ import annotations
 
@@ -21,139 +21,148 @@ from tests.support.stack import ROOT, LiveClient, Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
-CHILDREN = "children?path=%2F"
+ROOT_CHILDREN = "children?path=%2F"
 
 
 @pytest.fixture(scope="module")
 def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
-    """For all tests of this file. What one ends, it starts again."""
+    """A stack shared by this module. A test that stops a process must restart it."""
     with Stack(shared_ensemble.hosts) as stack:
         yield stack
 
 
-async def live(page: LiveClient) -> None:
-    await page.until("the bridge is live", lambda: page.values.get("status", {}).get("state") == "live", 40)
+async def wait_until_live(browser: LiveClient) -> None:
+    await browser.until("the bridge is live", lambda: browser.values.get("status", {}).get("state") == "live", 40)
 
 
-async def test_changes_are_pushed_and_frames_alone_rebuild_the_tree(stack: Stack, ensemble: RunningEnsemble) -> None:
-    async with LiveClient(stack, "status", CHILDREN, "znode?path=%2Fa") as page:
-        await live(page)
-        await page.until("the tree", lambda: CHILDREN in page.values)
+async def test_changes_are_pushed_to_browser(stack: Stack, ensemble: RunningEnsemble) -> None:
+    async with LiveClient(stack, "status", ROOT_CHILDREN, "znode?path=%2Fa") as browser:
+        await wait_until_live(browser)
+        await browser.until("the tree arrives", lambda: ROOT_CHILDREN in browser.values)
         with ensemble.client() as client:
             await asyncio.to_thread(client.create, "/a", b"x" * 5_000)
-            await page.until("it is there", lambda: page.values[CHILDREN]["order"] == ["a", "zookeeper"])
-            await page.until(
-                "all of its data",
-                lambda: base64.b64decode(page.values["znode?path=%2Fa"].get("data", "")) == b"x" * 5_000,
+            await browser.until(
+                "the znode appears", lambda: browser.values[ROOT_CHILDREN]["order"] == ["a", "zookeeper"]
+            )
+            await browser.until(
+                "the full data arrives",
+                lambda: base64.b64decode(browser.values["znode?path=%2Fa"].get("data", "")) == b"x" * 5_000,
             )
             await asyncio.to_thread(client.set, "/a", b"y" * 6_000)
-            await page.until(
-                "its new data", lambda: base64.b64decode(page.values["znode?path=%2Fa"].get("data", "")) == b"y" * 6_000
+            await browser.until(
+                "the new data arrives",
+                lambda: base64.b64decode(browser.values["znode?path=%2Fa"].get("data", "")) == b"y" * 6_000,
             )
             await asyncio.to_thread(client.delete, "/a")
-            await page.until("it is gone", lambda: page.values[CHILDREN]["order"] == ["zookeeper"])
-            await page.until("its topic says so", lambda: not page.values["znode?path=%2Fa"]["exists"])
+            await browser.until("the znode disappears", lambda: browser.values[ROOT_CHILDREN]["order"] == ["zookeeper"])
+            await browser.until(
+                "the znode topic reports the deletion", lambda: not browser.values["znode?path=%2Fa"]["exists"]
+            )
 
 
 @pytest.mark.thorough
-async def test_the_time_from_commit_to_page(stack: Stack, ensemble: RunningEnsemble) -> None:
-    async with LiveClient(stack, "status", CHILDREN) as page:
-        await live(page)
-        await page.until("the tree", lambda: CHILDREN in page.values)
-        took = []
+async def test_commit_to_browser_latency(stack: Stack, ensemble: RunningEnsemble) -> None:
+    async with LiveClient(stack, "status", ROOT_CHILDREN) as browser:
+        await wait_until_live(browser)
+        await browser.until("the tree arrives", lambda: ROOT_CHILDREN in browser.values)
+        latencies_ms = []
         with ensemble.client() as client:
             for n in range(60):
                 await asyncio.to_thread(client.create, f"/n{n:03}", b"")
                 committed = time.monotonic()
                 name = f"n{n:03}"
-                await page.until("it is on the page", lambda name=name: name in page.values[CHILDREN]["rows"])
-                at = next(
-                    at
-                    for at, frame in zip(page.arrival_times, page.frames, strict=True)
+                await browser.until(
+                    "the znode appears", lambda name=name: name in browser.values[ROOT_CHILDREN]["rows"]
+                )
+                arrival_time = next(
+                    arrival_time
+                    for arrival_time, frame in zip(browser.arrival_times, browser.frames, strict=True)
                     if name in (frame.get("patch") or {}).get("rows", {})
                 )
-                took.append(max(0.0, at - committed) * 1000)
+                latencies_ms.append(max(0.0, arrival_time - committed) * 1000)
                 await asyncio.sleep(0.06)
-        took.sort()
-        latency_targets.assert_within("commit to frame, median", statistics.median(took) / 1000, 0.01)
-        latency_targets.assert_within("commit to frame, 98 of 100", took[int(len(took) * 0.98)] / 1000, 0.05)
+        latencies_ms.sort()
+        latency_targets.assert_within("commit to frame, median", statistics.median(latencies_ms) / 1000, 0.01)
+        latency_targets.assert_within("commit to frame, p98", latencies_ms[int(len(latencies_ms) * 0.98)] / 1000, 0.05)
 
 
-async def test_a_killed_bridge_is_told_and_snapshots_come_again(stack: Stack, ensemble: RunningEnsemble) -> None:
-    async with LiveClient(stack, "status", CHILDREN) as page:
-        await live(page)
-        run = page.frames_of_type("hello")[-1]["run"]
-        await page.until("the tree", lambda: CHILDREN in page.values)
+async def test_bridge_crash_is_reported_and_snapshots_resume(stack: Stack, ensemble: RunningEnsemble) -> None:
+    async with LiveClient(stack, "status", ROOT_CHILDREN) as browser:
+        await wait_until_live(browser)
+        run = browser.frames_of_type("hello")[-1]["run"]
+        await browser.until("the tree arrives", lambda: ROOT_CHILDREN in browser.values)
         stack.process("bridge").kill()
-        await page.until("told", lambda: page.bridge_state() == "down", 2)
+        await browser.until("the browser is notified", lambda: browser.bridge_state() == "down", 2)
         with ensemble.client() as client:
             await asyncio.to_thread(client.create, "/meanwhile", b"")
-        before = len(page.frames_of_type("snapshot"))
+        before = len(browser.frames_of_type("snapshot"))
         stack.launch_bridge()
-        await page.until("what happened meanwhile", lambda: "meanwhile" in page.values[CHILDREN]["order"])
-        await live(page)
-        assert page.bridge_state() == "up" and len(page.frames_of_type("snapshot")) > before
-        assert page.frames_of_type("hello")[-1]["run"] not in (run, "")
+        await browser.until("the missed change arrives", lambda: "meanwhile" in browser.values[ROOT_CHILDREN]["order"])
+        await wait_until_live(browser)
+        assert browser.bridge_state() == "up" and len(browser.frames_of_type("snapshot")) > before
+        assert browser.frames_of_type("hello")[-1]["run"] not in (run, "")
 
 
-async def test_a_stopped_bridge_is_silent_within_five_seconds(stack: Stack) -> None:
-    async with LiveClient(stack, "status") as page:
-        await live(page)
+async def test_paused_bridge_is_unresponsive_within_five_seconds(stack: Stack) -> None:
+    async with LiveClient(stack, "status") as browser:
+        await wait_until_live(browser)
         stack.process("bridge").send_signal(signal.SIGSTOP)
-        began = time.monotonic()
-        await page.until("told", lambda: page.bridge_state() == "unresponsive", 5)
-        latency_targets.assert_within("SIGSTOP of the bridge, until pages are told", time.monotonic() - began, 5.0)
+        start_time = time.monotonic()
+        await browser.until("the browser is notified", lambda: browser.bridge_state() == "unresponsive", 5)
+        latency_targets.assert_within("SIGSTOP to browser notification", time.monotonic() - start_time, 5.0)
         stack.process("bridge").send_signal(signal.SIGCONT)
-        await page.until("up again", lambda: page.bridge_state() == "up", 5)
+        await browser.until("the bridge is up again", lambda: browser.bridge_state() == "up", 5)
 
 
-async def test_a_killed_web_process_lets_pages_come_back(stack: Stack) -> None:
-    pages = [LiveClient(stack, "status", CHILDREN) for _ in range(20)]
-    for page in pages:
-        await page.__aenter__()
-    for page in pages:
-        await live(page)
+async def test_browsers_reconnect_after_web_process_crash(stack: Stack) -> None:
+    browsers = [LiveClient(stack, "status", ROOT_CHILDREN) for _ in range(20)]
+    for browser in browsers:
+        await browser.__aenter__()
+    for browser in browsers:
+        await wait_until_live(browser)
     stack.process("web").kill()
-    for page in pages:
-        await page.until("its socket broke", lambda page=page: page.close_code is not None, 5)
-        await page.__aexit__()
+    for browser in browsers:
+        await browser.until("the WebSocket is closed", lambda browser=browser: browser.close_code is not None, 5)
+        await browser.__aexit__()
     stack.launch_web()
     await asyncio.to_thread(wait_for, "the web process answers", stack.is_responding)
-    for again in [LiveClient(stack, "status", CHILDREN) for _ in range(20)]:
-        async with again:
-            await live(again)
-            await again.until("the tree", lambda again=again: CHILDREN in again.values)
+    for reconnected in [LiveClient(stack, "status", ROOT_CHILDREN) for _ in range(20)]:
+        async with reconnected:
+            await wait_until_live(reconnected)
+            await reconnected.until(
+                "the tree arrives", lambda reconnected=reconnected: ROOT_CHILDREN in reconnected.values
+            )
 
 
 @pytest.mark.thorough
-async def test_pages_that_come_before_the_bridge(stack: Stack) -> None:
+async def test_browser_can_connect_before_bridge_starts(stack: Stack) -> None:
     for name in ("bridge", "web"):
         stack.process(name).kill()
         stack.process(name).wait()
     stack.launch_web()
     await asyncio.to_thread(wait_for, "the web process answers", stack.is_responding)
-    async with LiveClient(stack, "status") as page:
-        await page.until("told", lambda: page.bridge_state() == "down", 5)
+    async with LiveClient(stack, "status") as browser:
+        await browser.until("the browser is notified", lambda: browser.bridge_state() == "down", 5)
         stack.launch_bridge()
-        await live(page)
+        await wait_until_live(browser)
 
 
 @pytest.mark.thorough
-def test_sigterm_ends_a_bridge_within_a_second_and_its_session_with_it(stack: Stack, ensemble: RunningEnsemble) -> None:
+def test_bridge_exits_promptly_on_signal(stack: Stack, ensemble: RunningEnsemble) -> None:
     wait_for("the bridge is live", lambda: "live on" in stack.log("bridge"))
     bridge = stack.process("bridge")
-    for number in (signal.SIGTERM, signal.SIGINT):
-        began = time.monotonic()
-        bridge.send_signal(number)
+    for signal_number in (signal.SIGTERM, signal.SIGINT):
+        start_time = time.monotonic()
+        bridge.send_signal(signal_number)
         assert bridge.wait(10) == 0
-        latency_targets.assert_within("SIGTERM or SIGINT, until the bridge has ended", time.monotonic() - began, 1.5)
+        latency_targets.assert_within("signal to bridge exit", time.monotonic() - start_time, 1.5)
         assert not (stack.directory / "bridge.sock").exists()
         before = stack.log("bridge").count("live on")
         bridge = stack.launch_bridge()
-        wait_for("it is live again", lambda before=before: stack.log("bridge").count("live on") > before)  # type: ignore[misc]
+        wait_for("the bridge is live again", lambda before=before: stack.log("bridge").count("live on") > before)  # type: ignore[misc]
 
 
-def test_the_client_in_the_document(stack: Stack) -> None:
+def test_documented_example_client_works(stack: Stack) -> None:
     document = (ROOT / "docs/reference/protocol.md").read_text()
     client = stack.directory / "client.py"
     client.write_text(re.search(r"```python\n(.*?)```", document, re.DOTALL).group(1))  # type: ignore[union-attr]
@@ -169,7 +178,7 @@ def test_the_client_in_the_document(stack: Stack) -> None:
         process.wait()
 
 
-def test_a_second_bridge_on_the_same_socket_is_refused_in_words(stack: Stack) -> None:
+def test_second_bridge_on_same_socket_exits_with_error(stack: Stack) -> None:
     wait_for("the bridge listens", lambda: (stack.directory / "bridge.sock").exists())
     first = stack.process("bridge")
     second = stack.launch_bridge()
