@@ -85,12 +85,17 @@ def test_missing_driver_error_names_the_extra(monkeypatch: pytest.MonkeyPatch) -
 @pytest.mark.skipif("DATABASE_URL" in os.environ, reason="these tests run on a database that was named")
 def test_commands_and_database_specific_tests_pass_on_postgresql(tmp_path: Path) -> None:
     """Run only the tests that depend on locking or triggers. `make test-postgres` runs all of tests/web."""
-    names = (
-        "gets_in or works_once or applied_once or no_row or rows_are_not_changed or counted_and_forgotten or "
-        "does_not_name_it or raises_the_revision"
+    keywords = (
+        "login_link",
+        "applied_once",
+        "action_is_not_run_if_audit_write_fails",
+        "entries_are_immutable",
+        "expired_buckets",
+        "mention_hidden_paths",
+        "increments_revision",
     )
-    files = ("joining", "actions", "hidden", "lasting")
-    pytest_arguments = (*(f"tests/web/test_{name}.py" for name in files), "-k", names)
+    files = ("access_links", "actions", "hidden", "login", "reauthorization")
+    pytest_arguments = (*(f"tests/web/test_{name}.py" for name in files), "-k", " or ".join(keywords))
     with postgres.run_postgres() as database:
         environment = os.environ | database | {"ZOOSCOPE_STATE_DIR": str(tmp_path)}
 
