@@ -1,4 +1,4 @@
-// Curator's two caches of a whole tree: prints when it began, when it says that it is initialized, and what it holds.
+// Loads a tree into one of the two Curator caches, and prints the timing and the znode count as JSON.
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.apache.curator.framework.CuratorFramework;
@@ -12,27 +12,27 @@ import org.apache.curator.retry.RetryOneTime;
 public class Curator {
   public static void main(String[] arguments) throws Exception {
     String kind = arguments[0];
-    long patience = Long.parseLong(arguments[2]);
+    long timeoutSeconds = Long.parseLong(arguments[2]);
     CuratorFramework client = CuratorFrameworkFactory.newClient(arguments[1], new RetryOneTime(100));
     client.start();
     client.blockUntilConnected();
-    CountDownLatch whole = new CountDownLatch(1);
-    long began = System.nanoTime();
+    CountDownLatch initialized = new CountDownLatch(1);
+    long start = System.nanoTime();
     CuratorCache cache = null;
     if (kind.equals("TreeCache")) {
       TreeCache tree = TreeCache.newBuilder(client, "/forest").build();
       tree.getListenable().addListener((framework, event) -> {
-        if (event.getType() == TreeCacheEvent.Type.INITIALIZED) whole.countDown();
+        if (event.getType() == TreeCacheEvent.Type.INITIALIZED) initialized.countDown();
       });
       tree.start();
     } else {
       cache = CuratorCache.build(client, "/forest");
-      cache.listenable().addListener(CuratorCacheListener.builder().forInitialized(whole::countDown).build());
+      cache.listenable().addListener(CuratorCacheListener.builder().forInitialized(initialized::countDown).build());
       cache.start();
     }
-    boolean done = whole.await(patience, TimeUnit.SECONDS);
-    long ended = System.nanoTime();
-    System.out.println("{\"began\": " + began / 1e9 + ", \"ended\": " + ended / 1e9 + ", \"whole\": " + done
+    boolean done = initialized.await(timeoutSeconds, TimeUnit.SECONDS);
+    long end = System.nanoTime();
+    System.out.println("{\"start\": " + start / 1e9 + ", \"end\": " + end / 1e9 + ", \"is_complete\": " + done
         + (cache == null ? "" : ", \"znodes\": " + cache.size()) + "}");
     System.exit(0);
   }

@@ -1,4 +1,8 @@
-"""What is said of speed, measured. Parts of it run in the web process's own code, which needs Django's settings."""
+"""Benchmarks for the performance figures in the documentation.
+
+`__main__` lists the parts, `runner` runs them, and `metrics` summarizes the results. Some parts import code of the web
+process, so this package sets up Django.
+"""
 
 import os
 

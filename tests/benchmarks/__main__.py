@@ -1,4 +1,7 @@
-"""``make bench``: every figure, as a table and as JSON under results/. RUNS=5 for more rounds; names run some parts."""
+"""Run the benchmarks, print a table and write the results to results/ as JSON.
+
+Arguments select the parts whose names contain them. The RUNS environment variable sets the number of rounds.
+"""
 
 from __future__ import annotations
 
@@ -32,36 +35,36 @@ from tests.benchmarks import (
 from tests.benchmarks.running import Part, main
 
 PARTS: dict[str, Part] = {
-    "cold read of 100,000 znodes": coldread.rounds,
-    "cold read of large znodes": coldread.rounds_of_large,
-    "a million znodes": million.rounds,
-    "behind a bulk load": catchingup.rounds,
-    "what it costs the ensemble": costs.rounds,
-    "every transaction from the leader": learning.rounds,
-    "wide parents in the bridge": wide.rounds,
-    "wide parents on the page": scrolling.rounds,
-    "search of a million znodes": search.rounds,
-    "from a commit to a page": latency.rounds,
-    "200 viewers": viewers.rounds,
-    "1,000 viewers": viewers.thousand,
+    "initial load of 100,000 znodes": coldread.run_rounds,
+    "initial load of large znodes": coldread.run_large_znode_rounds,
+    "a million znodes": million.run_rounds,
+    "bulk load": catchingup.run_rounds,
+    "ensemble overhead": costs.run_rounds,
+    "transaction stream": learning.run_rounds,
+    "wide parent in the bridge": wide.run_rounds,
+    "scrolling in the browser": scrolling.run_rounds,
+    "search of a million znodes": search.run_rounds,
+    "commit latency": latency.run_rounds,
+    "200 viewers": viewers.run_rounds,
+    "1,000 viewers": viewers.run_thousand_client_rounds,
     **capacity.PARTS,
     **opening.PARTS,
     **greed.PARTS,
-    "many web processes": publishing.rounds,
-    "viewers that stop reading": silence.rounds,
-    "subtrees of 50,000 znodes": subtrees.rounds,
-    "history of changes": history.rounds,
-    "starting and failing over": page.rounds,
-    "a bridge that is killed": standby.rounds,
-    "at rest": idle.rounds,
-    "crowded lab": idle.crowded,
-    "through the lab's relay": relay.rounds,
-    "tasks of the workload": workload.rounds,
-    "a class of 300 phones": phones.rounds,
+    "Redis fan-out": publishing.run_rounds,
+    "stalled clients": silence.run_rounds,
+    "subtrees of 50,000 znodes": subtrees.run_rounds,
+    "change history": history.run_rounds,
+    "startup and leader failover": page.run_rounds,
+    "standby bridge failover": standby.run_rounds,
+    "idle demo": idle.run_rounds,
+    "idle lab at maximum size": idle.run_largest_lab_rounds,
+    "lab relay": relay.run_rounds,
+    "workload throughput": workload.run_rounds,
+    "classroom of 300 participants": phones.run_rounds,
 }
 
-wanted = sys.argv[1:]
-unknown = [word for word in wanted if not any(word in name for name in PARTS)]
-if unknown:
-    raise SystemExit(f"No part of the benchmark has {unknown[0]!r} in its name. There are: {', '.join(PARTS)}.")
-main({name: part for name, part in PARTS.items() if not wanted or any(word in name for word in wanted)})
+filters = sys.argv[1:]
+for text in filters:
+    if not any(text in name for name in PARTS):
+        raise SystemExit(f"No benchmark name contains {text!r}. The names are: {'; '.join(PARTS)}.")
+main({name: part for name, part in PARTS.items() if not filters or any(text in name for text in filters)})

@@ -1,6 +1,7 @@
-"""How long the bridge is behind a bulk load, and what it says meanwhile, beside a bare MultiRead of the same tree.
+"""Measure how far the bridge lags behind a bulk load, and whether it reports that it is live meanwhile.
 
-A real bridge process, three servers. All moments are on the machine's monotonic clock.
+This uses a real bridge process and three servers. The baseline is a bare MultiRead loop over the same tree. All
+timestamps come from the monotonic clock.
 """
 
 from __future__ import annotations
@@ -17,105 +18,101 @@ from pathlib import Path
 import msgspec
 from kazoo.client import KazooClient
 
-from tests.benchmarks.coldread import ROOT, read, reader
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.forest import fell, forest, plant
-from tests.benchmarks.running import Rounds, main
-from tests.benchmarks.servers import servers
+from tests.benchmarks.coldread import ROOT, make_reader_command, run_reader
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.forest import create_znodes, delete_subtree, generate_tree
+from tests.benchmarks.running import Rounds
+from tests.benchmarks.servers import temporary_ensemble
 from zkbridge.launcher.readiness import follow_status
 from zkbridge.protocol.status import Status
 
-BEFORE = 80_000
-"""Znodes that are there already."""
+INITIAL_ZNODE_COUNT = 80_000
 
-LOAD = [(path.replace("/forest", "/load", 1), data) for path, data in forest(170_000)]
-"""Znodes that are created at once."""
+BULK_ZNODES = [(path.replace("/forest", "/load", 1), data) for path, data in generate_tree(170_000)]
 
-PORTION = 2_000
-"""Creates whose acknowledgement is noted as one."""
+# Progress is recorded once per batch.
+BATCH_SIZE = 2_000
 
-PATIENCE = 180.0
-"""Seconds until the bridge is given up."""
+TIMEOUT_SECONDS = 180.0
 
 
-class Told(msgspec.Struct, frozen=True):
-    """What pages were told, from ``at`` on."""
+class StatusSample(msgspec.Struct, frozen=True):
+    """A status that the bridge published."""
 
-    at: float
+    timestamp: float
     status: Status
 
 
-class Acknowledged(msgspec.Struct, frozen=True):
-    """So many znodes were there at ``at``, as far as clients knew."""
+class WriteProgress(msgspec.Struct, frozen=True):
+    """The number of znodes whose creation had been acknowledged at ``timestamp``."""
 
-    at: float
+    timestamp: float
     znodes: int
 
 
-def load(client: KazooClient, before: int) -> list[Acknowledged]:
-    acknowledged, rest = [Acknowledged(time.monotonic(), before)], iter(LOAD)
-    while portion := list(islice(rest, PORTION)):
-        total = acknowledged[-1].znodes + plant(client, portion)
-        acknowledged.append(Acknowledged(time.monotonic(), total))
-    return acknowledged
+def create_bulk_znodes(client: KazooClient, initial_count: int) -> list[WriteProgress]:
+    progress = [WriteProgress(time.monotonic(), initial_count)]
+    remaining = iter(BULK_ZNODES)
+    while batch := list(islice(remaining, BATCH_SIZE)):
+        total = progress[-1].znodes + create_znodes(client, batch)
+        progress.append(WriteProgress(time.monotonic(), total))
+    return progress
 
 
-async def until_live(znodes: int, news: AsyncIterator[Status]) -> list[Told]:
-    """What is told until the bridge says that it is live with so many znodes."""
-    told = list[Told]()
-    async with asyncio.timeout(PATIENCE):
-        async for status in news:
-            told.append(Told(time.monotonic(), status))
+async def collect_until_live(znodes: int, statuses: AsyncIterator[Status]) -> list[StatusSample]:
+    """Collect statuses until the bridge is live with at least ``znodes`` znodes."""
+    samples = list[StatusSample]()
+    async with asyncio.timeout(TIMEOUT_SECONDS):
+        async for status in statuses:
+            samples.append(StatusSample(time.monotonic(), status))
             if status.state == "live" and status.znodes >= znodes:
                 break
-    return told
+    return samples
 
 
-async def follow(socket: Path, client: KazooClient) -> tuple[list[Told], list[Acknowledged]]:
-    news = follow_status(str(socket))
-    before = (await until_live(BEFORE, news))[-1].status.znodes
-    loading = asyncio.create_task(asyncio.to_thread(load, client, before))
-    return await until_live(before + len(LOAD), news), await loading
+async def observe_bulk_load(socket: Path, client: KazooClient) -> tuple[list[StatusSample], list[WriteProgress]]:
+    statuses = follow_status(str(socket))
+    initial_count = (await collect_until_live(INITIAL_ZNODE_COUNT, statuses))[-1].status.znodes
+    load_task = asyncio.create_task(asyncio.to_thread(create_bulk_znodes, client, initial_count))
+    return await collect_until_live(initial_count + len(BULK_ZNODES), statuses), await load_task
 
 
-def untrue(told: list[Told], acknowledged: list[Acknowledged]) -> float:
-    """The longest that something acknowledged was missing while pages were told 'live', in seconds."""
+def compute_max_staleness(samples: list[StatusSample], progress: list[WriteProgress]) -> float:
+    """Return the longest time in seconds that an acknowledged znode was missing while the status was 'live'."""
     worst = 0.0
-    for one, following in zip(told, told[1:], strict=False):
-        if one.status.state == "live":
-            missing = (each.at for each in acknowledged if each.znodes > one.status.znodes)
-            worst = max(worst, following.at - next(missing, following.at))
+    for sample, next_sample in zip(samples, samples[1:], strict=False):
+        if sample.status.state == "live":
+            missing_times = (step.timestamp for step in progress if step.znodes > sample.status.znodes)
+            worst = max(worst, next_sample.timestamp - next(missing_times, next_sample.timestamp))
     return worst
 
 
-def figures(hosts: str, client: KazooClient) -> list[Figure]:
-    with tempfile.TemporaryDirectory(prefix="zs") as folder:
-        socket = Path(folder) / "socket"
+def measure_round(hosts: str, client: KazooClient) -> list[Metric]:
+    with tempfile.TemporaryDirectory(prefix="zs") as directory:
+        socket = Path(directory) / "socket"
         command = [sys.executable, "manage.py", "bridge", "--zookeeper", hosts, "--socket", str(socket)]
         bridge = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
-            told, acknowledged = asyncio.run(follow(socket, client))
+            samples, progress = asyncio.run(observe_bulk_load(socket, client))
         finally:
             bridge.terminate()
             bridge.wait()
-    bare = read(reader("bare", hosts)).seconds
-    fell(client, "/load")
-    began, last = acknowledged[0].at, acknowledged[-1].at
-    behind = max(0.0, told[-1].at - last)
+    baseline_seconds = run_reader(make_reader_command("bare", hosts)).seconds
+    delete_subtree(client, "/load")
+    last_write_time = progress[-1].timestamp
+    lag_seconds = max(0.0, samples[-1].timestamp - last_write_time)
     return [
-        Figure(f"{len(LOAD):,} creates at once", last - began, "s"),
-        Figure("  from the last to a whole tree", behind, "s", 5.0, bare, "bare MultiRead loop"),
-        Figure("  as many times a bare loop", behind / bare, "x", 3.0),
-        Figure("  'live' while behind, at the most", untrue(told, acknowledged), "s", 1.0),
+        Metric(f"bulk load of {len(BULK_ZNODES):,} znodes", last_write_time - progress[0].timestamp, "s"),
+        Metric(
+            "  last write until the mirror is complete", lag_seconds, "s", 5.0, baseline_seconds, "bare MultiRead loop"
+        ),
+        Metric("  relative to the bare loop", lag_seconds / baseline_seconds, "x", 3.0),
+        Metric("  longest lag while reported as live", compute_max_staleness(samples, progress), "s", 1.0),
     ]
 
 
-def rounds() -> Rounds:
-    with servers(3) as ensemble, ensemble.client(20.0) as client:
-        plant(client, forest(BEFORE))
+def run_rounds() -> Rounds:
+    with temporary_ensemble(3) as ensemble, ensemble.client(20.0) as client:
+        create_znodes(client, generate_tree(INITIAL_ZNODE_COUNT))
         while True:
-            yield figures(ensemble.hosts, client)
-
-
-if __name__ == "__main__":
-    main({"catching up": rounds})
+            yield measure_round(ensemble.hosts, client)

@@ -1,7 +1,7 @@
-"""How fast the mirror has a whole tree, beside a loop that keeps nothing and the caches of kazoo and Curator; and what
-another client of the same server sees of it.
+"""Measure how fast the mirror loads a tree, and how much this slows another client of the same server.
 
-Three servers. Every reader runs in a process of its own; they take turns, so what else the machine does meets all.
+The baselines are a bare MultiRead loop and the caches of kazoo and Curator. The ensemble has three servers. Each reader
+runs in its own process, and they alternate so that background load affects them equally.
 """
 
 from __future__ import annotations
@@ -14,133 +14,138 @@ from pathlib import Path
 import msgspec
 
 from tests.benchmarks import curator
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.forest import forest, large, plant
-from tests.benchmarks.others import Others, Slowed
-from tests.benchmarks.running import Rounds, main, say
-from tests.benchmarks.servers import servers
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.forest import create_znodes, generate_large_znodes, generate_tree
+from tests.benchmarks.others import ConcurrentReader, ReadLatency
+from tests.benchmarks.running import Rounds, report_progress
+from tests.benchmarks.servers import temporary_ensemble
 
 ROOT = Path(__file__).parents[2]
-ZNODES = 100_000
-LARGE = ((2_000, 100_000), (50, 1_000_000))
-"""Znodes, and bytes of data of each."""
+ZNODE_COUNT = 100_000
+# Pairs of znode count and data size in bytes.
+LARGE_ZNODE_SETS = ((2_000, 100_000), (50, 1_000_000))
 
-TURNS = 5
-"""Of the mirror and the bare loop, in each round."""
+# Runs of the mirror and of the bare loop per round.
+REPETITIONS = 5
 
-REST = 2.0
-"""Seconds that others are watched for while nobody else reads."""
+# How long the other client is measured without any load.
+IDLE_SECONDS = 2.0
 
 
-class Reading(msgspec.Struct, frozen=True):
-    """How a reader did. Moments are on the machine's monotonic clock."""
+class ReadResult(msgspec.Struct, frozen=True):
+    """The output of a reader process. Timestamps come from the monotonic clock."""
 
-    began: float
-    ended: float
-    resident: float = 0.0
-    whole: bool = True
-    heaviest: int = 0
-    """Bytes of the heaviest reply to a MultiRead."""
+    start: float
+    end: float
+    resident_mb: float = 0.0
+    is_complete: bool = True
+    largest_reply_bytes: int = 0
     znodes: int = 0
-    recognising: float = 0.0
-    """Seconds that it took to find the systems in what was read, and how many there are."""
-    systems: int = 0
+    detection_seconds: float = 0.0
+    application_count: int = 0
 
     @property
     def seconds(self) -> float:
-        return self.ended - self.began
+        return self.end - self.start
 
     @property
     def span(self) -> tuple[float, float]:
-        return self.began, self.ended
+        return self.start, self.end
 
 
-def reader(role: str, hosts: str) -> list[str]:
+def make_reader_command(role: str, hosts: str) -> list[str]:
     return [sys.executable, "-m", "tests.benchmarks.readers", role, hosts]
 
 
-def read(command: list[str]) -> Reading:
-    """Run a reader to its end."""
-    ran = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, check=True)
-    return msgspec.json.decode(ran.stdout.splitlines()[-1], type=Reading)
+def run_reader(command: list[str]) -> ReadResult:
+    process = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, check=True)
+    return msgspec.json.decode(process.stdout.splitlines()[-1], type=ReadResult)
 
 
-def cold(hosts: str, words: str, goal: float | None, turns: int = TURNS) -> tuple[list[Figure], float]:
-    """The mirror beside a bare loop, in turns; and the mirror's seconds in the middle one."""
-    taken = [(read(reader("bare", hosts)), read(reader("mirror", hosts))) for _ in range(turns)]
-    loop, mirror = sorted(taken, key=lambda pair: pair[1].seconds / pair[0].seconds)[turns // 2]
+def measure_initial_load(
+    hosts: str, label: str, goal: float | None, repetitions: int = REPETITIONS
+) -> tuple[list[Metric], float]:
+    """Run the bare loop and the mirror alternately. Return the median pair's metrics and its mirror duration."""
+    pairs = [
+        (run_reader(make_reader_command("bare", hosts)), run_reader(make_reader_command("mirror", hosts)))
+        for _ in range(repetitions)
+    ]
+    baseline, mirror = sorted(pairs, key=lambda pair: pair[1].seconds / pair[0].seconds)[repetitions // 2]
     return [
-        Figure(f"cold read of {words}", mirror.seconds, "s", goal, loop.seconds, "bare MultiRead loop"),
-        Figure("  as many times a bare loop", mirror.seconds / loop.seconds, "x", 1.5),
-        Figure("  the mirror's process", mirror.resident, "MB"),
-        Figure(f"  finding {mirror.systems} systems in it", mirror.recognising / mirror.seconds * 100, "%", 10.0),
+        Metric(f"initial load of {label}", mirror.seconds, "s", goal, baseline.seconds, "bare MultiRead loop"),
+        Metric("  relative to the bare loop", mirror.seconds / baseline.seconds, "x", 1.5),
+        Metric("  mirror memory", mirror.resident_mb, "MB"),
+        Metric(
+            f"  detecting {mirror.application_count} applications",
+            mirror.detection_seconds / mirror.seconds * 100,
+            "%",
+            10.0,
+        ),
     ], mirror.seconds
 
 
-def peers(hosts: str, planted: int) -> list[Figure]:
-    """All caches, while another client reads at the server that each of them reads from."""
+def compare_caches(hosts: str, znode_count: int) -> list[Metric]:
+    """Run the mirror and each cache while another client reads from the same server."""
     host = hosts.split(",")[0]
-    commands = {"kazoo's TreeCache": reader("cache", host), **curator.commands(host)}
-    with Others(host) as others:
-        rest = (time.monotonic(), time.monotonic() + REST)
-        time.sleep(REST)
-        ours = [read(reader("mirror", host)) for _ in range(TURNS)]
-        theirs = {name: read(command) for name, command in commands.items()}
-    middle = sorted(reading.seconds for reading in ours)[TURNS // 2]
-    figures = []
-    for name, reading in theirs.items():
-        words = f"  {name}, times as slow" + ("" if reading.whole else " when it was given up")
-        if 0 < reading.znodes < planted:
-            words += f" (holds only {reading.znodes:,})"
+    commands = {"kazoo's TreeCache": make_reader_command("cache", host), **curator.make_cache_commands(host)}
+    with ConcurrentReader(host) as concurrent_reader:
+        idle_span = (time.monotonic(), time.monotonic() + IDLE_SECONDS)
+        time.sleep(IDLE_SECONDS)
+        mirror_results = [run_reader(make_reader_command("mirror", host)) for _ in range(REPETITIONS)]
+        cache_results = {name: run_reader(command) for name, command in commands.items()}
+    median_seconds = sorted(result.seconds for result in mirror_results)[REPETITIONS // 2]
+    metrics = []
+    for name, result in cache_results.items():
+        label = f"  {name}, relative to the mirror" + ("" if result.is_complete else " (timed out)")
+        if 0 < result.znodes < znode_count:
+            label += f" (holds only {result.znodes:,})"
         floor = 60.0 if name.startswith("kazoo") else None
-        figures.append(Figure(words, reading.seconds / middle, "x", floor=floor))
-    return figures + disturbance(
-        others.between(rest),
-        others.between(*(one.span for one in ours)),
-        {name: others.between(reading.span) for name, reading in theirs.items()},
+        metrics.append(Metric(label, result.seconds / median_seconds, "x", floor=floor))
+    return metrics + make_interference_metrics(
+        concurrent_reader.get_latency(idle_span),
+        concurrent_reader.get_latency(*(result.span for result in mirror_results)),
+        {name: concurrent_reader.get_latency(result.span) for name, result in cache_results.items()},
     )
 
 
-def disturbance(idle: Slowed, busy: Slowed, theirs: dict[str, Slowed]) -> list[Figure]:
-    """What reads of another client took; the time that it spent in slow ones is of one whole read of the tree."""
-    figures = [
-        Figure("another client's read, p99, at rest", idle.p99, "ms"),
-        Figure("  while the mirror reads, p50", busy.p50, "ms", None, idle.p50, "at rest"),
-        Figure("  while the mirror reads, p99", busy.p99, "ms", None, idle.p99, "at rest"),
-        Figure("  its reads over 5 ms, all together", busy.slow / TURNS, "ms"),
+def make_interference_metrics(
+    idle: ReadLatency, busy: ReadLatency, cache_results: dict[str, ReadLatency]
+) -> list[Metric]:
+    """Return the other client's latency metrics. The time in slow reads is per load of the tree."""
+    metrics = [
+        Metric("another client's read, p99, idle", idle.p99, "ms"),
+        Metric("  while the mirror reads, p50", busy.p50, "ms", None, idle.p50, "idle"),
+        Metric("  while the mirror reads, p99", busy.p99, "ms", None, idle.p99, "idle"),
+        Metric("  total time in reads over 5 ms", busy.slow_total_ms / REPETITIONS, "ms"),
     ]
-    for name, slowed in theirs.items():
-        figures += [
-            Figure(f"  while {name} reads, p99", slowed.p99, "ms", None, idle.p99, "at rest"),
-            Figure(f"  its reads over 5 ms while {name} reads, all together", slowed.slow, "ms"),
+    for name, latency in cache_results.items():
+        metrics += [
+            Metric(f"  while {name} reads, p99", latency.p99, "ms", None, idle.p99, "idle"),
+            Metric(f"  total time in reads over 5 ms while {name} reads", latency.slow_total_ms, "ms"),
         ]
-    return figures
+    return metrics
 
 
-def rounds() -> Rounds:
-    if not curator.commands(""):
-        say("  Curator's caches are left out: libcurator-recipes-java or a JDK is not installed.")
-    with servers(3) as ensemble, ensemble.client(20.0) as client:
-        planted = plant(client, forest(ZNODES))
+def run_rounds() -> Rounds:
+    if not curator.make_cache_commands(""):
+        report_progress("  Curator's caches are skipped: libcurator-recipes-java or a JDK is not installed.")
+    with temporary_ensemble(3) as ensemble, ensemble.client(20.0) as client:
+        znode_count = create_znodes(client, generate_tree(ZNODE_COUNT))
         while True:
-            figures, _ = cold(ensemble.hosts, f"{planted:,} znodes", None)
-            yield figures + peers(ensemble.hosts, planted)
+            metrics, _ = measure_initial_load(ensemble.hosts, f"{znode_count:,} znodes", None)
+            yield metrics + compare_caches(ensemble.hosts, znode_count)
 
 
-def rounds_of_large() -> Rounds:
-    """Znodes with much data: replies stay near a megabyte, so the servers' heap bears them."""
-    words = " and ".join(f"{count:,} of {size // 1_000:,} KB" for count, size in LARGE)
-    with servers(3, heap=1_200) as ensemble, ensemble.client(20.0) as client:
-        for number, (count, size) in enumerate(LARGE):
-            plant(client, large(f"/large-{number}", count, size), at_once=1_000_000 // size)
+def run_large_znode_rounds() -> Rounds:
+    """Load znodes with large data. Replies must stay near one megabyte to protect the servers' heap."""
+    label = " and ".join(f"{count:,} of {size // 1_000:,} KB" for count, size in LARGE_ZNODE_SETS)
+    with temporary_ensemble(3, heap_mb=1_200) as ensemble, ensemble.client(20.0) as client:
+        for number, (count, size) in enumerate(LARGE_ZNODE_SETS):
+            create_znodes(client, generate_large_znodes(f"/large-{number}", count, size), batch_size=1_000_000 // size)
         while True:
-            mirror = read(reader("mirror", ensemble.hosts))
+            mirror = run_reader(make_reader_command("mirror", ensemble.hosts))
             yield [
-                Figure(f"cold read of {words}", mirror.seconds, "s"),
-                Figure("  the heaviest reply", mirror.heaviest / 1e6, "MB", 1.2),
-                Figure("  the mirror's process, previews kept", mirror.resident, "MB"),
+                Metric(f"initial load of {label}", mirror.seconds, "s"),
+                Metric("  largest reply", mirror.largest_reply_bytes / 1e6, "MB", 1.2),
+                Metric("  mirror memory, including previews", mirror.resident_mb, "MB"),
             ]
-
-
-if __name__ == "__main__":
-    main({"cold read of 100,000 znodes": rounds, "cold read of large znodes": rounds_of_large})

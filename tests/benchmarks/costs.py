@@ -1,4 +1,4 @@
-"""What the mirror asks of the ensemble: while nothing happens, and at 1,000 changes a second."""
+"""Measure the load that the mirror puts on the ensemble, when idle and at 1,000 changes per second."""
 
 from __future__ import annotations
 
@@ -8,60 +8,62 @@ from collections.abc import Awaitable
 
 from kazoo.client import KazooClient
 
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.forest import forest, plant
-from tests.benchmarks.running import Rounds, main
-from tests.benchmarks.servers import servers
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.forest import create_znodes, generate_tree
+from tests.benchmarks.running import Rounds
+from tests.benchmarks.servers import temporary_ensemble
 from tests.support.mirror_harness import MirrorHarness, running_mirror
 from zkbridge.mirror.mirror import MIN_BATCH_INTERVAL_SECONDS
 
-ZNODES = 10_000
-RATE = 1_000
-SECONDS = 5.0
+ZNODE_COUNT = 10_000
+CHANGES_PER_SECOND = 1_000
+DURATION_SECONDS = 5.0
 
 
-def change(client: KazooClient) -> int:
-    """Set znodes at `RATE` for `SECONDS`; returns how many."""
-    began, done, pending = time.monotonic(), 0, []
-    while (passed := time.monotonic() - began) < SECONDS:
-        while done < passed * RATE:
-            pending.append(client.set_async(f"/forest/d{done % 10:04}/n{done % 1_000:05}", b"%d" % done))
-            done += 1
+def write_changes(client: KazooClient) -> int:
+    """Write at `CHANGES_PER_SECOND` for `DURATION_SECONDS`, and return the number of writes."""
+    start = time.monotonic()
+    write_count = 0
+    pending = []
+    while (elapsed := time.monotonic() - start) < DURATION_SECONDS:
+        while write_count < elapsed * CHANGES_PER_SECOND:
+            pending.append(
+                client.set_async(f"/forest/d{write_count % 10:04}/n{write_count % 1_000:05}", b"%d" % write_count)
+            )
+            write_count += 1
         time.sleep(0.002)
     for result in pending:
         result.get(timeout=30)
-    return done
+    return write_count
 
 
-async def watch(hosts: str, client: KazooClient) -> list[Figure]:
-    async with running_mirror(hosts) as m:
-        await m.wait_until_live()
-        resting = await rates(m, asyncio.sleep(SECONDS))
-        busy = await rates(m, asyncio.to_thread(change, client))
-        watches = m.mirror.overhead.watches
+async def measure_round(hosts: str, client: KazooClient) -> list[Metric]:
+    async with running_mirror(hosts) as harness:
+        await harness.wait_until_live()
+        idle = await measure_rates(harness, asyncio.sleep(DURATION_SECONDS))
+        busy = await measure_rates(harness, asyncio.to_thread(write_changes, client))
+        watches = harness.mirror.overhead.watches
     return [
-        Figure("watches on the ensemble", watches, "", 1.0),
-        Figure("at rest, requests", resting[0], "/s", 4.0),
-        Figure("  at rest, received", resting[1] / 1000, "kB/s"),
-        Figure("at 1,000 changes a second, requests", busy[0], "/s", 1 / MIN_BATCH_INTERVAL_SECONDS + 4),
-        Figure("  at 1,000 changes a second, received", busy[1] / 1000, "kB/s"),
+        Metric("watches on the ensemble", watches, "", 1.0),
+        Metric("idle, requests", idle[0], "/s", 4.0),
+        Metric("  idle, received", idle[1] / 1000, "kB/s"),
+        Metric("at 1,000 changes/s, requests", busy[0], "/s", 1 / MIN_BATCH_INTERVAL_SECONDS + 4),
+        Metric("  at 1,000 changes/s, received", busy[1] / 1000, "kB/s"),
     ]
 
 
-async def rates(m: MirrorHarness, meanwhile: Awaitable[object]) -> tuple[float, float]:
-    """Requests and bytes a second until ``meanwhile`` is over."""
-    before, began = m.mirror.overhead, time.monotonic()
-    await meanwhile
-    after, took = m.mirror.overhead, time.monotonic() - began
-    return (after.requests - before.requests) / took, (after.received_bytes - before.received_bytes) / took
+async def measure_rates(harness: MirrorHarness, activity: Awaitable[object]) -> tuple[float, float]:
+    """Return the mirror's requests and received bytes per second while ``activity`` runs."""
+    before = harness.mirror.overhead
+    start = time.monotonic()
+    await activity
+    after = harness.mirror.overhead
+    elapsed = time.monotonic() - start
+    return (after.requests - before.requests) / elapsed, (after.received_bytes - before.received_bytes) / elapsed
 
 
-def rounds() -> Rounds:
-    with servers(3) as ensemble, ensemble.client() as client:
-        plant(client, forest(ZNODES))
+def run_rounds() -> Rounds:
+    with temporary_ensemble(3) as ensemble, ensemble.client() as client:
+        create_znodes(client, generate_tree(ZNODE_COUNT))
         while True:
-            yield asyncio.run(watch(ensemble.hosts, client))
-
-
-if __name__ == "__main__":
-    main({"what it costs the ensemble": rounds})
+            yield asyncio.run(measure_round(ensemble.hosts, client))

@@ -1,7 +1,7 @@
-"""Many pages in one process, as cheap as can be: plain sockets and epoll, so that a figure shows the server's cost.
+"""Minimal WebSocket clients on plain sockets and epoll, so that measurements reflect the server's cost.
 
-Each page keeps to the protocol: it acknowledges every 16 frames and every 500 ms. Prints 'open' with the seconds that
-opening took, then a line of JSON: per kind of moment the ages of frames in ms, and what went wrong.
+Like the browser, each client acknowledges every 16 frames and every 500 ms. As a script, this module prints 'open' with
+the seconds that connecting took, 'counting' after the warmup, and then the results as a line of JSON.
 """
 
 from __future__ import annotations
@@ -18,192 +18,229 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from urllib.parse import urlsplit
 
-RATE = 20
-FILL = "x" * 400
-"""Frames a second, and what brings them to about 500 bytes, where a crowd only looks at how late they are."""
+FRAMES_PER_SECOND = 20
+# Brings a frame to about 500 bytes.
+PADDING = "x" * 400
 
-OPENING = 25
-"""Handshakes under way at a time."""
+MAX_CONCURRENT_HANDSHAKES = 25
 
-PATIENCE = 90.0 * float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
-"""Seconds that opening all may take."""
+# The time allowed for connecting all clients.
+CONNECT_TIMEOUT_SECONDS = 90.0 * float(os.environ.get("ZOOSCOPE_TIMEOUT_SCALE", "1"))
 
-ACK_FRAMES, ACK_EVERY = 16, 0.5
-ALLOWANCE = 2.0
-"""Seconds after the opening of the last page before frames count."""
-
-
-def sent(payload: bytes) -> tuple[str, float] | None:
-    """Age of a frame that says when it was sent, on the machine's monotonic clock."""
-    at = payload.rfind(b'"sent":"')
-    return None if at < 0 else ("sent", time.monotonic() - float(payload[at + 8 : payload.index(b'"', at + 8)]))
+ACK_INTERVAL_FRAMES = 16
+ACK_INTERVAL_SECONDS = 0.5
+WARMUP_SECONDS = 2.0
 
 
-def change(payload: bytes) -> tuple[str, float] | None:
-    """Age of a frame's newest change since the bridge was told of it, or of the moment that a probe's data holds."""
+def get_send_latency(payload: bytes) -> tuple[str, float] | None:
+    """Return "sent" and the seconds since the monotonic timestamp in the frame, or None if it has none."""
+    offset = payload.rfind(b'"sent":"')
+    return (
+        None
+        if offset < 0
+        else ("sent", time.monotonic() - float(payload[offset + 8 : payload.index(b'"', offset + 8)]))
+    )
+
+
+def get_change_latency(payload: bytes) -> tuple[str, float] | None:
+    """Return the kind and the latency in seconds of a change, or None for other frames.
+
+    "received" counts from when the bridge observed the frame's newest change. "written" counts from the timestamp in
+    the probe znode.
+    """
     if b'"topic":"changes' in payload[:60]:
-        at = payload.rfind(b'"at":')
-        if at < 0:  # a snapshot of no changes
+        offset = payload.rfind(b'"at":')
+        if offset < 0:  # The snapshot is empty.
             return None
-        end = min(found for mark in b",}" if (found := payload.find(mark, at)) > 0)
-        return "received", time.time() - float(payload[at + 5 : end]) / 1000
-    at = probed(payload)
-    return ("written", time.monotonic() - float(at)) if at else None
+        end = min(position for delimiter in b",}" if (position := payload.find(delimiter, offset)) > 0)
+        return "received", time.time() - float(payload[offset + 5 : end]) / 1000
+    probe_value = get_probe_value(payload)
+    return ("written", time.monotonic() - float(probe_value)) if probe_value else None
 
 
-def probed(payload: bytes) -> str:
-    """The moment that the probe's data hold in this frame; '' for a frame of something else."""
-    at = payload.find(b'"data":"')
-    if at < 0 or b'"delta"' not in payload[:20]:
+def get_probe_value(payload: bytes) -> str:
+    """Return the timestamp that a delta sets as the probe znode's data, or '' for other frames."""
+    offset = payload.find(b'"data":"')
+    if offset < 0 or b'"delta"' not in payload[:20]:
         return ""
-    return base64.b64decode(payload[at + 8 : payload.index(b'"', at + 8)]).decode()
+    return base64.b64decode(payload[offset + 8 : payload.index(b'"', offset + 8)]).decode()
 
 
-class Page:
-    """One socket. `read` takes in what came. ``buffer``: bytes that the kernel keeps for a page that does not read.
-    ``before``: the addresses that it gets first, as a browser does."""
+class RawClient:
+    """A WebSocket client that reads only when `read` is called.
 
-    def __init__(self, origin: str, cookie: str, buffer: int = 0, before: Sequence[str] = ()) -> None:
-        where = urlsplit(origin)
+    Args:
+        receive_buffer_bytes: The size of the kernel's receive buffer, or 0 for the default.
+        preload_paths: The paths to request before the WebSocket handshake, as a browser would.
+    """
+
+    def __init__(
+        self, origin: str, cookie: str, receive_buffer_bytes: int = 0, preload_paths: Sequence[str] = ()
+    ) -> None:
+        url = urlsplit(origin)
         self.socket = socket.socket()
-        if buffer:
-            self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, buffer)
-        self.socket.connect((where.hostname, where.port))
-        self.open = self.ended = False
-        self.taken = self.acked = 0
-        self.acked_at = 0.0
-        self._rest = b""
-        usual = f"HTTP/1.1\r\nHost: {where.netloc}\r\nOrigin: {origin}\r\nCookie: {cookie}\r\n"
-        live = (
-            f"GET /live {usual}Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+        if receive_buffer_bytes:
+            self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer_bytes)
+        self.socket.connect((url.hostname, url.port))
+        self.is_open = False
+        self.is_closed = False
+        self.received_count = 0
+        self.acked_count = 0
+        self.last_ack_time = 0.0
+        self._buffer = b""
+        common_headers = f"HTTP/1.1\r\nHost: {url.netloc}\r\nOrigin: {origin}\r\nCookie: {cookie}\r\n"
+        upgrade_request = (
+            f"GET /live {common_headers}Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
             "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
         )
-        self._requests = [*(f"GET {address} {usual}\r\n" for address in before), live]
-        self._ask()
+        self._requests = [*(f"GET {path} {common_headers}\r\n" for path in preload_paths), upgrade_request]
+        self._send_next_request()
         self.socket.setblocking(False)
 
-    def _ask(self) -> None:
+    def _send_next_request(self) -> None:
         self.socket.sendall(self._requests.pop(0).encode())
 
-    def say(self, text: bytes) -> None:
-        """A text frame, masked with zeros, which leaves it as it is."""
+    def send_text(self, text: bytes) -> None:
+        """Send a text frame. The mask is zero, so the payload needs no transformation."""
         self.socket.send(struct.pack("!BBI", 0x81, 0x80 | len(text), 0) + text)
 
     def read(self, topics: list[str]) -> list[bytes]:
-        """The text frames that came."""
-        data = self._rest + self.socket.recv(1 << 18)
-        if not self.open:
-            head, found, data = data.partition(b"\r\n\r\n")
-            if not found or (self._requests and len(data) < _length(head)):
-                self._rest = head + found + data
+        """Return the text frames that have arrived. Subscribe to ``topics`` when the handshake completes."""
+        data = self._buffer + self.socket.recv(1 << 18)
+        if not self.is_open:
+            head, separator, data = data.partition(b"\r\n\r\n")
+            if not separator or (self._requests and len(data) < _parse_content_length(head)):
+                self._buffer = head + separator + data
                 return []
             if self._requests:
                 assert head.startswith(b"HTTP/1.1 200"), head
-                self._rest = b""
-                self._ask()
+                self._buffer = b""
+                self._send_next_request()
                 return []
             assert head.startswith(b"HTTP/1.1 101"), head
-            self.open = True
+            self.is_open = True
             for topic in topics:
-                self.say(json.dumps({"op": "subscribe", "topic": topic}).encode())
-        frames, at = [], 0
-        while len(data) - at >= 2:
-            opcode, size, start = data[at] & 15, data[at + 1], at + 2
+                self.send_text(json.dumps({"op": "subscribe", "topic": topic}).encode())
+        frames = []
+        offset = 0
+        while len(data) - offset >= 2:
+            opcode = data[offset] & 15
+            size = data[offset + 1]
+            start = offset + 2
             if size == 126:
-                size, start = int.from_bytes(data[at + 2 : at + 4], "big"), at + 4
+                size = int.from_bytes(data[offset + 2 : offset + 4], "big")
+                start = offset + 4
             elif size == 127:
-                size, start = int.from_bytes(data[at + 2 : at + 10], "big"), at + 10
+                size = int.from_bytes(data[offset + 2 : offset + 10], "big")
+                start = offset + 10
             if start > len(data) or start + size > len(data):
                 break
-            at = start + size
+            offset = start + size
             if opcode == 1:
-                frames.append(data[start:at])
+                frames.append(data[start:offset])
             elif opcode == 8:
-                self.ended = True
+                self.is_closed = True
             elif opcode == 9:
-                self.socket.send(struct.pack("!BBI", 0x8A, 0x80 | size, 0) + data[start:at])
-        self._rest = data[at:]
-        self.taken += len(frames)
+                self.socket.send(struct.pack("!BBI", 0x8A, 0x80 | size, 0) + data[start:offset])
+        self._buffer = data[offset:]
+        self.received_count += len(frames)
         return frames
 
     def acknowledge(self, now: float) -> None:
-        """Where one is due."""
-        if self.taken - self.acked >= ACK_FRAMES or (now - self.acked_at >= ACK_EVERY and self.taken > self.acked):
-            self.acked, self.acked_at = self.taken, now
-            self.say(b'{"op":"ack","n":%d}' % self.taken)
+        """Send an acknowledgement if one is due."""
+        if self.received_count - self.acked_count >= ACK_INTERVAL_FRAMES or (
+            now - self.last_ack_time >= ACK_INTERVAL_SECONDS and self.received_count > self.acked_count
+        ):
+            self.acked_count = self.received_count
+            self.last_ack_time = now
+            self.send_text(b'{"op":"ack","n":%d}' % self.received_count)
 
 
-def _length(head: bytes) -> int:
-    """Bytes of the body after the headers of an answer."""
+def _parse_content_length(head: bytes) -> int:
     return int(head.lower().partition(b"content-length:")[2].split()[0])
 
 
-class Crowd:
-    """Pages that follow ``topics``; ``age`` finds the age of a frame. ``before`` is as for `Page`."""
+class ClientPool:
+    """Many `RawClient` connections that subscribe to ``topics`` and record the latency of their frames."""
 
     def __init__(
-        self, age: Callable[[bytes], tuple[str, float] | None], topics: list[str], before: Sequence[str] = ()
+        self,
+        get_latency: Callable[[bytes], tuple[str, float] | None],
+        topics: list[str],
+        preload_paths: Sequence[str] = (),
     ) -> None:
-        self.ages: dict[str, list[float]] = defaultdict(list)
-        self.came: dict[str, list[float]] = defaultdict(list)
-        """When each value of the probe came, by the machine's monotonic clock."""
-        self._age = age
+        self.latencies_ms: dict[str, list[float]] = defaultdict(list)
+        # The monotonic arrival times of each probe value.
+        self.probe_arrivals: dict[str, list[float]] = defaultdict(list)
+        self._get_latency = get_latency
         self._topics = topics
-        self._before = before
+        self._preload_paths = preload_paths
         self._poll = select.epoll()
-        self._pages: dict[int, Page] = {}
-        self._following = 0
+        self._clients: dict[int, RawClient] = {}
+        self._subscribed_count = 0
 
     def open(self, origins: list[str], cookies: list[str], count: int) -> float:
-        """Open pages, `OPENING` at a time, until there are ``count``; how many seconds that took. They take turns with
-        the origins and the cookies."""
-        began = time.monotonic()
-        while sum(page.taken > 0 for page in self._pages.values()) < count:
-            waiting = sum(page.taken == 0 for page in self._pages.values())
-            for _ in range(min(OPENING - waiting, count - len(self._pages))):
-                opened = len(self._pages)
-                origin, cookie = origins[opened % len(origins)], cookies[opened % len(cookies)]
-                page = Page(origin, cookie, before=self._before)
-                self._pages[page.socket.fileno()] = page
-                self._poll.register(page.socket, select.EPOLLIN)
+        """Connect ``count`` clients, rotating through the origins and cookies, and return the seconds it took."""
+        start = time.monotonic()
+        while sum(client.received_count > 0 for client in self._clients.values()) < count:
+            pending_count = sum(client.received_count == 0 for client in self._clients.values())
+            for _ in range(min(MAX_CONCURRENT_HANDSHAKES - pending_count, count - len(self._clients))):
+                index = len(self._clients)
+                origin = origins[index % len(origins)]
+                cookie = cookies[index % len(cookies)]
+                client = RawClient(origin, cookie, preload_paths=self._preload_paths)
+                self._clients[client.socket.fileno()] = client
+                self._poll.register(client.socket, select.EPOLLIN)
             self.read(0.02)
-            assert time.monotonic() - began < PATIENCE, f"only {len(self._pages)} pages opened within {PATIENCE:g} s"
-        return time.monotonic() - began
+            assert time.monotonic() - start < CONNECT_TIMEOUT_SECONDS, (
+                f"only {len(self._clients)} clients connected within {CONNECT_TIMEOUT_SECONDS:g} s"
+            )
+        return time.monotonic() - start
 
-    def follow(self, topic: str, count: int) -> None:
-        """Let the first ``count`` pages follow this topic, of which some may do so already."""
-        for page in list(self._pages.values())[self._following : count]:
-            page.say(json.dumps({"op": "subscribe", "topic": topic}).encode())
-        self._following = count
+    def subscribe(self, topic: str, count: int) -> None:
+        """Subscribe more clients to ``topic``, up to a total of ``count``."""
+        for client in list(self._clients.values())[self._subscribed_count : count]:
+            client.send_text(json.dumps({"op": "subscribe", "topic": topic}).encode())
+        self._subscribed_count = count
 
     def read(self, seconds: float) -> None:
-        until = time.monotonic() + seconds
-        while (now := time.monotonic()) < until:
-            for handle, _ in self._poll.poll(min(0.1, until - now)):
-                page = self._pages[handle]
-                for payload in page.read(self._topics):
-                    found = self._age(payload)
-                    if found is not None:
-                        self.ages[found[0]].append(round(found[1] * 1000, 2))
-                    if found is not None and found[0] == "written":
-                        self.came[probed(payload)].append(round(time.monotonic(), 5))
-                page.acknowledge(now)
+        deadline = time.monotonic() + seconds
+        while (now := time.monotonic()) < deadline:
+            for descriptor, _ in self._poll.poll(min(0.1, deadline - now)):
+                client = self._clients[descriptor]
+                for payload in client.read(self._topics):
+                    sample = self._get_latency(payload)
+                    if sample is not None:
+                        self.latencies_ms[sample[0]].append(round(sample[1] * 1000, 2))
+                    if sample is not None and sample[0] == "written":
+                        self.probe_arrivals[get_probe_value(payload)].append(round(time.monotonic(), 5))
+                client.acknowledge(now)
 
-    def lost(self) -> int:
-        return sum(page.ended for page in self._pages.values())
+    def count_closed(self) -> int:
+        return sum(client.is_closed for client in self._clients.values())
 
 
 def main(origin: str, count: int, seconds: float, kind: str, topics: list[str], cookies: list[str]) -> None:
-    crowd = Crowd({"sent": sent, "change": change}[kind], topics)
-    print("open", crowd.open([origin], cookies, count), flush=True)
-    crowd.read(ALLOWANCE)
-    crowd.ages.clear()
-    crowd.came.clear()
+    pool = ClientPool({"sent": get_send_latency, "change": get_change_latency}[kind], topics)
+    print("open", pool.open([origin], cookies, count), flush=True)
+    pool.read(WARMUP_SECONDS)
+    pool.latencies_ms.clear()
+    pool.probe_arrivals.clear()
     print("counting", flush=True)
-    began = time.process_time()
-    crowd.read(seconds)
-    used = time.process_time() - began
-    print(json.dumps({"ages": crowd.ages, "lost": crowd.lost(), "used": used, "came": crowd.came}), flush=True)
+    start = time.process_time()
+    pool.read(seconds)
+    cpu_seconds = time.process_time() - start
+    print(
+        json.dumps(
+            {
+                "latencies_ms": pool.latencies_ms,
+                "closed_count": pool.count_closed(),
+                "client_cpu_seconds": cpu_seconds,
+                "probe_arrivals": pool.probe_arrivals,
+            }
+        ),
+        flush=True,
+    )
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Curator's two caches, where Debian's libcurator-recipes-java and a JDK are installed."""
+"""Commands that run Curator's caches. They need a JDK and Debian's libcurator-recipes-java."""
 
 from __future__ import annotations
 
@@ -7,25 +7,28 @@ from pathlib import Path
 
 from zkbridge.lab.java import find
 
-JARS = Path("/usr/share/java")
+JAR_DIRECTORY = Path("/usr/share/java")
 PROGRAM = Path(__file__).with_name("Curator.java")
-PATIENCE = 150
-"""Seconds after which a cache that is not done is given up."""
+TIMEOUT_SECONDS = 150
 
-KINDS = ("TreeCache", "CuratorCache")
+CACHE_CLASSES = ("TreeCache", "CuratorCache")
 
 
-def command(program: Path, *arguments: str) -> list[str]:
-    """How to run a Java program that uses Curator; an empty list where that is not installed."""
-    curator = [JARS / f"{name}.jar" for name in ("curator-recipes", "curator-framework", "curator-client", "guava")]
-    if not all(jar.exists() for jar in curator) or shutil.which("javac") is None:
+def make_curator_command(program: Path, *arguments: str) -> list[str]:
+    """Return the command that runs a Java program with Curator, or an empty list if it is not installed."""
+    jars = [
+        JAR_DIRECTORY / f"{name}.jar" for name in ("curator-recipes", "curator-framework", "curator-client", "guava")
+    ]
+    if not all(jar.exists() for jar in jars) or shutil.which("javac") is None:
         return []
     java = find()
-    classpath = ":".join([java.classpath, *map(str, curator)])
+    classpath = ":".join([java.classpath, *map(str, jars)])
     return [java.java, "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classpath, str(program), *arguments]
 
 
-def commands(hosts: str) -> dict[str, list[str]]:
-    """How to run each cache, by its name; none where they are not installed."""
-    found = {f"Curator's {kind}": command(PROGRAM, kind, hosts, str(PATIENCE)) for kind in KINDS}
-    return {name: words for name, words in found.items() if words}
+def make_cache_commands(hosts: str) -> dict[str, list[str]]:
+    """Return the command for each cache by name, or nothing if Curator is not installed."""
+    commands_by_name = {
+        f"Curator's {kind}": make_curator_command(PROGRAM, kind, hosts, str(TIMEOUT_SECONDS)) for kind in CACHE_CLASSES
+    }
+    return {name: command for name, command in commands_by_name.items() if command}

@@ -1,4 +1,4 @@
-"""The peer of `opening`: Channels as its manual has it. It lets in whoever may look. Run by daphne."""
+"""The baseline for `page_load`: a standard Channels consumer that accepts users with the view permission."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from django.core.asgi import get_asgi_application
 from dashboard import server
 
 os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.settings"
-get_asgi_application()  # what follows needs the settings
+get_asgi_application()  # The imports below need the settings.
 
 from channels.auth import AuthMiddlewareStack  # noqa: E402
 from channels.db import database_sync_to_async  # noqa: E402

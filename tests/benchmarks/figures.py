@@ -1,4 +1,4 @@
-"""Figures of one round, and what several rounds come to: a table for people, JSON for programs."""
+"""Benchmark metrics, their summaries across rounds, and output as a table or JSON."""
 
 from __future__ import annotations
 
@@ -11,114 +11,128 @@ from typing import Any
 
 import msgspec
 
-RESULTS = Path(__file__).parent / "results"
+RESULTS_DIRECTORY = Path(__file__).parent / "results"
 
 
-class Figure(msgspec.Struct, frozen=True):
-    """One round's. ``goal`` is the most that is allowed, ``floor`` the least; ``peer`` what another program took in the
-    same round. Figures of several rounds belong together by their names."""
+class Metric(msgspec.Struct, frozen=True):
+    """A value measured in one round. Metrics of different rounds are matched by name.
+
+    Attributes:
+        goal: The highest acceptable value.
+        baseline: The value of a reference implementation in the same round.
+        floor: The lowest acceptable value.
+    """
 
     name: str
     value: float
     unit: str
     goal: float | None = None
-    peer: float | None = None
-    peer_name: str = ""
+    baseline: float | None = None
+    baseline_name: str = ""
     floor: float | None = None
 
 
-class Spread(msgspec.Struct, frozen=True):
-    """Median, least and most of the rounds."""
-
+class Statistics(msgspec.Struct, frozen=True):
     median: float
-    least: float
-    most: float
+    minimum: float
+    maximum: float
 
 
-def spread(values: Sequence[float]) -> Spread:
-    return Spread(statistics.median(values), min(values), max(values))
+def compute_statistics(values: Sequence[float]) -> Statistics:
+    return Statistics(statistics.median(values), min(values), max(values))
 
 
 class Summary(msgspec.Struct, frozen=True, omit_defaults=True):
-    """What the rounds of one figure came to. ``ratio`` is of values and peers of one round each, never of medians."""
+    """The statistics of one metric across rounds. ``ratio`` is computed per round, not from the medians."""
 
     name: str
     unit: str
     rounds: int
-    value: Spread
+    value: Statistics
     goal: float | None = None
     floor: float | None = None
-    peer_name: str = ""
-    peer: Spread | None = None
-    ratio: Spread | None = None
+    baseline_name: str = ""
+    baseline: Statistics | None = None
+    ratio: Statistics | None = None
 
     @property
-    def met(self) -> bool:
+    def meets_goal(self) -> bool:
         median = self.value.median
         return (self.goal is None or median <= self.goal) and (self.floor is None or median >= self.floor)
 
     @property
-    def aim(self) -> str:
-        """Goal or floor, as people read it."""
+    def goal_label(self) -> str:
+        """The goal or floor as shown in the table."""
         bound = "" if self.goal is None else f"<= {self.goal:g}"
         if self.floor is not None:
             bound = f">= {self.floor:g}"
-        return bound if self.met else f"MISSED {bound}"
+        return bound if self.meets_goal else f"MISSED {bound}"
 
 
-def summarize(rounds: Iterable[Sequence[Figure]]) -> list[Summary]:
-    """One summary for each name, in the order in which names came first."""
-    named: dict[str, list[Figure]] = {}
-    for figures in rounds:
-        assert len({figure.name for figure in figures}) == len(figures), "figures of one round need names of their own"
-        for figure in figures:
-            named.setdefault(figure.name, []).append(figure)
-    found = []
-    for name, figures in named.items():
-        first = figures[0]
-        pairs = [(figure.value, figure.peer) for figure in figures if figure.peer]
-        found.append(
+def summarize(rounds: Iterable[Sequence[Metric]]) -> list[Summary]:
+    """Return one summary per metric name, in order of first appearance."""
+    metrics_by_name: dict[str, list[Metric]] = {}
+    for metrics in rounds:
+        assert len({metric.name for metric in metrics}) == len(metrics), "metric names must be unique within a round"
+        for metric in metrics:
+            metrics_by_name.setdefault(metric.name, []).append(metric)
+    summaries = []
+    for name, metrics in metrics_by_name.items():
+        first = metrics[0]
+        pairs = [(metric.value, metric.baseline) for metric in metrics if metric.baseline]
+        summaries.append(
             Summary(
                 name,
                 first.unit,
-                len(figures),
-                spread([figure.value for figure in figures]),
+                len(metrics),
+                compute_statistics([metric.value for metric in metrics]),
                 first.goal,
                 first.floor,
-                first.peer_name,
-                spread([peer for _, peer in pairs]) if pairs else None,
-                spread([value / peer for value, peer in pairs]) if pairs else None,
+                first.baseline_name,
+                compute_statistics([baseline for _, baseline in pairs]) if pairs else None,
+                compute_statistics([value / baseline for value, baseline in pairs]) if pairs else None,
             )
         )
-    return found
+    return summaries
 
 
-def percentile(values: Sequence[float], share: float) -> float:
+def percentile(values: Sequence[float], fraction: float) -> float:
     ordered = sorted(values)
-    return ordered[min(len(ordered) - 1, int(len(ordered) * share))]
+    return ordered[min(len(ordered) - 1, int(len(ordered) * fraction))]
 
 
-def table(summaries: Sequence[Summary]) -> str:
-    rows = [("what", "median", "min", "max", "goal", "beside it, in the same round", "ratio")]
-    for one in summaries:
-        value = one.value
-        beside = "" if one.peer is None else f"{_short(one.peer.median)} {one.peer_name}"
-        ratio = "" if one.ratio is None else _short(one.ratio.median)
-        several = (_short(value.least), _short(value.most)) if one.rounds > 1 else ("", "")
-        rows.append((one.name, f"{_short(value.median)} {one.unit}".rstrip(), *several, one.aim, beside, ratio))
+def format_table(summaries: Sequence[Summary]) -> str:
+    rows = [("metric", "median", "min", "max", "goal", "baseline", "ratio")]
+    for summary in summaries:
+        value = summary.value
+        baseline = (
+            "" if summary.baseline is None else f"{_format_number(summary.baseline.median)} {summary.baseline_name}"
+        )
+        ratio = "" if summary.ratio is None else _format_number(summary.ratio.median)
+        extremes = (_format_number(value.minimum), _format_number(value.maximum)) if summary.rounds > 1 else ("", "")
+        rows.append(
+            (
+                summary.name,
+                f"{_format_number(value.median)} {summary.unit}".rstrip(),
+                *extremes,
+                summary.goal_label,
+                baseline,
+                ratio,
+            )
+        )
     widths = [max(len(row[column]) for row in rows) for column in range(len(rows[0]))]
     lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
     return "\n".join([lines[0], "-" * len(lines[0]), *lines[1:]])
 
 
-def _short(value: float) -> str:
+def _format_number(value: float) -> str:
     return f"{value:,.0f}" if abs(value) >= 1_000 else f"{value:.2f}"
 
 
-def save(summaries: Sequence[Summary], machine: dict[str, Any], failures: dict[str, str]) -> Path:
-    """Write them with the machine that they were taken on."""
-    told = [msgspec.to_builtins(one) | {"met": one.met} for one in summaries]
-    RESULTS.mkdir(exist_ok=True)
-    path = RESULTS / f"{datetime.now(UTC):%Y%m%d-%H%M%S}.json"
-    path.write_text(json.dumps({"machine": machine, "figures": told, "failures": failures}, indent=1) + "\n")
+def save_results(summaries: Sequence[Summary], machine: dict[str, Any], failures: dict[str, str]) -> Path:
+    """Write the results and the machine description to a JSON file, and return its path."""
+    records = [msgspec.to_builtins(summary) | {"met": summary.meets_goal} for summary in summaries]
+    RESULTS_DIRECTORY.mkdir(exist_ok=True)
+    path = RESULTS_DIRECTORY / f"{datetime.now(UTC):%Y%m%d-%H%M%S}.json"
+    path.write_text(json.dumps({"machine": machine, "figures": records, "failures": failures}, indent=1) + "\n")
     return path

@@ -1,4 +1,4 @@
-"""Creates many znodes quickly: thousands in each transaction, and several transactions at a time."""
+"""Generate test trees, and create or delete them quickly with batched transactions."""
 
 from __future__ import annotations
 
@@ -8,49 +8,48 @@ from typing import Any
 
 from kazoo.client import KazooClient, TransactionRequest
 
-WIDTH = 1_000
-"""Children of each directory."""
+CHILDREN_PER_DIRECTORY = 1_000
 
-SIZE = 100
-"""Bytes of each znode's data."""
+DATA_BYTES = 100
 
-MULTI = 1_000
-IN_FLIGHT = 4
+BATCH_SIZE = 1_000
+MAX_IN_FLIGHT = 4
 
 
-def forest(count: int) -> Iterator[tuple[str, bytes]]:
-    """About ``count`` znodes, parents first: /forest, directories in it, `WIDTH` children in each."""
+def generate_tree(count: int) -> Iterator[tuple[str, bytes]]:
+    """Yield about ``count`` znodes in directories under /forest, parents first."""
     yield "/forest", b""
-    for directory in range(count // WIDTH):
+    for directory in range(count // CHILDREN_PER_DIRECTORY):
         yield f"/forest/d{directory:04}", b""
-        for child in range(WIDTH):
-            yield f"/forest/d{directory:04}/n{child:05}", b"x" * SIZE
+        for child in range(CHILDREN_PER_DIRECTORY):
+            yield f"/forest/d{directory:04}/n{child:05}", b"x" * DATA_BYTES
 
 
-def wide(count: int) -> Iterator[tuple[str, bytes]]:
-    """``count`` children of /wide."""
+def generate_wide_parent(count: int) -> Iterator[tuple[str, bytes]]:
+    """Yield /wide and ``count`` children."""
     yield "/wide", b""
     for child in range(count):
-        yield f"/wide/n{child:06}", b"x" * SIZE
+        yield f"/wide/n{child:06}", b"x" * DATA_BYTES
 
 
-def large(parent: str, count: int, size: int) -> Iterator[tuple[str, bytes]]:
-    """``count`` children of ``parent`` with ``size`` bytes of data each."""
+def generate_large_znodes(parent: str, count: int, size_bytes: int) -> Iterator[tuple[str, bytes]]:
+    """Yield ``parent`` and ``count`` children with ``size_bytes`` of data each."""
     yield parent, b""
     for child in range(count):
-        yield f"{parent}/n{child:05}", b"x" * size
+        yield f"{parent}/n{child:05}", b"x" * size_bytes
 
 
-def plant(client: KazooClient, znodes: Iterable[tuple[str, bytes]], at_once: int = MULTI) -> int:
-    """Create all of them, ``at_once`` in one transaction. Returns their number."""
-    planted, in_flight = 0, deque[Any]()
+def create_znodes(client: KazooClient, znodes: Iterable[tuple[str, bytes]], batch_size: int = BATCH_SIZE) -> int:
+    """Create the znodes in pipelined transactions of ``batch_size``, and return their number."""
+    created_count = 0
+    in_flight = deque[Any]()
 
     def send(transaction: TransactionRequest) -> None:
         in_flight.append(transaction.commit_async())
-        if len(in_flight) >= IN_FLIGHT:
-            settle()
+        if len(in_flight) >= MAX_IN_FLIGHT:
+            wait_for_oldest()
 
-    def settle() -> None:
+    def wait_for_oldest() -> None:
         for result in in_flight.popleft().get(timeout=120):
             if isinstance(result, Exception):
                 raise result
@@ -58,29 +57,29 @@ def plant(client: KazooClient, znodes: Iterable[tuple[str, bytes]], at_once: int
     transaction = client.transaction()
     for path, data in znodes:
         transaction.create(path, data)
-        planted += 1
-        if planted % at_once == 0:
+        created_count += 1
+        if created_count % batch_size == 0:
             send(transaction)
             transaction = client.transaction()
     send(transaction)
     while in_flight:
-        settle()
-    return planted
+        wait_for_oldest()
+    return created_count
 
 
-def fell(client: KazooClient, top: str) -> None:
-    """Delete a znode with everything below it, a thousand in each request.
+def delete_subtree(client: KazooClient, root: str) -> None:
+    """Delete a znode and its descendants in batches.
 
-    kazoo deletes one by one, which takes a minute if there are many.
+    kazoo's recursive delete sends one request per znode, which takes a minute for a large tree.
     """
-    names = client.get_children(top)
-    for start in range(0, len(names), MULTI):
-        below = [f"{top}/{name}" for name in names[start : start + MULTI]]
+    names = client.get_children(root)
+    for start in range(0, len(names), BATCH_SIZE):
+        child_paths = [f"{root}/{name}" for name in names[start : start + BATCH_SIZE]]
         transaction = client.transaction()
-        for path in below:
+        for path in child_paths:
             transaction.delete(path)
         if any(isinstance(result, Exception) for result in transaction.commit()):
             # One of them has children, so nothing was deleted.
-            for path in below:
-                fell(client, path)
-    client.delete(top)
+            for path in child_paths:
+                delete_subtree(client, path)
+    client.delete(root)

@@ -1,6 +1,6 @@
-"""What others notice of people who take all that they can get: how late changes are, and how many are refused.
+"""Measure how users who consume as much as they can affect the latency and the rejection rate of others.
 
-Everybody comes from one address, as in a class or behind a proxy, so addresses tell nobody apart.
+All users share one address, as in a classroom or behind a proxy, so the server cannot distinguish them by address.
 """
 
 from __future__ import annotations
@@ -21,106 +21,118 @@ from kazoo.client import KazooClient
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed
 
-from tests.benchmarks.figures import Figure, percentile
-from tests.benchmarks.forest import plant
-from tests.benchmarks.running import Rounds, main
-from tests.benchmarks.servers import servers
+from tests.benchmarks.figures import Metric, percentile
+from tests.benchmarks.forest import create_znodes
+from tests.benchmarks.running import Rounds
+from tests.benchmarks.servers import temporary_ensemble
 from tests.support.api_client import ApiClient
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack
 from tests.support.unfinished_requests import unfinished_requests, upload_request_head
 from zkbridge.protocol.topics import format_topic
 
-SECONDS = 8.0
-"""For which changes are timed."""
+DURATION_SECONDS = 8.0
 
-LATEST = 20.0
-"""Seconds after which a change is not waited for any longer."""
+TIMEOUT_SECONDS = 20.0
 
-NEWCOMERS = 10
-TEXT = "".join(chr(97 + (n * n // 7) % 26) for n in range(900)).encode()
-LARGEST = 2_000_000
-"""Bytes of the largest file that the web process takes here."""
+ATTEMPTS = 10
+ZNODE_DATA = "".join(chr(97 + (n * n // 7) % 26) for n in range(900)).encode()
+MAX_UPLOAD_BYTES = 2_000_000
 
-WIDE = 500
-"""Znodes of which some change all the time."""
+CHILD_COUNT = 500
 
-SEEN = format_topic("znode", path="/seen")
-YAML = "".join(f"k{n}: [a, b, {{c: {n}}}]\n" for n in range(36_000))
-"""0.9 MB."""
+PROBE_TOPIC = format_topic("znode", path="/probe")
+# About 0.9 MB.
+LARGE_YAML = "".join(f"k{n}: [a, b, {{c: {n}}}]\n" for n in range(36_000))
 
 
-Measure = Callable[[Stack, KazooClient], Coroutine[Any, Any, list[Figure]]]
+Measure = Callable[[Stack, KazooClient], Coroutine[Any, Any, list[Metric]]]
 
 
-def part(measure: Measure) -> Callable[[], Rounds]:
-    """With an ensemble and a web process of its own for each round."""
+def make_part(measure: Measure) -> Callable[[], Rounds]:
+    """Create a part that runs each round with a new ensemble, bridge and web process."""
 
     def rounds() -> Rounds:
         while True:
-            with servers(1) as ensemble, contextlib.ExitStack() as ends:
-                client = ends.enter_context(ensemble.client())
-                plant(client, [("/seen", b""), ("/wide", b""), *((f"/wide/n{n:05}", TEXT) for n in range(WIDE))])
+            with temporary_ensemble(1) as ensemble, contextlib.ExitStack() as cleanup:
+                client = cleanup.enter_context(ensemble.client())
+                create_znodes(
+                    client,
+                    [("/probe", b""), ("/wide", b""), *((f"/wide/n{n:05}", ZNODE_DATA) for n in range(CHILD_COUNT))],
+                )
                 stack = Stack(ensemble.hosts)
-                stack.environment["ZOOSCOPE_MAX_UPLOAD_BYTES"] = str(LARGEST)
-                ends.callback(stack.stop)
+                stack.environment["ZOOSCOPE_MAX_UPLOAD_BYTES"] = str(MAX_UPLOAD_BYTES)
+                cleanup.callback(stack.stop)
                 stack.start()
                 yield asyncio.run(measure(stack, client))
 
     return rounds
 
 
-async def topics(stack: Stack, client: KazooClient) -> list[Figure]:
-    return await beside(stack, client, "30 pages of 64 topics", [many_topics(page) for page in range(30)])
+async def measure_many_topics(stack: Stack, client: KazooClient) -> list[Metric]:
+    return await measure_under_subscriptions(
+        stack, client, "30 clients with 64 topics each", [make_children_topics(number) for number in range(30)]
+    )
 
 
-async def searches(stack: Stack, client: KazooClient) -> list[Figure]:
-    return await beside(stack, client, "64 slow searches", [slow_searches(page) for page in range(32)])
+async def measure_slow_searches(stack: Stack, client: KazooClient) -> list[Metric]:
+    return await measure_under_subscriptions(
+        stack, client, "64 slow searches", [make_slow_search_topics(number) for number in range(32)]
+    )
 
 
-async def beside(stack: Stack, client: KazooClient, name: str, wanted: list[list[str]]) -> list[Figure]:
-    calm = await late(stack, client)
-    found = []
-    for people in (1, len(wanted)):
-        whose = f"{name}, of {people} joined"
-        async with greedy(stack, people, wanted):
-            times = await late(stack, client)
-            for share in (0.5, 0.99):
-                quiet = percentile(calm, share)
-                words = f"{whose}: a change on another's page, p{share * 100:.0f}"
-                found.append(Figure(words, percentile(times, share), "ms", peer=quiet, peer_name="nobody greedy"))
-            found.append(
-                Figure(f"{whose}: newcomers refused of {NEWCOMERS}", await refused(stack, "search?q=n00001"), "")
+async def measure_under_subscriptions(
+    stack: Stack, client: KazooClient, name: str, topics_per_client: list[list[str]]
+) -> list[Metric]:
+    baseline = await measure_new_client_latencies(stack, client)
+    metrics = []
+    for user_count in (1, len(topics_per_client)):
+        prefix = f"{name}, {user_count} user(s)"
+        async with open_heavy_clients(stack, user_count, topics_per_client):
+            times = await measure_new_client_latencies(stack, client)
+            for fraction in (0.5, 0.99):
+                baseline_ms = percentile(baseline, fraction)
+                label = f"{prefix}: another user's latency, p{fraction * 100:.0f}"
+                metrics.append(
+                    Metric(label, percentile(times, fraction), "ms", baseline=baseline_ms, baseline_name="no load")
+                )
+            metrics.append(
+                Metric(
+                    f"{prefix}: new users rejected of {ATTEMPTS}",
+                    await count_rejected_users(stack, "search?q=n00001"),
+                    "",
+                )
             )
-    return found
+    return metrics
 
 
-def many_topics(page: int) -> list[str]:
-    """Topics of 500 znodes each that all change with any of them."""
-    numbers = range(page * 64, page * 64 + 64)
-    return [f"children?path=%2Fwide&limit={WIDE - n % 100}&offset={n // 100}" for n in numbers]
+def make_children_topics(client_number: int) -> list[str]:
+    """Return 64 distinct topics that each list most children of /wide, so one write changes all of them."""
+    numbers = range(client_number * 64, client_number * 64 + 64)
+    return [f"children?path=%2Fwide&limit={CHILD_COUNT - n % 100}&offset={n // 100}" for n in numbers]
 
 
-def slow_searches(page: int) -> list[str]:
+def make_slow_search_topics(client_number: int) -> list[str]:
     return [
-        format_topic("search", q=f"(.?){{{400 - 2 * page - n}}}Q", mode="regex", **{"in": "data"}) for n in range(2)
+        format_topic("search", q=f"(.?){{{400 - 2 * client_number - n}}}Q", mode="regex", **{"in": "data"})
+        for n in range(2)
     ]
 
 
 @contextlib.asynccontextmanager
-async def greedy(stack: Stack, people: int, wanted: list[list[str]]) -> AsyncIterator[None]:
-    """Pages with what is ``wanted``, of so many people, which read and acknowledge all that they are sent."""
-    joined = [await asyncio.to_thread(SignedInUser, stack.links["viewer"]) for _ in range(people)]
-    async with contextlib.AsyncExitStack() as ends:
+async def open_heavy_clients(stack: Stack, user_count: int, topics_per_client: list[list[str]]) -> AsyncIterator[None]:
+    """Open one client per topic list, spread over ``user_count`` users. They read and acknowledge all frames."""
+    users = [await asyncio.to_thread(SignedInUser, stack.links["viewer"]) for _ in range(user_count)]
+    async with contextlib.AsyncExitStack() as cleanup:
         tasks = []
-        for number, topics in enumerate(wanted):
-            headers = {"Cookie": joined[number % people].cookie}
-            where = stack.origin.replace("http", "ws", 1) + "/live"
-            opening = connect(where, origin=stack.origin, additional_headers=headers, max_size=None, compression=None)  # type: ignore[arg-type]
-            socket = await ends.enter_async_context(opening)
+        for number, topics in enumerate(topics_per_client):
+            headers = {"Cookie": users[number % user_count].cookie}
+            url = stack.origin.replace("http", "ws", 1) + "/live"
+            connecting = connect(url, origin=stack.origin, additional_headers=headers, max_size=None, compression=None)  # type: ignore[arg-type]
+            socket = await cleanup.enter_async_context(connecting)
             for topic in topics:
                 await socket.send(json.dumps({"op": "subscribe", "topic": topic}))
-            tasks.append(asyncio.create_task(read(socket)))
+            tasks.append(asyncio.create_task(read_and_acknowledge(socket)))
         await asyncio.sleep(2)
         try:
             yield
@@ -129,198 +141,202 @@ async def greedy(stack: Stack, people: int, wanted: list[list[str]]) -> AsyncIte
                 task.cancel()
 
 
-async def read(socket: ClientConnection) -> None:
-    taken = 0
+async def read_and_acknowledge(socket: ClientConnection) -> None:
+    received_count = 0
     with contextlib.suppress(ConnectionClosed):
         while True:
             await socket.recv(decode=False)
-            taken += 1
-            if taken % 16 == 0:
-                await socket.send(json.dumps({"op": "ack", "n": taken}))
+            received_count += 1
+            if received_count % 16 == 0:
+                await socket.send(json.dumps({"op": "ack", "n": received_count}))
 
 
-async def watching(stack: Stack) -> LiveClient:
-    return LiveClient(await asyncio.to_thread(SignedInUser, stack.links["viewer"]), "status", SEEN)  # type: ignore[arg-type]
+async def create_probe_client(stack: Stack) -> LiveClient:
+    return LiveClient(await asyncio.to_thread(SignedInUser, stack.links["viewer"]), "status", PROBE_TOPIC)  # type: ignore[arg-type]
 
 
-async def timed(page: LiveClient, client: KazooClient) -> list[float]:
-    """ms from the end of each change to its arrival on ``page``, while other znodes change."""
-    times = [await waited(lambda: SEEN in page.values)]
-    end = time.monotonic() + SECONDS
-    while SEEN in page.values and time.monotonic() < end:
+async def measure_latencies(page: LiveClient, client: KazooClient) -> list[float]:
+    """Return the milliseconds from each write of the probe to its arrival, while other znodes change too."""
+    times = [await measure_wait_ms(lambda: PROBE_TOPIC in page.values)]
+    end = time.monotonic() + DURATION_SECONDS
+    while PROBE_TOPIC in page.values and time.monotonic() < end:
         for child in range(5):
-            client.set_async(f"/wide/n{child:05}", TEXT + b"%d" % len(times))
-        version = (await asyncio.to_thread(client.set, "/seen", b"")).version
-        times.append(await waited(lambda: page.values[SEEN]["stat"]["version"] >= version))  # noqa: B023
+            client.set_async(f"/wide/n{child:05}", ZNODE_DATA + b"%d" % len(times))
+        version = (await asyncio.to_thread(client.set, "/probe", b"")).version
+        times.append(await measure_wait_ms(lambda: page.values[PROBE_TOPIC]["stat"]["version"] >= version))  # noqa: B023
         await asyncio.sleep(0.02)
     return times[1:] or times
 
 
-async def late(stack: Stack, client: KazooClient) -> list[float]:
-    """The same, on the page of somebody who comes now."""
-    async with await watching(stack) as page:
-        return await timed(page, client)
+async def measure_new_client_latencies(stack: Stack, client: KazooClient) -> list[float]:
+    async with await create_probe_client(stack) as page:
+        return await measure_latencies(page, client)
 
 
-async def waited(question: Callable[[], bool]) -> float:
-    """ms until it is so, `LATEST` where it is not by then."""
-    began = time.monotonic()
-    while not question():
-        if time.monotonic() - began > LATEST:
-            return LATEST * 1000
+async def measure_wait_ms(condition: Callable[[], bool]) -> float:
+    """Return the milliseconds until ``condition`` holds, capped at the timeout."""
+    start = time.monotonic()
+    while not condition():
+        if time.monotonic() - start > TIMEOUT_SECONDS:
+            return TIMEOUT_SECONDS * 1000
         await asyncio.sleep(0.002)
-    return (time.monotonic() - began) * 1000
+    return (time.monotonic() - start) * 1000
 
 
-async def refused(stack: Stack, *topics: str) -> int:
-    """How many of those who come now are not let in, or not shown what every page shows, and ``topics``."""
-    wanted = ("status", "changes", "children?path=%2F", *topics)
+async def count_rejected_users(stack: Stack, *topics: str) -> int:
+    """Return how many new users cannot connect, or do not receive the default topics and ``topics``."""
+    required_topics = ("status", "changes", "children?path=%2F", *topics)
 
-    async def comes() -> bool:
+    async def try_to_connect() -> bool:
         try:
-            person = await asyncio.to_thread(SignedInUser, stack.links["viewer"])
-            async with LiveClient(person, *wanted) as page:  # type: ignore[arg-type]
-                await waited(lambda: page.values.keys() >= set(wanted) or bool(page.frames_of_type("error")))
-                return page.values.keys() >= set(wanted)
+            user = await asyncio.to_thread(SignedInUser, stack.links["viewer"])
+            async with LiveClient(user, *required_topics) as page:  # type: ignore[arg-type]
+                await measure_wait_ms(
+                    lambda: page.values.keys() >= set(required_topics) or bool(page.frames_of_type("error"))
+                )
+                return page.values.keys() >= set(required_topics)
         except (OSError, ConnectionClosed):
             return False
 
-    return NEWCOMERS - sum([await comes() for _ in range(NEWCOMERS)])
+    return ATTEMPTS - sum([await try_to_connect() for _ in range(ATTEMPTS)])
 
 
-async def works(stack: Stack, client: KazooClient) -> list[Figure]:
-    plant(client, [("/left", b""), *((f"/left/n{n:05}", b"x") for n in range(20_000))])
-    plant(client, [("/mine", b""), *((f"/mine/n{n:05}", b"x") for n in range(NEWCOMERS))])
-    return await asyncio.to_thread(comparing, stack)
+async def measure_jobs(stack: Stack, client: KazooClient) -> list[Metric]:
+    create_znodes(client, [("/left", b""), *((f"/left/n{n:05}", b"x") for n in range(20_000))])
+    create_znodes(client, [("/mine", b""), *((f"/mine/n{n:05}", b"x") for n in range(ATTEMPTS))])
+    return await asyncio.to_thread(run_competing_jobs, stack)
 
 
-def comparing(stack: Stack) -> list[Figure]:
-    """Four people compare 20,000 znodes again and again, while an operator deletes, and another one compares, too."""
-    four = [SignedInUser(stack.links["viewer"]) for _ in range(4)]
-    other, operator = SignedInUser(stack.links["viewer"]), SignedInUser(stack.links["operator"])
+def run_competing_jobs(stack: Stack) -> list[Metric]:
+    """Count the rejected jobs of two users while four others repeatedly compare 20,000 znodes."""
+    heavy_users = [SignedInUser(stack.links["viewer"]) for _ in range(4)]
+    other_user = SignedInUser(stack.links["viewer"])
+    operator = SignedInUser(stack.links["operator"])
     end = time.monotonic() + 60
 
-    def compare(person: SignedInUser, path: str) -> bool:
-        return person.post("/api/jobs/diff", {"left": path, "right": path})[0] == 202
+    def compare(user: SignedInUser, path: str) -> bool:
+        return user.post("/api/jobs/diff", {"left": path, "right": path})[0] == 202
 
     def delete(number: int) -> bool:
         path = f"/mine/n{number:05}"
         return operator.post("/api/jobs/delete", {"path": path, "confirm": path, "znodes": 1})[0] == 202
 
-    def go_on(person: SignedInUser) -> None:
+    def compare_repeatedly(user: SignedInUser) -> None:
         while time.monotonic() < end:
-            compare(person, "/left")
+            compare(user, "/left")
             time.sleep(0.02)
 
     with ThreadPoolExecutor(4) as pool:
-        going = [pool.submit(go_on, person) for person in four]
+        futures = [pool.submit(compare_repeatedly, user) for user in heavy_users]
         time.sleep(3)
-        done = [(delete(number), compare(other, "/mine"), time.sleep(1)) for number in range(NEWCOMERS)]
+        rejected_deletes = 0
+        rejected_comparisons = 0
+        for number in range(ATTEMPTS):
+            rejected_deletes += not delete(number)
+            rejected_comparisons += not compare(other_user, "/mine")
+            time.sleep(1)
         end = 0.0
-        for one in going:
-            one.result()
+        for future in futures:
+            future.result()
     return [
-        Figure(
-            f"four who compare 20,000 znodes: an operator's deletes refused of {NEWCOMERS}",
-            NEWCOMERS - sum(one[0] for one in done),
-            "",
-        ),
-        Figure(
-            f"the same: another's small comparisons refused of {NEWCOMERS}", NEWCOMERS - sum(one[1] for one in done), ""
-        ),
+        Metric(f"4 users comparing 20,000 znodes: an operator's deletes rejected of {ATTEMPTS}", rejected_deletes, ""),
+        Metric(f"  another user's small comparisons rejected of {ATTEMPTS}", rejected_comparisons, ""),
     ]
 
 
-async def decoders(stack: Stack, client: KazooClient) -> list[Figure]:
-    return await asyncio.to_thread(decoding, stack)
+async def measure_decoding(stack: Stack, client: KazooClient) -> list[Metric]:
+    return await asyncio.to_thread(run_competing_decodes, stack)
 
 
-def decoding(stack: Stack) -> list[Figure]:
-    """One has twenty large texts decoded at a time, another one a small one."""
-    person, other = SignedInUser(stack.links["viewer"]), SignedInUser(stack.links["viewer"])
+def run_competing_decodes(stack: Stack) -> list[Metric]:
+    """Decode a small document while another user decodes twenty large ones."""
+    user = SignedInUser(stack.links["viewer"])
+    other_user = SignedInUser(stack.links["viewer"])
 
-    def decode(person: SignedInUser, text: str) -> tuple[float, int]:
-        began = time.monotonic()
-        status, _ = person.post("/api/decode", {"data": {"encoding": "text", "value": text}, "as": "yaml"})
-        return time.monotonic() - began, status
+    def decode(user: SignedInUser, text: str) -> tuple[float, int]:
+        start = time.monotonic()
+        status, _ = user.post("/api/decode", {"data": {"encoding": "text", "value": text}, "as": "yaml"})
+        return time.monotonic() - start, status
 
-    small = YAML[: YAML.index("k1000:")]
-    decode(other, small)
-    calm = max(decode(other, small)[0] for _ in range(3))
+    small_yaml = LARGE_YAML[: LARGE_YAML.index("k1000:")]
+    decode(other_user, small_yaml)
+    baseline = max(decode(other_user, small_yaml)[0] for _ in range(3))
     with ThreadPoolExecutor(20) as pool:
-        large = [pool.submit(decode, person, YAML) for _ in range(20)]
+        futures = [pool.submit(decode, user, LARGE_YAML) for _ in range(20)]
         time.sleep(1)
-        took, status = decode(other, small)
-        wait(large)
+        elapsed, status = decode(other_user, small_yaml)
+        wait(futures)
     return [
-        Figure(
-            "twenty large texts: another's small one is decoded after", took, "s", peer=calm, peer_name="nobody greedy"
+        Metric(
+            "20 large documents: time to decode another user's small one",
+            elapsed,
+            "s",
+            baseline=baseline,
+            baseline_name="no load",
         ),
-        Figure("the same: refused", status != 200, ""),
+        Metric("  small document rejected", status != 200, ""),
     ]
 
 
-async def joining(stack: Stack, client: KazooClient) -> list[Figure]:
-    """Somebody opens the viewers' link 2,050 times."""
-    where = urlsplit(stack.links["viewer"])
+async def measure_invite_flood(stack: Stack, client: KazooClient) -> list[Metric]:
+    """Count the rejected users after one client has opened the invite link 2,050 times."""
+    url = urlsplit(stack.links["viewer"])
 
-    def opened(_: int) -> None:
-        connection = HTTPConnection(where.netloc, timeout=60)
-        connection.request("GET", where.path)
+    def open_link(_: int) -> None:
+        connection = HTTPConnection(url.netloc, timeout=60)
+        connection.request("GET", url.path)
         connection.getresponse().read()
         connection.close()
 
     with ThreadPoolExecutor(8) as pool:
-        await asyncio.to_thread(lambda: list(pool.map(opened, range(2_050))))
-    return [Figure(f"2,050 openings of the link: newcomers refused of {NEWCOMERS}", await refused(stack), "")]
+        await asyncio.to_thread(lambda: list(pool.map(open_link, range(2_050))))
+    return [
+        Metric(f"2,050 invite link requests: new users rejected of {ATTEMPTS}", await count_rejected_users(stack), "")
+    ]
 
 
-async def requests(stack: Stack, client: KazooClient) -> list[Figure]:
-    """Strangers keep 2,500 requests unfinished, then three that bring files of the largest size."""
-    whose = "2,500 unfinished requests of strangers"
-    async with await watching(stack) as page:
-        calm = percentile(await timed(page, client), 0.99)
+async def measure_unfinished_requests(stack: Stack, client: KazooClient) -> list[Metric]:
+    """Measure the effect of 2,500 unfinished anonymous requests, and then of three maximum-size uploads."""
+    prefix = "2,500 unfinished anonymous requests"
+    async with await create_probe_client(stack) as page:
+        baseline = percentile(await measure_latencies(page, client), 0.99)
         async with unfinished_requests(stack.origin, 2_500):
-            times = await timed(page, client)
-            shut_out = await refused(stack)
-    await waited(stack.is_responding)
+            times = await measure_latencies(page, client)
+            rejected_count = await count_rejected_users(stack)
+    await measure_wait_ms(stack.is_responding)
     operator = ApiClient(stack)
     with tempfile.NamedTemporaryFile() as file:
-        file.write(b"x" * LARGEST)
+        file.write(b"x" * MAX_UPLOAD_BYTES)
         file.flush()
 
-        def begins() -> bool:
+        def try_to_import() -> bool:
             try:
                 return "job" in operator.upload("/api/jobs/import", Path(file.name), path="/a")
             except OSError:
                 return False
 
         async with unfinished_requests(
-            stack.origin, 3, upload_request_head(stack.origin, LARGEST) + b"x" * (LARGEST - 1)
+            stack.origin, 3, upload_request_head(stack.origin, MAX_UPLOAD_BYTES) + b"x" * (MAX_UPLOAD_BYTES - 1)
         ):
-            begun = [await asyncio.to_thread(begins) for _ in range(NEWCOMERS)]
+            accepted = [await asyncio.to_thread(try_to_import) for _ in range(ATTEMPTS)]
     return [
-        Figure(
-            f"{whose}: a change on another's page, p99",
+        Metric(
+            f"{prefix}: another user's latency, p99",
             percentile(times, 0.99),
             "ms",
-            peer=calm,
-            peer_name="no strangers",
+            baseline=baseline,
+            baseline_name="no load",
         ),
-        Figure(f"{whose}: newcomers refused of {NEWCOMERS}", shut_out, ""),
-        Figure(f"three unfinished files of strangers: imports refused of {NEWCOMERS}", begun.count(False), ""),
+        Metric(f"{prefix}: new users rejected of {ATTEMPTS}", rejected_count, ""),
+        Metric(f"3 unfinished anonymous uploads: imports rejected of {ATTEMPTS}", accepted.count(False), ""),
     ]
 
 
 PARTS = {
-    "greedy for topics": part(topics),
-    "greedy for searches": part(searches),
-    "greedy for works": part(works),
-    "greedy for decoders": part(decoders),
-    "greedy for joining": part(joining),
-    "greedy strangers": part(requests),
+    "fairness: topics": make_part(measure_many_topics),
+    "fairness: searches": make_part(measure_slow_searches),
+    "fairness: jobs": make_part(measure_jobs),
+    "fairness: decoding": make_part(measure_decoding),
+    "fairness: invite link": make_part(measure_invite_flood),
+    "fairness: unfinished requests": make_part(measure_unfinished_requests),
 }
-
-
-if __name__ == "__main__":
-    main(PARTS)

@@ -1,4 +1,4 @@
-"""The history's store: what writing and reading cost with ten million changes, and a million znodes at the start."""
+"""Measure the change store with ten million changes, and with an initial snapshot of a million znodes."""
 
 from __future__ import annotations
 
@@ -8,157 +8,181 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.running import Rounds, main, say
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.running import Rounds, report_progress
 from zkbridge.history.change_store import SORT_THRESHOLD_ROWS, ChangeStore
 from zkbridge.history.messages import ReadChanges, ReadDirectory, ReadLog, Reconcile, Row, SnapshotChunk
 from zkbridge.model.znode import Znode, pack
 
-CHANGES, PATHS, ZNODES = 10_000_000, 100_000, 1_000_000
-WRITTEN = 500_000
-"""Of the changes: those that are written as the bridge sends them. DuckDB makes the others itself, which is faster."""
-SIZE = 2_000_000_000
-SECOND = 1_000
-"""Changes that are written at once: those of one second."""
+CHANGE_COUNT = 10_000_000
+PATH_COUNT = 100_000
+ZNODE_COUNT = 1_000_000
+# This many changes are appended the way the bridge does it. DuckDB generates the others, which is faster.
+APPENDED_COUNT = 500_000
+MAX_SIZE_BYTES = 2_000_000_000
+# Each append holds the changes of one second.
+CHANGES_PER_SECOND = 1_000
 
-DATA = """'{"host":"10.0.' || zxid % 251 || '.' || path % 251 || '","port":8080,"state":"up","updated":'
+# Typical service registration data: an address, a state and a timestamp.
+DATA_SQL = """'{"host":"10.0.' || zxid % 251 || '.' || path % 251 || '","port":8080,"state":"up","updated":'
     || time_ms || '}'"""
-"""As services write them: an address, a state and a time."""
 
 
-def fill(store: ChangeStore, now: int) -> None:
-    """A directory with 100,000 children, 1,000 with 100, and the first changes of these, a ms between two."""
+def fill_store(store: ChangeStore, now_ms: int) -> None:
+    """Insert one parent with 100,000 children, 1,000 parents with 100 each, and one change per millisecond."""
 
-    def put(rows: str) -> None:
+    def insert(rows: str) -> None:
         store._database.execute(
-            f"INSERT INTO recent BY NAME SELECT parent_hash: hash_path(parent), path_hash: hash_path(path(parent, name)), "
-            f"* FROM ({rows})"
+            "INSERT INTO recent BY NAME SELECT parent_hash: hash_path(parent), "
+            f"path_hash: hash_path(path(parent, name)), * FROM ({rows})"
         )
         store.run_maintenance()
 
-    made = f"kind: 'created', version: 0, znode_kind: 'persistent', time_ms: {now:d}"
-    put(f"SELECT zxid: 1, number: i, {made}, parent: '/', name: ['wide', 'services'][i] FROM range(1, 3) AS _(i)")
-    put(f"SELECT zxid: 2, number: i, {made}, parent: '/services', name: 'team-' || i FROM range(1_000) AS _(i)")
+    created_columns = f"kind: 'created', version: 0, znode_kind: 'persistent', time_ms: {now_ms:d}"
+    insert(
+        f"SELECT zxid: 1, number: i, {created_columns}, "
+        f"parent: '/', name: ['wide', 'services'][i] FROM range(1, 3) AS _(i)"
+    )
+    insert(
+        f"SELECT zxid: 2, number: i, {created_columns}, "
+        f"parent: '/services', name: 'team-' || i FROM range(1_000) AS _(i)"
+    )
     team = "parent: '/services/team-' || i, name: 'instances'"
-    put(f"SELECT zxid: 3, number: i, {made}, {team} FROM range(1_000) AS _(i)")
-    put(f"SELECT zxid: 4, number: i, {made}, parent: '/wide', name: printf('n-%010d', i) FROM range({PATHS}) AS _(i)")
+    insert(f"SELECT zxid: 3, number: i, {created_columns}, {team} FROM range(1_000) AS _(i)")
+    insert(
+        f"SELECT zxid: 4, number: i, {created_columns}, "
+        f"parent: '/wide', name: printf('n-%010d', i) FROM range({PATH_COUNT}) AS _(i)"
+    )
     parent = "parent: '/services/team-' || path % 1_000 || '/instances', name: 'i-' || path"
-    put(f"SELECT zxid: 5, number: path, {made}, {parent} FROM range({PATHS}) AS _(path)")
-    for first in range(6, CHANGES - WRITTEN, SORT_THRESHOLD_ROWS):
+    insert(f"SELECT zxid: 5, number: path, {created_columns}, {parent} FROM range({PATH_COUNT}) AS _(path)")
+    for first in range(6, CHANGE_COUNT - APPENDED_COUNT, SORT_THRESHOLD_ROWS):
         rows = (
-            f"SELECT i AS zxid, {now:d} + i AS time_ms, hash(i) % {PATHS} AS path "
+            f"SELECT i AS zxid, {now_ms:d} + i AS time_ms, hash(i) % {PATH_COUNT} AS path "
             f"FROM range({first}, {first + SORT_THRESHOLD_ROWS}) AS _(i)"
         )
-        put(
+        insert(
             f"""SELECT zxid, number: 0, time_ms, kind: 'data', version: zxid % 99, session: (path % 500)::BIGINT,
                 {parent},
-            data: ({DATA})::BLOB FROM ({rows})"""
+            data: ({DATA_SQL})::BLOB FROM ({rows})"""
         )
 
 
-def write(store: ChangeStore, now: int) -> float:
-    """The last changes. Returns the seconds of processor time for each."""
-    made, spent = random.Random(7), 0.0
-    for first in range(CHANGES, CHANGES + WRITTEN, SECOND):
+def append_changes(store: ChangeStore, now_ms: int) -> float:
+    """Append the most recent changes, and return the CPU seconds per change."""
+    rng = random.Random(7)
+    cpu_seconds = 0.0
+    for first in range(CHANGE_COUNT, CHANGE_COUNT + APPENDED_COUNT, CHANGES_PER_SECOND):
         rows = []
-        for zxid in range(first, first + SECOND):
-            path = made.randrange(PATHS)
+        for zxid in range(first, first + CHANGES_PER_SECOND):
+            path = rng.randrange(PATH_COUNT)
             data = b'{"host":"10.0.%d.%d","port":8080,"state":"running","updated":%d}'
-            data %= zxid % 251, path % 251, now + zxid
+            data %= zxid % 251, path % 251, now_ms + zxid
             parent = f"/services/team-{path % 1_000}/instances"
-            rows.append(Row(zxid, 0, now + zxid, "data", parent, f"i-{path}", zxid % 99, 1, path % 500, data=data))
-        began = time.process_time()
-        store.append(rows, now + first)
-        spent += time.process_time() - began
-    began = time.process_time()
+            rows.append(Row(zxid, 0, now_ms + zxid, "data", parent, f"i-{path}", zxid % 99, 1, path % 500, data=data))
+        start = time.process_time()
+        store.append(rows, now_ms + first)
+        cpu_seconds += time.process_time() - start
+    start = time.process_time()
     store.run_maintenance()
-    return (spent + time.process_time() - began) / WRITTEN
+    return (cpu_seconds + time.process_time() - start) / APPENDED_COUNT
 
 
-def tree(now: int) -> Iterator[SnapshotChunk]:
-    for first in range(0, ZNODES, 2_000):
+def generate_snapshot(now_ms: int) -> Iterator[SnapshotChunk]:
+    for first in range(0, ZNODE_COUNT, 2_000):
         data = b'{"host":"10.0.0.1","port":8080,"state":"running"}'
-        part = {
+        znodes = {
             f"/services/team-{number % 1_000}/instances/i-{number}": pack(
-                Znode(number + 1, number + 1, ctime=now, mtime=now, data_length=len(data), data=data)
+                Znode(number + 1, number + 1, ctime=now_ms, mtime=now_ms, data_length=len(data), data=data)
             )
             for number in range(first, first + 2_000)
         }
-        yield SnapshotChunk(part)
+        yield SnapshotChunk(znodes)
 
 
-def slowest(read: Callable[[int], object]) -> float:
-    """Of five times that it is read, in ms. ``read`` gets another number each time."""
-    took = []
-    for turn in range(5):
-        began = time.perf_counter()
-        read(turn)
-        took.append(time.perf_counter() - began)
-    return max(took) * 1_000
+def measure_slowest_ms(read: Callable[[int], object]) -> float:
+    """Call ``read`` with the numbers 0 to 4, and return the longest duration in milliseconds."""
+    durations = []
+    for repetition in range(5):
+        start = time.perf_counter()
+        read(repetition)
+        durations.append(time.perf_counter() - start)
+    return max(durations) * 1_000
 
 
-def reading(store: ChangeStore, now: int) -> list[Figure]:
-    """Each moment is another one, so that nothing is remembered."""
-    one, middle = "/services/team-77/instances", now + CHANGES // 2
+def measure_reads(store: ChangeStore, now_ms: int) -> list[Metric]:
+    """Time typical queries. Each repetition reads a different point in time to avoid cached results."""
+    instances_path = "/services/team-77/instances"
+    middle_ms = now_ms + CHANGE_COUNT // 2
 
-    def directory(path: str, order: str = "name") -> Callable[[int], object]:
-        return lambda turn: store.read_directory(ReadDirectory(path, middle + turn, order, limit=200))
+    def make_directory_reader(path: str, order: str = "name") -> Callable[[int], object]:
+        return lambda repetition: store.read_directory(ReadDirectory(path, middle_ms + repetition, order, limit=200))
 
     return [
-        Figure(
-            "  a znode's history among them", slowest(lambda _: store.read(ReadChanges(f"{one}/i-77"))), "ms", 100.0
+        Metric(
+            "  history of one znode",
+            measure_slowest_ms(lambda _: store.read(ReadChanges(f"{instances_path}/i-77"))),
+            "ms",
+            100.0,
         ),
-        Figure(
+        Metric(
             "  the last 100 changes of a subtree",
-            slowest(lambda _: store.read(ReadChanges(one, True, latest=True))),
+            measure_slowest_ms(lambda _: store.read(ReadChanges(instances_path, True, latest=True))),
             "ms",
             300.0,
         ),
-        Figure("  at a moment: 100 children", slowest(directory(one)), "ms", 300.0),
-        Figure("  200 of 1,000 children, which have children", slowest(directory("/services")), "ms", 300.0),
-        Figure("  200 of 100,000 children", slowest(directory("/wide")), "ms", 300.0),
-        Figure("  the newest 200 of 100,000 children", slowest(directory("/wide", "newest")), "ms", 1_000.0),
-        Figure(
+        Metric(
+            "  at a point in time: 100 children", measure_slowest_ms(make_directory_reader(instances_path)), "ms", 300.0
+        ),
+        Metric(
+            "  200 of 1,000 children, which have children",
+            measure_slowest_ms(make_directory_reader("/services")),
+            "ms",
+            300.0,
+        ),
+        Metric("  200 of 100,000 children", measure_slowest_ms(make_directory_reader("/wide")), "ms", 300.0),
+        Metric(
+            "  the newest 200 of 100,000 children",
+            measure_slowest_ms(make_directory_reader("/wide", "newest")),
+            "ms",
+            1_000.0,
+        ),
+        Metric(
             "  the last 1,000 changes",
-            slowest(lambda turn: store.read_log(ReadLog("/", middle + turn, 1_000))),
+            measure_slowest_ms(lambda repetition: store.read_log(ReadLog("/", middle_ms + repetition, 1_000))),
             "ms",
             300.0,
         ),
     ]
 
 
-def begun(store: ChangeStore) -> Figure:
-    """A million znodes that there are when it begins."""
-    now, began = int(time.time() * 1_000), time.perf_counter()
-    for part in tree(now):
-        store.stage_snapshot(part)
-    store.reconcile(Reconcile(ZNODES, now))
-    return Figure("history, a million znodes at its start", time.perf_counter() - began, "s", 30.0)
+def measure_initial_snapshot(store: ChangeStore) -> Metric:
+    now_ms = int(time.time() * 1_000)
+    start = time.perf_counter()
+    for chunk in generate_snapshot(now_ms):
+        store.stage_snapshot(chunk)
+    store.reconcile(Reconcile(ZNODE_COUNT, now_ms))
+    return Metric("history, initial snapshot of a million znodes", time.perf_counter() - start, "s", 30.0)
 
 
-def rounds() -> Rounds:
-    """The file is filled once, and read in each round."""
-    with tempfile.TemporaryDirectory(prefix="zs") as folder:
-        store = ChangeStore(Path(folder), SIZE, 30)
+def run_rounds() -> Rounds:
+    """Fill the store once, and read it in each round."""
+    with tempfile.TemporaryDirectory(prefix="zs") as directory:
+        store = ChangeStore(Path(directory), MAX_SIZE_BYTES, 30)
         store.open()
-        start = begun(store)
+        snapshot_metric = measure_initial_snapshot(store)
         store.close()
-    with tempfile.TemporaryDirectory(prefix="zs") as folder:
-        store = ChangeStore(Path(folder), SIZE, 30)
+    with tempfile.TemporaryDirectory(prefix="zs") as directory:
+        store = ChangeStore(Path(directory), MAX_SIZE_BYTES, 30)
         store.open()
-        now = int(time.time() * 1_000) - CHANGES - WRITTEN
-        fill(store, now)
-        each = write(store, now)
-        say(f"  {CHANGES:,} changes are written")
-        size = sum(file.stat().st_size for file in Path(folder).iterdir())
+        now_ms = int(time.time() * 1_000) - CHANGE_COUNT - APPENDED_COUNT
+        fill_store(store, now_ms)
+        cpu_seconds_per_change = append_changes(store, now_ms)
+        report_progress(f"  {CHANGE_COUNT:,} changes written")
+        size = sum(file.stat().st_size for file in Path(directory).iterdir())
         while True:
             yield [
-                start,
-                Figure("history, processor for 1,000 changes a second", each * SECOND * 100, "%", 10.0),
-                Figure("  on disk, for each of ten million changes", size / CHANGES, "bytes", 100.0),
-                *reading(store, now),
+                snapshot_metric,
+                Metric("history, CPU at 1,000 changes/s", cpu_seconds_per_change * CHANGES_PER_SECOND * 100, "%", 10.0),
+                Metric("  disk space per change, with ten million changes", size / CHANGE_COUNT, "bytes", 100.0),
+                *measure_reads(store, now_ms),
             ]
-
-
-if __name__ == "__main__":
-    main({"history": rounds})

@@ -1,4 +1,4 @@
-"""What the bridge and the web process use while a demo idles with three pages open."""
+"""Measure the CPU usage of an idle demo with three connected clients."""
 
 from __future__ import annotations
 
@@ -14,38 +14,38 @@ from urllib.request import HTTPCookieProcessor, build_opener
 
 import psutil
 
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.running import Rounds, main
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.running import Rounds
 from tests.support.cli import Command
 from tests.support.stack import LiveClient
 
-SECONDS = 12.0
-PAGES = 3
+DURATION_SECONDS = 12.0
+CLIENT_COUNT = 3
 TOPICS = ("status", "ensemble", "diagram", "groups", "summary", "timeline", "changes", "children?path=%2F")
 
 
-def rounds() -> Rounds:
-    for bridge, web, _ in demos():
+def run_rounds() -> Rounds:
+    for bridge, web, _ in sample_idle_demo():
         yield [
-            Figure("idle bridge", bridge, "% of a core", 3.0),
-            Figure("idle web process, 3 pages", web, "% of a core", 3.0),
+            Metric("idle bridge", bridge, "% of a core", 3.0),
+            Metric("idle web process, 3 clients", web, "% of a core", 3.0),
         ]
 
 
-def crowded() -> Rounds:
-    """The largest lab: seven servers and forty nodes, and one page that shows what they take."""
-    for bridge, web, relay in demos("lab", ZOOSCOPE_SERVERS="7", ZOOSCOPE_NODES="40"):
+def run_largest_lab_rounds() -> Rounds:
+    """Measure the largest lab, with seven servers and forty nodes, while clients subscribe to the lab topic."""
+    for bridge, web, relay in sample_idle_demo("lab", ZOOSCOPE_SERVERS="7", ZOOSCOPE_NODES="40"):
         yield [
-            Figure("idle bridge, 7 servers and 40 nodes", bridge, "% of a core", 10.0),
-            Figure("idle web process, 7 servers and 40 nodes", web, "% of a core", 10.0),
-            Figure("idle relay, 7 servers and 40 nodes", relay, "% of a core", 10.0),
+            Metric("idle bridge, 7 servers and 40 nodes", bridge, "% of a core", 10.0),
+            Metric("idle web process, 7 servers and 40 nodes", web, "% of a core", 10.0),
+            Metric("idle relay, 7 servers and 40 nodes", relay, "% of a core", 10.0),
         ]
 
 
-def demos(*topics: str, **environment: str) -> Iterator[list[float]]:
-    """Percent of a core that the bridge, the web process and the relay of a demo use at rest, again and again."""
-    with tempfile.TemporaryDirectory(prefix="zs") as folder:
-        demo = Command(Path(folder), "demo", **environment)
+def sample_idle_demo(*topics: str, **environment: str) -> Iterator[list[float]]:
+    """Start a demo, and repeatedly yield the CPU percentages of its bridge, web process and relay."""
+    with tempfile.TemporaryDirectory(prefix="zs") as directory:
+        demo = Command(Path(directory), "demo", **environment)
         try:
             demo.wait_until_ready()
             link = demo.link("Viewers")
@@ -54,33 +54,34 @@ def demos(*topics: str, **environment: str) -> Iterator[list[float]]:
             cookie = "; ".join(f"{cookie.name}={cookie.value}" for cookie in jar)
             stack = SimpleNamespace(origin=link.partition("/invite/")[0], cookie=cookie)
             while True:
-                running = demo.running()
-                yield asyncio.run(watch(stack, [running[name] for name in ("bridge", "web", "relay")], topics))
+                pids = demo.running()
+                yield asyncio.run(
+                    measure_cpu_percent(stack, [pids[name] for name in ("bridge", "web", "relay")], topics)
+                )
         finally:
             demo.destroy()
 
 
-async def watch(stack: Any, pids: list[int], topics: Sequence[str]) -> list[float]:
-    """Percent of a core that each process used over `SECONDS`, with pages open."""
-    pages = [LiveClient(stack, *TOPICS, *topics) for _ in range(PAGES)]
-    for page in pages:
-        await page.__aenter__()
-        await page.until("live", lambda page=page: page.values.get("status", {}).get("state") == "live")
+async def measure_cpu_percent(stack: Any, pids: list[int], topics: Sequence[str]) -> list[float]:
+    """Return the percentage of a core that each process uses while the clients are connected."""
+    clients = [LiveClient(stack, *TOPICS, *topics) for _ in range(CLIENT_COUNT)]
+    for client in clients:
+        await client.__aenter__()
+        await client.until("live", lambda client=client: client.values.get("status", {}).get("state") == "live")
     await asyncio.sleep(3)
     processes = [psutil.Process(pid) for pid in pids]
-    before, began = [cpu(process) for process in processes], time.monotonic()
-    await asyncio.sleep(SECONDS)
-    took = time.monotonic() - began
-    used = [(cpu(process) - first) / took * 100 for process, first in zip(processes, before, strict=True)]
-    for page in pages:
-        await page.__aexit__()
-    return used
+    before = [get_cpu_seconds(process) for process in processes]
+    start = time.monotonic()
+    await asyncio.sleep(DURATION_SECONDS)
+    elapsed = time.monotonic() - start
+    percentages = [
+        (get_cpu_seconds(process) - initial) / elapsed * 100 for process, initial in zip(processes, before, strict=True)
+    ]
+    for client in clients:
+        await client.__aexit__()
+    return percentages
 
 
-def cpu(process: psutil.Process) -> float:
+def get_cpu_seconds(process: psutil.Process) -> float:
     times = process.cpu_times()
     return float(times.user + times.system)
-
-
-if __name__ == "__main__":
-    main({"at rest": rounds, "crowded lab": crowded})

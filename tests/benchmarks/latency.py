@@ -1,10 +1,10 @@
-"""How long a change takes from its commit to a page's WebSocket, beside kazoo's DataWatch in the same run.
+"""Measure the latency from a commit to a WebSocket client, with kazoo's DataWatch as the baseline.
 
-A writer in a process of its own sets a znode to a number and notes when ZooKeeper acknowledged it. A page (through
-bridge, hub and daphne) and a DataWatch (straight to ZooKeeper) note when they have that number. All clocks are the
-machine's monotonic one. Where a watcher is told before the writer is, the time counts as 0.
+A writer process sets a znode to increasing numbers and records when ZooKeeper acknowledges each. A WebSocket client
+(through the bridge, the hub and Daphne) and a DataWatch (connected directly) record when they receive it. All
+timestamps come from the monotonic clock. A value that arrives before the writer's acknowledgement has a latency of 0.
 
-One bridge hears of the changes from watches, and one from the leader's transactions.
+One bridge uses watches, and the other uses the leader's transaction stream.
 """
 
 from __future__ import annotations
@@ -18,122 +18,125 @@ import time
 
 from kazoo.client import KazooClient
 
-from tests.benchmarks.figures import Figure, percentile
-from tests.benchmarks.running import Rounds, main
-from tests.benchmarks.servers import servers
+from tests.benchmarks.figures import Metric, percentile
+from tests.benchmarks.running import Rounds
+from tests.benchmarks.servers import temporary_ensemble
 from tests.support.stack import LiveClient, Stack
 
 PATH = "/latency"
 TOPIC = "znode?path=%2Flatency"
-CHANGES = 300
-PAUSE = 0.08
-WARM = 20
-"""Changes at first that do not count."""
+CHANGE_COUNT = 300
+PAUSE_SECONDS = 0.08
+WARMUP_CHANGES = 20
 
 
-def write(hosts: str) -> None:
-    """Set the znode to 0, 1, 2, …; print number and moment of the acknowledgement."""
+def run_writer(hosts: str) -> None:
+    """Set the znode to 0, 1, 2 and so on, and print each number with the time of its acknowledgement."""
     client = KazooClient(hosts)
     client.start()
-    for n in range(CHANGES):
+    for n in range(CHANGE_COUNT):
         client.set(PATH, str(n).encode())
         print(n, time.monotonic(), flush=True)
-        time.sleep(PAUSE)
+        time.sleep(PAUSE_SECONDS)
     client.stop()
 
 
-def watch(hosts: str) -> None:
-    """Print number and moment of each value that a DataWatch hands over."""
+def run_watcher(hosts: str) -> None:
+    """Print each value that a DataWatch receives, with its arrival time."""
     client = KazooClient(hosts)
     client.start()
 
-    def seen(data: bytes | None, stat: object) -> None:
+    def on_change(data: bytes | None, stat: object) -> None:
         print((data or b"-1").decode(), time.monotonic(), flush=True)
 
-    client.DataWatch(PATH, seen)
+    client.DataWatch(PATH, on_change)
     time.sleep(3_600)
 
 
-def role(name: str, hosts: str) -> subprocess.Popen[str]:
-    return subprocess.Popen([sys.executable, "-m", __spec__.name, name, hosts], stdout=subprocess.PIPE, text=True)
+def start_subprocess(role: str, hosts: str) -> subprocess.Popen[str]:
+    return subprocess.Popen([sys.executable, "-m", __spec__.name, role, hosts], stdout=subprocess.PIPE, text=True)
 
 
-async def page(stack: Stack, writer_of: str, transactions: bool) -> tuple[dict[int, float], str]:
-    """Follow the topic while the writer runs: when each number arrived, and what the writer printed."""
-    async with LiveClient(stack, "status", TOPIC) as page:
+async def record_arrivals(stack: Stack, hosts: str, transactions: bool) -> tuple[dict[int, float], str]:
+    """Run the writer, and return the arrival time of each number and the writer's output."""
+    async with LiveClient(stack, "status", TOPIC) as client:
         status = {"state": "live", **({"transactions": True} if transactions else {})}
-        await page.until("live", lambda: status.items() <= page.values.get("status", {}).items(), 40)
-        await page.until("the znode", lambda: page.values.get(TOPIC, {}).get("exists"))
-        writer = role("write", writer_of)
-        printed, _ = await asyncio.to_thread(writer.communicate)
-        await page.until("the last", lambda: data_of(page.values[TOPIC]) == str(CHANGES - 1))
-        arrived: dict[int, float] = {}
-        for at, frame in zip(page.arrival_times, page.frames, strict=True):
-            data = data_of(frame.get("patch") or {}) if frame.get("topic") == TOPIC else ""
+        await client.until("live", lambda: status.items() <= client.values.get("status", {}).items(), 40)
+        await client.until("the znode", lambda: client.values.get(TOPIC, {}).get("exists"))
+        writer = start_subprocess("write", hosts)
+        output, _ = await asyncio.to_thread(writer.communicate)
+        await client.until("the last value", lambda: decode_data(client.values[TOPIC]) == str(CHANGE_COUNT - 1))
+        arrival_times: dict[int, float] = {}
+        for timestamp, frame in zip(client.arrival_times, client.frames, strict=True):
+            data = decode_data(frame.get("patch") or {}) if frame.get("topic") == TOPIC else ""
             if data:
-                arrived.setdefault(int(data), at)
-        return arrived, printed
+                arrival_times.setdefault(int(data), timestamp)
+        return arrival_times, output
 
 
-def data_of(value: dict[str, str]) -> str:
+def decode_data(value: dict[str, str]) -> str:
     return base64.b64decode(value.get("data", "")).decode()
 
 
-def parse(printed: str) -> dict[int, float]:
-    return {int(n): float(at) for n, at in (line.split() for line in printed.splitlines())}
+def parse_timestamps(output: str) -> dict[int, float]:
+    return {int(n): float(timestamp) for n, timestamp in (line.split() for line in output.splitlines())}
 
 
-def rounds() -> Rounds:
-    with servers(3) as ensemble, contextlib.ExitStack() as ends:
+def run_rounds() -> Rounds:
+    with temporary_ensemble(3) as ensemble, contextlib.ExitStack() as cleanup:
         with ensemble.client() as client:
             client.create(PATH, b"")
-        stacks = {"watches": Stack(ensemble.hosts), "the leader": Stack(ensemble.hosts)}
-        stacks["the leader"].environment["ZOOSCOPE_LEARNER"] = "plain"
+        stacks = {"watches": Stack(ensemble.hosts), "transaction stream": Stack(ensemble.hosts)}
+        stacks["transaction stream"].environment["ZOOSCOPE_LEARNER"] = "plain"
         for stack in stacks.values():
-            ends.callback(stack.stop)
+            cleanup.callback(stack.stop)
             stack.start()
         while True:
-            yield [figure for source, stack in stacks.items() for figure in measure(source, stack, ensemble.hosts)]
+            yield [metric for source, stack in stacks.items() for metric in measure(source, stack, ensemble.hosts)]
 
 
-def measure(source: str, stack: Stack, hosts: str) -> list[Figure]:
-    watcher = role("watch", hosts)
+def measure(source: str, stack: Stack, hosts: str) -> list[Metric]:
+    watcher = start_subprocess("watch", hosts)
     try:
-        arrived, printed = asyncio.run(page(stack, hosts, source == "the leader"))
+        arrival_times, output = asyncio.run(record_arrivals(stack, hosts, source == "transaction stream"))
         time.sleep(0.5)
         watcher.terminate()
-        watched = parse("\n".join(line for line in watcher.communicate()[0].splitlines() if line[0] != "-"))
+        watch_times = parse_timestamps(
+            "\n".join(line for line in watcher.communicate()[0].splitlines() if line[0] != "-")
+        )
     finally:
         watcher.kill()
         watcher.wait()
-    return figures(source, parse(printed), arrived, watched)
+    return make_metrics(source, parse_timestamps(output), arrival_times, watch_times)
 
 
-def figures(
-    source: str, committed: dict[int, float], arrived: dict[int, float], watched: dict[int, float]
-) -> list[Figure]:
-    def times(seen: dict[int, float]) -> list[float]:
-        return [max(0.0, seen[n] - at) * 1000 for n, at in committed.items() if n >= WARM and n in seen]
+def make_metrics(
+    source: str, commit_times: dict[int, float], arrival_times: dict[int, float], watch_times: dict[int, float]
+) -> list[Metric]:
+    def compute_latencies_ms(receive_times: dict[int, float]) -> list[float]:
+        return [
+            max(0.0, receive_times[n] - timestamp) * 1000
+            for n, timestamp in commit_times.items()
+            if n >= WARMUP_CHANGES and n in receive_times
+        ]
 
-    ours, theirs = times(arrived), times(watched)
-    assert len(ours) > (CHANGES - WARM) * 0.9, (
-        f"only {len(ours)} of {CHANGES - WARM} changes came as frames of their own"
+    latencies = compute_latencies_ms(arrival_times)
+    baseline = compute_latencies_ms(watch_times)
+    assert len(latencies) > (CHANGE_COUNT - WARMUP_CHANGES) * 0.9, (
+        f"only {len(latencies)} of {CHANGE_COUNT - WARMUP_CHANGES} changes arrived in separate frames"
     )
     return [
-        Figure(
-            f"commit to page, told by {source}, p{share * 100:.0f}",
-            percentile(ours, share),
+        Metric(
+            f"commit to client, via {source}, p{fraction * 100:.0f}",
+            percentile(latencies, fraction),
             "ms",
             goal,
-            percentile(theirs, share),
+            percentile(baseline, fraction),
             "kazoo DataWatch",
         )
-        for share, goal in ((0.5, 10.0), (0.99, 50.0))
+        for fraction, goal in ((0.5, 10.0), (0.99, 50.0))
     ]
 
 
 if __name__ == "__main__":
-    if len(sys.argv) == 3:
-        {"write": write, "watch": watch}[sys.argv[1]](sys.argv[2])
-    else:
-        main({"from a commit to a page": rounds})
+    {"write": run_writer, "watch": run_watcher}[sys.argv[1]](sys.argv[2])

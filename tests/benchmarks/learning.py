@@ -1,5 +1,8 @@
-"""Every transaction from the leader: whether any is lost at the highest rate, what hearing them costs, how long a
-snapshot keeps the event loop, and how long clients wait while the leader replays a minute from its logs."""
+"""Measure the transaction stream from the leader.
+
+The metrics are the losses at the highest write rate, the CPU usage, how long a snapshot blocks the event loop, and how
+long clients wait while the leader replays a minute of its log.
+"""
 
 from __future__ import annotations
 
@@ -11,113 +14,116 @@ from collections import deque
 
 from kazoo.client import KazooClient
 
-from tests.benchmarks.costs import RATE, SECONDS, ZNODES, change
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.forest import forest, plant
-from tests.benchmarks.running import Rounds, main
-from tests.benchmarks.servers import servers
+from tests.benchmarks.costs import CHANGES_PER_SECOND, DURATION_SECONDS, ZNODE_COUNT, write_changes
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.forest import create_znodes, generate_tree
+from tests.benchmarks.running import Rounds
+from tests.benchmarks.servers import temporary_ensemble
 from tests.support.ensemble import RunningEnsemble
 from tests.support.learner_harness import LearnerHarness, wait_until
 
-WRITERS = 2
-IN_FLIGHT = 500
-MINUTE = 60
-"""Seconds of absence, at `RATE`."""
+WRITER_COUNT = 2
+MAX_IN_FLIGHT = 500
+ABSENCE_SECONDS = 60
 
 
 def flood(hosts: str, seconds: float) -> int:
-    """Write as fast as the servers take it; returns how often."""
-    logging.disable(logging.CRITICAL)  # in this process
+    """Write as fast as the servers allow, and return the number of writes."""
+    # This is a new process, which does not inherit the runner's logging settings.
+    logging.disable(logging.CRITICAL)
     client = KazooClient(hosts)
     client.start(30)
-    began, done, pending = time.monotonic(), 0, deque[object]()
-    while time.monotonic() < began + seconds:
-        pending.append(client.set_async(f"/forest/d{done % 10:04}/n{done % 1_000:05}", b"x" * 100))
-        done += 1
-        if len(pending) > IN_FLIGHT:
+    start = time.monotonic()
+    write_count = 0
+    pending = deque[object]()
+    while time.monotonic() < start + seconds:
+        pending.append(client.set_async(f"/forest/d{write_count % 10:04}/n{write_count % 1_000:05}", b"x" * 100))
+        write_count += 1
+        if len(pending) > MAX_IN_FLIGHT:
             pending.popleft().get(30)  # type: ignore[attr-defined]
     while pending:
         pending.popleft().get(30)  # type: ignore[attr-defined]
     client.stop()
-    return done
+    return write_count
 
 
-async def listen(ensemble: RunningEnsemble, client: KazooClient) -> list[Figure]:
-    listening = LearnerHarness(ensemble)
-    async with listening.running():
-        slowest = asyncio.create_task(stall())
-        await wait_until("it has joined", lambda: listening.items)
-        slowest.cancel()
+async def measure_round(ensemble: RunningEnsemble, client: KazooClient) -> list[Metric]:
+    learner = LearnerHarness(ensemble)
+    async with learner.running():
+        stall_task = asyncio.create_task(measure_longest_stall_ms())
+        await wait_until("the learner has joined", lambda: learner.items)
+        stall_task.cancel()
 
-        listening.items.clear()
-        spent, began = time.thread_time(), time.monotonic()
-        count = await asyncio.to_thread(change, client)
-        await wait_until("all are heard", lambda: writes(listening) >= count)
-        share = (time.thread_time() - spent) / (time.monotonic() - began)
+        learner.items.clear()
+        initial_cpu_seconds = time.thread_time()
+        start = time.monotonic()
+        count = await asyncio.to_thread(write_changes, client)
+        await wait_until("all writes are received", lambda: count_writes(learner) >= count)
+        cpu_fraction = (time.thread_time() - initial_cpu_seconds) / (time.monotonic() - start)
 
-        listening.items.clear()
-        with multiprocessing.get_context("spawn").Pool(WRITERS) as pool:
-            counts = await asyncio.to_thread(pool.starmap, flood, [(ensemble.hosts, SECONDS)] * WRITERS)
+        learner.items.clear()
+        with multiprocessing.get_context("spawn").Pool(WRITER_COUNT) as pool:
+            counts = await asyncio.to_thread(pool.starmap, flood, [(ensemble.hosts, DURATION_SECONDS)] * WRITER_COUNT)
         await asyncio.to_thread(client.create, "/end")
-        await listening.wait_for_write("/end")
-        heard = writes(listening) - 1
+        await learner.wait_for_write("/end")
+        received_count = count_writes(learner) - 1
         await asyncio.to_thread(client.delete, "/end")
-    wait = await replay(ensemble, client, listening)
+    longest_write_ms = await measure_replay(ensemble, client, learner)
     return [
-        Figure(f"hearing {RATE:,} transactions a second, of a core", share * 100, "%", 10),
-        Figure("most that the servers took while they were heard", sum(counts) / SECONDS, "/s"),
-        Figure("  of these not heard", sum(counts) - heard + len(listening.gaps), "", 0),
-        Figure(f"snapshot of {ZNODES:,} znodes, longest wait of the event loop", await slowest, "ms", 50),
-        Figure(f"replay of {MINUTE * RATE:,} transactions, longest wait of a client", wait, "ms"),
+        Metric(f"CPU usage at {CHANGES_PER_SECOND:,} transactions/s", cpu_fraction * 100, "%", 10),
+        Metric("highest write rate with the learner connected", sum(counts) / DURATION_SECONDS, "/s"),
+        Metric("  transactions lost", sum(counts) - received_count + len(learner.gaps), "", 0),
+        Metric(f"snapshot of {ZNODE_COUNT:,} znodes, longest event loop stall", await stall_task, "ms", 50),
+        Metric(
+            f"replay of {ABSENCE_SECONDS * CHANGES_PER_SECOND:,} transactions, longest client write",
+            longest_write_ms,
+            "ms",
+        ),
     ]
 
 
-def writes(listening: LearnerHarness) -> int:
-    """Transactions that changed something."""
-    return sum(bool(one.writes) for one in listening.transactions)
+def count_writes(learner: LearnerHarness) -> int:
+    """Return the number of received transactions that changed something."""
+    return sum(bool(transaction.writes) for transaction in learner.transactions)
 
 
-async def replay(ensemble: RunningEnsemble, client: KazooClient, listening: LearnerHarness) -> float:
-    """The learner was away for a minute: the longest write, in ms, while it catches up."""
+async def measure_replay(ensemble: RunningEnsemble, client: KazooClient, learner: LearnerHarness) -> float:
+    """Return the longest write in milliseconds while the learner catches up on a minute of transactions."""
 
-    def miss() -> None:
-        for _ in range(MINUTE * RATE // IN_FLIGHT):
-            for one in [client.set_async("/forest", b"x" * 100) for _ in range(IN_FLIGHT)]:
-                one.get(30)
+    def write_while_disconnected() -> None:
+        for _ in range(ABSENCE_SECONDS * CHANGES_PER_SECOND // MAX_IN_FLIGHT):
+            for result in [client.set_async("/forest", b"x" * 100) for _ in range(MAX_IN_FLIGHT)]:
+                result.get(30)
 
-    def write() -> float:
-        began = time.monotonic()
+    def time_write_ms() -> float:
+        start = time.monotonic()
         client.set("/forest", b"")
-        return (time.monotonic() - began) * 1_000
+        return (time.monotonic() - start) * 1_000
 
-    await asyncio.to_thread(miss)
-    listening.items.clear()
-    longest = 0.0
-    async with listening.running():
-        while len(listening.items) < MINUTE * RATE:
-            longest = max(longest, await asyncio.to_thread(write))
-    assert not listening.gaps
-    return longest
+    await asyncio.to_thread(write_while_disconnected)
+    learner.items.clear()
+    max_duration = 0.0
+    async with learner.running():
+        while len(learner.items) < ABSENCE_SECONDS * CHANGES_PER_SECOND:
+            max_duration = max(max_duration, await asyncio.to_thread(time_write_ms))
+    assert not learner.gaps
+    return max_duration
 
 
-async def stall() -> float:
-    """The longest wait of the event loop in ms, until canceled."""
-    longest = 0.0
+async def measure_longest_stall_ms() -> float:
+    """Run until canceled, and return the longest stall of the event loop in milliseconds."""
+    max_duration = 0.0
     try:
         while True:
-            began = time.monotonic()
+            start = time.monotonic()
             await asyncio.sleep(0.001)
-            longest = max(longest, time.monotonic() - began)
+            max_duration = max(max_duration, time.monotonic() - start)
     except asyncio.CancelledError:
-        return longest * 1_000
+        return max_duration * 1_000
 
 
-def rounds() -> Rounds:
-    with servers(3) as ensemble, ensemble.client() as client:
-        plant(client, forest(ZNODES))
+def run_rounds() -> Rounds:
+    with temporary_ensemble(3) as ensemble, ensemble.client() as client:
+        create_znodes(client, generate_tree(ZNODE_COUNT))
         while True:
-            yield asyncio.run(listen(ensemble, client))
-
-
-if __name__ == "__main__":
-    main({"every transaction from the leader": rounds})
+            yield asyncio.run(measure_round(ensemble, client))

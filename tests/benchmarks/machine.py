@@ -1,4 +1,4 @@
-"""The machine that figures are taken on, in words."""
+"""Describe the machine that runs the benchmarks."""
 
 from __future__ import annotations
 
@@ -14,33 +14,35 @@ from tests.browser.conftest import CHROMIUM
 from zkbridge.lab import java
 
 
-def describe() -> dict[str, str | int | float]:
-    """What is looked at now, the load before all."""
+def describe_machine() -> dict[str, str | int | float]:
+    # The load is read first because the commands below raise it.
     load = os.getloadavg()[0]
     return {
         "cores": os.cpu_count() or 0,
-        "processor": processor(),
+        "processor": get_processor_model(),
         "memory": f"{psutil.virtual_memory().total / 2**30:.1f} GB",
         "system": platform.platform(),
         "python": platform.python_version(),
         "kazoo": version("kazoo"),
-        **servers(),
-        "chromium": first_line(CHROMIUM, "--version"),
-        "load at the start": round(load, 2),
+        **get_java_versions(),
+        "chromium": read_first_line(CHROMIUM, "--version"),
+        "initial load": round(load, 2),
     }
 
 
-def servers() -> dict[str, str]:
+def get_java_versions() -> dict[str, str]:
     try:
-        found = java.find()
-    except java.JavaMissingError as missing:
-        return {"java": missing.reason}
-    zookeeper = first_line(found.java, "-cp", found.classpath, "org.apache.zookeeper.version.VersionInfoMain")
-    return {"java": first_line(found.java, "-version"), "zookeeper": zookeeper}
+        installation = java.find()
+    except java.JavaMissingError as error:
+        return {"java": error.reason}
+    zookeeper = read_first_line(
+        installation.java, "-cp", installation.classpath, "org.apache.zookeeper.version.VersionInfoMain"
+    )
+    return {"java": read_first_line(installation.java, "-version"), "zookeeper": zookeeper}
 
 
-def processor() -> str:
-    """The model; for an architecture that names none, the architecture."""
+def get_processor_model() -> str:
+    """Return the processor model, or the architecture if the model is unknown."""
     try:
         lines = Path("/proc/cpuinfo").read_text().splitlines()
     except OSError:
@@ -49,11 +51,11 @@ def processor() -> str:
     return next(models, platform.processor() or platform.machine())
 
 
-def first_line(*command: str) -> str:
-    """Of what a program says of itself."""
+def read_first_line(*command: str) -> str:
+    """Run a command and return the first line of its output."""
     try:
-        ran = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=20)
+        result = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=20)
     except (OSError, subprocess.TimeoutExpired) as error:
-        return f"not here ({type(error).__name__})"
-    said = (ran.stdout.strip() or ran.stderr.strip()).splitlines()
-    return said[0].strip() if said else "unknown"
+        return f"unavailable ({type(error).__name__})"
+    lines = (result.stdout.strip() or result.stderr.strip()).splitlines()
+    return lines[0].strip() if lines else "unknown"

@@ -1,6 +1,6 @@
-"""A million znodes, read by the mirror and by the whole bridge process, which is weighed.
+"""Measure the load time and memory of the mirror and of the whole bridge process with a million znodes.
 
-Its three servers take some 5 GB, and planting the znodes a minute.
+The three servers need about 5 GB, and creating the znodes takes a minute.
 """
 
 from __future__ import annotations
@@ -13,72 +13,77 @@ from pathlib import Path
 
 import psutil
 
-from tests.benchmarks.coldread import ROOT, cold
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.forest import forest, plant
-from tests.benchmarks.running import Rounds, main, say
-from tests.benchmarks.servers import servers
-from tests.benchmarks.systems import systems
+from tests.benchmarks.coldread import ROOT, measure_initial_load
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.forest import create_znodes, generate_tree
+from tests.benchmarks.running import Rounds, report_progress
+from tests.benchmarks.servers import temporary_ensemble
+from tests.benchmarks.systems import simulate_applications
 from tests.support.ensemble import RunningEnsemble, wait_for
 
-ZNODES = 1_000_000
-HEAP = 1_800
-"""Megabytes of each server."""
+ZNODE_COUNT = 1_000_000
+SERVER_HEAP_MB = 1_800
 
-NEEDED = 7.0
-"""Gigabytes that must be free: for the servers, and for what reads from them."""
+# For the servers and the readers together.
+REQUIRED_MEMORY_GB = 7.0
 
 
-def bridge(ensemble: RunningEnsemble, folder: Path) -> list[Figure]:
-    """From its start to a live tree, its memory then, and its peak after a new connection."""
-    began, told = time.monotonic(), folder / "bridge.log"
-    with told.open("wb") as log:
-        running = subprocess.Popen(
-            [sys.executable, "manage.py", "bridge", "--zookeeper", ensemble.hosts, "--socket", str(folder / "socket")],
+def measure_bridge(ensemble: RunningEnsemble, directory: Path) -> list[Metric]:
+    """Measure the time until the bridge is live, its memory then, and its peak memory after a reconnection."""
+    start = time.monotonic()
+    log_path = directory / "bridge.log"
+    with log_path.open("wb") as log:
+        process = subprocess.Popen(
+            [
+                sys.executable,
+                "manage.py",
+                "bridge",
+                "--zookeeper",
+                ensemble.hosts,
+                "--socket",
+                str(directory / "socket"),
+            ],
             cwd=ROOT,
             stdout=log,
             stderr=log,
         )
     try:
-        wait_for("the bridge is live", lambda: b": live on" in told.read_bytes(), 60)
-        took, resident = time.monotonic() - began, weigh(running.pid, "VmRSS")
-        # The server that the bridge is on ends, and all is read again, while the old tree is still shown.
-        port = int(told.read_text().partition(": live on ")[2].partition(",")[0].rpartition(":")[2])
+        wait_for("the bridge is live", lambda: b": live on" in log_path.read_bytes(), 60)
+        startup_seconds = time.monotonic() - start
+        resident_mb = read_memory_mb(process.pid, "VmRSS")
+        # Killing the bridge's server makes it reload everything while it still serves the old tree.
+        port = int(log_path.read_text().partition(": live on ")[2].partition(",")[0].rpartition(":")[2])
         server = next(str(n) for n, ports in enumerate(ensemble.plan.ports, 1) if ports.client == port)
         ensemble.kill(server)
-        wait_for("the bridge is live again", lambda: told.read_bytes().count(b": live on") == 2, 60)
-        peak = weigh(running.pid, "VmHWM")
+        wait_for("the bridge is live again", lambda: log_path.read_bytes().count(b": live on") == 2, 60)
+        peak_mb = read_memory_mb(process.pid, "VmHWM")
         ensemble.launch(server)
         ensemble.wait_until_serving(120.0)
         return [
-            Figure("a million znodes, start of the bridge to live", took, "s", 8.0),
-            Figure("  the bridge's memory", resident, "MB", 700.0),
-            Figure("  at its peak, all read again beside the old tree", peak, "MB", 700.0),
+            Metric("a million znodes, bridge startup until live", startup_seconds, "s", 8.0),
+            Metric("  bridge memory", resident_mb, "MB", 700.0),
+            Metric("  peak memory during a reload", peak_mb, "MB", 700.0),
         ]
     finally:
-        running.kill()
-        running.wait()
+        process.kill()
+        process.wait()
 
 
-def weigh(pid: int, field: str) -> float:
-    """A line of the process's status, in MB."""
+def read_memory_mb(pid: int, field: str) -> float:
+    """Return a memory field of /proc/PID/status in megabytes."""
     lines = Path(f"/proc/{pid}/status").read_text().splitlines()
     return next(int(line.split()[1]) for line in lines if line.startswith(field + ":")) / 1000
 
 
-def rounds() -> Rounds:
-    free = psutil.virtual_memory().available / 2**30
-    if free < NEEDED:
-        say(f"  A million znodes are left out: {free:.1f} GB are free, and it takes {NEEDED:g}.")
+def run_rounds() -> Rounds:
+    free_gb = psutil.virtual_memory().available / 2**30
+    if free_gb < REQUIRED_MEMORY_GB:
+        report_progress(f"  Skipped: {free_gb:.1f} GB of memory are free, but this part needs {REQUIRED_MEMORY_GB:g}.")
         return
-    with servers(3, HEAP) as ensemble, systems(ensemble):
+    with temporary_ensemble(3, SERVER_HEAP_MB) as ensemble, simulate_applications(ensemble):
         with ensemble.client(20.0) as client:
-            planted = plant(client, forest(ZNODES))
+            znode_count = create_znodes(client, generate_tree(ZNODE_COUNT))
         while True:
-            figures, _ = cold(ensemble.hosts, f"{planted:,} znodes", 8.0, turns=1)
-            with tempfile.TemporaryDirectory(prefix="zs") as folder:
-                yield figures + bridge(ensemble, Path(folder))
-
-
-if __name__ == "__main__":
-    main({"a million znodes": rounds})
+            metrics, _ = measure_initial_load(ensemble.hosts, f"{znode_count:,} znodes", 8.0, repetitions=1)
+            with tempfile.TemporaryDirectory(prefix="zs") as directory:
+                yield metrics + measure_bridge(ensemble, Path(directory))

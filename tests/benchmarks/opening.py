@@ -1,7 +1,7 @@
-"""How long it takes until 800 people who are logged in have opened a page each.
+"""Measure how long 800 signed-in users take to open one page each.
 
-First only the sockets are opened. Beside them, in the same round, as many processes with plain Channels read the user
-and one permission for each socket. Then whole pages are opened.
+The first test opens only the WebSockets. Its baseline is the same number of plain Channels processes, which load the
+user and check one permission per connection. The second test also makes the HTTP requests of a page load.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ from urllib.request import urlopen
 import msgspec
 import psutil
 
-from tests.benchmarks.crowd import Crowd, sent
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.running import Part, Rounds, main
-from tests.benchmarks.viewers import sessions
+from tests.benchmarks.crowd import ClientPool, get_send_latency
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.running import Part, Rounds
+from tests.benchmarks.viewers import create_user_cookies
 from tests.live.support import FakeBridge
 from tests.support.ensemble import wait_for
 from tests.support.stack import Stack
@@ -26,50 +26,51 @@ from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.frames import Result
 from zkbridge.protocol.recording import Overview
 
-PEOPLE = 800
-WHOLE = ("/", "/api/recording/overview?parts=145")
-"""What the browser of a viewer asks for, besides the socket and files that it has kept."""
+USER_COUNT = 800
+# The requests of a page load, apart from the WebSocket and cached files.
+PAGE_LOAD_PATHS = ("/", "/api/recording/overview?parts=145")
 
 OVERVIEW = msgspec.to_builtins(Overview(first=0, last=1, parts=[0] * 145, gaps=[], marks=[]))
 
 
-class Processes:
-    """Web processes, each on a port of its own."""
+class WebProcesses:
+    """A group of web processes with one port each."""
 
     def __init__(self, stack: Stack, ports: Sequence[int]) -> None:
         self._origins = [f"http://127.0.0.1:{port}" for port in ports]
-        self._running = [psutil.Process(stack.launch_web(port).pid) for port in ports]
-        for process in self._running:
-            wait_for("it listens", lambda process=process: process.net_connections("tcp"))
+        self._processes = [psutil.Process(stack.launch_web(port).pid) for port in ports]
+        for process in self._processes:
+            wait_for("the web process listens", lambda process=process: process.net_connections("tcp"))
 
-    def find_bridge(self) -> None:
-        """Wait until each of them uses the bridge. They look for one every few seconds."""
+    def wait_for_bridge(self) -> None:
+        """Wait until every process is connected to the bridge. They retry every few seconds."""
 
-        def used(origin: str) -> bool:
-            with urlopen(f"{origin}/readyz", timeout=10) as answer:
-                return "up" in json.load(answer)["bridges"].values()
+        def is_bridge_up(origin: str) -> bool:
+            with urlopen(f"{origin}/readyz", timeout=10) as response:
+                return "up" in json.load(response)["bridges"].values()
 
-        wait_for("the bridge is found", lambda: all(map(used, self._origins)))
+        wait_for("all web processes are connected to the bridge", lambda: all(map(is_bridge_up, self._origins)))
 
-    def open(self, cookies: list[str], before: Sequence[str] = ()) -> tuple[float, float]:
-        """The seconds until all have a page, and the ms of a core that the processes needed for each."""
-        crowd, used = Crowd(sent, [], before), self._used()
-        seconds = crowd.open(self._origins, cookies, len(cookies))
-        assert not crowd.lost(), f"{crowd.lost()} pages were closed"
-        return seconds, (self._used() - used) / len(cookies) * 1000
+    def connect_clients(self, cookies: list[str], preload_paths: Sequence[str] = ()) -> tuple[float, float]:
+        """Return the seconds until all clients are connected, and the server's CPU milliseconds per client."""
+        pool = ClientPool(get_send_latency, [], preload_paths)
+        initial_cpu_seconds = self._get_cpu_seconds()
+        seconds = pool.open(self._origins, cookies, len(cookies))
+        assert not pool.count_closed(), f"{pool.count_closed()} clients were disconnected"
+        return seconds, (self._get_cpu_seconds() - initial_cpu_seconds) / len(cookies) * 1000
 
-    def _used(self) -> float:
-        times = [process.cpu_times() for process in self._running]
-        return sum(one.user + one.system for one in times)
-
-
-def open_whole(processes: Processes, cookies: list[str]) -> tuple[float, float]:
-    processes.find_bridge()
-    return processes.open(cookies, WHOLE)
+    def _get_cpu_seconds(self) -> float:
+        times = [process.cpu_times() for process in self._processes]
+        return sum(cpu.user + cpu.system for cpu in times)
 
 
-async def beside_bridge(stack: Stack, measure: Callable[[], tuple[float, float]]) -> tuple[float, float]:
-    """``measure`` while a bridge answers."""
+def load_pages(processes: WebProcesses, cookies: list[str]) -> tuple[float, float]:
+    processes.wait_for_bridge()
+    return processes.connect_clients(cookies, PAGE_LOAD_PATHS)
+
+
+async def run_with_bridge(stack: Stack, measure: Callable[[], tuple[float, float]]) -> tuple[float, float]:
+    """Call ``measure`` while a fake bridge is running."""
     bridge = FakeBridge(stack.directory / "bridge.sock")
     bridge.handle_call = lambda call: Result(call.id, OVERVIEW)
     await bridge.start()
@@ -79,31 +80,29 @@ async def beside_bridge(stack: Stack, measure: Callable[[], tuple[float, float]]
         await bridge.stop()
 
 
-def rounds(web_processes: int) -> Rounds:
-    name = f"{PEOPLE} people, {web_processes} web process{'es' * (web_processes > 1)}"
+def run_rounds(web_processes: int) -> Rounds:
+    name = f"{USER_COUNT} users, {web_processes} web process{'es' * (web_processes > 1)}"
     while True:
-        stack, ports = Stack(""), free_ports(2 * web_processes)
+        stack = Stack("")
+        ports = free_ports(2 * web_processes)
         stack.environment["ZOOSCOPE_ORIGINS"] = ",".join(f"http://127.0.0.1:{port}" for port in (stack.port, *ports))
         try:
             stack.start(bridge=False)
-            cookies = sessions(stack, PEOPLE)
-            ours = Processes(stack, ports[:web_processes])
+            cookies = create_user_cookies(stack, USER_COUNT)
+            zooscope = WebProcesses(stack, ports[:web_processes])
             stack.server_module = "tests.benchmarks.entry"
-            theirs = Processes(stack, ports[web_processes:])
-            (seconds, each), (beside, each_beside) = ours.open(cookies), theirs.open(cookies)
-            whole, each_whole = asyncio.run(beside_bridge(stack, partial(open_whole, ours, cookies)))
+            baseline = WebProcesses(stack, ports[web_processes:])
+            socket_seconds, socket_cpu_ms = zooscope.connect_clients(cookies)
+            baseline_seconds, baseline_cpu_ms = baseline.connect_clients(cookies)
+            page_seconds, page_cpu_ms = asyncio.run(run_with_bridge(stack, partial(load_pages, zooscope, cookies)))
         finally:
             stack.stop()
         yield [
-            Figure(f"{name}, all sockets open", seconds, "s", 5.0, beside, "plain Channels"),
-            Figure(f"{name}, one socket", each, "ms of a core", None, each_beside, "plain Channels"),
-            Figure(f"{name}, all pages open", whole, "s", 5.0 if web_processes > 1 else None),
-            Figure(f"{name}, one page", each_whole, "ms of a core"),
+            Metric(f"{name}, all sockets open", socket_seconds, "s", 5.0, baseline_seconds, "plain Channels"),
+            Metric(f"{name}, CPU time per socket", socket_cpu_ms, "ms", None, baseline_cpu_ms, "plain Channels"),
+            Metric(f"{name}, all pages loaded", page_seconds, "s", 5.0 if web_processes > 1 else None),
+            Metric(f"{name}, CPU time per page load", page_cpu_ms, "ms"),
         ]
 
 
-PARTS: dict[str, Part] = {f"opening pages, web processes: {count}": partial(rounds, count) for count in (1, 3)}
-
-
-if __name__ == "__main__":
-    main(PARTS)
+PARTS: dict[str, Part] = {f"page load, web processes: {count}": partial(run_rounds, count) for count in (1, 3)}

@@ -1,7 +1,7 @@
-"""Another client of the same server, which reads one znode again and again: how long that takes it, and when.
+"""A client that reads one znode repeatedly, to measure how much other load on the server slows it.
 
-Run as a process it prints 'reads' once it does, and in the end, when its standard input is closed, a line of JSON: the
-moment and the ms of each read. Moments are those of the machine's monotonic clock, which all readers use.
+As a script, it prints 'ready' once it is connected. When its standard input closes, it prints the monotonic start time
+and the duration in milliseconds of each read as a line of JSON.
 """
 
 from __future__ import annotations
@@ -18,31 +18,29 @@ from kazoo.client import KazooClient
 from tests.benchmarks.figures import percentile
 
 ROOT = Path(__file__).parents[2]
-PAUSE = 0.002
-"""Seconds between two reads."""
+PAUSE_SECONDS = 0.002
 
-SLOW = 5.0
-"""ms that a read may take before it counts as slowed."""
+SLOW_READ_MS = 5.0
 
-Read = tuple[float, float]
+ReadSample = tuple[float, float]
 
 
-class Slowed(msgspec.Struct, frozen=True):
-    """What others saw of some time: ms of their reads, and ms that they spent in slow ones."""
+class ReadLatency(msgspec.Struct, frozen=True):
+    """Latency percentiles and the total time spent in slow reads, in milliseconds."""
 
     p50: float
     p99: float
-    slow: float
+    slow_total_ms: float
 
 
-class Others:
-    """The process. Use with ``with``; `between` after it."""
+class ConcurrentReader:
+    """A context manager that runs the reader process. Call `get_latency` after it exits."""
 
     def __init__(self, host: str) -> None:
         self._host = host
-        self._reads: list[Read] = []
+        self._reads: list[ReadSample] = []
 
-    def __enter__(self) -> Others:
+    def __enter__(self) -> ConcurrentReader:
         self._process = subprocess.Popen(
             [sys.executable, "-m", "tests.benchmarks.others", self._host],
             cwd=ROOT,
@@ -51,37 +49,50 @@ class Others:
             stderr=subprocess.DEVNULL,
         )
         assert self._process.stdout is not None
-        assert self._process.stdout.readline() == b"reads\n"
+        assert self._process.stdout.readline() == b"ready\n"
         return self
 
     def __exit__(self, *exception: object) -> None:
         try:
             if exception[0] is None:
-                self._reads = msgspec.json.decode(self._process.communicate(timeout=20)[0], type=list[Read])
+                self._reads = msgspec.json.decode(self._process.communicate(timeout=20)[0], type=list[ReadSample])
         finally:
             self._process.kill()
             self._process.wait()
 
-    def between(self, *spans: tuple[float, float]) -> Slowed:
-        took = [ms for at, ms in self._reads if any(began <= at <= ended for began, ended in spans)]
-        assert took, "there was not one read"
-        return Slowed(percentile(took, 0.5), percentile(took, 0.99), sum(ms for ms in took if ms > SLOW))
+    def get_latency(self, *spans: tuple[float, float]) -> ReadLatency:
+        durations_ms = [
+            duration_ms
+            for timestamp, duration_ms in self._reads
+            if any(start <= timestamp <= end for start, end in spans)
+        ]
+        assert durations_ms, "no read started in these time spans"
+        return ReadLatency(
+            percentile(durations_ms, 0.5),
+            percentile(durations_ms, 0.99),
+            sum(duration_ms for duration_ms in durations_ms if duration_ms > SLOW_READ_MS),
+        )
 
 
-def read(host: str) -> None:
+def read_until_stdin_closes(host: str) -> None:
     client = KazooClient(host, timeout=20.0)
     client.start()
-    ended = threading.Event()
-    threading.Thread(target=lambda: (sys.stdin.read(), ended.set()), daemon=True).start()
-    print("reads", flush=True)
-    reads: list[Read] = []
-    while not ended.wait(PAUSE):
-        began = time.monotonic()
+    stopped = threading.Event()
+
+    def wait_for_stdin() -> None:
+        sys.stdin.read()
+        stopped.set()
+
+    threading.Thread(target=wait_for_stdin, daemon=True).start()
+    print("ready", flush=True)
+    reads: list[ReadSample] = []
+    while not stopped.wait(PAUSE_SECONDS):
+        start = time.monotonic()
         client.get("/zookeeper")
-        reads.append((began, (time.monotonic() - began) * 1000))
+        reads.append((start, (time.monotonic() - start) * 1000))
     print(msgspec.json.encode(reads).decode(), flush=True)
     client.stop()
 
 
 if __name__ == "__main__":
-    read(sys.argv[1])
+    read_until_stdin_closes(sys.argv[1])

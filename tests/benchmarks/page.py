@@ -1,4 +1,4 @@
-"""How long people wait for the page in a real Chromium: for the first live picture, and for the next leader."""
+"""Measure in Chromium how long the dashboard takes to go live and to show a new leader."""
 
 from __future__ import annotations
 
@@ -8,69 +8,72 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, Page, sync_playwright
 
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.running import Rounds, main
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.running import Rounds
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS
 from tests.support.cli import Command
 
-TIMEOUT, TICK = 4.0, 1.0
-"""Seconds, of the lab's nodes and servers."""
+# The settings of the lab's nodes and servers.
+SESSION_TIMEOUT_SECONDS = 4.0
+TICK_SECONDS = 1.0
 
-LIVE = "#app[data-live='LIVE'] .node.is-leader"
-NEXT_LEADER = """async ([action, forbidden]) => {
-  const told = () => document.querySelector(".node.is-leader [role=button]")?.getAttribute("aria-label") ?? "";
-  const before = told().split(",")[0];
-  const token = localStorage.getItem("zooscope-csrf-token");
-  const began = performance.now();
-  const answer = await fetch(`/api/nodes/${before}/${action}`, { method: "POST", headers: { "X-CSRFToken": token } });
-  if (!answer.ok) throw new Error(`${answer.status} ${await answer.text()}`);
+LEADER_SELECTOR = "#app[data-live='LIVE'] .node.is-leader"
+# Stops or kills the displayed leader, and returns the milliseconds until the page shows another one.
+FAILOVER_SCRIPT = """async ([action, timeoutMs]) => {
+  const label = () => document.querySelector(".node.is-leader [role=button]")?.getAttribute("aria-label") ?? "";
+  const oldLeader = label().split(",")[0];
+  const headers = { "X-CSRFToken": localStorage.getItem("zooscope-csrf-token") };
+  const start = performance.now();
+  const response = await fetch(`/api/nodes/${oldLeader}/${action}`, { method: "POST", headers });
+  if (!response.ok) throw new Error(`${response.status} ${await response.text()}`);
   for (;;) {
-    const now = told().split(",")[0];
-    if (now && now !== before && told().includes("LEADER")) return performance.now() - began;
-    if (performance.now() - began > forbidden) throw new Error(`nobody leads after ${forbidden} ms`);
+    const leader = label().split(",")[0];
+    if (leader && leader !== oldLeader && label().includes("LEADER")) return performance.now() - start;
+    if (performance.now() - start > timeoutMs) throw new Error(`no leader after ${timeoutMs} ms`);
     await new Promise(requestAnimationFrame);
   }
 }"""
-"""Stop or kill the node that the page shows as leader. Returns the ms until the page shows another one."""
 
 
-def rounds() -> Rounds:
+def run_rounds() -> Rounds:
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         try:
             while True:
                 with tempfile.TemporaryDirectory(prefix="zs") as home:
-                    yield figures(browser, home)
+                    yield measure_round(browser, home)
         finally:
             browser.close()
 
 
-def figures(browser: Browser, home: str) -> list[Figure]:
-    """Start a demo, and take its leader away, by stop and by kill."""
-    began = time.monotonic()
+def measure_round(browser: Browser, home: str) -> list[Metric]:
+    """Start a demo, stop its leader, and then kill the successor."""
+    start = time.monotonic()
     demo = Command(Path(home), "demo", ZOOSCOPE_NODES="4")
     context = browser.new_context()
     try:
         demo.wait_until_ready()
         page = context.new_page()
         page.goto(demo.link("Operator"))
-        page.wait_for_selector(LIVE)
-        live = time.monotonic() - began
-        stopped, killed = next_leader(page, "stop"), next_leader(page, "kill")
+        page.wait_for_selector(LEADER_SELECTOR)
+        startup_seconds = time.monotonic() - start
+        stop_ms = measure_failover_ms(page, "stop")
+        kill_ms = measure_failover_ms(page, "kill")
     finally:
         context.close()
         demo.destroy()
     return [
-        Figure("a demo that is installed, from its start to a live page", live, "s", 10.0),
-        Figure("stop of the leader to the next on the page", stopped, "ms", 500.0),
-        Figure("kill of the leader to the next on the page", killed / 1000, "s", TIMEOUT + TICK + 1),
+        Metric("demo startup until the page is live", startup_seconds, "s", 10.0),
+        Metric("leader stopped until the page shows its successor", stop_ms, "ms", 500.0),
+        Metric(
+            "leader killed until the page shows its successor",
+            kill_ms / 1000,
+            "s",
+            SESSION_TIMEOUT_SECONDS + TICK_SECONDS + 1,
+        ),
     ]
 
 
-def next_leader(page: Page, action: str) -> float:
-    page.wait_for_selector(LIVE)
-    return float(page.evaluate(NEXT_LEADER, [action, 20_000]))
-
-
-if __name__ == "__main__":
-    main({"starting and failing over": rounds})
+def measure_failover_ms(page: Page, action: str) -> float:
+    page.wait_for_selector(LEADER_SELECTOR)
+    return float(page.evaluate(FAILOVER_SCRIPT, [action, 20_000]))

@@ -1,4 +1,4 @@
-"""The peer of `viewers`: Channels as its manual has it, `group_send` over the in-memory layer. Run by daphne."""
+"""The baseline for `viewers`: standard Channels with `group_send` on the in-memory layer. Daphne runs it."""
 
 from __future__ import annotations
 
@@ -11,32 +11,33 @@ from channels.generic.websocket import AsyncWebsocketConsumer
 from channels.layers import get_channel_layer
 from django.conf import settings
 
-from tests.benchmarks.crowd import FILL, RATE
+from tests.benchmarks.crowd import FRAMES_PER_SECOND, PADDING
 
 settings.CHANNEL_LAYERS = {"default": {"BACKEND": "channels.layers.InMemoryChannelLayer"}}
 
 
 class Consumer(AsyncWebsocketConsumer):  # type: ignore[misc]
     groups = ["pages"]
-    feeding: asyncio.Task[None] | None = None
+    broadcast_task: asyncio.Task[None] | None = None
 
     async def connect(self) -> None:
         await self.accept()
-        if Consumer.feeding is None:
-            Consumer.feeding = asyncio.create_task(feed())
+        if Consumer.broadcast_task is None:
+            Consumer.broadcast_task = asyncio.create_task(broadcast())
 
     async def receive(self, text_data: str = "", bytes_data: bytes = b"") -> None:
-        """Acknowledgements."""
+        """Ignore acknowledgements."""
 
     async def frame(self, event: dict[str, Any]) -> None:
         await self.send(event["text"])
 
 
-async def feed() -> None:
-    layer, due = get_channel_layer(), time.monotonic()
+async def broadcast() -> None:
+    layer = get_channel_layer()
+    due = time.monotonic()
     while True:
-        due += 1 / RATE
-        patch = {"fill": FILL, "sent": f"{time.monotonic():.6f}"}
+        due += 1 / FRAMES_PER_SECOND
+        patch = {"fill": PADDING, "sent": f"{time.monotonic():.6f}"}
         text = json.dumps({"type": "delta", "topic": "status", "patch": patch}, separators=(",", ":"))
         await layer.group_send("pages", {"type": "frame", "text": text})
         await asyncio.sleep(max(0.0, due - time.monotonic()))

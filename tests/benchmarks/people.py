@@ -1,4 +1,4 @@
-"""Adds many people, logs them in, and prints their cookies as JSON. The environment is that of the web process."""
+"""Create signed-in users and print their cookies as JSON. Run this with the environment of the web process."""
 
 from __future__ import annotations
 
@@ -26,15 +26,17 @@ def main(count: int) -> None:
     with transaction.atomic():
         group = Group.objects.get(name=VIEWERS)
         for number in range(count):
-            user = get_user_model().objects.create(username=f"person-{number}")
+            user = get_user_model().objects.create(username=f"user-{number}")
             user.groups.add(group)
             client = Client()
             client.force_login(user, "django.contrib.auth.backends.ModelBackend")
             session = client.session
-            session[csrf.SEED_SESSION_KEY] = "known"  # without one, the first page would only store it
+            # Without a seed, the first page load would also have to store one.
+            session[csrf.SEED_SESSION_KEY] = "known"
             session.save()
             cookies.append("; ".join(f"{name}={cookie.value}" for name, cookie in client.cookies.items()))
-        get_user_model().objects.update(last_login=timezone.now() - timedelta(hours=1))  # not just now
+        # The users must not appear to have just signed in.
+        get_user_model().objects.update(last_login=timezone.now() - timedelta(hours=1))
     print(json.dumps(cookies))
 
 

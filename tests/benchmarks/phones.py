@@ -1,5 +1,8 @@
-"""A class of 300 phones over real sockets: how fast all are in, learn of a crash, and settle when 100 fall asleep, and
-whether the wall moves smoothly meanwhile."""
+"""Measure a classroom of 300 participants on real sockets.
+
+The metrics are the time to join, to learn of the leader's crash, and to recover when 100 participants disconnect, and
+the frame rate of the projector view during that recovery.
+"""
 
 from __future__ import annotations
 
@@ -17,183 +20,193 @@ from urllib.parse import urlsplit
 
 from playwright.sync_api import sync_playwright
 
-from tests.benchmarks.crowd import Page
-from tests.benchmarks.figures import Figure, percentile
-from tests.benchmarks.running import Rounds, main
+from tests.benchmarks.crowd import RawClient
+from tests.benchmarks.figures import Metric, percentile
+from tests.benchmarks.running import Rounds
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
 from tests.support.cli import Command
 from zkbridge.protocol.patch import apply_patch
 
-PHONES, ASLEEP = 300, 100
-AT_A_TIME = 25
-"""Phones that load the page at the same moment."""
+PARTICIPANT_COUNT = 300
+DISCONNECT_COUNT = 100
+CONCURRENT_PAGE_LOADS = 25
 
 
-RECORD = """() => {
-    window.frames_ = [];
+# Records the milliseconds between animation frames.
+RECORD_FRAMES_SCRIPT = """() => {
+    window.frameIntervals = [];
     let last = performance.now();
-    requestAnimationFrame(function look(now) {
-        window.frames_.push(now - last);
+    requestAnimationFrame(function record(now) {
+        window.frameIntervals.push(now - last);
         last = now;
-        requestAnimationFrame(look);
+        requestAnimationFrame(record);
     });
 }"""
-"""Notes the ms between two frames of the page."""
 
 
-class Phone:
-    """Loads the page with all its files, as a phone does that was never here. ``cookie`` and ``csrf`` are its login."""
+class Participant:
+    """A participant's HTTP client. It signs in and loads the page with all its files, as on a first visit."""
 
     def __init__(self, link: str) -> None:
-        where = urlsplit(link)
-        self.origin = f"{where.scheme}://{where.netloc}"
-        self._http = http.client.HTTPConnection(where.netloc, timeout=60)
-        answer, page = self.ask("GET", where.path)
-        self.cookie = "; ".join(one.partition(";")[0] for one in answer.headers.get_all("Set-Cookie", []))
-        found = re.search(rb'data-csrf-token="(\w+)"', page)
-        assert found is not None, page
-        self.csrf = found[1].decode()
+        url = urlsplit(link)
+        self.origin = f"{url.scheme}://{url.netloc}"
+        self._http = http.client.HTTPConnection(url.netloc, timeout=60)
+        response, page = self.request("GET", url.path)
+        self.cookie = "; ".join(header.partition(";")[0] for header in response.headers.get_all("Set-Cookie", []))
+        match = re.search(rb'data-csrf-token="(\w+)"', page)
+        assert match is not None, page
+        self.csrf = match[1].decode()
         for file in set(re.findall(rb'(?:src|href)="(/static/[^"]+)"', page)):
-            self.ask("GET", file.decode())
-        self._http.close()  # the server does not keep it for long
+            self.request("GET", file.decode())
+        self._http.close()  # The server closes idle connections quickly.
         self.name = ""
 
-    def ask(self, verb: str, path: str) -> tuple[http.client.HTTPResponse, bytes]:
-        more = {"Cookie": self.cookie, "X-CSRFToken": self.csrf, "Origin": self.origin} if verb == "POST" else {}
-        self._http.request(verb, path, headers=more | ({"Content-Length": "0"} if verb == "POST" else {}))
-        answer = self._http.getresponse()
-        return answer, answer.read()
+    def request(self, method: str, path: str) -> tuple[http.client.HTTPResponse, bytes]:
+        headers = {"Cookie": self.cookie, "X-CSRFToken": self.csrf, "Origin": self.origin} if method == "POST" else {}
+        self._http.request(method, path, headers=headers | ({"Content-Length": "0"} if method == "POST" else {}))
+        response = self._http.getresponse()
+        return response, response.read()
 
     def join(self) -> None:
-        answer, body = self.ask("POST", "/api/phones")
-        assert answer.status == 200, body
+        response, body = self.request("POST", "/api/phones")
+        assert response.status == 200, body
         self.name = json.loads(body)["name"]
         self._http.close()
 
-    def act(self, what: str) -> None:
-        self.ask("POST", f"/api/phones/{what}")
+    def send_action(self, action: str) -> None:
+        self.request("POST", f"/api/phones/{action}")
         self._http.close()
 
 
-class Class:
-    """All phones with their sockets. The value of the topic is built from the frames of the first one only."""
+class Classroom:
+    """All participants and their WebSockets. ``value`` is built from the first participant's frames only."""
 
     def __init__(self, link: str) -> None:
         self.link = link
         self.value: dict[str, Any] = {}
-        self.told: dict[int, float] = {}
-        """When each socket got a frame that names ``wanted`` as the leader."""
-        self.wanted = b""
-        self.phones: dict[int, Phone] = {}
-        self._pages: dict[int, Page] = {}
+        # When each socket first received a frame that contains `expected_leader_json`.
+        self.notified_at_ms: dict[int, float] = {}
+        self.expected_leader_json = b""
+        self.participants: dict[int, Participant] = {}
+        self._clients: dict[int, RawClient] = {}
         self._poll = select.epoll()
 
-    def enter(self, count: int) -> None:
-        """Each phone loads the page, opens its socket, and then joins."""
-        with ThreadPoolExecutor(AT_A_TIME) as pool:
-            loading = {pool.submit(Phone, self.link) for _ in range(count)}
+    def add_participants(self, count: int) -> None:
+        """Add participants, each of which loads the page, opens its WebSocket and then joins."""
+        with ThreadPoolExecutor(CONCURRENT_PAGE_LOADS) as pool:
+            loading = {pool.submit(Participant, self.link) for _ in range(count)}
             joining: list[Future[None]] = []
             while loading:
-                for done in [one for one in loading if one.done()]:
-                    loading.discard(done)
-                    phone = done.result()
-                    page = Page(phone.origin, phone.cookie)
-                    number = page.socket.fileno()
-                    self._pages[number], self.phones[number] = page, phone
-                    self._poll.register(page.socket, select.EPOLLIN)
-                    joining.append(pool.submit(phone.join))
+                for finished in [future for future in loading if future.done()]:
+                    loading.discard(finished)
+                    participant = finished.result()
+                    client = RawClient(participant.origin, participant.cookie)
+                    descriptor = client.socket.fileno()
+                    self._clients[descriptor] = client
+                    self.participants[descriptor] = participant
+                    self._poll.register(client.socket, select.EPOLLIN)
+                    joining.append(pool.submit(participant.join))
                 self.read()
-            self.until("all have joined", lambda: all(one.done() for one in joining))
-            for one in joining:
-                one.result()
+            self.wait_until("all have joined", lambda: all(future.done() for future in joining))
+            for future in joining:
+                future.result()
 
     def read(self) -> None:
-        for number, _ in self._poll.poll(0.01):
-            for frame in self._pages[number].read(["classroom"]):
-                if self.wanted and self.wanted in frame:
-                    self.told.setdefault(number, time.time() * 1000)
-                if number == next(iter(self._pages)):
-                    self._take(json.loads(frame))
+        for descriptor, _ in self._poll.poll(0.01):
+            for frame in self._clients[descriptor].read(["classroom"]):
+                if self.expected_leader_json and self.expected_leader_json in frame:
+                    self.notified_at_ms.setdefault(descriptor, time.time() * 1000)
+                if descriptor == next(iter(self._clients)):
+                    self._apply_frame(json.loads(frame))
         now = time.monotonic()
-        for page in self._pages.values():
-            if page.open:
-                page.acknowledge(now)
+        for client in self._clients.values():
+            if client.is_open:
+                client.acknowledge(now)
 
-    def _take(self, frame: dict[str, Any]) -> None:
+    def _apply_frame(self, frame: dict[str, Any]) -> None:
         if frame["type"] == "snapshot":
             self.value = frame["data"]
         elif frame["type"] == "delta":
             self.value = apply_patch(self.value, frame["patch"])
 
-    def until(self, what: str, question: Callable[[], object], seconds: float = 120) -> float:
-        """How many seconds it took."""
-        began = time.monotonic()
-        while not question():
-            assert time.monotonic() - began < seconds, f"{what}: not so within {seconds:g} s"
+    def wait_until(self, description: str, condition: Callable[[], object], seconds: float = 120) -> float:
+        """Read frames until ``condition`` holds, and return the seconds it took."""
+        start = time.monotonic()
+        while not condition():
+            assert time.monotonic() - start < seconds, f"{description}: timed out after {seconds:g} s"
             self.read()
-        return time.monotonic() - began
+        return time.monotonic() - start
 
     def is_chain(self, length: int) -> bool:
-        """Whether so many phones are in line, and each watches the one just ahead."""
-        phones = self.value.get("phones", {})
-        line = sorted((phone["number"], name) for name, phone in phones.items() if phone["state"] != "gone")
-        ahead = ["", *(name for _, name in line[:-1])]
-        return len(line) == length and all(
-            phones[name].get("watches", "") == before for (_, name), before in zip(line, ahead, strict=True)
+        """Return whether ``length`` participants are queued and each watches its predecessor."""
+        participants = self.value.get("phones", {})
+        queue = sorted(
+            (participant["number"], name)
+            for name, participant in participants.items()
+            if participant["state"] != "gone"
+        )
+        predecessors = ["", *(name for _, name in queue[:-1])]
+        return len(queue) == length and all(
+            participants[name].get("watches", "") == predecessor
+            for (_, name), predecessor in zip(queue, predecessors, strict=True)
         )
 
-    def close(self, numbers: list[int]) -> None:
-        for number in numbers:
-            self._poll.unregister(number)
-            self._pages.pop(number).socket.close()
-            del self.phones[number]
+    def disconnect(self, descriptors: list[int]) -> None:
+        for descriptor in descriptors:
+            self._poll.unregister(descriptor)
+            self._clients.pop(descriptor).socket.close()
+            del self.participants[descriptor]
 
 
-def rounds() -> Rounds:
+def run_rounds() -> Rounds:
     while True:
-        with tempfile.TemporaryDirectory(prefix="zs") as folder:
-            demo = Command(Path(folder), "demo")
+        with tempfile.TemporaryDirectory(prefix="zs") as directory:
+            demo = Command(Path(directory), "demo")
             try:
                 demo.wait_until_ready()
-                yield lesson(Class(demo.link("Viewers").replace("/invite/", "/phone/")), demo.link("Viewers"))
+                yield measure_round(
+                    Classroom(demo.link("Viewers").replace("/invite/", "/phone/")), demo.link("Viewers")
+                )
             finally:
                 demo.destroy()
 
 
-def lesson(room: Class, viewers: str) -> list[Figure]:
-    began = time.monotonic()
-    room.enter(PHONES)
-    room.until("all are in line", lambda: room.is_chain(PHONES))
-    entered = time.monotonic() - began
+def measure_round(classroom: Classroom, invite_link: str) -> list[Metric]:
+    start = time.monotonic()
+    classroom.add_participants(PARTICIPANT_COUNT)
+    classroom.wait_until("all participants are queued", lambda: classroom.is_chain(PARTICIPANT_COUNT))
+    join_seconds = time.monotonic() - start
 
-    phones = room.value["phones"]
-    leader = room.value["leader"]
-    follower = next(name for name, phone in phones.items() if phone.get("watches") == leader)
-    room.wanted = f'"leader":"{follower}"'.encode()
-    next(phone for phone in room.phones.values() if phone.name == leader).act("crash")
-    room.until("all were told", lambda: len(room.told) == PHONES)
-    late = max(room.told.values()) - room.value["phones"][follower]["fired_at"]
+    participants = classroom.value["phones"]
+    leader = classroom.value["leader"]
+    successor = next(name for name, participant in participants.items() if participant.get("watches") == leader)
+    classroom.expected_leader_json = f'"leader":"{successor}"'.encode()
+    next(participant for participant in classroom.participants.values() if participant.name == leader).send_action(
+        "crash"
+    )
+    classroom.wait_until("all participants are notified", lambda: len(classroom.notified_at_ms) == PARTICIPANT_COUNT)
+    notification_ms = max(classroom.notified_at_ms.values()) - classroom.value["phones"][successor]["fired_at"]
 
     with sync_playwright() as playwright:
-        wall = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS).new_page(
+        projector = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS).new_page(
             viewport=DESKTOP_VIEWPORT
         )
-        wall.goto(viewers)
-        wall.goto(f"{viewers.partition('/invite/')[0]}/classroom")
-        wall.wait_for_selector(".dot")
-        wall.evaluate(RECORD)
-        room.close(list(room.phones)[-ASLEEP:])
-        left = PHONES - ASLEEP - 1
-        settled = room.until("the others are a chain again", lambda: room.is_chain(left))
-        frames = wall.evaluate("() => window.frames_")
+        projector.goto(invite_link)
+        projector.goto(f"{invite_link.partition('/invite/')[0]}/classroom")
+        projector.wait_for_selector(".dot")
+        projector.evaluate(RECORD_FRAMES_SCRIPT)
+        classroom.disconnect(list(classroom.participants)[-DISCONNECT_COUNT:])
+        remaining_count = PARTICIPANT_COUNT - DISCONNECT_COUNT - 1
+        recovery_seconds = classroom.wait_until(
+            "the watch chain is repaired", lambda: classroom.is_chain(remaining_count)
+        )
+        frame_intervals = projector.evaluate("() => window.frameIntervals")
     return [
-        Figure(f"{PHONES} phones, from the link to their place in line", entered, "s", 15),
-        Figure(f"from a fired watch to the last of {PHONES} phones", late, "ms", 150),
-        Figure(f"{ASLEEP} phones asleep, until all others are in a chain again", settled, "s", 20),
-        # It is drawn by the cores that also carry the phones, without a graphics card.
-        Figure("  the wall meanwhile, 99 of 100 frames after the one before", percentile(frames, 0.99), "ms", 100),
+        Metric(f"{PARTICIPANT_COUNT} participants, time until all have joined", join_seconds, "s", 15),
+        Metric("  watch event until all participants are notified", notification_ms, "ms", 150),
+        Metric(f"  recovery after {DISCONNECT_COUNT} participants disconnect", recovery_seconds, "s", 20),
+        # The view is rendered without a GPU, on the cores that also run the participants.
+        Metric(
+            "  projector view during the recovery, frame interval p99", percentile(frame_intervals, 0.99), "ms", 100
+        ),
     ]
-
-
-if __name__ == "__main__":
-    main({"a class of 300 phones": rounds})

@@ -1,6 +1,6 @@
-"""What many web processes cost a bridge: through Redis, and beside it on a connection for each.
+"""Measure the bridge's CPU usage with many web processes, through Redis and through direct connections.
 
-This process is the bridge, and another one has all connections of web processes.
+This process acts as the bridge. A subprocess holds the connections of all web processes.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ import time
 from pathlib import Path
 
 from dashboard.live.bridge_connection import BridgeConnection
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.running import Rounds, main
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.running import Rounds
 from tests.live.redis_server import RedisServer
 from tests.live.support import until
 from tests.runtime.test_subscriptions import ClusterState
@@ -24,110 +24,114 @@ from zkbridge.protocol.frames import Call, Hello, Result
 from zkbridge.runtime.server import StreamServer
 from zkbridge.runtime.subscriptions import Values
 
-HUBS = 50
+WEB_PROCESS_COUNT = 50
 TOPICS = ("status", "ensemble", "groups", "summary", "timeline")
+# The value of each topic. Each update changes one key.
 VALUES = dict.fromkeys(map(str, range(100)), 0)
-"""What a page shows at a time, and the value of each topic. One part of it changes at a time."""
 
-SECONDS = 5.0
-RATE = 10
-"""Changes a second: half of what a bridge sends, so that each change is a frame of its own."""
+DURATION_SECONDS = 5.0
+# Half of the bridge's frame rate, so that each change gets its own frame.
+CHANGES_PER_SECOND = 10
 
 
-def rounds() -> Rounds:
+def run_rounds() -> Rounds:
     redis = RedisServer()
     try:
         while True:
-            direct, published = asyncio.run(measured("")), asyncio.run(measured(redis.address))
-            name = f"the bridge for {HUBS} web processes, through Redis"
-            yield [Figure(name, published * 100, "% of a core", None, direct * 100, "on their own connections")]
+            direct = asyncio.run(measure_cpu_fraction(""))
+            published = asyncio.run(measure_cpu_fraction(redis.address))
+            name = f"bridge CPU with {WEB_PROCESS_COUNT} web processes, through Redis"
+            yield [Metric(name, published * 100, "% of a core", None, direct * 100, "direct connections")]
     finally:
         redis.stop()
 
 
-async def measured(redis: str) -> float:
-    """The share of a core that this process uses while all topics change `RATE` times a second."""
+async def measure_cpu_fraction(redis_url: str) -> float:
+    """Return the fraction of a core that this process uses while all topics change."""
     state = ClusterState()
 
-    def put(number: int, note: str = "") -> None:
+    def update_topics(number: int, note: str = "") -> None:
         for topic in TOPICS:
             state.put(topic, note, **VALUES | {"0": number})
 
-    put(0)
+    update_topics(0)
 
     async def answer(call: Call) -> Result:
         return Result(call.id, {})
 
-    with tempfile.TemporaryDirectory(prefix="zs") as folder:
+    with tempfile.TemporaryDirectory(prefix="zs") as directory:
         server = StreamServer(
-            Path(folder, "run", "bridge.sock"),
+            Path(directory, "run", "bridge.sock"),
             Values(state),
             hello=lambda: Hello("run", "here", time.time() * 1000),
             epoch=lambda: 1,
             answer=answer,
             clock=lambda: time.time() * 1000,
-            bridges=Bridges("", "", "", redis_url=redis),
+            bridges=Bridges("", "", "", redis_url=redis_url),
         )
         await server.open()
-        command = (sys.executable, "-m", "tests.benchmarks.publishing", str(server.path), redis)
-        hubs = await asyncio.create_subprocess_exec(*command, stdout=subprocess.PIPE)
-        assert hubs.stdout is not None
+        command = (sys.executable, "-m", "tests.benchmarks.publishing", str(server.path), redis_url)
+        subscribers = await asyncio.create_subprocess_exec(*command, stdout=subprocess.PIPE)
+        assert subscribers.stdout is not None
         try:
-            assert await asyncio.wait_for(hubs.stdout.readline(), 60) == b"ready\n"
-            began, used, number = time.monotonic(), time.process_time(), 0
-            while (passed := time.monotonic() - began) < SECONDS:
+            assert await asyncio.wait_for(subscribers.stdout.readline(), 60) == b"ready\n"
+            start = time.monotonic()
+            initial_cpu_seconds = time.process_time()
+            number = 0
+            while (elapsed := time.monotonic() - start) < DURATION_SECONDS:
                 number += 1
-                put(number)
+                update_topics(number)
                 server.wake()
-                await asyncio.sleep(max(0.0, number / RATE - passed))
-            used = time.process_time() - used
-            put(0, "the end")
+                await asyncio.sleep(max(0.0, number / CHANGES_PER_SECOND - elapsed))
+            cpu_seconds = time.process_time() - initial_cpu_seconds
+            update_topics(0, "the end")
             server.wake()
-            taken = int(await asyncio.wait_for(hubs.stdout.readline(), 60))
-            assert taken > 0.8 * (due := HUBS * len(TOPICS) * number), f"only {taken} of {due} frames came"
+            delta_count = int(await asyncio.wait_for(subscribers.stdout.readline(), 60))
+            expected_count = WEB_PROCESS_COUNT * len(TOPICS) * number
+            assert delta_count > 0.8 * expected_count, f"only {delta_count} of {expected_count} frames arrived"
         finally:
-            if hubs.returncode is None:
-                hubs.kill()
-            await hubs.wait()
+            if subscribers.returncode is None:
+                subscribers.kill()
+            await subscribers.wait()
             await server.close()
-        return used / passed
+        return cpu_seconds / elapsed
 
 
-async def follow(socket: str, redis: str) -> None:
-    """Be `HUBS` web processes. Print 'ready' when all get their topics, and how many frames came until the last."""
+async def run_subscribers(socket: str, redis_url: str) -> None:
+    """Simulate the web processes. Print 'ready' once all are subscribed, and the number of deltas at the end."""
     logging.disable()
-    taken, ended = 0, 0
+    delta_count = 0
+    finished_count = 0
 
-    def take(frame: object, text: str) -> None:
-        nonlocal taken, ended
-        taken += '"delta"' in text
-        ended += "the end" in text
+    def on_frame(frame: object, text: str) -> None:
+        nonlocal delta_count, finished_count
+        delta_count += '"delta"' in text
+        finished_count += "the end" in text
 
-    cluster = Cluster("here", socket=socket, bridges=Bridges("", "", "", redis_url=redis))
-    connections = [BridgeConnection(cluster, take, lambda state: None) for _ in range(HUBS)]
-    running = [asyncio.create_task(connection.run()) for connection in connections]
+    cluster = Cluster("here", socket=socket, bridges=Bridges("", "", "", redis_url=redis_url))
+    connections = [BridgeConnection(cluster, on_frame, lambda state: None) for _ in range(WEB_PROCESS_COUNT)]
+    tasks = [asyncio.create_task(connection.run()) for connection in connections]
     for connection in connections:
         for topic in TOPICS:
             connection.subscribe(topic)
-    await until("all get their topics", lambda: all(gets(connection, bool(redis)) for connection in connections), 30)
+    await until(
+        "all are subscribed", lambda: all(is_subscribed(connection, bool(redis_url)) for connection in connections), 30
+    )
     await asyncio.sleep(1)
-    taken = 0
+    delta_count = 0
     print("ready", flush=True)
-    await until("all have the last frame", lambda: ended == HUBS * len(TOPICS), 60)
-    print(taken, flush=True)
-    for task in running:
+    await until("all have the last frame", lambda: finished_count == WEB_PROCESS_COUNT * len(TOPICS), 60)
+    print(delta_count, flush=True)
+    for task in tasks:
         task.cancel()
 
 
-def gets(connection: BridgeConnection, published: bool) -> bool:
-    channel = connection._redis_subscriber
+def is_subscribed(connection: BridgeConnection, uses_redis: bool) -> bool:
+    subscriber = connection._redis_subscriber
     return connection.state == "up" and (
-        not published or (channel is not None and all(map(channel.has_snapshot, TOPICS)))
+        not uses_redis or (subscriber is not None and all(map(subscriber.has_snapshot, TOPICS)))
     )
 
 
 if __name__ == "__main__":
-    if len(sys.argv) == 3:
-        asyncio.run(follow(*sys.argv[1:]))
-    else:
-        main({"many web processes": rounds})
+    asyncio.run(run_subscribers(*sys.argv[1:]))

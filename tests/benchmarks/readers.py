@@ -1,4 +1,4 @@
-"""Ways to read a whole tree, each run in a process of its own by `coldread`: a line of JSON says how it went."""
+"""Tree readers that `initial_load` runs in separate processes. Each prints its result as a line of JSON."""
 
 from __future__ import annotations
 
@@ -19,119 +19,128 @@ from zkbridge.model.observations import WatchEvent
 from zkbridge.zookeeper.requests import MultiRead
 from zkbridge.zookeeper.session import Session
 
-PATHS = 1_000
-"""That the bare loop asks for at once."""
+PATHS_PER_REQUEST = 1_000
 
-WINDOW = 4
-"""Its requests in flight."""
+MAX_IN_FLIGHT = 4
 
-PATIENCE = 150.0
-"""Seconds after which a cache that is not done is given up."""
+TIMEOUT_SECONDS = 150.0
 
 
-def tell(began: float, ended: float, **said: Any) -> None:
-    """Moments are those of the machine's monotonic clock."""
-    print(json.dumps(said | {"began": began, "ended": ended, "resident": resident()}), flush=True)
+def print_result(start: float, end: float, **fields: Any) -> None:
+    """Print the fields of a `ReadResult`."""
+    print(json.dumps(fields | {"start": start, "end": end, "resident_mb": get_resident_mb()}), flush=True)
 
 
-def resident() -> float:
+def get_resident_mb() -> float:
     return psutil.Process().memory_info().rss / 1e6
 
 
-class Bare:
-    """A session's listener that reads everything with MultiReads and keeps nothing of it."""
+class BareReader:
+    """A session listener that reads the whole tree with MultiRead requests and discards the data."""
 
     def __init__(self, session: Session) -> None:
         self.session = session
-        self.read = self.in_flight = 0
-        self.lists: list[str] = []
+        self.read_count = 0
+        self.in_flight = 0
+        self.parents: list[str] = []
         self.paths: list[str] = []
         self.done = asyncio.get_running_loop().create_future()
 
     def on_connected(self) -> None:
-        self.lists = ["/"]
-        self.fill()
+        self.parents = ["/"]
+        self.send_requests()
 
-    def fill(self) -> None:
-        """Ask for more, within the window."""
-        while self.in_flight < WINDOW and (self.lists or self.paths):
-            lists, self.lists = self.lists[:PATHS], self.lists[PATHS:]
-            paths = self.paths[-PATHS:]
-            del self.paths[-PATHS:]
+    def send_requests(self) -> None:
+        """Send requests until `MAX_IN_FLIGHT` are pending or nothing is left to read."""
+        while self.in_flight < MAX_IN_FLIGHT and (self.parents or self.paths):
+            parents = self.parents[:PATHS_PER_REQUEST]
+            del self.parents[:PATHS_PER_REQUEST]
+            paths = self.paths[-PATHS_PER_REQUEST:]
+            del self.paths[-PATHS_PER_REQUEST:]
             self.in_flight += 1
-            self.session.send(MultiRead(paths, lists, 0), self.answer(lists, paths))
+            self.session.send(MultiRead(paths, parents, 0), self.make_callback(parents, paths))
         if not self.in_flight and not self.done.done():
             self.done.set_result(None)
 
-    def answer(self, lists: list[str], paths: list[str]) -> Any:
-        def answered(results: Any, error: int) -> None:
+    def make_callback(self, parents: list[str], paths: list[str]) -> Any:
+        def handle_reply(results: Any, error: int) -> None:
             assert not error, error
             self.in_flight -= 1
-            self.read += len(paths)
+            self.read_count += len(paths)
             for path, packed in zip(paths, results, strict=False):
                 if packed[-12:-8] != b"\0\0\0\0":
-                    self.lists.append(path)
-            for parent, names in zip(lists, results[len(paths) :], strict=True):
+                    self.parents.append(path)
+            for parent, names in zip(parents, results[len(paths) :], strict=True):
                 prefix = parent.rstrip("/") + "/"
                 self.paths += [prefix + name for name in names]
-            self.fill()
+            self.send_requests()
 
-        return answered
+        return handle_reply
 
     def event(self, event: WatchEvent) -> None: ...
     def on_disconnected(self, reason: str) -> None: ...
     def on_problem_changed(self) -> None: ...
 
 
-async def bare(hosts: str) -> None:
+async def read_with_bare_loop(hosts: str) -> None:
     session = Session(parse_connect_string(hosts), lambda: time.time() * 1000, timeout_seconds=20.0)
-    session.listener = reader = Bare(session)
-    began = time.monotonic()
-    running = asyncio.create_task(session.run())
+    session.listener = reader = BareReader(session)
+    start = time.monotonic()
+    session_task = asyncio.create_task(session.run())
     await reader.done
-    tell(began, time.monotonic(), znodes=reader.read)
+    print_result(start, time.monotonic(), znodes=reader.read_count)
     await session.close()
-    await running
+    await session_task
 
 
-async def mirror(hosts: str) -> None:
-    """From nothing, connection included, to a whole tree with its watch set."""
-    replies, deserialize = [0], MultiRead.deserialize
+async def read_with_mirror(hosts: str) -> None:
+    """Time the mirror from connecting until it has the whole tree and its watch is set."""
+    reply_sizes = [0]
+    deserialize = MultiRead.deserialize
 
-    def weighed(self: MultiRead, body: bytes, offset: int) -> Any:
-        replies.append(len(body))
+    def record_reply_size(self: MultiRead, body: bytes, offset: int) -> Any:
+        reply_sizes.append(len(body))
         return deserialize(self, body, offset)
 
-    MultiRead.deserialize = weighed  # type: ignore[method-assign]
-    began = time.monotonic()
-    async with running_mirror(hosts, 20.0) as m:
-        await m.wait_until("live", lambda: m.mirror.is_live, 300.0)
-        ended = time.monotonic()
-        finder = ApplicationDetector(m.tree)
-        finder.rescan()
-        finder.refresh(0.0)
-        recognising, found = time.monotonic() - ended, len([*finder.groups()])
-        tell(began, ended, znodes=len(m.tree), heaviest=max(replies), recognising=recognising, systems=found)
+    MultiRead.deserialize = record_reply_size  # type: ignore[method-assign]
+    start = time.monotonic()
+    async with running_mirror(hosts, 20.0) as harness:
+        await harness.wait_until("live", lambda: harness.mirror.is_live, 300.0)
+        end = time.monotonic()
+        detector = ApplicationDetector(harness.tree)
+        detector.rescan()
+        detector.refresh(0.0)
+        detection_seconds = time.monotonic() - end
+        print_result(
+            start,
+            end,
+            znodes=len(harness.tree),
+            largest_reply_bytes=max(reply_sizes),
+            detection_seconds=detection_seconds,
+            application_count=len([*detector.groups()]),
+        )
 
 
-def cache(hosts: str) -> None:
-    """kazoo's TreeCache, until it says that it is whole or the patience has ended."""
+def read_with_tree_cache(hosts: str) -> None:
+    """Time kazoo's TreeCache until it is initialized or the timeout expires."""
     client = KazooClient(hosts, timeout=20.0)
     client.start()
-    done: list[float] = []
-    cached = TreeCache(client, "/forest")
-    cached.listen(lambda event: done.append(time.monotonic()) if event.event_type == TreeEvent.INITIALIZED else None)
-    began = time.monotonic()
-    cached.start()
-    while not done and time.monotonic() - began < PATIENCE:
+    end_times: list[float] = []
+    tree_cache = TreeCache(client, "/forest")
+    tree_cache.listen(
+        lambda event: end_times.append(time.monotonic()) if event.event_type == TreeEvent.INITIALIZED else None
+    )
+    start = time.monotonic()
+    tree_cache.start()
+    while not end_times and time.monotonic() - start < TIMEOUT_SECONDS:
         time.sleep(0.02)
-    tell(began, done[0] if done else time.monotonic(), whole=bool(done))
+    print_result(start, end_times[0] if end_times else time.monotonic(), is_complete=bool(end_times))
     client.stop()
 
 
 if __name__ == "__main__":
     role, hosts = sys.argv[1:3]
     if role == "cache":
-        cache(hosts)
+        read_with_tree_cache(hosts)
     else:
-        asyncio.run({"bare": bare, "mirror": mirror}[role](hosts))
+        asyncio.run({"bare": read_with_bare_loop, "mirror": read_with_mirror}[role](hosts))

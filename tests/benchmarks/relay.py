@@ -1,4 +1,4 @@
-"""What the lab's relay costs: how fast bytes go through it, and how much later they arrive."""
+"""Measure the throughput of the lab's relay and the latency that it adds."""
 
 from __future__ import annotations
 
@@ -11,81 +11,85 @@ from pathlib import Path
 
 import msgspec
 
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.running import Rounds, main
+from tests.benchmarks.figures import Metric, percentile
+from tests.benchmarks.running import Rounds
 from tests.support.ensemble import wait_for
 from zkbridge.lab.links import HOST, RelayPlan, Route, node_address
 from zkbridge.launcher.readiness import free_ports
 
-SIZE = 256 << 20
-CHUNK = 1 << 18
-TIMES = 3_000
-ECHO = b"x" * 100
+TRANSFER_BYTES = 256 << 20
+CHUNK_BYTES = 1 << 18
+ROUND_TRIP_COUNT = 3_000
+ECHO_MESSAGE = b"x" * 100
 
 
-def rounds() -> Rounds:
-    with tempfile.TemporaryDirectory(prefix="zs") as folder:
-        plan, socket, port = Path(folder, "links.json"), Path(folder, "relay.sock"), free_ports(1)[0]
-        door = Route("node-1", "server-1", node_address(1, 1), port, "client")
-        plan.write_bytes(msgspec.json.encode(RelayPlan((door,))))
-        command = [sys.executable, "-m", "zkbridge.lab.relay", "--plan", str(plan), "--socket", str(socket)]
-        relay = subprocess.Popen([*command, "--seen", str(Path(folder, "trace.sock"))])
+def run_rounds() -> Rounds:
+    with tempfile.TemporaryDirectory(prefix="zs") as directory:
+        plan = Path(directory, "links.json")
+        socket = Path(directory, "relay.sock")
+        trace_socket = Path(directory, "trace.sock")
+        (port,) = free_ports(1)
+        route = Route("node-1", "server-1", node_address(1, 1), port, "client")
+        plan.write_bytes(msgspec.json.encode(RelayPlan((route,))))
+        options = ["--plan", str(plan), "--socket", str(socket), "--seen", str(trace_socket)]
+        relay = subprocess.Popen([sys.executable, "-m", "zkbridge.lab.relay", *options])
         try:
             wait_for("the relay listens", socket.exists)
             while True:
-                yield asyncio.run(measured(port, door.address))
+                yield asyncio.run(measure_round(port, route.address))
         finally:
             relay.kill()
             relay.wait()
 
 
-async def measured(port: int, address: str) -> list[Figure]:
+async def measure_round(port: int, address: str) -> list[Metric]:
     server = await asyncio.start_server(echo, HOST, port)
     async with server:
-        direct, through = await late(HOST, port), await late(address, port)
-        plain, relayed = await rate(HOST, port), await rate(address, port)
-    added = [sorted(times)[int(len(times) * share)] for share in (0.5, 0.99) for times in (through, direct)]
+        direct_times = await measure_round_trips(HOST, port)
+        relayed_times = await measure_round_trips(address, port)
+        direct_rate = await measure_throughput(HOST, port)
+        relayed_rate = await measure_throughput(address, port)
+
+    def compute_added_ms(fraction: float) -> float:
+        return (percentile(relayed_times, fraction) - percentile(direct_times, fraction)) * 1000
+
     return [
-        Figure("added by the relay, there and back, p50", (added[0] - added[1]) * 1000, "ms", 1.0),
-        Figure("added by the relay, there and back, p99", (added[2] - added[3]) * 1000, "ms", 1.0),
-        Figure("through the relay", relayed / 1e6, "MB/s", None, plain / 1e6, "direct", 100.0),
+        Metric("relay, added round-trip latency, p50", compute_added_ms(0.5), "ms", 1.0),
+        Metric("relay, added round-trip latency, p99", compute_added_ms(0.99), "ms", 1.0),
+        Metric("relay, throughput", relayed_rate / 1e6, "MB/s", None, direct_rate / 1e6, "direct", 100.0),
     ]
 
 
 async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    while data := await reader.read(CHUNK):
-        if len(data) == len(ECHO):
+    while data := await reader.read(CHUNK_BYTES):
+        if len(data) == len(ECHO_MESSAGE):
             writer.write(data)
     writer.close()
 
 
-async def late(host: str, port: int) -> list[float]:
-    """Seconds that each of `TIMES` short questions took, one after another."""
+async def measure_round_trips(host: str, port: int) -> list[float]:
+    """Return the durations of sequential round trips in seconds."""
     reader, writer = await asyncio.open_connection(host, port)
     times = []
-    for _ in range(TIMES):
-        began = time.perf_counter()
-        writer.write(ECHO)
-        await reader.readexactly(len(ECHO))
-        times.append(time.perf_counter() - began)
+    for _ in range(ROUND_TRIP_COUNT):
+        start = time.perf_counter()
+        writer.write(ECHO_MESSAGE)
+        await reader.readexactly(len(ECHO_MESSAGE))
+        times.append(time.perf_counter() - start)
     writer.close()
     return times
 
 
-async def rate(host: str, port: int) -> float:
-    """Bytes a second, one way, until the other end has them all."""
+async def measure_throughput(host: str, port: int) -> float:
+    """Return the one-way throughput in bytes per second."""
     reader, writer = await asyncio.open_connection(host, port)
-    began = time.perf_counter()
-    chunk = b"y" * CHUNK
-    for _ in range(SIZE // CHUNK):
+    start = time.perf_counter()
+    chunk = b"y" * CHUNK_BYTES
+    for _ in range(TRANSFER_BYTES // CHUNK_BYTES):
         writer.write(chunk)
         await writer.drain()
     writer.write_eof()
     await reader.read()
-    took = time.perf_counter() - began
+    elapsed = time.perf_counter() - start
     writer.close()
-    return SIZE / took
-
-
-if __name__ == "__main__":
-    main({"through the lab's relay": rounds})
+    return TRANSFER_BYTES / elapsed

@@ -1,7 +1,7 @@
-"""Runs parts of the benchmark, each for several rounds, and says which one is under way.
+"""Run each part of the benchmarks for several rounds and report progress.
 
-A part is a function that sets up what it needs, and yields the figures of a round each time that it is asked for one;
-what it started it ends when it is closed. So Ctrl-C, and SIGTERM, end a part like any other end.
+A part is a generator function that sets up what it needs and yields the metrics of one round per iteration. It cleans
+up when it is closed, which also happens on Ctrl-C and SIGTERM.
 """
 
 from __future__ import annotations
@@ -13,73 +13,75 @@ import sys
 import time
 from collections.abc import Callable, Generator, Sequence
 from contextlib import closing
-from itertools import islice
 from types import FrameType
 
-from tests.benchmarks.figures import Figure, Summary, save, summarize, table
-from tests.benchmarks.machine import describe
+from tests.benchmarks.figures import Metric, Summary, format_table, save_results, summarize
+from tests.benchmarks.machine import describe_machine
 from zkbridge.launcher.options import OptionError, parse_integer
 
-Rounds = Generator[list[Figure], None, None]
+Rounds = Generator[list[Metric], None, None]
 Part = Callable[[], Rounds]
 
-RUNS = 3
-"""Rounds of each part, where the environment does not say otherwise: about 20 minutes on two cores."""
+DEFAULT_RUNS = 3
 
 
 def main(parts: dict[str, Part]) -> None:
-    """Run all parts, print the table and where it is written. Exit code 1: a goal was missed or a part failed."""
+    """Run the parts, print the table and save the results. Exit with 1 if a goal was missed or a part failed."""
     try:
-        runs = parse_integer("RUNS", os.environ.get("RUNS", "").strip() or str(RUNS), range(1, 100))
+        runs = parse_integer("RUNS", os.environ.get("RUNS", "").strip() or str(DEFAULT_RUNS), range(1, 100))
     except OptionError as error:
         raise SystemExit(f"{error}") from None
-    for ending in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(ending, interrupt)
-    logging.disable(logging.CRITICAL)  # kazoo tells of each connection
-    machine, failures = describe(), dict[str, str]()
-    print("\n".join(f"{what:<18} {value}" for what, value in machine.items()), end="\n\n", flush=True)
+    for signal_number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(signal_number, handle_interrupt)
+    logging.disable(logging.CRITICAL)  # kazoo logs every connection.
+    machine = describe_machine()
+    failures: dict[str, str] = {}
+    print("\n".join(f"{key:<18} {value}" for key, value in machine.items()), end="\n\n", flush=True)
     summaries: list[Summary] = []
-    interrupted = run(parts, runs, summaries, failures)
-    print(f"\n{table(summaries)}\n" if summaries else "")
-    for name, why in failures.items():
-        print(f"FAILED  {name}: {why}")
-    missed = sum(not one.met for one in summaries)
-    judged = f"{missed} goals missed." if missed else "No goal missed."
-    print(f"{'Interrupted. ' * interrupted}{judged} Medians of {runs}; written to {save(summaries, machine, failures)}")
-    raise SystemExit(130 if interrupted else 1 if failures or missed else 0)
+    interrupted = run_parts(parts, runs, summaries, failures)
+    print(f"\n{format_table(summaries)}\n" if summaries else "")
+    for name, reason in failures.items():
+        print(f"FAILED  {name}: {reason}")
+    missed_count = sum(not summary.meets_goal for summary in summaries)
+    verdict = f"{missed_count} goals missed." if missed_count else "No goal missed."
+    path = save_results(summaries, machine, failures)
+    print(f"{'Interrupted. ' * interrupted}{verdict} Medians of {runs}; written to {path}")
+    raise SystemExit(130 if interrupted else 1 if failures or missed_count else 0)
 
 
-def run(parts: dict[str, Part], runs: int, summaries: list[Summary], failures: dict[str, str]) -> bool:
-    """Gather what each part comes to, also where another one fails; True when it was interrupted."""
-    began = time.monotonic()
-    for at, (name, part) in enumerate(parts.items(), 1):
-        rounds: list[Sequence[Figure]] = []
+def run_parts(parts: dict[str, Part], runs: int, summaries: list[Summary], failures: dict[str, str]) -> bool:
+    """Add each part's results to ``summaries`` and its error to ``failures``. Return whether it was interrupted."""
+    start = time.monotonic()
+    for part_number, (name, part) in enumerate(parts.items(), 1):
+        rounds: list[Sequence[Metric]] = []
         try:
-            with closing(part()) as going:
-                for turn in range(1, runs + 1):
-                    passed = time.monotonic() - began
-                    say(f"[{at}/{len(parts)}] {name}, round {turn} of {runs}  ({passed // 60:.0f}:{passed % 60:02.0f})")
-                    found = next(islice(going, 1), None)
-                    if found is None:
+            with closing(part()) as generator:
+                for round_number in range(1, runs + 1):
+                    minutes, seconds = divmod(int(time.monotonic() - start), 60)
+                    report_progress(
+                        f"[{part_number}/{len(parts)}] {name}, round {round_number} of {runs}  ({minutes}:{seconds:02})"
+                    )
+                    metrics = next(generator, None)
+                    if metrics is None:
                         break
-                    rounds.append(found)
+                    rounds.append(metrics)
         except KeyboardInterrupt:
-            say(f"Interrupted during {name}; all that it started is ended.")
+            report_progress(f"Interrupted during {name}; its processes were stopped.")
             return True
         except Exception as error:
             failures[name] = f"{type(error).__name__}: {error}"
-            say(f"  failed: {failures[name]}")
+            report_progress(f"  failed: {failures[name]}")
         finally:
             summaries += summarize(rounds)
     return False
 
 
-def say(words: str) -> None:
-    print(words, file=sys.stderr, flush=True)
+def report_progress(message: str) -> None:
+    print(message, file=sys.stderr, flush=True)
 
 
-def interrupt(signum: int, frame: FrameType | None) -> None:
-    """Once: a second Ctrl-C must not keep a part from ending its processes."""
-    for ending in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(ending, signal.SIG_IGN)
+def handle_interrupt(signum: int, frame: FrameType | None) -> None:
+    """Raise `KeyboardInterrupt` and ignore further signals, so that a second Ctrl-C cannot abort the cleanup."""
+    for signal_number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(signal_number, signal.SIG_IGN)
     raise KeyboardInterrupt

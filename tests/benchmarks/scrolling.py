@@ -1,8 +1,8 @@
-"""A list of 100,000 children on the real page: how soon a click shows it, and how smoothly it scrolls.
+"""Measure how fast the browser shows a parent with 100,000 children, and how smoothly the list scrolls.
 
-Ensemble, bridge, web process and Chromium are real. Chromium has no GPU here, so it draws with the cores that
-everything uses. So an empty page scrolls in the same way, for comparison. Everything is then measured again during
-1,000 changes a second below the same parent. Most are writes, and some create or delete a child near the visible place.
+The ensemble, bridge, web process and Chromium are real. Chromium has no GPU and shares the cores with them, so an empty
+page is scrolled as the baseline. The measurements are repeated with 1,000 changes per second under the same parent.
+Most set data, and some create or delete a child near the visible rows.
 """
 
 from __future__ import annotations
@@ -16,75 +16,80 @@ from collections.abc import Iterator
 from kazoo.client import KazooClient
 from playwright.sync_api import Browser, Page, sync_playwright
 
-from tests.benchmarks.figures import Figure, percentile
-from tests.benchmarks.forest import plant, wide
-from tests.benchmarks.running import Rounds, main
-from tests.benchmarks.servers import servers
+from tests.benchmarks.figures import Metric, percentile
+from tests.benchmarks.forest import create_znodes, generate_wide_parent
+from tests.benchmarks.running import Rounds
+from tests.benchmarks.servers import temporary_ensemble
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
 from tests.browser.scrolling import EMPTY_LIST_HTML, ScrollRecording, measure_expand, scroll, toggle_row
 from tests.support.ensemble import wait_for
 from tests.support.stack import ROOT, Stack
 
-CHILDREN = 100_000
-CHANGES, BATCH = 1_000, 0.02
-NEAR = 2_000
-"""The first children of the list, which are changed."""
+CHILD_COUNT = 100_000
+CHANGES_PER_SECOND = 1_000
+BATCH_INTERVAL_SECONDS = 0.02
+# The writer changes only the children at the start of the list.
+CHANGING_CHILD_COUNT = 2_000
 
+# Distance in pixels and speed in pixels per second: a slow wheel, a fast wheel and a dragged scroll bar.
 SPEEDS = {"1,000 px/s": (3_000, 1_000), "4,000 px/s": (10_000, 4_000), "20,000 px/s": (40_000, 20_000)}
-"""A slow wheel, a fast wheel, and a scroll bar that is dragged: px, and px a second."""
 
-READ = ("1,000 px/s", "4,000 px/s")
-"""Speeds at which a person can read, or nearly."""
+# The speeds at which a user can still read or skim the rows.
+READING_SPEEDS = ("1,000 px/s", "4,000 px/s")
 
-WITHIN = 20_000.0
-"""ms after which an opening has failed."""
+EXPAND_TIMEOUT_MS = 20_000.0
 
-KEPT = 2.5
-"""Seconds after which a page has ended its subscriptions to windows that it does not show."""
+# After this time, the page has unsubscribed from rows that it no longer shows.
+UNSUBSCRIBE_DELAY_SECONDS = 2.5
 
 
-def rounds() -> Rounds:
-    with contextlib.ExitStack() as ends:
-        ensemble = ends.enter_context(servers(1))
+def run_rounds() -> Rounds:
+    with contextlib.ExitStack() as cleanup:
+        ensemble = cleanup.enter_context(temporary_ensemble(1))
         with ensemble.client(20.0) as client:
-            plant(client, wide(CHILDREN))
+            create_znodes(client, generate_wide_parent(CHILD_COUNT))
         stack = Stack(ensemble.hosts)
-        ends.callback(stack.stop)
+        cleanup.callback(stack.stop)
         stack.start()
-        playwright = ends.enter_context(sync_playwright())
+        playwright = cleanup.enter_context(sync_playwright())
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
-        ends.callback(browser.close)
+        cleanup.callback(browser.close)
         while True:
-            yield figures(stack, browser)
+            yield measure_round(stack, browser)
 
 
-def figures(stack: Stack, browser: Browser) -> list[Figure]:
+def measure_round(stack: Stack, browser: Browser) -> list[Metric]:
     context = browser.new_context(viewport=DESKTOP_VIEWPORT)  # type: ignore[arg-type]
     try:
-        empty, page = context.new_page(), context.new_page()
-        empty.set_content(EMPTY_LIST_HTML)
+        empty_page = context.new_page()
+        page = context.new_page()
+        empty_page.set_content(EMPTY_LIST_HTML)
         page.goto(stack.links["viewer"])
-        anew(stack, page)
-        first = measure_expand(page, "/wide", WITHIN)
-        again = opened_again(page)
-        still = [figure for words in SPEEDS for figure in scrolled(page, empty, words, "")]
-        with changing(stack.hosts):
+        restart_bridge(stack, page)
+        first_expand_ms = measure_expand(page, "/wide", EXPAND_TIMEOUT_MS)
+        second_expand_ms = measure_reexpand_ms(page)
+        idle_metrics = [metric for speed in SPEEDS for metric in measure_scrolling(page, empty_page, speed, "")]
+        with write_load(stack.hosts):
             time.sleep(1)
-            busy_again = opened_again(page)
-            busy = [figure for words in READ for figure in scrolled(page, empty, words, f", {CHANGES:,} changes/s")]
+            busy_expand_ms = measure_reexpand_ms(page)
+            busy_metrics = [
+                metric
+                for speed in READING_SPEEDS
+                for metric in measure_scrolling(page, empty_page, speed, f", {CHANGES_PER_SECOND:,} changes/s")
+            ]
     finally:
         context.close()
     return [
-        Figure(f"{CHILDREN:,} children, first click on them to rows painted", first, "ms", 200.0),
-        Figure("  the next click", again, "ms", 200.0),
-        Figure(f"  the next click, {CHANGES:,} changes/s under it", busy_again, "ms", 200.0),
-        *still,
-        *busy,
+        Metric(f"{CHILD_COUNT:,} children, first click until rows are painted", first_expand_ms, "ms", 200.0),
+        Metric("  second click", second_expand_ms, "ms", 200.0),
+        Metric(f"  second click, {CHANGES_PER_SECOND:,} changes/s", busy_expand_ms, "ms", 200.0),
+        *idle_metrics,
+        *busy_metrics,
     ]
 
 
-def anew(stack: Stack, page: Page) -> None:
-    """Restart the bridge, so that nobody has looked at the parent before, and open the page Tree."""
+def restart_bridge(stack: Stack, page: Page) -> None:
+    """Restart the bridge to clear its caches, and open the znode browser."""
     stack.process("bridge").kill()
     stack.process("bridge").wait()
     before = stack.log("bridge").count(": live on")
@@ -96,68 +101,73 @@ def anew(stack: Stack, page: Page) -> None:
     page.wait_for_timeout(1_500)
 
 
-def opened_again(page: Page) -> float:
+def measure_reexpand_ms(page: Page) -> float:
     page.evaluate("document.querySelector('.tree-rows').scrollTop = 0")
     toggle_row(page, "/wide")
-    page.wait_for_timeout(KEPT * 1000)
-    return measure_expand(page, "/wide", WITHIN)
+    page.wait_for_timeout(UNSUBSCRIBE_DELAY_SECONDS * 1000)
+    return measure_expand(page, "/wide", EXPAND_TIMEOUT_MS)
 
 
-def scrolled(page: Page, empty: Page, words: str, more: str) -> list[Figure]:
-    """Scroll down from the top, and scroll the empty page in the same way."""
-    seen = []
-    for tab in (empty, page):
+def measure_scrolling(page: Page, empty_page: Page, speed: str, label_suffix: str) -> list[Metric]:
+    """Scroll the empty page and then the list down from the top."""
+    results = []
+    for tab in (empty_page, page):
         tab.bring_to_front()
         tab.evaluate("document.querySelector('.tree-rows').scrollTop = 0")
         tab.wait_for_timeout(500)
-        seen.append(scroll(tab, *SPEEDS[words]))
-    theirs, ours = seen
-    goal = 17.0 if words in READ else None
-    where = f"scrolling at {words}{more}"
+        results.append(scroll(tab, *SPEEDS[speed]))
+    baseline, result = results
+    goal = 17.0 if speed in READING_SPEEDS else None
+    label = f"scrolling at {speed}{label_suffix}"
 
-    def late(frames: ScrollRecording) -> float:
+    def get_p95_interval(frames: ScrollRecording) -> float:
         return percentile(frames.intervals, 0.95)
 
     return [
-        Figure(f"{where}, from frame to frame, p95", late(ours), "ms", goal, late(theirs), "an empty page"),
-        Figure(f"  {where}, frames with rows still to come", ours.waiting / len(ours.at) * 100, "%"),
-        Figure(f"  {where}, frames with holes or disorder", ours.uncovered + ours.disordered, "", 0.0),
+        Metric(
+            f"{label}, frame interval p95",
+            get_p95_interval(result),
+            "ms",
+            goal,
+            get_p95_interval(baseline),
+            "an empty page",
+        ),
+        Metric(f"  {label}, frames with rows still loading", result.waiting / len(result.at) * 100, "%"),
+        Metric(f"  {label}, frames with missing or misordered rows", result.uncovered + result.disordered, "", 0.0),
     ]
 
 
 @contextlib.contextmanager
-def changing(hosts: str) -> Iterator[None]:
-    writer = subprocess.Popen([sys.executable, "-m", "tests.benchmarks.scrolling", "write", hosts], cwd=ROOT)
+def write_load(hosts: str) -> Iterator[None]:
+    writer = subprocess.Popen([sys.executable, "-m", "tests.benchmarks.scrolling", hosts], cwd=ROOT)
     try:
         yield
-        assert writer.poll() is None, "the writer ended"
+        assert writer.poll() is None, "the writer exited early"
     finally:
         writer.kill()
         writer.wait()
 
 
-def write(hosts: str) -> None:
-    """`CHANGES` a second for two minutes at most; of ten, eight write, one creates a child, and one deletes it."""
+def write_changes(hosts: str) -> None:
+    """Write for up to two minutes. Of every ten changes, eight set data, one creates a child and one deletes it."""
     client = KazooClient(hosts)
     client.start()
-    number, due = 0, time.monotonic()
-    until = due + 120
-    while due < until:
-        for _ in range(int(CHANGES * BATCH)):
+    number = 0
+    due = time.monotonic()
+    deadline = due + 120
+    while due < deadline:
+        for _ in range(int(CHANGES_PER_SECOND * BATCH_INTERVAL_SECONDS)):
             number += 1
-            path = f"/wide/n{number * 7 % NEAR:06}"
+            path = f"/wide/n{number * 7 % CHANGING_CHILD_COUNT:06}"
             if number % 10 == 8:
                 client.create_async(f"{path}-new", b"")
             elif number % 10 == 9:
-                client.delete_async(f"/wide/n{(number - 1) * 7 % NEAR:06}-new")
+                client.delete_async(f"/wide/n{(number - 1) * 7 % CHANGING_CHILD_COUNT:06}-new")
             else:
                 client.set_async(path, str(number).encode())
-        due += BATCH
+        due += BATCH_INTERVAL_SECONDS
         time.sleep(max(0.0, due - time.monotonic()))
 
 
 if __name__ == "__main__":
-    if sys.argv[1:2] == ["write"]:
-        write(sys.argv[2])
-    else:
-        main({"wide parents on the page": rounds})
+    write_changes(sys.argv[1])

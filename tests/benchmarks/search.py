@@ -1,7 +1,7 @@
-"""Searching a tree of a million znodes, beside a plain loop over all paths; and what that costs the stream meanwhile.
+"""Measure searches in a million znodes against a plain loop, and their effect on the latency of other topics.
 
-The tree is made in memory, as the mirror keeps it. The stream is the bridge's own server on a Unix socket, and a
-reader in a process of its own: its clock is the machine's, so a frame's age is the time from change to frame.
+The tree is built in memory, in the mirror's format. Frames go through the bridge's real server and a Unix socket to a
+reader process. Both use the monotonic clock, so a frame's age is the latency from change to frame.
 """
 
 from __future__ import annotations
@@ -20,8 +20,8 @@ from urllib.parse import quote
 import msgspec
 from websockets.asyncio.client import unix_connect
 
-from tests.benchmarks.figures import Figure, percentile
-from tests.benchmarks.running import Rounds, main
+from tests.benchmarks.figures import Metric, percentile
+from tests.benchmarks.running import Rounds
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.znode import Znode, join, pack
 from zkbridge.protocol.base import Message, Ms
@@ -33,7 +33,7 @@ from zkbridge.runtime.subscriptions import Values
 from zkbridge.znodes.publishing import run_searches
 from zkbridge.znodes.search import SearchStep, SearchTopics
 
-SECONDS = 6.0
+DURATION_SECONDS = 6.0
 
 QUERIES = {
     "path, substring": ("path", "substring", "instance-0000000747"),
@@ -43,12 +43,12 @@ QUERIES = {
     "data, regex": ("data", "regex", r'10\.0\.9\d\.\d+", "port": 8700}'),
 }
 
-GLOB = r"^/many/(?:.*/)?w[^/]rker-[^/]*77$"
-"""The glob above, as the plain loop knows it."""
+# The glob in `QUERIES`, for the plain loop.
+GLOB_AS_REGEX = r"^/many/(?:.*/)?w[^/]rker-[^/]*77$"
 
 
-def million() -> Tree:
-    """Services with their instances, one parent of 100,000 children, and 50,000 small parents."""
+def build_tree() -> Tree:
+    """Build a tree of services with instances, one parent with 100,000 children, and 50,000 small parents."""
     directories: dict[str, dict[str, bytes]] = {"/": {}}
 
     def add(path: str, names: list[str], data: Callable[[int], bytes]) -> None:
@@ -61,7 +61,9 @@ def million() -> Tree:
         add(
             f"/services/{service}",
             [f"instance-{n:010}" for n in range(748)],
-            lambda n, at=number: b'{"host": "10.0.%d.%d", "port": %d}' % (at % 256, n % 256, 8_000 + n),
+            lambda n, service_number=number: (
+                b'{"host": "10.0.%d.%d", "port": %d}' % (service_number % 256, n % 256, 8_000 + n)
+            ),
         )
     add("/wide", [f"item-{n:010}" for n in range(100_000)], lambda n: b"")
     add("/many", [f"m-{n:06}" for n in range(50_000)], lambda n: b"")
@@ -72,104 +74,106 @@ def million() -> Tree:
     return tree
 
 
-class Numbers(Message, frozen=True):
+class Timestamp(Message, frozen=True):
     sent: float
 
 
-class Ticking:
-    """A source with one topic, ``status``, which is the moment of the last change."""
+class TimestampSource:
+    """A topic source whose only value is the time of the last change."""
 
     def __init__(self) -> None:
-        self.sent, self.stamps = 0.0, 0
+        self.sent = 0.0
+        self.stamps = 0
 
     def stamp(self, topic: Topic) -> int:
         return self.stamps
 
     def value(self, topic: Topic, now: Ms) -> Message:
-        return Numbers(self.sent)
+        return Timestamp(self.sent)
 
 
-def naive(tree: Tree, where: str, how: str, q: str) -> int:
-    """A plain loop."""
-    if where == "data":
-        test = re.compile(q.encode()).search if how == "regex" else q.encode().__contains__
-        if how == "substring":
-            return sum(q.encode() in znode.data for _, znode in tree.walk())
-        return sum(test(znode.data) is not None for _, znode in tree.walk())
-    pattern = re.compile(q if how == "regex" else GLOB)
-    if how == "substring":
-        return sum(q in path for path in paths(tree))
-    return sum(pattern.search(path) is not None for path in paths(tree))
+def count_with_plain_loop(tree: Tree, field: str, mode: str, query: str) -> int:
+    if field == "data":
+        if mode == "substring":
+            return sum(query.encode() in znode.data for _, znode in tree.walk())
+        search_data = re.compile(query.encode()).search
+        return sum(search_data(znode.data) is not None for _, znode in tree.walk())
+    pattern = re.compile(query if mode == "regex" else GLOB_AS_REGEX)
+    if mode == "substring":
+        return sum(query in path for path in iterate_paths(tree))
+    return sum(pattern.search(path) is not None for path in iterate_paths(tree))
 
 
-def paths(tree: Tree) -> Iterator[str]:
+def iterate_paths(tree: Tree) -> Iterator[str]:
     for parent in tree.parents():
         for name in tree.names(parent):
             yield join(parent, name)
 
 
-def alone(tree: Tree, where: str, how: str, q: str) -> tuple[float, float, float, Search]:
-    """Seconds to the first hit, to the end, and of the longest slice, with the rests between slices."""
-    searches = SearchTopics(Ticking(), tree, 1_024, lambda: None)
-    topic = parse_topic(f"search?in={where}&mode={how}&limit=1000&q={quote(q, safe='')}")
-    began = last = time.perf_counter()
-    first, longest = 0.0, 0.0
+def time_search(tree: Tree, field: str, mode: str, query: str) -> tuple[float, float, float, Search]:
+    """Return the seconds to the first hit, in total (with pauses) and of the longest step, and the result."""
+    searches = SearchTopics(TimestampSource(), tree, 1_024, lambda: None)
+    topic = parse_topic(f"search?in={field}&mode={mode}&limit=1000&q={quote(query, safe='')}")
+    start = time.perf_counter()
+    first_hit = 0.0
+    max_step_seconds = 0.0
     value = searches.value(topic, 0)
     assert isinstance(value, Search)
-    while look := searches.next_step():
-        last = time.perf_counter()
-        look.run(time.thread_time)
-        look.finish()
+    while step := searches.next_step():
+        step_start = time.perf_counter()
+        step.run(time.thread_time)
+        step.finish()
         searches.mark_verified(searches.unverified)
-        longest = max(longest, time.perf_counter() - last)
+        max_step_seconds = max(max_step_seconds, time.perf_counter() - step_start)
         value = searches.value(topic, 0)
         assert isinstance(value, Search)
-        if value.hits and not first:
-            first = time.perf_counter() - began
-        time.sleep(look.duration_seconds / 2)
-    return first, time.perf_counter() - began, longest, value
+        if value.hits and not first_hit:
+            first_hit = time.perf_counter() - start
+        time.sleep(step.duration_seconds / 2)
+    return first_hit, time.perf_counter() - start, max_step_seconds, value
 
 
-async def read(path: str, searching: bool) -> None:
-    """Follow the topic while searches come and go; print each frame's age in ms, and how many searches ended."""
-    ages: list[float] = []
-    ended = turn = 0
+async def run_reader(path: str, is_searching: bool) -> None:
+    """Subscribe to the status, optionally run one search after another, and print the latency statistics."""
+    latencies_ms: list[float] = []
+    completed_count = 0
 
-    def asked() -> str:
-        where, how, q = list(QUERIES.values())[turn % len(QUERIES)]
-        return f"search?in={where}&mode={how}&limit={1_000 - turn % 500}&q={quote(q, safe='')}"
+    def make_search_topic() -> str:
+        field, mode, query = list(QUERIES.values())[completed_count % len(QUERIES)]
+        return f"search?in={field}&mode={mode}&limit={1_000 - completed_count % 500}&q={quote(query, safe='')}"
 
     async with unix_connect(path, "ws://bridge/", max_size=None, compression=None) as socket:
         await socket.send('{"op":"subscribe","topic":"status"}')
-        topic = asked()
-        if searching:
+        topic = make_search_topic()
+        if is_searching:
             await socket.send(msgspec.json.encode({"op": "subscribe", "topic": topic}), text=True)
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(SECONDS):
+            async with asyncio.timeout(DURATION_SECONDS):
                 async for text in socket:
                     now = time.monotonic()
                     frame = msgspec.json.decode(text)
                     patch = frame.get("patch") or {}
                     if "sent" in patch:
-                        ages.append((now - patch["sent"]) * 1000)
+                        latencies_ms.append((now - patch["sent"]) * 1000)
                     if patch.get("done"):
                         await socket.send(msgspec.json.encode({"op": "unsubscribe", "topic": topic}), text=True)
-                        ended, turn = ended + 1, turn + 1
-                        topic = asked()
+                        completed_count += 1
+                        topic = make_search_topic()
                         await socket.send(msgspec.json.encode({"op": "subscribe", "topic": topic}), text=True)
-    print(len(ages), percentile(ages, 0.5), percentile(ages, 0.99), ended)
+    print(len(latencies_ms), percentile(latencies_ms, 0.5), percentile(latencies_ms, 0.99), completed_count)
 
 
-async def meanwhile(tree: Tree, searching: bool) -> tuple[float, float, float, float]:
-    """Frames, p50 and p99 of their age, and searches that ended, while changes go through the stream."""
-    ticking, sought = Ticking(), asyncio.Event()
-    searches = SearchTopics(ticking, tree, 1_024, sought.set)
-    with tempfile.TemporaryDirectory(prefix="zs") as folder:
+async def measure_stream_latency(tree: Tree, is_searching: bool) -> tuple[float, float, float, float]:
+    """Return the frame count, the p50 and p99 latency, and the number of completed searches."""
+    source = TimestampSource()
+    search_requested = asyncio.Event()
+    searches = SearchTopics(source, tree, 1_024, search_requested.set)
+    with tempfile.TemporaryDirectory(prefix="zs") as directory:
 
         async def answer(call: Call) -> Result:
             return Result(call.id)
 
-        socket = Path(folder) / "s"
+        socket = Path(directory) / "s"
         server = StreamServer(
             socket,
             Values(searches, searches.release),
@@ -180,69 +184,71 @@ async def meanwhile(tree: Tree, searching: bool) -> tuple[float, float, float, f
         )
         await server.open()
 
-        def next_look() -> SearchStep | None:
+        def next_step() -> SearchStep | None:
             if searches.unverified:
                 searches.mark_verified(searches.unverified)
             return searches.next_step()
 
-        async def change() -> None:
+        async def publish_changes() -> None:
             due = time.monotonic()
             while True:
-                due += 0.043  # the change falls anywhere within a slice; and no frame waits for its turn of 40 ms
+                # This interval drifts relative to the search steps, and exceeds the minimum frame interval of 40 ms.
+                due += 0.043
                 await asyncio.sleep(max(0.0, due - time.monotonic()))
-                ticking.sent, ticking.stamps = due, ticking.stamps + 1
+                source.sent = due
+                source.stamps += 1
                 server.wake()
 
-        tasks = [asyncio.create_task(run_searches(sought, next_look, server.wake)), asyncio.create_task(change())]
+        tasks = [
+            asyncio.create_task(run_searches(search_requested, next_step, server.wake)),
+            asyncio.create_task(publish_changes()),
+        ]
         reader = await asyncio.create_subprocess_exec(
             sys.executable,
             "-m",
             "tests.benchmarks.search",
             str(socket),
-            "1" if searching else "",
+            "1" if is_searching else "",
             stdout=subprocess.PIPE,
         )
         assert reader.stdout is not None
-        out, _ = await reader.communicate()
+        output, _ = await reader.communicate()
         for task in tasks:
             task.cancel()
         await server.close()
-    count, middle, late, ended = (float(word) for word in out.split())
-    return count, middle, late, ended
+    count, p50, p99, completed_count = (float(word) for word in output.split())
+    return count, p50, p99, completed_count
 
 
-def figures(tree: Tree) -> list[Figure]:
-    found = []
-    for name, (where, how, q) in QUERIES.items():
-        first, whole, longest, value = alone(tree, where, how, q)
+def measure_round(tree: Tree) -> list[Metric]:
+    metrics = []
+    for name, (field, mode, query) in QUERIES.items():
+        first_hit, total, max_step_seconds, value = time_search(tree, field, mode, query)
         assert value.done and value.hits, name
-        began = time.perf_counter()
-        count = naive(tree, where, how, q)
-        plain = time.perf_counter() - began
+        start = time.perf_counter()
+        count = count_with_plain_loop(tree, field, mode, query)
+        baseline = time.perf_counter() - start
         assert not value.truncated and len(value.hits) == count, (name, len(value.hits), count)
-        found += [
-            Figure(f"search of {value.searched:,} znodes, {name}: first hit", first * 1000, "ms"),
-            Figure(f"  {name}, all {len(value.hits)}", whole * 1000, "ms", 1_000.0, plain * 1000, "plain loop"),
-            Figure(f"  {name}, longest slice", longest * 1000, "ms"),
+        metrics += [
+            Metric(f"search of {value.searched:,} znodes, {name}: first hit", first_hit * 1000, "ms"),
+            Metric(f"  {name}, all {len(value.hits)}", total * 1000, "ms", 1_000.0, baseline * 1000, "plain loop"),
+            Metric(f"  {name}, longest step", max_step_seconds * 1000, "ms"),
         ]
-    _, quiet_middle, quiet_late, _ = asyncio.run(meanwhile(tree, False))
-    _, middle, late, ended = asyncio.run(meanwhile(tree, True))
+    _, baseline_p50, baseline_p99, _ = asyncio.run(measure_stream_latency(tree, False))
+    _, p50, p99, completed_count = asyncio.run(measure_stream_latency(tree, True))
     return [
-        *found,
-        Figure("change to frame while searching, p50", middle, "ms", None, quiet_middle, "no search"),
-        Figure("  the same, p99", late, "ms", 50.0, quiet_late, "no search"),
-        Figure(f"  searches meanwhile, in {SECONDS:g} s", ended, ""),
+        *metrics,
+        Metric("change to frame while searching, p50", p50, "ms", None, baseline_p50, "no search"),
+        Metric("  p99", p99, "ms", 50.0, baseline_p99, "no search"),
+        Metric(f"  searches completed in {DURATION_SECONDS:g} s", completed_count, ""),
     ]
 
 
-def rounds() -> Rounds:
-    tree = million()
+def run_rounds() -> Rounds:
+    tree = build_tree()
     while True:
-        yield figures(tree)
+        yield measure_round(tree)
 
 
 if __name__ == "__main__":
-    if len(sys.argv) == 3:
-        asyncio.run(read(sys.argv[1], bool(sys.argv[2])))
-    else:
-        main({"search of a million znodes": rounds})
+    asyncio.run(run_reader(sys.argv[1], bool(sys.argv[2])))

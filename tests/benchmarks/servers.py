@@ -1,4 +1,4 @@
-"""An ensemble for one part of the benchmark."""
+"""A temporary ZooKeeper ensemble for one part of the benchmarks."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ from tests.support.ensemble import RunningEnsemble
 
 
 @contextlib.contextmanager
-def servers(size: int, heap: int = 512) -> Iterator[RunningEnsemble]:
-    """So many servers, each with ``heap`` MB for its znodes; in the end they are gone, with all that they wrote."""
-    with tempfile.TemporaryDirectory(prefix="zs") as folder, RunningEnsemble(Path(folder), size, heap) as ensemble:
+def temporary_ensemble(size: int, heap_mb: int = 512) -> Iterator[RunningEnsemble]:
+    """Run an ensemble of ``size`` servers, and delete its data on exit."""
+    with (
+        tempfile.TemporaryDirectory(prefix="zs") as directory,
+        RunningEnsemble(Path(directory), size, heap_mb) as ensemble,
+    ):
         yield ensemble

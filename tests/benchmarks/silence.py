@@ -1,4 +1,4 @@
-"""Pages that stop reading, on a real daphne with its real patience: what each costs, and whom it delays."""
+"""Measure the memory cost of clients that stop reading, and their effect on others, with the real timeouts."""
 
 from __future__ import annotations
 
@@ -8,105 +8,107 @@ import time
 
 import psutil
 
-from tests.benchmarks.crowd import Page as Plain
-from tests.benchmarks.figures import Figure, percentile
-from tests.benchmarks.running import Rounds, main
+from tests.benchmarks.crowd import RawClient
+from tests.benchmarks.figures import Metric, percentile
+from tests.benchmarks.running import Rounds
 from tests.live.support import FakeBridge, until
 from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.frames import Delta, Snapshot
 
-SILENT = 20
+STALLED_COUNT = 20
 TOPICS = ("status", "changes")
-FILL = "x" * 10_000
-"""Each page is sent 400 kB a second."""
+# Each client is sent 400 kB per second.
+PADDING = "x" * 10_000
 
-EVERY = 0.05
-FULL = 6.0
-"""Seconds after which a page that does not read was sent all that it will be."""
+FRAME_INTERVAL_SECONDS = 0.05
+# After this time, the server has stopped sending to a stalled client.
+BUFFER_FILL_SECONDS = 6.0
 
-RECEIVE = 4_096
-"""Bytes that the kernel keeps for a page that does not read."""
+RECEIVE_BUFFER_BYTES = 4_096
 
-PATIENCE = 60.0
+CLOSE_TIMEOUT_SECONDS = 60.0
 
 
-def rounds() -> Rounds:
+def run_rounds() -> Rounds:
     stack = Stack("")
     try:
         stack.start(bridge=False)
         while True:
-            yield asyncio.run(figures(stack))
+            yield asyncio.run(measure_round(stack))
     finally:
         stack.stop()
 
 
-async def figures(stack: Stack) -> list[Figure]:
+async def measure_round(stack: Stack) -> list[Metric]:
     bridge = FakeBridge(stack.directory / "bridge.sock")
     await bridge.start()
-    feeding = asyncio.create_task(feed(bridge))
+    feed_task = asyncio.create_task(send_frames(bridge))
     try:
-        return await watch(stack, psutil.Process(stack.process("web").pid))
+        return await measure_stalled_clients(stack, psutil.Process(stack.process("web").pid))
     finally:
-        feeding.cancel()
+        feed_task.cancel()
         with contextlib.suppress(asyncio.CancelledError):
-            await feeding
+            await feed_task
         await bridge.stop()
 
 
-async def watch(stack: Stack, web: psutil.Process) -> list[Figure]:
-    async with LiveClient(stack, *TOPICS) as reading:
-        await reading.until("it reads", lambda: len(reading.frames_of_type("delta")) > 100, 60)
-        alone, lean, sockets = len(reading.frames), web.memory_info().rss, len(web.net_connections("tcp"))
-        silent = [await asyncio.to_thread(mute, stack) for _ in range(SILENT)]
-        opened = time.monotonic()
-        await asyncio.sleep(FULL)
-        each = (web.memory_info().rss - lean) / SILENT
-        await reading.until("they are closed", lambda: len(web.net_connections("tcp")) <= sockets, PATIENCE)
-        closed = time.monotonic() - opened
-        for page in silent:
-            page.socket.close()
-        before, beside = ages(reading, 0, alone), ages(reading, alone, len(reading.frames))
+async def measure_stalled_clients(stack: Stack, web: psutil.Process) -> list[Metric]:
+    async with LiveClient(stack, *TOPICS) as reader:
+        await reader.until("frames arrive", lambda: len(reader.frames_of_type("delta")) > 100, 60)
+        baseline_frame_count = len(reader.frames)
+        initial_memory = web.memory_info().rss
+        initial_socket_count = len(web.net_connections("tcp"))
+        stalled_clients = [await asyncio.to_thread(open_stalled_client, stack) for _ in range(STALLED_COUNT)]
+        start = time.monotonic()
+        await asyncio.sleep(BUFFER_FILL_SECONDS)
+        bytes_per_client = (web.memory_info().rss - initial_memory) / STALLED_COUNT
+        await reader.until(
+            "the stalled clients are disconnected",
+            lambda: len(web.net_connections("tcp")) <= initial_socket_count,
+            CLOSE_TIMEOUT_SECONDS,
+        )
+        close_seconds = time.monotonic() - start
+        for client in stalled_clients:
+            client.socket.close()
+        baseline = get_latencies_ms(reader, 0, baseline_frame_count)
+        latencies = get_latencies_ms(reader, baseline_frame_count, len(reader.frames))
     return [
-        Figure(f"a page that stops reading ({SILENT} of them), web process", each / 1e6, "MB", 1.0),
-        Figure("  closed after", closed, "s", 35.0),
-        Figure(
-            "  frames of a page that reads, p99",
-            percentile(beside, 0.99),
+        Metric(f"memory per stalled client ({STALLED_COUNT} clients)", bytes_per_client / 1e6, "MB", 1.0),
+        Metric("  time until disconnected", close_seconds, "s", 35.0),
+        Metric(
+            "  frame latency of a healthy client, p99",
+            percentile(latencies, 0.99),
             "ms",
             50.0,
-            percentile(before, 0.99),
-            "alone",
+            percentile(baseline, 0.99),
+            "no stalled clients",
         ),
     ]
 
 
-async def feed(bridge: FakeBridge) -> None:
-    await until("pages asked", lambda: set(TOPICS) <= set(bridge.subscribed), 60)
+async def send_frames(bridge: FakeBridge) -> None:
+    await until("the web process has subscribed", lambda: set(TOPICS) <= set(bridge.subscribed), 60)
     seq = 1
     for topic in TOPICS:
-        await bridge.send(Snapshot(topic, 1, 1, {"fill": FILL}))
+        await bridge.send(Snapshot(topic, 1, 1, {"fill": PADDING}))
     while True:
         seq += 1
         for topic in TOPICS:
-            await bridge.send(Delta(topic, 1, seq, {"fill": FILL, "sent": time.monotonic()}))
-        await asyncio.sleep(EVERY)
+            await bridge.send(Delta(topic, 1, seq, {"fill": PADDING, "sent": time.monotonic()}))
+        await asyncio.sleep(FRAME_INTERVAL_SECONDS)
 
 
-def ages(page: LiveClient, first: int, last: int) -> list[float]:
-    """Of its deltas, in ms."""
-    pairs = zip(page.arrival_times[first:last], page.frames[first:last], strict=True)
-    return [(at - frame["patch"]["sent"]) * 1000 for at, frame in pairs if frame["type"] == "delta"]
+def get_latencies_ms(client: LiveClient, first: int, last: int) -> list[float]:
+    """Return the latency of each delta in a range of the client's frames."""
+    pairs = zip(client.arrival_times[first:last], client.frames[first:last], strict=True)
+    return [(arrival - frame["patch"]["sent"]) * 1000 for arrival, frame in pairs if frame["type"] == "delta"]
 
 
-def mute(stack: Stack) -> Plain:
-    """A page that reads no more than its first snapshots."""
-    page = Plain(stack.origin, stack.cookie, buffer=RECEIVE)
-    page.socket.settimeout(20)
-    first = 0
-    while first < len(TOPICS):
-        first += sum(b'"type":"snapshot"' in payload[:30] for payload in page.read(list(TOPICS)))
-    return page
-
-
-if __name__ == "__main__":
-    main({"viewers that stop reading": rounds})
+def open_stalled_client(stack: Stack) -> RawClient:
+    """Open a client that stops reading after its initial snapshots."""
+    client = RawClient(stack.origin, stack.cookie, receive_buffer_bytes=RECEIVE_BUFFER_BYTES)
+    client.socket.settimeout(20)
+    snapshot_count = 0
+    while snapshot_count < len(TOPICS):
+        snapshot_count += sum(b'"type":"snapshot"' in payload[:30] for payload in client.read(list(TOPICS)))
+    return client

@@ -1,4 +1,4 @@
-"""How soon pages go on from another bridge when theirs is killed, with a large tree."""
+"""Measure how fast clients receive a large tree from the standby bridge after the active one is killed."""
 
 from __future__ import annotations
 
@@ -7,46 +7,43 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.forest import forest, plant
-from tests.benchmarks.running import Rounds, main
-from tests.benchmarks.servers import servers
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.forest import create_znodes, generate_tree
+from tests.benchmarks.running import Rounds
+from tests.benchmarks.servers import temporary_ensemble
 from tests.integration.web.test_bridges import TwoBridges, run_stack
 from tests.support.ensemble import wait_for
 from tests.support.stack import LiveClient
 
-ZNODES = 200_000
-GOAL = 2_000.0
-"""ms."""
+ZNODE_COUNT = 200_000
+GOAL_MS = 2_000.0
 
 
-async def figure(stack: TwoBridges, name: str) -> Figure:
-    """Kill the bridge ``name``, from which a page gets its values, and start it again."""
-    async with LiveClient(stack, "status", "children?path=%2Fforest") as page:
+async def measure_failover(stack: TwoBridges, name: str) -> Metric:
+    """Kill the active bridge ``name``, time the failover, and restart the bridge."""
+    async with LiveClient(stack, "status", "children?path=%2Fforest") as client:
 
-        def live() -> bool:
-            status = page.values.get("status", {})
-            return status.get("state") == "live" and status.get("znodes", 0) >= ZNODES
+        def is_live() -> bool:
+            status = client.values.get("status", {})
+            return status.get("state") == "live" and status.get("znodes", 0) >= ZNODE_COUNT
 
-        await page.until("the whole tree is there", live, 120)
-        page.values.clear()
+        await client.until("the tree is loaded", is_live, 120)
+        client.values.clear()
         stack.process(name).kill()
-        killed = time.monotonic()
-        await page.until("it goes on", lambda: live() and len(page.values) == len(page.topics))
-        late = (time.monotonic() - killed) * 1000
+        kill_time = time.monotonic()
+        await client.until(
+            "the other bridge serves all topics", lambda: is_live() and len(client.values) == len(client.topics)
+        )
+        failover_ms = (time.monotonic() - kill_time) * 1000
     stack.launch_named_bridge(name)
-    wait_for("it listens again", lambda: stack.is_listening(name))
-    return Figure(f"{ZNODES:,} znodes, from a killed bridge to the values of another", late, "ms", GOAL)
+    wait_for("the restarted bridge listens", lambda: stack.is_listening(name))
+    return Metric(f"{ZNODE_COUNT:,} znodes, bridge failover", failover_ms, "ms", GOAL_MS)
 
 
-def rounds() -> Rounds:
-    with servers(3) as ensemble, ensemble.client(20.0) as client, tempfile.TemporaryDirectory() as folder:
-        plant(client, forest(ZNODES))
-        with run_stack(TwoBridges(ensemble.hosts, Path(folder))) as stack:
+def run_rounds() -> Rounds:
+    with temporary_ensemble(3) as ensemble, ensemble.client(20.0) as client, tempfile.TemporaryDirectory() as directory:
+        create_znodes(client, generate_tree(ZNODE_COUNT))
+        with run_stack(TwoBridges(ensemble.hosts, Path(directory))) as stack:
             while True:
                 for name in ("first", "second"):
-                    yield [asyncio.run(figure(stack, name))]
-
-
-if __name__ == "__main__":
-    main({"a bridge that is killed": rounds})
+                    yield [asyncio.run(measure_failover(stack, name))]

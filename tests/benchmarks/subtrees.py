@@ -1,4 +1,4 @@
-"""A subtree of 50,000 znodes, exported and imported through a real bridge and web process, and what they weigh."""
+"""Measure the time and memory to export, import, compare and delete a subtree of 50,000 znodes."""
 
 from __future__ import annotations
 
@@ -10,28 +10,28 @@ from pathlib import Path
 
 import psutil
 
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.forest import forest, plant
-from tests.benchmarks.running import Rounds, main
-from tests.benchmarks.servers import servers
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.forest import create_znodes, generate_tree
+from tests.benchmarks.running import Rounds
+from tests.benchmarks.servers import temporary_ensemble
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import wait_for
 from tests.support.stack import Stack
 
-ZNODES = 50_000
+ZNODE_COUNT = 50_000
 
 
-class Scales:
-    """The most that each process weighed while it was watched, in MB above what it weighed before."""
+class MemoryMonitor:
+    """A context manager that records the peak memory growth of the bridge and the web process."""
 
     def __init__(self, stack: Stack) -> None:
         self._processes = {name: psutil.Process(stack.process(name).pid) for name in ("bridge", "web")}
-        self._before = {name: self._weigh(name) for name in self._processes}
-        self.most = dict.fromkeys(self._processes, 0.0)
+        self._initial_mb = {name: self._get_resident_mb(name) for name in self._processes}
+        self.peak_growth_mb = dict.fromkeys(self._processes, 0.0)
         self._stop = threading.Event()
-        self._thread = threading.Thread(target=self._watch, daemon=True)
+        self._thread = threading.Thread(target=self._sample, daemon=True)
 
-    def __enter__(self) -> Scales:
+    def __enter__(self) -> MemoryMonitor:
         self._thread.start()
         return self
 
@@ -39,70 +39,71 @@ class Scales:
         self._stop.set()
         self._thread.join()
 
-    def _weigh(self, name: str) -> float:
+    def _get_resident_mb(self, name: str) -> float:
         return self._processes[name].memory_info().rss / 1e6
 
-    def _watch(self) -> None:
+    def _sample(self) -> None:
         while not self._stop.wait(0.02):
-            for name, before in self._before.items():
-                self.most[name] = max(self.most[name], self._weigh(name) - before)
+            for name, initial_mb in self._initial_mb.items():
+                self.peak_growth_mb[name] = max(self.peak_growth_mb[name], self._get_resident_mb(name) - initial_mb)
 
 
-def rounds() -> Rounds:
-    with contextlib.ExitStack() as ends:
-        ensemble = ends.enter_context(servers(3))
+def run_rounds() -> Rounds:
+    with contextlib.ExitStack() as cleanup:
+        ensemble = cleanup.enter_context(temporary_ensemble(3))
         with ensemble.client(20.0) as client:
-            plant(client, forest(ZNODES))
+            create_znodes(client, generate_tree(ZNODE_COUNT))
         stack = Stack(ensemble.hosts)
-        ends.callback(stack.stop)
+        cleanup.callback(stack.stop)
         stack.start()
-        caller = ApiClient(stack)
-        wait_for("the tree is there", lambda: caller.get("/api/subtree", path="/forest").get("znodes", 0) > ZNODES)
-        folder = Path(ends.enter_context(tempfile.TemporaryDirectory()))
+        api = ApiClient(stack)
+        wait_for("the tree is loaded", lambda: api.get("/api/subtree", path="/forest").get("znodes", 0) > ZNODE_COUNT)
+        directory = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
         while True:
-            yield figures(stack, caller, folder)
+            yield measure_round(stack, api, directory)
 
 
-def figures(stack: Stack, caller: ApiClient, folder: Path) -> list[Figure]:
-    file = folder / "export.ndjson"
-    caller.download("/forest/d0000", file)  # warm
-    with Scales(stack) as exporting:
-        began = time.perf_counter()
-        caller.download("/forest", file)
-        export = time.perf_counter() - began
-    size = file.stat().st_size / 1e6
-    began = time.perf_counter()
-    counted = caller.get("/api/subtree", path="/forest")["znodes"]
-    count = time.perf_counter() - began
-    with Scales(stack) as importing:
-        began = time.perf_counter()
-        begun = caller.upload("/api/jobs/import", file, path="/again")
-        seen = {job["done"] for job in caller.poll_job(begun["job"]["id"], 300)}
-        imported = time.perf_counter() - began
-    job = caller.get(f"/api/jobs/{begun['job']['id']}")["job"]
+def measure_round(stack: Stack, api: ApiClient, directory: Path) -> list[Metric]:
+    file = directory / "export.ndjson"
+    api.download("/forest/d0000", file)  # Warm up.
+    with MemoryMonitor(stack) as export_memory:
+        start = time.perf_counter()
+        api.download("/forest", file)
+        export_seconds = time.perf_counter() - start
+    size_mb = file.stat().st_size / 1e6
+    start = time.perf_counter()
+    znode_count = api.get("/api/subtree", path="/forest")["znodes"]
+    count_seconds = time.perf_counter() - start
+    with MemoryMonitor(stack) as import_memory:
+        start = time.perf_counter()
+        response = api.upload("/api/jobs/import", file, path="/copy")
+        progress_values = {job["done"] for job in api.poll_job(response["job"]["id"], 300)}
+        import_seconds = time.perf_counter() - start
+    job = api.get(f"/api/jobs/{response['job']['id']}")["job"]
     assert job["state"] == "done", job
-    began = time.perf_counter()
-    compared = caller.wait_for_job(caller.post("/api/jobs/diff", {"left": "/forest", "right": "/again"}), 300)
-    compare = time.perf_counter() - began
-    assert compared["message"].startswith("No differences"), compared
-    began = time.perf_counter()
-    wanted = {"path": "/again", "confirm": "/again", "znodes": counted}
-    removed = caller.wait_for_job(caller.post("/api/jobs/delete", wanted), 300)
-    deletion = time.perf_counter() - began
-    assert removed["done"] == counted, removed
+    start = time.perf_counter()
+    diff_job = api.wait_for_job(api.post("/api/jobs/diff", {"left": "/forest", "right": "/copy"}), 300)
+    diff_seconds = time.perf_counter() - start
+    assert diff_job["message"].startswith("No differences"), diff_job
+    start = time.perf_counter()
+    request = {"path": "/copy", "confirm": "/copy", "znodes": znode_count}
+    delete_job = api.wait_for_job(api.post("/api/jobs/delete", request), 300)
+    delete_seconds = time.perf_counter() - start
+    assert delete_job["done"] == znode_count, delete_job
     return [
-        Figure(f"export of {counted:,} znodes ({size:.0f} MB)", export, "s", 5.0),
-        Figure("  the web process grew by", exporting.most["web"], "MB", 20.0),
-        Figure("  the bridge grew by", exporting.most["bridge"], "MB", 40.0),
-        Figure("import of the same", imported, "s", 60.0),
-        Figure("  times that progress was seen", len(seen), "", floor=5.0),
-        Figure("  the web process grew meanwhile by", importing.most["web"], "MB", 20.0),
-        Figure("  the bridge grew by, 50,000 znodes more included", importing.most["bridge"], "MB", 120.0),
-        Figure("comparison of both", compare, "s"),
-        Figure("deletion of the copy", deletion, "s"),
-        Figure("count", count * 1000, "ms"),
+        Metric(f"export of {znode_count:,} znodes ({size_mb:.0f} MB)", export_seconds, "s", 5.0),
+        Metric("  web process memory growth during the export", export_memory.peak_growth_mb["web"], "MB", 20.0),
+        Metric("  bridge memory growth during the export", export_memory.peak_growth_mb["bridge"], "MB", 40.0),
+        Metric("import of the exported file", import_seconds, "s", 60.0),
+        Metric("  progress updates", len(progress_values), "", floor=5.0),
+        Metric("  web process memory growth during the import", import_memory.peak_growth_mb["web"], "MB", 20.0),
+        Metric(
+            "  bridge memory growth during the import, including the new znodes",
+            import_memory.peak_growth_mb["bridge"],
+            "MB",
+            120.0,
+        ),
+        Metric("comparison of the original and the copy", diff_seconds, "s"),
+        Metric("deletion of the copy", delete_seconds, "s"),
+        Metric("counting the subtree", count_seconds * 1000, "ms"),
     ]
-
-
-if __name__ == "__main__":
-    main({"subtrees of 50,000 znodes": rounds})

@@ -1,4 +1,4 @@
-"""A hundred systems that run on an ensemble: each layout of the tests several times over, held by three sessions."""
+"""Simulate 100 applications by repeating the znode layouts of the detection tests, using three sessions."""
 
 from __future__ import annotations
 
@@ -8,21 +8,21 @@ from collections.abc import Iterator
 from tests.applications.test_declarations import CASES, A, B, C
 from tests.support.ensemble import RunningEnsemble
 
-SYSTEMS = 100
+APPLICATION_COUNT = 100
 
 
 @contextlib.contextmanager
-def systems(ensemble: RunningEnsemble) -> Iterator[None]:
-    with contextlib.ExitStack() as ending:
-        clients = {owner: ending.enter_context(ensemble.client(20.0)) for owner in (A, B, C)}
-        creating = []
-        for number in range(SYSTEMS):
+def simulate_applications(ensemble: RunningEnsemble) -> Iterator[None]:
+    with contextlib.ExitStack() as cleanup:
+        clients = {owner: cleanup.enter_context(ensemble.client(20.0)) for owner in (A, B, C)}
+        results = []
+        for number in range(APPLICATION_COUNT):
             case = CASES[number % len(CASES)]
             for path, (owner, data) in case.before.items():
                 client = clients[owner or A]
-                creating.append(
-                    client.create_async(f"/system-{number:03}{path}", data, ephemeral=bool(owner), makepath=True)
+                results.append(
+                    client.create_async(f"/application-{number:03}{path}", data, ephemeral=bool(owner), makepath=True)
                 )
-        for one in creating:
-            one.get(timeout=120)
+        for result in results:
+            result.get(timeout=120)
         yield

@@ -1,9 +1,8 @@
-"""Many pages on one daphne process: how late frames reach them, and what that costs the web process.
+"""Measure the frame latency and the CPU usage of one web process with many clients.
 
-First the fan-out alone: a bridge that sends a frame each 50 ms with the moment in it, and the real hub, daphne and
-sockets. Its peer is `tests.benchmarks.peer` on the same daphne. Then everything: an ensemble of one server that takes
-1,000 changes a second, the real bridge, and pages that follow them.
-A thousand pages follow the fan-out alone.
+The fan-out test uses a fake bridge that sends a timestamped frame every 50 ms through the real hub, Daphne and sockets.
+Its baseline is `channels_broadcast_baseline`. The write load test adds a real bridge and a ZooKeeper server with 1,000
+changes per second. Only the fan-out test runs with 1,000 clients.
 """
 
 from __future__ import annotations
@@ -24,109 +23,114 @@ from kazoo.client import KazooClient
 from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import unix_connect
 
-from tests.benchmarks.crowd import FILL, RATE, probed
-from tests.benchmarks.figures import Figure, percentile
-from tests.benchmarks.running import Rounds, main
-from tests.benchmarks.servers import servers
+from tests.benchmarks.crowd import FRAMES_PER_SECOND, PADDING, get_probe_value
+from tests.benchmarks.figures import Metric, percentile
+from tests.benchmarks.running import Rounds
+from tests.benchmarks.servers import temporary_ensemble
 from tests.live.support import FakeBridge, until
 from tests.support.ensemble import wait_for
 from tests.support.stack import ROOT, Stack
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.frames import Delta, Snapshot
 
-PAGES = 200
-SECONDS = 6.0
-CHANGES = 1_000
-"""Changes a second, over `ZNODES` znodes, a batch of them each `BATCH` seconds."""
-
-ZNODES, BATCH = 500, 0.02
-PROBE = "/viewers/probe"
-PROBED = "znode?path=%2Fviewers%2Fprobe"
-
-
-class Seen(msgspec.Struct):
-    """What a crowd of pages saw (`tests.benchmarks.crowd`), and the seconds of a core that it and its server used."""
-
-    ages: dict[str, list[float]]
-    lost: int
-    used: float
-    opening: float = 0.0
-    server: float = 0.0
-    came: dict[str, list[float]] = {}
-
-    def late(self, kind: str, share: float) -> float:
-        return percentile(self.ages[kind], share)
+CLIENT_COUNT = 200
+DURATION_SECONDS = 6.0
+CHANGES_PER_SECOND = 1_000
+ZNODE_COUNT = 500
+BATCH_INTERVAL_SECONDS = 0.02
+PROBE_PATH = "/viewers/probe"
+PROBE_TOPIC = "znode?path=%2Fviewers%2Fprobe"
 
 
-def crowd(server: int, origin: str, cookies: list[str], count: int, kind: str, *topics: str) -> Seen:
-    """Run one, and watch the server's process while frames count. Blocks."""
-    command = [sys.executable, "-m", "tests.benchmarks.crowd", origin, str(count), str(SECONDS), kind]
+class PoolResult(msgspec.Struct):
+    """The output of `websocket_clients`, plus the connection time and the server's CPU time."""
+
+    latencies_ms: dict[str, list[float]]
+    closed_count: int
+    client_cpu_seconds: float
+    connect_seconds: float = 0.0
+    server_cpu_seconds: float = 0.0
+    probe_arrivals: dict[str, list[float]] = {}
+
+    def get_latency_ms(self, kind: str, fraction: float) -> float:
+        return percentile(self.latencies_ms[kind], fraction)
+
+
+def run_client_pool(
+    server_pid: int, origin: str, cookies: list[str], count: int, kind: str, *topics: str
+) -> PoolResult:
+    """Run the clients in a subprocess, and measure the server's CPU time after the warmup."""
+    command = [sys.executable, "-m", "tests.benchmarks.crowd", origin, str(count), str(DURATION_SECONDS), kind]
     arguments = [json.dumps(topics), json.dumps(cookies)]
-    process = psutil.Process(server)
-    with subprocess.Popen([*command, *arguments], cwd=ROOT, stdout=subprocess.PIPE, text=True) as running:
+    process = psutil.Process(server_pid)
+    with subprocess.Popen([*command, *arguments], cwd=ROOT, stdout=subprocess.PIPE, text=True) as pool_process:
         try:
-            assert running.stdout is not None
-            opening = running.stdout.readline()
-            running.stdout.readline()
+            assert pool_process.stdout is not None
+            connect_line = pool_process.stdout.readline()
+            pool_process.stdout.readline()
             before = process.cpu_times()
-            told = running.stdout.readline()
+            output = pool_process.stdout.readline()
             after = process.cpu_times()
         finally:
-            running.kill()
-    assert told, f"{count} pages could not be opened"
-    seen = msgspec.json.decode(told, type=Seen)
-    seen.opening = float(opening.split()[1])
-    seen.server = after.user + after.system - before.user - before.system
-    return seen
+            pool_process.kill()
+    assert output, f"{count} clients could not connect"
+    result = msgspec.json.decode(output, type=PoolResult)
+    result.connect_seconds = float(connect_line.split()[1])
+    result.server_cpu_seconds = after.user + after.system - before.user - before.system
+    return result
 
 
-def fan_out(count: int) -> Seen:
+def measure_fan_out(count: int) -> PoolResult:
     stack = Stack("")
     try:
         stack.start(bridge=False)
-        return asyncio.run(fed(stack, count))
+        return asyncio.run(run_with_bridge(stack, count))
     finally:
         stack.stop()
 
 
-async def fed(stack: Stack, count: int) -> Seen:
+async def run_with_bridge(stack: Stack, count: int) -> PoolResult:
     bridge = FakeBridge(stack.directory / "bridge.sock")
     await bridge.start()
-    feeding = asyncio.create_task(feed(bridge))
+    feed_task = asyncio.create_task(send_frames(bridge))
     try:
-        cookies = await asyncio.to_thread(sessions, stack, count)
-        web = stack.process("web").pid
-        return await asyncio.to_thread(crowd, web, stack.origin, cookies, count, "sent", "status")
+        cookies = await asyncio.to_thread(create_user_cookies, stack, count)
+        web_pid = stack.process("web").pid
+        return await asyncio.to_thread(run_client_pool, web_pid, stack.origin, cookies, count, "sent", "status")
     finally:
-        feeding.cancel()
+        feed_task.cancel()
         await bridge.stop()
 
 
-async def feed(bridge: FakeBridge, web_processes: int = 1) -> None:
-    """A snapshot once all web processes have asked for the topic, then a delta each 50 ms."""
-    await until("pages asked", lambda: bridge.subscribed.count("status") >= web_processes, 60)
-    await bridge.send(Snapshot("status", 1, 1, {"fill": FILL}))
-    seq, due = 1, time.monotonic()
+async def send_frames(bridge: FakeBridge, web_processes: int = 1) -> None:
+    """Send a snapshot once all web processes have subscribed, and then a delta every 50 ms."""
+    await until("the web processes have subscribed", lambda: bridge.subscribed.count("status") >= web_processes, 60)
+    await bridge.send(Snapshot("status", 1, 1, {"fill": PADDING}))
+    seq = 1
+    due = time.monotonic()
     while True:
-        seq, due = seq + 1, due + 1 / RATE
-        await bridge.send(fresh(seq))
+        seq += 1
+        due += 1 / FRAMES_PER_SECOND
+        await bridge.send(make_timestamped_delta(seq))
         await asyncio.sleep(max(0.0, due - time.monotonic()))
 
 
-def fresh(seq: int) -> Delta:
-    """A frame with the moment in it."""
-    return Delta("status", 1, seq, {"fill": FILL, "sent": f"{time.monotonic():.6f}"})
+def make_timestamped_delta(seq: int) -> Delta:
+    return Delta("status", 1, seq, {"fill": PADDING, "sent": f"{time.monotonic():.6f}"})
 
 
-def sessions(stack: Stack, count: int) -> list[str]:
-    """Cookies of so many people who are logged in. People who come by the viewers' link from one address at the same
-    time share places, so many pages of theirs would be refused."""
+def create_user_cookies(stack: Stack, count: int) -> list[str]:
+    """Create ``count`` signed-in users and return their cookies.
+
+    Users who open the invite link from one address at the same time share a connection limit, so many of their
+    connections would be rejected.
+    """
     command = [sys.executable, "-m", "tests.benchmarks.people", str(count)]
-    told = subprocess.run(command, cwd=ROOT, env=stack.environment, stdout=subprocess.PIPE, check=True).stdout
-    return msgspec.json.decode(told, type=list[str])
+    output = subprocess.run(command, cwd=ROOT, env=stack.environment, stdout=subprocess.PIPE, check=True).stdout
+    return msgspec.json.decode(output, type=list[str])
 
 
-def peer(count: int) -> Seen:
+def measure_baseline(count: int) -> PoolResult:
     (port,) = free_ports(1)
     command = [
         sys.executable,
@@ -143,132 +147,151 @@ def peer(count: int) -> Seen:
     environment = {name: value for name, value in os.environ.items() if name != "DJANGO_SETTINGS_MODULE"}
     with subprocess.Popen(command, cwd=ROOT, env=environment, stderr=subprocess.DEVNULL) as process:
         try:
-            wait_for("the peer listens", lambda: psutil.Process(process.pid).net_connections("tcp"))
-            return crowd(process.pid, f"http://127.0.0.1:{port}", [""], count, "sent")
+            wait_for("the baseline server listens", lambda: psutil.Process(process.pid).net_connections("tcp"))
+            return run_client_pool(process.pid, f"http://127.0.0.1:{port}", [""], count, "sent")
         finally:
             process.kill()
 
 
-def changing(count: int) -> Seen:
-    """Everything at once: writer, ensemble, bridge, web process and pages."""
-    with servers(1) as ensemble, contextlib.ExitStack() as ends:
+def measure_under_write_load(count: int) -> PoolResult:
+    """Run a writer, a ZooKeeper server, the bridge, the web process and the clients together."""
+    with temporary_ensemble(1) as ensemble, contextlib.ExitStack() as cleanup:
         with ensemble.client() as client:
-            for path in (PROBE, *(f"/viewers/n{number}" for number in range(ZNODES))):
+            for path in (PROBE_PATH, *(f"/viewers/n{number}" for number in range(ZNODE_COUNT))):
                 client.create(path, b"0", makepath=True)
         stack = Stack(ensemble.hosts)
-        ends.callback(stack.stop)
+        cleanup.callback(stack.stop)
         stack.start()
-        writer = subprocess.Popen([sys.executable, "-m", "tests.benchmarks.viewers", "write", ensemble.hosts], cwd=ROOT)
-        ends.callback(writer.wait)
-        ends.callback(writer.kill)
-        web, cookies = stack.process("web").pid, sessions(stack, count)
-        with Tap(stack.environment["ZOOSCOPE_BRIDGE_SOCKET"]) as tap:
-            seen = crowd(web, stack.origin, cookies, count, "change", "status", "changes", PROBED)
-        seen.ages["frame"] = [
-            (at - tap.came[value]) * 1000 for value, times in seen.came.items() if value in tap.came for at in times
+        writer = subprocess.Popen([sys.executable, "-m", "tests.benchmarks.viewers", ensemble.hosts], cwd=ROOT)
+        cleanup.callback(writer.wait)
+        cleanup.callback(writer.kill)
+        web_pid = stack.process("web").pid
+        cookies = create_user_cookies(stack, count)
+        with BridgeTap(stack.environment["ZOOSCOPE_BRIDGE_SOCKET"]) as tap:
+            result = run_client_pool(web_pid, stack.origin, cookies, count, "change", "status", "changes", PROBE_TOPIC)
+        result.latencies_ms["frame"] = [
+            (arrival - tap.probe_arrivals[value]) * 1000
+            for value, times in result.probe_arrivals.items()
+            if value in tap.probe_arrivals
+            for arrival in times
         ]
-        assert len(seen.ages["frame"]) > 0.8 * len(seen.ages["written"]), "the other hub was sent other frames"
-        return seen
+        assert len(result.latencies_ms["frame"]) > 0.8 * len(result.latencies_ms["written"]), (
+            "the tap received different frames"
+        )
+        return result
 
 
-class Tap:
-    """Another hub at the same bridge: notes when a frame with each value of the probe leaves the bridge.
+class BridgeTap:
+    """A second connection to the bridge that records when each probe value is sent.
 
-    What all hubs are sent is computed once and falls due at the same moments, so this is when the web process of the
-    pages is sent it too, give or take what the bridge needs to write a frame.
+    The bridge computes each frame once and sends it to all hubs together, so these times also apply to the web process,
+    apart from the time it takes to write a frame.
     """
 
     def __init__(self, path: str) -> None:
-        self.came: dict[str, float] = {}
+        self.probe_arrivals: dict[str, float] = {}
         self._connection = unix_connect(path, max_size=None)
-        self._reading = threading.Thread(target=self._read)
+        self._thread = threading.Thread(target=self._read)
 
-    def __enter__(self) -> Tap:
-        for topic in ("status", "changes", PROBED):
+    def __enter__(self) -> BridgeTap:
+        for topic in ("status", "changes", PROBE_TOPIC):
             self._connection.send(json.dumps({"op": "subscribe", "topic": topic}))
-        self._reading.start()
+        self._thread.start()
         return self
 
     def __exit__(self, *_: object) -> None:
         self._connection.close()
-        self._reading.join()
+        self._thread.join()
 
     def _read(self) -> None:
         with contextlib.suppress(ConnectionClosed):
             while True:
                 frame = self._connection.recv(decode=False)
-                value = probed(frame)
+                value = get_probe_value(frame)
                 if value:
-                    self.came[value] = time.monotonic()
+                    self.probe_arrivals[value] = time.monotonic()
 
 
-def write(hosts: str) -> None:
-    """`CHANGES` a second for two minutes at most; the probe is set to the moment 20 times a second."""
+def write_changes(hosts: str) -> None:
+    """Write changes for up to two minutes, and set the probe to the current time 20 times per second."""
     client = KazooClient(hosts)
     client.start()
-    number, due = 0, time.monotonic()
-    until, probe = due + 120, due
-    while due < until:
-        for _ in range(int(CHANGES * BATCH)):
+    number = 0
+    due = time.monotonic()
+    deadline = due + 120
+    probe_due = due
+    while due < deadline:
+        for _ in range(int(CHANGES_PER_SECOND * BATCH_INTERVAL_SECONDS)):
             number += 1
-            client.set_async(f"/viewers/n{number % ZNODES}", str(number).encode())
-        if time.monotonic() >= probe:
-            probe += 1 / RATE
-            client.set_async(PROBE, f"{time.monotonic():.6f}".encode())
-        due += BATCH
+            client.set_async(f"/viewers/n{number % ZNODE_COUNT}", str(number).encode())
+        if time.monotonic() >= probe_due:
+            probe_due += 1 / FRAMES_PER_SECOND
+            client.set_async(PROBE_PATH, f"{time.monotonic():.6f}".encode())
+        due += BATCH_INTERVAL_SECONDS
         time.sleep(max(0.0, due - time.monotonic()))
 
 
-def figures(count: int) -> list[Figure]:
-    """The fan-out alone."""
-    ours, goal = fan_out(count), 50.0 if count <= PAGES else 250.0
-    sent = count * RATE * SECONDS
-    # With more pages the peer falls behind for good.
-    theirs = peer(count) if count <= PAGES else None
-    beside = "group_send" if theirs is not None else ""
+def collect_fan_out_metrics(count: int) -> list[Metric]:
+    result = measure_fan_out(count)
+    goal = 50.0 if count <= CLIENT_COUNT else 250.0
+    expected_frames = count * FRAMES_PER_SECOND * DURATION_SECONDS
+    # With more clients, the baseline falls behind and never catches up.
+    baseline = measure_baseline(count) if count <= CLIENT_COUNT else None
+    baseline_name = "group_send" if baseline is not None else ""
 
-    def figure(words: str, unit: str, goal: float | None, take: Callable[[Seen], float]) -> Figure:
-        return Figure(f"{count:,} pages, {words}", take(ours), unit, goal, take(theirs) if theirs else None, beside)
+    def make_metric(label: str, unit: str, goal: float | None, get_value: Callable[[PoolResult], float]) -> Metric:
+        return Metric(
+            f"{count:,} clients, {label}",
+            get_value(result),
+            unit,
+            goal,
+            get_value(baseline) if baseline else None,
+            baseline_name,
+        )
 
     return [
-        figure("frame p50", "ms", None, lambda seen: seen.late("sent", 0.5)),
-        figure("frame p99", "ms", goal, lambda seen: seen.late("sent", 0.99)),
-        figure("web process", "% of a core", None, lambda seen: seen.server / SECONDS * 100),
-        Figure(f"{count:,} pages, frames missing", max(0.0, 100 - len(ours.ages["sent"]) / sent * 100), "%", 2.0),
-        Figure(f"{count:,} pages, sockets lost", ours.lost, "", 0.0),
-        Figure(f"{count:,} pages, opening all", ours.opening, "s"),
+        make_metric("frame p50", "ms", None, lambda run: run.get_latency_ms("sent", 0.5)),
+        make_metric("frame p99", "ms", goal, lambda run: run.get_latency_ms("sent", 0.99)),
+        make_metric("web process", "% of a core", None, lambda run: run.server_cpu_seconds / DURATION_SECONDS * 100),
+        Metric(
+            f"{count:,} clients, frames missing",
+            max(0.0, 100 - len(result.latencies_ms["sent"]) / expected_frames * 100),
+            "%",
+            2.0,
+        ),
+        Metric(f"{count:,} clients, connections lost", result.closed_count, "", 0.0),
+        Metric(f"{count:,} clients, time to connect all", result.connect_seconds, "s"),
     ]
 
 
-def figures_changing(count: int) -> list[Figure]:
-    """Everything at once."""
-    real, load = changing(count), f"{count} pages, {CHANGES:,} changes/s"
+def collect_write_load_metrics(count: int) -> list[Metric]:
+    result = measure_under_write_load(count)
+    prefix = f"{count} clients, {CHANGES_PER_SECOND:,} changes/s"
     return [
-        Figure(f"{load}, frame p50", real.late("frame", 0.5), "ms"),
-        Figure(f"{load}, frame p99", real.late("frame", 0.99), "ms", 50.0),
-        # Of the newest change in a frame: with its wait for the round that reads it, and for one of 20 frames a second.
-        Figure(f"{load}, change heard to page p50", real.late("received", 0.5), "ms"),
-        Figure(f"{load}, change heard to page p99", real.late("received", 0.99), "ms"),
-        Figure(f"{load}, write to page p50", real.late("written", 0.5), "ms"),
-        Figure(f"{load}, write to page p99", real.late("written", 0.99), "ms"),
-        Figure(f"{load}, frames a page", len(real.ages["received"]) / count / SECONDS, "/s", 20.5),
-        Figure(f"{load}, web process", real.server / SECONDS * 100, "% of a core"),
-        Figure(f"{load}, sockets lost", real.lost, "", 0.0),
+        Metric(f"{prefix}, frame p50", result.get_latency_ms("frame", 0.5), "ms"),
+        Metric(f"{prefix}, frame p99", result.get_latency_ms("frame", 0.99), "ms", 50.0),
+        # For the newest change in each frame. This includes waiting for the mirror's next batch and for the next frame.
+        Metric(f"{prefix}, watch event to client p50", result.get_latency_ms("received", 0.5), "ms"),
+        Metric(f"{prefix}, watch event to client p99", result.get_latency_ms("received", 0.99), "ms"),
+        Metric(f"{prefix}, write to client p50", result.get_latency_ms("written", 0.5), "ms"),
+        Metric(f"{prefix}, write to client p99", result.get_latency_ms("written", 0.99), "ms"),
+        Metric(
+            f"{prefix}, frames per client", len(result.latencies_ms["received"]) / count / DURATION_SECONDS, "/s", 20.5
+        ),
+        Metric(f"{prefix}, web process", result.server_cpu_seconds / DURATION_SECONDS * 100, "% of a core"),
+        Metric(f"{prefix}, connections lost", result.closed_count, "", 0.0),
     ]
 
 
-def rounds() -> Rounds:
+def run_rounds() -> Rounds:
     while True:
-        yield figures(PAGES) + figures_changing(PAGES)
+        yield collect_fan_out_metrics(CLIENT_COUNT) + collect_write_load_metrics(CLIENT_COUNT)
 
 
-def thousand() -> Rounds:
+def run_thousand_client_rounds() -> Rounds:
     while True:
-        yield figures(1_000)
+        yield collect_fan_out_metrics(1_000)
 
 
 if __name__ == "__main__":
-    if sys.argv[1:2] == ["write"]:
-        write(sys.argv[2])
-    else:
-        main({"200 viewers": rounds, "1,000 viewers": thousand})
+    write_changes(sys.argv[1])

@@ -1,4 +1,4 @@
-"""Tasks per second of the workload: five nodes on three servers, tasks that take no time, all of them checked."""
+"""Measure the lab workload's throughput with five nodes, three servers and tasks that take no time."""
 
 from __future__ import annotations
 
@@ -7,39 +7,36 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.benchmarks.figures import Figure
-from tests.benchmarks.running import Rounds, main
+from tests.benchmarks.figures import Metric
+from tests.benchmarks.running import Rounds
 from tests.support.ensemble import RunningEnsemble
 from tests.support.workload_lab import workload_lab
 from zkbridge.protocol.workload import StartWorkload
 
-NODES, TASKS = 5, 5_000
+NODE_COUNT = 5
+TASK_COUNT = 5_000
 
 
-def rounds() -> Rounds:
+def run_rounds() -> Rounds:
     with (
-        tempfile.TemporaryDirectory(prefix="zs") as folder,
-        RunningEnsemble(Path(folder) / "ensemble", 3) as ensemble,
+        tempfile.TemporaryDirectory(prefix="zs") as directory,
+        RunningEnsemble(Path(directory) / "ensemble", 3) as ensemble,
     ):
         for number in range(1_000):
             ensemble.clear()
-            home = Path(folder) / f"round-{number}"
+            home = Path(directory) / f"round-{number}"
             home.mkdir()
-            seconds = asyncio.run(work(ensemble, home))
-            yield [Figure("tasks done, 4 workers", TASKS / seconds, "tasks/s", floor=200)]
+            seconds = asyncio.run(run_workload(ensemble, home))
+            yield [Metric("workload throughput, 4 workers", TASK_COUNT / seconds, "tasks/s", floor=200)]
 
 
-async def work(ensemble: RunningEnsemble, home: Path) -> float:
-    """Seconds from the order until the last result is in the mirrored tree, and every task has been checked."""
-    async with workload_lab(ensemble, home, NODES) as working:
-        began = time.monotonic()
-        await working.commands.start(StartWorkload(tasks=TASKS, work=0))
-        await working.mirrored.wait_until("all is done", lambda: working.workload.done == TASKS, 120)
-        took = time.monotonic() - began
-        await working.mirrored.wait_until("all is checked", lambda: working.workload.checked == TASKS)
-        assert working.workload.violation_count == 0
-        return took
-
-
-if __name__ == "__main__":
-    main({"tasks of the workload": rounds})
+async def run_workload(ensemble: RunningEnsemble, home: Path) -> float:
+    """Return the seconds until the last result is mirrored, and check that no task violated a guarantee."""
+    async with workload_lab(ensemble, home, NODE_COUNT) as lab:
+        start = time.monotonic()
+        await lab.commands.start(StartWorkload(tasks=TASK_COUNT, work=0))
+        await lab.mirrored.wait_until("all tasks are done", lambda: lab.workload.done == TASK_COUNT, 120)
+        elapsed = time.monotonic() - start
+        await lab.mirrored.wait_until("all tasks are checked", lambda: lab.workload.checked == TASK_COUNT)
+        assert lab.workload.violation_count == 0
+        return elapsed

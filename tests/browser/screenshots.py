@@ -16,7 +16,7 @@ from kazoo.client import KazooClient
 from playwright.sync_api import Browser, StorageState, sync_playwright
 
 from tests.applications.test_declarations import CASES, A, Case, Layout
-from tests.benchmarks.forest import plant, wide
+from tests.benchmarks.forest import create_znodes, generate_wide_parent
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, sign_in
 from tests.browser.demo import Demo
 from tests.browser.page import Page
@@ -90,7 +90,7 @@ def capture_demo_states(tabs: ScreenshotTabs, demo: Demo) -> None:
     with demo.zookeeper() as client:
         client.ensure_path("/config")
         client.set("/config", b'{"queue":"/tasks","batch_size":20,"retry":{"max":3,"backoff_ms":250}}')
-        plant(client, [*wide(3_000), (f"/{'long-name-' * 20}", b"")])
+        create_znodes(client, [*generate_wide_parent(3_000), (f"/{'long-name-' * 20}", b"")])
     tabs.open("/znodes?znode=%2Fconfig")
     tabs.capture("6-tree")
     tabs.open("/?znode=%2Fconfig")

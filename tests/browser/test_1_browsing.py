@@ -7,7 +7,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from tests.benchmarks.forest import fell, plant
+from tests.benchmarks.forest import create_znodes, delete_subtree
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 
@@ -116,13 +116,13 @@ def test_search_box_navigates_to_path(operator: Page, demo: Demo) -> None:
     expect(operator.row("item-0777")).to_have_attribute("aria-selected", "true")
     assert operator.find(".slot-tree .row").count() < 80
     with demo.zookeeper() as client:
-        fell(client, "/wide")
+        delete_subtree(client, "/wide")
 
 
 @pytest.mark.thorough
 def test_deep_link_scrolls_to_znode_after_reload(operator: Page, demo: Demo) -> None:
     with demo.zookeeper() as client:
-        plant(
+        create_znodes(
             client, [("/linked", b""), ("/linked/to", b""), *((f"/linked/to/{index:04}", b"") for index in range(1000))]
         )
     operator.open(znode_url("/linked/to/0500"))
@@ -134,7 +134,7 @@ def test_deep_link_scrolls_to_znode_after_reload(operator: Page, demo: Demo) -> 
         expect(row).to_be_in_viewport(ratio=1)
         row.click(trial=True)  # Fails if another element covers the row.
     with demo.zookeeper() as client:
-        fell(client, "/linked")
+        delete_subtree(client, "/linked")
 
 
 def test_copy_link_works_without_clipboard_api(operator: Page) -> None:
@@ -155,7 +155,7 @@ def test_name_takes_priority_in_narrow_row(operator: Page, demo: Demo) -> None:
     long_name = "name-of-28-characters-or-so-"
     longer_name = "x" * 100
     with demo.zookeeper() as client:
-        plant(
+        create_znodes(
             client,
             [
                 (f"/{long_name}", b""),
@@ -170,7 +170,7 @@ def test_name_takes_priority_in_narrow_row(operator: Page, demo: Demo) -> None:
         assert name_fits == should_fit
         assert clipped_widths == [], "a number must be fully visible or hidden"
     with demo.zookeeper() as client:
-        fell(client, f"/{long_name}")
+        delete_subtree(client, f"/{long_name}")
         client.delete(f"/{longer_name}")
 
 

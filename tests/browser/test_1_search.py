@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Locator, expect
 
-from tests.benchmarks.forest import fell
+from tests.benchmarks.forest import delete_subtree
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 
@@ -22,7 +22,7 @@ def znodes(demo: Demo) -> Iterator[None]:
                 batch.create(f"/haystack/straw-{number:04}", b'{"owner": "worker %d"}' % number)
             batch.commit()
         yield
-        fell(client, "/haystack")
+        delete_subtree(client, "/haystack")
 
 
 def focus_search_box(page: Page) -> Locator:

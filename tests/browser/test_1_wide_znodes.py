@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import expect
 
-from tests.benchmarks.forest import fell, plant, wide
+from tests.benchmarks.forest import create_znodes, delete_subtree, generate_wide_parent
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.scrolling import measure_expand, scroll, toggle_row
@@ -21,9 +21,9 @@ CHILD_COUNT = 3_000
 @pytest.fixture(scope="module", autouse=True)
 def znodes(demo: Demo) -> Iterator[None]:
     with demo.zookeeper() as client:
-        plant(client, wide(CHILD_COUNT))
+        create_znodes(client, generate_wide_parent(CHILD_COUNT))
         yield
-        fell(client, "/wide")
+        delete_subtree(client, "/wide")
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import FilePayload, Locator, StorageState, expect
 
-from tests.benchmarks.forest import fell, plant
+from tests.benchmarks.forest import create_znodes, delete_subtree
 from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
@@ -24,7 +24,7 @@ def root_znode(demo: Demo) -> Iterator[None]:
     with demo.zookeeper() as client:
         client.ensure_path(ROOT_PATH)
         yield
-        fell(client, ROOT_PATH)
+        delete_subtree(client, ROOT_PATH)
 
 
 def dialog(page: Page) -> Locator:
@@ -273,7 +273,7 @@ def test_export_import_and_rename_subtree(operator: Page, demo: Demo, tmp_path: 
 def test_canceled_job_reports_its_progress(operator: Page, demo: Demo) -> None:
     count = 20_000
     with demo.zookeeper() as client:
-        plant(
+        create_znodes(
             client,
             ((f"{ROOT_PATH}/lots{suffix}", b"") for suffix in ("", *(f"/{number:05}" for number in range(count)))),
         )

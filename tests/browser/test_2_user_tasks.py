@@ -14,7 +14,7 @@ from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 from playwright.sync_api import Browser, Locator, expect
 
-from tests.benchmarks.forest import fell, plant
+from tests.benchmarks.forest import create_znodes, delete_subtree
 from tests.browser.conftest import OpenPage, sign_in
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
@@ -131,14 +131,14 @@ def client(demo: Demo) -> Iterator[KazooClient]:
     with demo.zookeeper() as client:
         client.ensure_path(ROOT_PATH)
         yield client
-        fell(client, ROOT_PATH)
+        delete_subtree(client, ROOT_PATH)
 
 
 def test_restore_deleted_subtree_from_export(operator: Page, client: KazooClient, tmp_path: Path) -> None:
     jobs = f"{ROOT_PATH}/app/jobs"
     dialog = operator.find("dialog[open]")
     client.ensure_path(f"{ROOT_PATH}/app")
-    plant(client, ((jobs + suffix, b"waiting") for suffix in ("", *(f"/{number:03}" for number in range(300)))))
+    create_znodes(client, ((jobs + suffix, b"waiting") for suffix in ("", *(f"/{number:03}" for number in range(300)))))
     operator.open(znode_url(jobs))
     user = StepCounter(operator)
     user.choose_action("Delete recursively")

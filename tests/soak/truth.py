@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 from kazoo.client import KazooClient
 
-from tests.benchmarks.forest import plant
+from tests.benchmarks.forest import create_znodes
 from zkbridge.model.znode import Znode
 
 CONFIG = "/zookeeper/config"
@@ -24,4 +24,4 @@ def create_ballast(client: KazooClient, count: int) -> None:
         tree.append((f"/ballast/{directory}", b""))
         paths = [f"/ballast/{directory}/{number}" for number in range(100 * directory, 100 * directory + 100)]
         tree += [(path, path.encode()) for path in paths]
-    plant(client, tree)
+    create_znodes(client, tree)

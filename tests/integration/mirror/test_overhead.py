@@ -9,7 +9,7 @@ import time
 import pytest
 from kazoo.client import KazooClient
 
-from tests.benchmarks.forest import forest, plant
+from tests.benchmarks.forest import create_znodes, generate_tree
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.mirror_harness import MirrorHarness, running_mirror
 from zkbridge.mirror.mirror import MIN_BATCH_INTERVAL_SECONDS
@@ -52,7 +52,7 @@ def write_steadily(client: KazooClient, paths: list[str]) -> int:
 @pytest.mark.thorough
 async def test_mirror_uses_one_watch_and_batches_reads_under_load(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
-        plant(client, forest(2_000))
+        create_znodes(client, generate_tree(2_000))
         paths = [f"/forest/d{n % 2:04}/n{n:05}" for n in range(500)]
         assert count_watches(ensemble) == 0
         async with running_mirror(ensemble.hosts) as harness:
@@ -82,7 +82,7 @@ async def test_mirror_uses_one_watch_and_batches_reads_under_load(ensemble: Runn
 
 async def test_idle_mirror_sends_few_requests(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
-        plant(client, forest(2_000))
+        create_znodes(client, generate_tree(2_000))
         async with running_mirror(ensemble.hosts) as harness:
             await harness.wait_until_live()
             before, started_at = count_received_packets(ensemble, harness), time.monotonic()

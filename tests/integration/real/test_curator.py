@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.benchmarks.curator import command
+from tests.benchmarks.curator import make_curator_command
 from tests.integration.real.comparison import ApplicationState, wait_for_agreement
 from tests.integration.real.programs import Programs
 from tests.support.ensemble import RunningEnsemble, wait_for
@@ -42,7 +42,7 @@ def read_state(programs: Programs, process_name: str, recipe: str, members: int)
 
 
 def start(programs: Programs, name: str, hosts: str) -> None:
-    arguments = command(Path(__file__).with_name("Recipes.java"), name, hosts)
+    arguments = make_curator_command(Path(__file__).with_name("Recipes.java"), name, hosts)
     assert arguments, (
         "Curator is not installed; on Debian: apt-get install libcurator-recipes-java default-jdk-headless"
     )

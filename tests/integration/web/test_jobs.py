@@ -16,7 +16,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.security import ACL, Id, Permissions
 
-from tests.benchmarks.forest import plant
+from tests.benchmarks.forest import create_znodes
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.stack import Stack
@@ -64,7 +64,7 @@ def read_subtree(client: KazooClient, root: str) -> dict[str, tuple[bytes | None
 def create_tree(client: KazooClient, root: str, count: int) -> None:
     paths = [root, *(f"{root}/d{number:02}" for number in range(10))]
     paths += [f"{root}/d{number % 10:02}/n{number:05}" for number in range(count - len(paths))]
-    plant(client, ((path, path.encode()) for path in paths))
+    create_znodes(client, ((path, path.encode()) for path in paths))
 
 
 def count_znodes(client: KazooClient, root: str) -> int:

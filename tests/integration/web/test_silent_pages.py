@@ -15,7 +15,7 @@ import pytest
 import pytest_asyncio
 
 from dashboard.live.browser_connection import MAX_UNACKED_BYTES
-from tests.benchmarks.crowd import Page as RawBrowser
+from tests.benchmarks.crowd import RawClient
 from tests.live.support import FakeBridge, until
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE
@@ -74,9 +74,9 @@ def get_delta_ages(browser: LiveClient) -> list[float]:
     ]
 
 
-def open_stalled_browser(stack: Stack) -> RawBrowser:
+def open_stalled_browser(stack: Stack) -> RawClient:
     """Open a connection that stops reading after its first snapshots."""
-    browser = RawBrowser(stack.origin, stack.cookie, buffer=4_096)
+    browser = RawClient(stack.origin, stack.cookie, receive_buffer_bytes=4_096)
     browser.socket.settimeout(10 * TIMEOUT_SCALE)
     snapshot_count = 0
     while snapshot_count < len(TOPICS):
@@ -124,7 +124,7 @@ async def test_stalled_browsers_use_bounded_memory_and_delay_no_others(stack: St
         assert after == list(range(after[0], after[0] + len(after))) and after[0] > before[-1] + 1
 
 
-def resume_reading(browser: RawBrowser) -> list[dict[str, Any]]:
+def resume_reading(browser: RawClient) -> list[dict[str, Any]]:
     """Read and acknowledge the backlog, until each topic has a new snapshot followed by deltas."""
     frames: list[dict[str, Any]] = []
     deadline = time.monotonic() + 10 * TIMEOUT_SCALE

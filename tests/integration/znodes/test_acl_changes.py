@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.benchmarks.forest import forest, plant
+from tests.benchmarks.forest import create_znodes, generate_tree
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
 from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.topics import format_topic
@@ -29,7 +29,7 @@ def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
     shared_ensemble.clear()
     with shared_ensemble.client() as client:
         client.add_auth("digest", BOB_CREDENTIALS)
-        plant(client, forest(10_000))
+        create_znodes(client, generate_tree(10_000))
         client.create("/app/mid/open", b"for all", makepath=True)
         client.create("/app/mid/private", b"x", acl=BOB_ONLY_ACL)
         client.set_acls("/app/mid", BOB_ONLY_ACL)
