@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.benchmarks.figures import Metric, Summary, format_table, summarize
-from tests.benchmarks.running import Rounds, run_parts
+from tests.benchmarks.metrics import Metric, Summary, format_table, summarize
+from tests.benchmarks.runner import Rounds, run_parts
 
 
 def test_ratio_is_computed_per_round() -> None:

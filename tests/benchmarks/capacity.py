@@ -21,10 +21,10 @@ import msgspec
 import psutil
 
 from dashboard.live.hub import MAX_USER_CONNECTIONS
-from tests.benchmarks.crowd import FRAMES_PER_SECOND, ClientPool, get_send_latency
-from tests.benchmarks.figures import Metric, percentile
-from tests.benchmarks.running import Part, Rounds
+from tests.benchmarks.metrics import Metric, percentile
+from tests.benchmarks.runner import Part, Rounds
 from tests.benchmarks.viewers import create_user_cookies, make_timestamped_delta, send_frames
+from tests.benchmarks.websocket_clients import FRAMES_PER_SECOND, ClientPool, get_send_latency
 from tests.live.support import FakeBridge
 from tests.support.ensemble import wait_for
 from tests.support.stack import ROOT, Stack

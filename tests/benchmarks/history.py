@@ -8,8 +8,8 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.running import Rounds, report_progress
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds, report_progress
 from zkbridge.history.change_store import SORT_THRESHOLD_ROWS, ChangeStore
 from zkbridge.history.messages import ReadChanges, ReadDirectory, ReadLog, Reconcile, Row, SnapshotChunk
 from zkbridge.model.znode import Znode, pack

@@ -14,8 +14,8 @@ from urllib.request import HTTPCookieProcessor, build_opener
 
 import psutil
 
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.running import Rounds
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds
 from tests.support.cli import Command
 from tests.support.stack import LiveClient
 

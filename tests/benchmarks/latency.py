@@ -18,9 +18,9 @@ import time
 
 from kazoo.client import KazooClient
 
-from tests.benchmarks.figures import Metric, percentile
-from tests.benchmarks.running import Rounds
-from tests.benchmarks.servers import temporary_ensemble
+from tests.benchmarks.ensemble import temporary_ensemble
+from tests.benchmarks.metrics import Metric, percentile
+from tests.benchmarks.runner import Rounds
 from tests.support.stack import LiveClient, Stack
 
 PATH = "/latency"

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import msgspec
 
-from tests.benchmarks.figures import Metric, percentile
-from tests.benchmarks.running import Rounds
+from tests.benchmarks.metrics import Metric, percentile
+from tests.benchmarks.runner import Rounds
 from tests.support.ensemble import wait_for
 from zkbridge.lab.links import HOST, RelayPlan, Route, node_address
 from zkbridge.launcher.readiness import free_ports

@@ -16,10 +16,10 @@ from collections.abc import Iterator
 from kazoo.client import KazooClient
 from playwright.sync_api import Browser, Page, sync_playwright
 
-from tests.benchmarks.figures import Metric, percentile
-from tests.benchmarks.forest import create_znodes, generate_wide_parent
-from tests.benchmarks.running import Rounds
-from tests.benchmarks.servers import temporary_ensemble
+from tests.benchmarks.ensemble import temporary_ensemble
+from tests.benchmarks.metrics import Metric, percentile
+from tests.benchmarks.runner import Rounds
+from tests.benchmarks.trees import create_znodes, generate_wide_parent
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
 from tests.browser.scrolling import EMPTY_LIST_HTML, ScrollRecording, measure_expand, scroll, toggle_row
 from tests.support.ensemble import wait_for

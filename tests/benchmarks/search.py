@@ -20,8 +20,8 @@ from urllib.parse import quote
 import msgspec
 from websockets.asyncio.client import unix_connect
 
-from tests.benchmarks.figures import Metric, percentile
-from tests.benchmarks.running import Rounds
+from tests.benchmarks.metrics import Metric, percentile
+from tests.benchmarks.runner import Rounds
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.znode import Znode, join, pack
 from zkbridge.protocol.base import Message, Ms

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import psutil
 
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.forest import create_znodes, generate_tree
-from tests.benchmarks.running import Rounds
-from tests.benchmarks.servers import temporary_ensemble
+from tests.benchmarks.ensemble import temporary_ensemble
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds
+from tests.benchmarks.trees import create_znodes, generate_tree
 from tests.support.api_client import ApiClient
 from tests.support.ensemble import wait_for
 from tests.support.stack import Stack

@@ -23,10 +23,10 @@ from kazoo.client import KazooClient
 from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import unix_connect
 
-from tests.benchmarks.crowd import FRAMES_PER_SECOND, PADDING, get_probe_value
-from tests.benchmarks.figures import Metric, percentile
-from tests.benchmarks.running import Rounds
-from tests.benchmarks.servers import temporary_ensemble
+from tests.benchmarks.ensemble import temporary_ensemble
+from tests.benchmarks.metrics import Metric, percentile
+from tests.benchmarks.runner import Rounds
+from tests.benchmarks.websocket_clients import FRAMES_PER_SECOND, PADDING, get_probe_value
 from tests.live.support import FakeBridge, until
 from tests.support.ensemble import wait_for
 from tests.support.stack import ROOT, Stack
@@ -60,7 +60,15 @@ def run_client_pool(
     server_pid: int, origin: str, cookies: list[str], count: int, kind: str, *topics: str
 ) -> PoolResult:
     """Run the clients in a subprocess, and measure the server's CPU time after the warmup."""
-    command = [sys.executable, "-m", "tests.benchmarks.crowd", origin, str(count), str(DURATION_SECONDS), kind]
+    command = [
+        sys.executable,
+        "-m",
+        "tests.benchmarks.websocket_clients",
+        origin,
+        str(count),
+        str(DURATION_SECONDS),
+        kind,
+    ]
     arguments = [json.dumps(topics), json.dumps(cookies)]
     process = psutil.Process(server_pid)
     with subprocess.Popen([*command, *arguments], cwd=ROOT, stdout=subprocess.PIPE, text=True) as pool_process:
@@ -125,7 +133,7 @@ def create_user_cookies(stack: Stack, count: int) -> list[str]:
     Users who open the invite link from one address at the same time share a connection limit, so many of their
     connections would be rejected.
     """
-    command = [sys.executable, "-m", "tests.benchmarks.people", str(count)]
+    command = [sys.executable, "-m", "tests.benchmarks.create_users", str(count)]
     output = subprocess.run(command, cwd=ROOT, env=stack.environment, stdout=subprocess.PIPE, check=True).stdout
     return msgspec.json.decode(output, type=list[str])
 
@@ -142,7 +150,7 @@ def measure_baseline(count: int) -> PoolResult:
         str(port),
         "-v",
         "0",
-        "tests.benchmarks.peer:application",
+        "tests.benchmarks.channels_broadcast_baseline:application",
     ]
     environment = {name: value for name, value in os.environ.items() if name != "DJANGO_SETTINGS_MODULE"}
     with subprocess.Popen(command, cwd=ROOT, env=environment, stderr=subprocess.DEVNULL) as process:

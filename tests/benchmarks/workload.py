@@ -7,8 +7,8 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.running import Rounds
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds
 from tests.support.ensemble import RunningEnsemble
 from tests.support.workload_lab import workload_lab
 from zkbridge.protocol.workload import StartWorkload

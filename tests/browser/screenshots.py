@@ -16,7 +16,7 @@ from kazoo.client import KazooClient
 from playwright.sync_api import Browser, StorageState, sync_playwright
 
 from tests.applications.test_declarations import CASES, A, Case, Layout
-from tests.benchmarks.forest import create_znodes, generate_wide_parent
+from tests.benchmarks.trees import create_znodes, generate_wide_parent
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, sign_in
 from tests.browser.demo import Demo
 from tests.browser.page import Page

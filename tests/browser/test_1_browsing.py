@@ -7,7 +7,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from tests.benchmarks.forest import create_znodes, delete_subtree
+from tests.benchmarks.trees import create_znodes, delete_subtree
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url
 

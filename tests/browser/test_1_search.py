@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Locator, expect
 
-from tests.benchmarks.forest import delete_subtree
+from tests.benchmarks.trees import delete_subtree
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 

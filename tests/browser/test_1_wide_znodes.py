@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import expect
 
-from tests.benchmarks.forest import create_znodes, delete_subtree, generate_wide_parent
+from tests.benchmarks.trees import create_znodes, delete_subtree, generate_wide_parent
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.browser.scrolling import measure_expand, scroll, toggle_row

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import FilePayload, Locator, StorageState, expect
 
-from tests.benchmarks.forest import create_znodes, delete_subtree
+from tests.benchmarks.trees import create_znodes, delete_subtree
 from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url

@@ -14,7 +14,7 @@ from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 from playwright.sync_api import Browser, Locator, expect
 
-from tests.benchmarks.forest import create_znodes, delete_subtree
+from tests.benchmarks.trees import create_znodes, delete_subtree
 from tests.browser.conftest import OpenPage, sign_in
 from tests.browser.demo import Demo
 from tests.browser.page import Page, znode_url

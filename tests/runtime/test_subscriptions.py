@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from tests.benchmarks.figures import percentile
+from tests.benchmarks.metrics import percentile
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.frames import Delta, ErrorFrame, Snapshot
 from zkbridge.protocol.patch import apply_patch

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 from kazoo.client import KazooClient
 
-from tests.benchmarks.forest import create_znodes
+from tests.benchmarks.trees import create_znodes
 from zkbridge.model.znode import Znode
 
 CONFIG = "/zookeeper/config"

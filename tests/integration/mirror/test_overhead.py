@@ -9,7 +9,7 @@ import time
 import pytest
 from kazoo.client import KazooClient
 
-from tests.benchmarks.forest import create_znodes, generate_tree
+from tests.benchmarks.trees import create_znodes, generate_tree
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.mirror_harness import MirrorHarness, running_mirror
 from zkbridge.mirror.mirror import MIN_BATCH_INTERVAL_SECONDS

@@ -15,7 +15,7 @@ import pytest
 import pytest_asyncio
 
 from dashboard.live.browser_connection import MAX_UNACKED_BYTES
-from tests.benchmarks.crowd import RawClient
+from tests.benchmarks.websocket_clients import RawClient
 from tests.live.support import FakeBridge, until
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE

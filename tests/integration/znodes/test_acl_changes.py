@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.benchmarks.forest import create_znodes, generate_tree
+from tests.benchmarks.trees import create_znodes, generate_tree
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, TIMEOUT_SCALE, RunningEnsemble
 from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.topics import format_topic

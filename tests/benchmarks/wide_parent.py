@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import time
 
-from tests.benchmarks.figures import Metric, percentile
-from tests.benchmarks.forest import generate_wide_parent
-from tests.benchmarks.running import Rounds
+from tests.benchmarks.metrics import Metric, percentile
+from tests.benchmarks.runner import Rounds
+from tests.benchmarks.trees import generate_wide_parent
 from zkbridge.bridge import Features
 from zkbridge.mirror.change_log import ChangeEntry, ChangeKind, ChangeLog
 from zkbridge.mirror.tree import FreshTree, Tree

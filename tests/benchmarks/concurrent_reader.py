@@ -15,7 +15,7 @@ from pathlib import Path
 import msgspec
 from kazoo.client import KazooClient
 
-from tests.benchmarks.figures import percentile
+from tests.benchmarks.metrics import percentile
 
 ROOT = Path(__file__).parents[2]
 PAUSE_SECONDS = 0.002
@@ -42,7 +42,7 @@ class ConcurrentReader:
 
     def __enter__(self) -> ConcurrentReader:
         self._process = subprocess.Popen(
-            [sys.executable, "-m", "tests.benchmarks.others", self._host],
+            [sys.executable, "-m", "tests.benchmarks.concurrent_reader", self._host],
             cwd=ROOT,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,

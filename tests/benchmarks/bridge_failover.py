@@ -7,10 +7,10 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.forest import create_znodes, generate_tree
-from tests.benchmarks.running import Rounds
-from tests.benchmarks.servers import temporary_ensemble
+from tests.benchmarks.ensemble import temporary_ensemble
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds
+from tests.benchmarks.trees import create_znodes, generate_tree
 from tests.integration.web.test_bridges import TwoBridges, run_stack
 from tests.support.ensemble import wait_for
 from tests.support.stack import LiveClient

@@ -15,8 +15,8 @@ from collections.abc import Callable, Generator, Sequence
 from contextlib import closing
 from types import FrameType
 
-from tests.benchmarks.figures import Metric, Summary, format_table, save_results, summarize
 from tests.benchmarks.machine import describe_machine
+from tests.benchmarks.metrics import Metric, Summary, format_table, save_results, summarize
 from zkbridge.launcher.options import OptionError, parse_integer
 
 Rounds = Generator[list[Metric], None, None]

@@ -21,10 +21,10 @@ from kazoo.client import KazooClient
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed
 
-from tests.benchmarks.figures import Metric, percentile
-from tests.benchmarks.forest import create_znodes
-from tests.benchmarks.running import Rounds
-from tests.benchmarks.servers import temporary_ensemble
+from tests.benchmarks.ensemble import temporary_ensemble
+from tests.benchmarks.metrics import Metric, percentile
+from tests.benchmarks.runner import Rounds
+from tests.benchmarks.trees import create_znodes
 from tests.support.api_client import ApiClient
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient, Stack

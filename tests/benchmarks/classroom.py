@@ -20,9 +20,9 @@ from urllib.parse import urlsplit
 
 from playwright.sync_api import sync_playwright
 
-from tests.benchmarks.crowd import RawClient
-from tests.benchmarks.figures import Metric, percentile
-from tests.benchmarks.running import Rounds
+from tests.benchmarks.metrics import Metric, percentile
+from tests.benchmarks.runner import Rounds
+from tests.benchmarks.websocket_clients import RawClient
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
 from tests.support.cli import Command
 from zkbridge.protocol.patch import apply_patch

@@ -14,11 +14,11 @@ from collections import deque
 
 from kazoo.client import KazooClient
 
-from tests.benchmarks.costs import CHANGES_PER_SECOND, DURATION_SECONDS, ZNODE_COUNT, write_changes
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.forest import create_znodes, generate_tree
-from tests.benchmarks.running import Rounds
-from tests.benchmarks.servers import temporary_ensemble
+from tests.benchmarks.ensemble import temporary_ensemble
+from tests.benchmarks.ensemble_overhead import CHANGES_PER_SECOND, DURATION_SECONDS, ZNODE_COUNT, write_changes
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds
+from tests.benchmarks.trees import create_znodes, generate_tree
 from tests.support.ensemble import RunningEnsemble
 from tests.support.learner_harness import LearnerHarness, wait_until
 

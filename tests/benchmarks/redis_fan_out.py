@@ -14,8 +14,8 @@ import time
 from pathlib import Path
 
 from dashboard.live.bridge_connection import BridgeConnection
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.running import Rounds
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds
 from tests.live.redis_server import RedisServer
 from tests.live.support import until
 from tests.runtime.test_subscriptions import ClusterState
@@ -70,7 +70,7 @@ async def measure_cpu_fraction(redis_url: str) -> float:
             bridges=Bridges("", "", "", redis_url=redis_url),
         )
         await server.open()
-        command = (sys.executable, "-m", "tests.benchmarks.publishing", str(server.path), redis_url)
+        command = (sys.executable, "-m", "tests.benchmarks.redis_fan_out", str(server.path), redis_url)
         subscribers = await asyncio.create_subprocess_exec(*command, stdout=subprocess.PIPE)
         assert subscribers.stdout is not None
         try:

@@ -13,12 +13,12 @@ from pathlib import Path
 
 import psutil
 
-from tests.benchmarks.coldread import ROOT, measure_initial_load
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.forest import create_znodes, generate_tree
-from tests.benchmarks.running import Rounds, report_progress
-from tests.benchmarks.servers import temporary_ensemble
-from tests.benchmarks.systems import simulate_applications
+from tests.benchmarks.applications import simulate_applications
+from tests.benchmarks.ensemble import temporary_ensemble
+from tests.benchmarks.initial_load import ROOT, measure_initial_load
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds, report_progress
+from tests.benchmarks.trees import create_znodes, generate_tree
 from tests.support.ensemble import RunningEnsemble, wait_for
 
 ZNODE_COUNT = 1_000_000

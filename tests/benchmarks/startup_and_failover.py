@@ -8,8 +8,8 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, Page, sync_playwright
 
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.running import Rounds
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds
 from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS
 from tests.support.cli import Command
 

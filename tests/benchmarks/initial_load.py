@@ -14,11 +14,11 @@ from pathlib import Path
 import msgspec
 
 from tests.benchmarks import curator
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.forest import create_znodes, generate_large_znodes, generate_tree
-from tests.benchmarks.others import ConcurrentReader, ReadLatency
-from tests.benchmarks.running import Rounds, report_progress
-from tests.benchmarks.servers import temporary_ensemble
+from tests.benchmarks.concurrent_reader import ConcurrentReader, ReadLatency
+from tests.benchmarks.ensemble import temporary_ensemble
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds, report_progress
+from tests.benchmarks.trees import create_znodes, generate_large_znodes, generate_tree
 
 ROOT = Path(__file__).parents[2]
 ZNODE_COUNT = 100_000
@@ -54,7 +54,7 @@ class ReadResult(msgspec.Struct, frozen=True):
 
 
 def make_reader_command(role: str, hosts: str) -> list[str]:
-    return [sys.executable, "-m", "tests.benchmarks.readers", role, hosts]
+    return [sys.executable, "-m", "tests.benchmarks.tree_readers", role, hosts]
 
 
 def run_reader(command: list[str]) -> ReadResult:

@@ -8,9 +8,9 @@ import time
 
 import psutil
 
-from tests.benchmarks.crowd import RawClient
-from tests.benchmarks.figures import Metric, percentile
-from tests.benchmarks.running import Rounds
+from tests.benchmarks.metrics import Metric, percentile
+from tests.benchmarks.runner import Rounds
+from tests.benchmarks.websocket_clients import RawClient
 from tests.live.support import FakeBridge, until
 from tests.support.stack import LiveClient, Stack
 from zkbridge.protocol.frames import Delta, Snapshot

@@ -15,10 +15,10 @@ from urllib.request import urlopen
 import msgspec
 import psutil
 
-from tests.benchmarks.crowd import ClientPool, get_send_latency
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.running import Part, Rounds
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Part, Rounds
 from tests.benchmarks.viewers import create_user_cookies
+from tests.benchmarks.websocket_clients import ClientPool, get_send_latency
 from tests.live.support import FakeBridge
 from tests.support.ensemble import wait_for
 from tests.support.stack import Stack
@@ -90,7 +90,7 @@ def run_rounds(web_processes: int) -> Rounds:
             stack.start(bridge=False)
             cookies = create_user_cookies(stack, USER_COUNT)
             zooscope = WebProcesses(stack, ports[:web_processes])
-            stack.server_module = "tests.benchmarks.entry"
+            stack.server_module = "tests.benchmarks.channels_auth_baseline"
             baseline = WebProcesses(stack, ports[web_processes:])
             socket_seconds, socket_cpu_ms = zooscope.connect_clients(cookies)
             baseline_seconds, baseline_cpu_ms = baseline.connect_clients(cookies)

@@ -8,10 +8,10 @@ from collections.abc import Awaitable
 
 from kazoo.client import KazooClient
 
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.forest import create_znodes, generate_tree
-from tests.benchmarks.running import Rounds
-from tests.benchmarks.servers import temporary_ensemble
+from tests.benchmarks.ensemble import temporary_ensemble
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds
+from tests.benchmarks.trees import create_znodes, generate_tree
 from tests.support.mirror_harness import MirrorHarness, running_mirror
 from zkbridge.mirror.mirror import MIN_BATCH_INTERVAL_SECONDS
 

@@ -11,7 +11,7 @@ from channels.generic.websocket import AsyncWebsocketConsumer
 from channels.layers import get_channel_layer
 from django.conf import settings
 
-from tests.benchmarks.crowd import FRAMES_PER_SECOND, PADDING
+from tests.benchmarks.websocket_clients import FRAMES_PER_SECOND, PADDING
 
 settings.CHANNEL_LAYERS = {"default": {"BACKEND": "channels.layers.InMemoryChannelLayer"}}
 

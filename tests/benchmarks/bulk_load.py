@@ -18,11 +18,11 @@ from pathlib import Path
 import msgspec
 from kazoo.client import KazooClient
 
-from tests.benchmarks.coldread import ROOT, make_reader_command, run_reader
-from tests.benchmarks.figures import Metric
-from tests.benchmarks.forest import create_znodes, delete_subtree, generate_tree
-from tests.benchmarks.running import Rounds
-from tests.benchmarks.servers import temporary_ensemble
+from tests.benchmarks.ensemble import temporary_ensemble
+from tests.benchmarks.initial_load import ROOT, make_reader_command, run_reader
+from tests.benchmarks.metrics import Metric
+from tests.benchmarks.runner import Rounds
+from tests.benchmarks.trees import create_znodes, delete_subtree, generate_tree
 from zkbridge.launcher.readiness import follow_status
 from zkbridge.protocol.status import Status
 
