@@ -60,7 +60,8 @@ async def _read_large_body(request: HttpRequest, user: SignedInUser) -> None:
         return
     try:
         async with large_body_slots.enqueue(_get_quota_identity(request, user)):
-            request._body = b"".join([chunk async for chunk in body])
+            # Django has no public way to supply the body after the request is created.
+            request._body = b"".join([chunk async for chunk in body])  # noqa: SLF001
     except CapacityError:
         message = "Too many large requests are in progress."
         raise RequestError(errors.make_problem("too-many", message, "Try again in a minute.")) from None

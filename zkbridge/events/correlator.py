@@ -479,8 +479,6 @@ class EventCorrelator:
 
     def _on_node_record(self, record: ProcessRecord, process: Process) -> None:
         subject = record.who
-        at = record.at
-        path = record.path
         match record.kind:
             # Records from the supervisor, including user requests.
             case "spawned":
@@ -500,7 +498,15 @@ class EventCorrelator:
                     self._clear_fault(
                         self._log_record(ev.ProcessResumed, record, ("fault", subject), **_actor(record.by)), process
                     )
-            # Records from the node itself.
+            case _:
+                self._on_node_report(record, process)
+
+    def _on_node_report(self, record: ProcessRecord, process: Process) -> None:
+        """Handle a record from the node itself."""
+        subject = record.who
+        at = record.at
+        path = record.path
+        match record.kind:
             case "starting":
                 self._record_start(record, process)
             case "connected":
@@ -549,16 +555,16 @@ class EventCorrelator:
             case "inherited" if record.count:
                 self._log_record(ev.TasksInherited, record, ("elected", path), task_count=record.count)
             case "reassigned" if record.count:
-                name = name_of(path)
-                entry = next(
-                    (path for path in reversed(self._registry_entries) if self._registry_entries[path] == name),
-                    None,
-                )
-                if entry is not None:
-                    self._log_record(ev.TasksReassigned, record, ("deleted", entry), count=record.count)
+                self._on_tasks_reassigned(record)
             case "stopping":
                 user = process.requested_by if process.requested_action == "stop" else ""
                 self._set_fault(self._log_record(ev.ProcessStopping, record, user=user), process)
+
+    def _on_tasks_reassigned(self, record: ProcessRecord) -> None:
+        name = name_of(record.path)
+        entry = next((path for path in reversed(self._registry_entries) if self._registry_entries[path] == name), None)
+        if entry is not None:
+            self._log_record(ev.TasksReassigned, record, ("deleted", entry), count=record.count)
 
     def _record_start(self, record: ProcessRecord, process: Process) -> Process:
         """Record a process start. The process's own first record can arrive before the supervisor's."""

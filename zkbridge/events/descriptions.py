@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Sequence
-from typing import NamedTuple
+from typing import ClassVar, NamedTuple
 
 from zkbridge.events import types as ev
 from zkbridge.events.correlator import IMMEDIATE_REJOIN_MS, EventCorrelator, session_end_cause
@@ -434,7 +434,7 @@ class ClauseWriter:
         for index, piece in enumerate(re.split(r"\{(\w+)\}", template)):
             self._is_clause_start = index == 1 and template.startswith("{who")
             if index % 2:
-                _PLACEHOLDERS[piece](self, events)
+                self._PLACEHOLDERS[piece](self, events)
             else:
                 self.sentence.text(piece)
         self._subject = subject if omits_subject or template.startswith("{who") else ""
@@ -564,23 +564,22 @@ class ClauseWriter:
                 f" {format_duration(event.ms_since_cause)} after it was {_FAULT_VERBS[type(event.cause)]}"
             )
 
-
-_PLACEHOLDERS: dict[str, Callable[[ClauseWriter, Sequence[Event]], None]] = {
-    "who": ClauseWriter._write_subjects,
-    "whose": ClauseWriter._write_possessive,
-    "whom": ClauseWriter._write_owner,
-    "znode": ClauseWriter._write_znodes,
-    "path": ClauseWriter._write_path,
-    "group": ClauseWriter._write_event_group,
-    "became": ClauseWriter._write_election_verb,
-    "leaders": ClauseWriter._write_leader_noun,
-    "after": ClauseWriter._write_previous_leader,
-    "lost": ClauseWriter._write_loss_verb,
-    "peer": ClauseWriter._write_peer,
-    "scope": ClauseWriter._write_scope,
-    "detail": ClauseWriter._write_detail,
-    "n": ClauseWriter._write_count,
-    "by": ClauseWriter._write_actor,
-    "since": ClauseWriter._write_duration,
-    "later": ClauseWriter._write_delay,
-}
+    _PLACEHOLDERS: ClassVar[dict[str, Callable[[ClauseWriter, Sequence[Event]], None]]] = {
+        "who": _write_subjects,
+        "whose": _write_possessive,
+        "whom": _write_owner,
+        "znode": _write_znodes,
+        "path": _write_path,
+        "group": _write_event_group,
+        "became": _write_election_verb,
+        "leaders": _write_leader_noun,
+        "after": _write_previous_leader,
+        "lost": _write_loss_verb,
+        "peer": _write_peer,
+        "scope": _write_scope,
+        "detail": _write_detail,
+        "n": _write_count,
+        "by": _write_actor,
+        "since": _write_duration,
+        "later": _write_delay,
+    }

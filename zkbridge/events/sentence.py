@@ -89,7 +89,8 @@ class Sentence:
         """Append the next number, which links the preceding clause to an element of the diagram."""
         number = len(self.marks) + 1
         self.marks.append(Mark(number, at, on, ref, event_id, path, sanitize_name(label), list(other_refs)))
-        return self.text(" ")._add_reference(str(number), "numeral", "")
+        self.text(" ")
+        return self._add_reference(str(number), "numeral", "")
 
     def _add_process_name(self, name: str, kind: Literal["node", "server"], process_id: str) -> Sentence:
         return self._add_reference(

@@ -347,7 +347,7 @@ class Node:
                 session=format_hex(self.session),
                 server=self.get_server_address(),
                 again=is_new_session,
-                timeout=self.client._session_timeout,
+                timeout=self.client._session_timeout,  # noqa: SLF001 - kazoo does not expose the negotiated timeout
                 asked=int(SESSION_TIMEOUT_SECONDS * 1000),
             )
             if is_new_session:
@@ -517,7 +517,7 @@ class Node:
         The node's relay address is replaced with the server's own. The port is the same.
         """
         try:
-            host, port = self.client._connection._socket.getpeername()[:2]
+            host, port = self.client._connection._socket.getpeername()[:2]  # noqa: SLF001 - no public equivalent
         except (AttributeError, OSError):
             return ""
         return f"{HOST if host.startswith('127.') else host}:{port}"
