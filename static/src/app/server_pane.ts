@@ -39,7 +39,7 @@ export function serverPane(view: View, id: string): TemplateResult {
       ${fact("Vote", server.voter === false || byMajority(ensemble) ? undefined : together(server.group ? `group ${visible(server.group)}` : "", `weight ${server.weight ?? 1}`))}
       ${fact("Quorum", ensemble.quorum.message)} ${fact("Version", server.version ? visible(server.version) : undefined)}
       ${fact("Process", server.pid && server.process === "running" ? String(server.pid) : server.process ? server.process : undefined)}
-      ${fact("Network", server.link ? html`<b class="broken-link">${server.link === "slow" ? "slow" : server.link} ${server.link === "slow" ? "links with" : "from"} the other servers</b>` : undefined)}
+      ${fact("Network", server.link ? html`<b class="broken-link">${server.link === "slow" ? "slow links" : server.link}</b>` : undefined)}
     </dl>
     ${server.quorum_critical && voters(ensemble) > 1 ? html`<p class="aside">If it fails, the quorum is lost.</p>` : nothing}
     ${lacksOf(detail).map((lack) => html`<p class="aside">Missing metrics: ${visible(lack.reason)}.${lack.setting ? ` Requires ${visible(lack.setting)}.` : ""}</p>`)}

@@ -181,7 +181,7 @@ export function addressWords(server: Server): string {
 export function serverLines(server: Server, now: number): [string[], string[]] {
   const process = server.process && server.process !== "running" ? `process ${server.process}` : "";
   if (server.link && server.role !== "down" && server.role !== "unknown")
-    return [[server.link === "slow" ? "slow links" : `${server.link} from the others`, server.link === "slow" ? "slow" : server.link, ...(server.link.endsWith(" partition") ? [server.link.replace(" partition", "")] : [])], [server.link_since === undefined ? "" : `for ${age(now - server.link_since)}`]];
+    return [[server.link === "slow" ? "slow links" : server.link, server.link === "slow" ? "slow" : server.link, ...(server.link.endsWith(" partition") ? [server.link.replace(" partition", "")] : [])], [server.link_since === undefined ? "" : `for ${age(now - server.link_since)}`]];
   if (server.role === "down" || server.role === "unknown") {
     const why = visible(server.reason || process || "no response");
     if (server.role === "unknown") return [server.address ? [why, "state unknown", "unknown"] : ["address unknown", "no address"], [""]];
