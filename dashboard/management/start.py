@@ -17,7 +17,7 @@ from dashboard.management.base import ZooscopeCommand, check_environment
 from zkbridge.alerts import apprise
 from zkbridge.alerts.notifier import MonitoringConfig
 from zkbridge.alerts.store import get_alert_directory
-from zkbridge.history import time_series_store
+from zkbridge.ensemble import time_series_store
 from zkbridge.history.change_recorder import HistoryConfig
 from zkbridge.launcher import options, run_dir, site
 from zkbridge.launcher.terminal import Terminal

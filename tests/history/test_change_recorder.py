@@ -17,11 +17,11 @@ import msgspec
 import pytest
 
 from tests.support.ensemble import TIMEOUT_SCALE
+from zkbridge.ensemble.time_series_store import StorageError
 from zkbridge.history import change_recorder
 from zkbridge.history.change_recorder import ChangeRecorder, HistoryConfig
 from zkbridge.history.change_store import CHANGES_FILE, ChangeStore
 from zkbridge.history.messages import ReadChanges, ReadSessions, ReadSubtree, Setup, encode
-from zkbridge.history.time_series_store import StorageError
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.transactions import AclState, Transaction, TransactionGap, Write

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from zkbridge.ensemble.time_series_store import StorageError
 from zkbridge.history import change_store
 from zkbridge.history.change_store import DAY_MS, ChangeStore
 from zkbridge.history.messages import (
@@ -21,7 +22,6 @@ from zkbridge.history.messages import (
     SnapshotChunk,
     ZnodeMetadata,
 )
-from zkbridge.history.time_series_store import StorageError
 from zkbridge.model.znode import CONTAINER_OWNER, TTL_OWNER, Znode, join, name_of, pack, parent_of
 
 NOW = 1_800_000_000_000

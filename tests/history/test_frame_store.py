@@ -11,8 +11,8 @@ from typing import Any
 import msgspec
 import pytest
 
+from zkbridge.ensemble.time_series_store import StorageError
 from zkbridge.history.frame_store import FRAMES_FILE, Chunk, FrameStore
-from zkbridge.history.time_series_store import StorageError
 from zkbridge.protocol.recording import ReadOverview
 
 NOW = 1_800_000_000_000

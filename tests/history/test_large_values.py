@@ -13,6 +13,7 @@ import duckdb
 import pytest
 
 from tests.history.test_change_store import NOW, row
+from zkbridge.ensemble.time_series_store import StorageError
 from zkbridge.history import change_store as store_module
 from zkbridge.history import messages, process
 from zkbridge.history.change_store import DAY_MS, PAGE_DATA_BYTES, ChangeStore
@@ -30,7 +31,6 @@ from zkbridge.history.messages import (
     ReadSubtree,
     ReadWriteStats,
 )
-from zkbridge.history.time_series_store import StorageError
 from zkbridge.history.values import ValueStore
 from zkbridge.model.znode import unpack
 

@@ -27,7 +27,7 @@ from zkbridge.alerts.sender_election import SenderElection
 from zkbridge.alerts.store import AlertStore
 from zkbridge.alerts.topic import AlertEvent
 from zkbridge.alerts.webhook import Outbox, Webhook
-from zkbridge.history.time_series_store import TimeSeriesStore, get_time_series_directory
+from zkbridge.ensemble.time_series_store import TimeSeriesStore, get_time_series_directory
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.alert_rules import DEFAULT_RULES, WEBHOOK_RECEIVER, Rule
 from zkbridge.protocol.base import CommandError, Ms

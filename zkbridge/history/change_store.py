@@ -20,6 +20,7 @@ from typing import Any
 import duckdb
 import msgspec
 
+from zkbridge.ensemble.time_series_store import StorageDirectory, StorageError
 from zkbridge.history import aggregates
 from zkbridge.history.messages import (
     GAP_NUMBER,
@@ -52,7 +53,6 @@ from zkbridge.history.messages import (
     WriteStats,
 )
 from zkbridge.history.purge import open_purged
-from zkbridge.history.time_series_store import StorageDirectory, StorageError
 from zkbridge.history.tree_at import PastTreeReader
 from zkbridge.history.values import HAS_DIGEST, MAX_INLINE_BYTES, VALUES_FILE, ValueStore
 from zkbridge.model.observations import OWN_SESSION_NAME

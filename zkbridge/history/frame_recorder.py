@@ -18,9 +18,9 @@ from urllib.parse import quote
 
 import msgspec
 
+from zkbridge.ensemble.time_series_store import StorageError
 from zkbridge.history.change_recorder import CHANGES_BUDGET_RATIO, NOT_RECORDED_CODE, NOT_RECORDED_HINT, HistoryConfig
 from zkbridge.history.frame_store import Chunk, FrameStore
-from zkbridge.history.time_series_store import StorageError
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import CommandError, Ms, Problem

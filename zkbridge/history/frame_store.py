@@ -18,7 +18,7 @@ from typing import get_args
 
 import msgspec
 
-from zkbridge.history.time_series_store import StorageDirectory, StorageError
+from zkbridge.ensemble.time_series_store import StorageDirectory, StorageError
 from zkbridge.model.visibility import ancestors
 from zkbridge.protocol.base import Sources
 from zkbridge.protocol.recording import (

@@ -19,6 +19,7 @@ from typing import BinaryIO, NoReturn
 
 import duckdb
 
+from zkbridge.ensemble.time_series_store import StorageError
 from zkbridge.history import messages
 from zkbridge.history.change_store import ChangeStore
 from zkbridge.history.messages import (
@@ -42,7 +43,6 @@ from zkbridge.history.messages import (
     Setup,
     SnapshotChunk,
 )
-from zkbridge.history.time_series_store import StorageError
 
 # The previous bridge's history process may still be writing.
 LOCK_TIMEOUT_SECONDS = 10.0

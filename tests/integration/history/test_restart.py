@@ -16,7 +16,7 @@ from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.proxy import Proxy
 from tests.support.receiver import Receiver
 from zkbridge.ensemble.time_series import Row
-from zkbridge.history.time_series_store import StorageDirectory, get_time_series_directory
+from zkbridge.ensemble.time_series_store import StorageDirectory, get_time_series_directory
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN
 

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from zkbridge.ensemble import time_series_store
 from zkbridge.ensemble.time_series import Row
-from zkbridge.history import time_series_store
-from zkbridge.history.time_series_store import (
+from zkbridge.ensemble.time_series_store import (
     StorageDirectory,
     StorageError,
     TimeSeriesStore,
@@ -175,7 +175,7 @@ async def test_full_disk_is_reported_and_later_rows_are_intact(tmp_path: Path, m
 WRITER = """
 import sys
 from pathlib import Path
-from zkbridge.history.time_series_store import StorageDirectory
+from zkbridge.ensemble.time_series_store import StorageDirectory
 from zkbridge.ensemble.time_series import Row
 directory = StorageDirectory(Path(sys.argv[1]))
 directory.open()
