@@ -19,14 +19,14 @@ from django.utils.dateparse import parse_date, parse_datetime
 from dashboard.accounts import permissions
 from dashboard.accounts.permissions import AnyUser
 from dashboard.models import AuditEntry
-from zkbridge.protocol.calls import PERMISSIONS, SCENARIO, WORKLOAD
+from zkbridge.protocol.calls import PERMISSIONS, SCENARIO_CONTROL_METHODS, WORKLOAD_METHODS
 
 RESULTS = tuple(AuditEntry.Result.values)
 
 ACTIONS = (
     *(name for name in PERMISSIONS if name not in ("audit.read", "users.manage")),
-    *SCENARIO,
-    *WORKLOAD,
+    *SCENARIO_CONTROL_METHODS,
+    *WORKLOAD_METHODS,
     "alerts.test",
     "user.create",
     "user.password",

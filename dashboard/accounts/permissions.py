@@ -36,7 +36,7 @@ from dashboard.accounts.viewers import VIEWERS, SessionStore, Viewer
 from dashboard.core.errors import RequestError, make_problem
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.calls import ALLOWED, CHANGES, LONG, PERMISSIONS, VIEW
+from zkbridge.protocol.calls import JOB_PERMISSIONS, MUTATING_METHODS, PERMISSIONS, VIEW, ZNODE_WRITE_METHODS
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.topics import InvalidTopicError, check_path
 
@@ -52,10 +52,10 @@ Role = Literal["", "viewer", "operator", "admin"]
 ADMINS = "admins"
 OPERATORS = "operators"
 
-TREE_WRITE_PERMISSIONS = frozenset({*CHANGES, *LONG})
+TREE_WRITE_PERMISSIONS = frozenset({*ZNODE_WRITE_METHODS, *JOB_PERMISSIONS})
 
 # These apply only to clusters that allow changes. The bridge enforces this too.
-WRITE_PERMISSIONS = TREE_WRITE_PERMISSIONS | ALLOWED
+WRITE_PERMISSIONS = TREE_WRITE_PERMISSIONS | MUTATING_METHODS
 
 # These reveal more than cluster.view, but modify nothing.
 READ_PERMISSIONS = frozenset({"subtree.export", "watches.read", "identity.use", "metrics.read", "audit.read"})

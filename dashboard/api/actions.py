@@ -28,10 +28,10 @@ from dashboard.core.errors import RequestError
 from dashboard.live.bridge_connection import CallError
 from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.calls import PATIENCE
+from zkbridge.protocol.calls import COMMANDS, get_timeout_seconds
 
-# How long a duplicate request waits for the original one to finish.
-DUPLICATE_WAIT_SECONDS = 14.0
+# A duplicate request waits for the original one this much longer than the command's timeout.
+DUPLICATE_WAIT_MARGIN_SECONDS = 4.0
 
 router = Router(tags=["audit"])
 
@@ -78,20 +78,18 @@ async def run_action(
     target: str = "",
     *,
     status: int = 200,
-    permission: str = "",
     audit_target: str = "",
     **extra: Any,
 ) -> HttpResponse:
-    """Check the permission, call ``method`` on the bridge, and respond with the result.
+    """Check the command's permission, call ``method`` on the bridge, and respond with the result.
 
     Args:
         target: The ID of the node or server to act on, if any.
         status: The HTTP status on success.
-        permission: The required permission. Defaults to ``method``.
         audit_target: What the audit log records as the target. Defaults to ``target``.
         extra: Further parameters of the call.
     """
-    await permissions.require(request.auth, permission or method)
+    await permissions.require(request.auth, COMMANDS[method].permission)
     parameters = {"id": target, **extra} if target else extra
     return await execute_command(request, Command(method, audit_target or target, parameters), status)
 
@@ -209,7 +207,7 @@ async def _execute_and_record(request: ApiRequest, command: Command, entry: Audi
 
 async def _replay_response(request: ApiRequest, command: Command, entry: AuditEntry) -> HttpResponse:
     """Wait for the original request with this request ID to finish, and repeat its response."""
-    deadline = asyncio.get_running_loop().time() + max(DUPLICATE_WAIT_SECONDS, PATIENCE.get(command.method, 0) + 4)
+    deadline = asyncio.get_running_loop().time() + get_timeout_seconds(command.method) + DUPLICATE_WAIT_MARGIN_SECONDS
     while entry.result == Result.PENDING:
         if asyncio.get_running_loop().time() > deadline:
             raise RequestError(_RESULT_LOST)

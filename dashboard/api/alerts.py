@@ -59,8 +59,6 @@ async def reset_rules(request: ApiRequest) -> HttpResponse:
 async def test_rule(request: ApiRequest, body: RuleTestRequest) -> HttpResponse:
     """Evaluate a rule against the current state without saving it."""
     if body.send:
-        return await run_action(
-            request, "alerts.test", permission=PERMISSION, audit_target=body.name, **body.model_dump()
-        )
+        return await run_action(request, "alerts.test", audit_target=body.name, **body.model_dump())
     await permissions.require(request.auth, PERMISSION)
     return JsonResponse(await query_bridge(request, "alerts.test", body.model_dump()))

@@ -18,8 +18,6 @@ from dashboard.live.bridge_connection import CallError
 router = Router(tags=["classroom"])
 lecturer_router = Router(tags=["classroom"])
 
-PERMISSION = "scenario.run"
-
 
 class PhoneResponse(Schema):
     # The participant's name in the `classroom` topic; empty before joining.
@@ -97,35 +95,35 @@ async def _call_as_participant(request: ApiRequest, method: str, **parameters: s
 
 @lecturer_router.post("/open", response=schemas.ActionResult, summary="Open the class to new phones")
 async def open_class(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
-    return await run_action(request, "classroom.open", permission=PERMISSION)
+    return await run_action(request, "classroom.open")
 
 
 @lecturer_router.post("/close", response=schemas.ActionResult, summary="Close the class to new phones")
 async def close_class(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
-    return await run_action(request, "classroom.close", permission=PERMISSION)
+    return await run_action(request, "classroom.close")
 
 
 @lecturer_router.post("/end", response=schemas.ActionResult, summary="End the class and close all phone sessions")
 async def end_class(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
-    return await run_action(request, "classroom.end", permission=PERMISSION)
+    return await run_action(request, "classroom.end")
 
 
 @lecturer_router.post("/show", response=schemas.ActionResult, summary="Present a page to the class")
 async def present(request: ApiRequest, body: PresentRequest) -> HttpResponse:
-    return await run_action(request, "classroom.show", permission=PERMISSION, url=body.url)
+    return await run_action(request, "classroom.show", url=body.url)
 
 
 @lecturer_router.post("/question", response=schemas.ActionResult, summary="Ask the class a question")
 async def ask_question(request: ApiRequest, body: QuestionRequest) -> HttpResponse:
-    return await run_action(request, "classroom.question", permission=PERMISSION, **body.dict())
+    return await run_action(request, "classroom.question", **body.dict())
 
 
 @lecturer_router.post("/question/close", response=schemas.ActionResult, summary="Close voting or reveal the answer")
 async def close_question(request: ApiRequest, body: Body[CloseQuestionRequest | None] = None) -> HttpResponse:
     request_body = body or CloseQuestionRequest()
-    return await run_action(request, "classroom.question.close", permission=PERMISSION, **request_body.dict())
+    return await run_action(request, "classroom.question.close", **request_body.dict())
 
 
 @lecturer_router.post("/question/skip", response=schemas.ActionResult, summary="Remove the question")
 async def skip_question(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
-    return await run_action(request, "classroom.question.skip", permission=PERMISSION)
+    return await run_action(request, "classroom.question.skip")

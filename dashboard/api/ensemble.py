@@ -17,7 +17,7 @@ from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from dashboard.models import AuditEntry
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.calls import ACCEPT
+from zkbridge.protocol.calls import ENSEMBLE_ACCEPT
 from zkbridge.protocol.ensemble import Preview, Reconfigured, RollingRestart
 
 router = Router(tags=["ensemble"])
@@ -127,4 +127,4 @@ async def restart(request: ApiRequest, body: Body[RollingRestartRequest | None] 
 )
 async def accept(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
     """Does not modify the ensemble. Fails if Zooscope has not detected lost transactions."""
-    return await run_action(request, ACCEPT)
+    return await run_action(request, ENSEMBLE_ACCEPT.name)

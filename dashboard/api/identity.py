@@ -22,7 +22,7 @@ from dashboard.api.schemas import ZnodePath
 from dashboard.api.znodes import CLUSTER_UNREACHABLE, validate_path
 from dashboard.core import clusters
 from dashboard.live.bridge_connection import CallError
-from zkbridge.protocol.calls import IDENTITY
+from zkbridge.protocol.calls import IDENTITY_USE
 from zkbridge.protocol.editing import IdentityReadResult
 
 router = Router(tags=["znodes"])
@@ -91,14 +91,16 @@ class IdentityRead(Command):
 
 @router.post("", response=IdentityView, summary="View a znode as another ZooKeeper identity")
 async def view_as_identity(request: ApiRequest, body: IdentityRequest) -> HttpResponse:
-    await permissions.check(request.auth, IDENTITY, "/")
+    await permissions.check(request.auth, IDENTITY_USE.name, "/")
     validate_path(body.path)
     username = request.auth.get_username()
     cluster = clusters.get_cluster(request).name
     credentials_mac = salted_hmac(_SALT, f"{username}\0{cluster}\0{body.user}:{body.password}").hexdigest()
     if not _is_valid_ticket(body.ticket, credentials_mac):
         await identity_rate_limit.count_attempt(request, body.user)
-    command = IdentityRead(IDENTITY, body.path, {"path": body.path, "user": body.user, "password": body.password})
+    command = IdentityRead(
+        IDENTITY_USE.name, body.path, {"path": body.path, "user": body.user, "password": body.password}
+    )
     response = await execute_command(request, command)
     if not command.result:
         return response

@@ -12,11 +12,12 @@ from dashboard.api.actions import EmptyRequest, run_action
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from zkbridge.protocol.calls import LINK_ACTIONS
+from zkbridge.protocol.lab import MAX_FAULT_SECONDS
 
 router = Router(tags=["lab"])
 lab_router = Router(tags=["lab"])
 
-Seconds = Annotated[float, Field(ge=1, le=3600)]
+Seconds = Annotated[float, Field(ge=1, le=MAX_FAULT_SECONDS)]
 Endpoint = Annotated[str, Field(pattern=r"^(ensemble|(server|node)-[0-9]{1,6})$")]
 
 

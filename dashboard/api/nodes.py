@@ -14,6 +14,7 @@ from dashboard.api.links import Seconds
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from zkbridge.protocol.calls import NODE_ACTIONS
+from zkbridge.protocol.lab import MAX_NODES_PER_CALL
 
 router = Router(tags=["lab"])
 
@@ -23,7 +24,7 @@ _NODE_ID_PATTERN = re.compile(r"[a-z]+-[0-9]{1,6}|0x[0-9a-f]{1,16}")
 class AddNodesRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    count: Annotated[int, Field(ge=1, le=40)] = 1
+    count: Annotated[int, Field(ge=1, le=MAX_NODES_PER_CALL)] = 1
     # 'chain' watches its predecessor. 'herd' watches the leader, in its own election.
     variant: Literal["chain", "herd"] = "chain"
 

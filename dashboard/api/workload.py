@@ -10,8 +10,6 @@ from dashboard.api.actions import EmptyRequest, run_action
 
 router = Router(tags=["lab"])
 
-PERMISSION = "workload.run"
-
 
 class WorkloadRequest(Schema):
     """Create ``tasks`` tasks at once, or ``rate`` per second for ``seconds``. Each task takes ``work`` ms."""
@@ -36,14 +34,14 @@ class WorkloadEnded(schemas.ActionResult):
 
 @router.post("", response={201: WorkloadStarted}, summary="Start a workload")
 async def start(request: ApiRequest, body: WorkloadRequest) -> HttpResponse:
-    return await run_action(request, "workload.start", status=201, permission=PERMISSION, **body.dict())
+    return await run_action(request, "workload.start", status=201, **body.dict())
 
 
 @router.post("/stop", response=WorkloadEnded, summary="Stop creating tasks")
 async def stop(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
-    return await run_action(request, "workload.stop", permission=PERMISSION)
+    return await run_action(request, "workload.stop")
 
 
 @router.post("/clear", response=WorkloadEnded, summary="Delete the workload and its znodes")
 async def clear(request: ApiRequest, body: Body[EmptyRequest | None] = None) -> HttpResponse:
-    return await run_action(request, "workload.clear", permission=PERMISSION)
+    return await run_action(request, "workload.clear")

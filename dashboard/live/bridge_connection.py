@@ -18,7 +18,7 @@ from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidMes
 
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Ms, Problem, Request
-from zkbridge.protocol.calls import PATIENCE
+from zkbridge.protocol.calls import get_timeout_seconds
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
@@ -46,7 +46,6 @@ if TYPE_CHECKING:
 # The heartbeat timeout is split into slices, so that a pause of this process uses up only one of them.
 RECEIVE_TIMEOUT_SLICES = 5
 
-DEFAULT_CALL_TIMEOUT_SECONDS = 10.0
 HANDSHAKE_TIMEOUT_SECONDS = 3.0
 
 MIN_RECONNECT_DELAY_SECONDS = 0.2
@@ -327,7 +326,7 @@ class _BridgeLink:
             raise CallError(Problem("too-large", message, "Send a smaller request."))
         future: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
         self._calls[call_id] = future
-        timeout_seconds = PATIENCE.get(method, DEFAULT_CALL_TIMEOUT_SECONDS)
+        timeout_seconds = get_timeout_seconds(method)
         self._outgoing.put_nowait(frame)
         try:
             result = await asyncio.wait_for(future, timeout_seconds)

@@ -17,7 +17,7 @@ from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, Call
 from dashboard.live.browser_connection import BrowserConnection, HubCounters
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Message, Ms, Problem
-from zkbridge.protocol.calls import ALLOWED, READS
+from zkbridge.protocol.calls import MUTATING_METHODS, VIEWER_METHODS
 from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import (
     USER_QUOTA,
@@ -175,7 +175,7 @@ class Hub:
         with self.counters.count_call(method):
             try:
                 async with self._call_queue.enqueue(
-                    viewers.get_quota_identity(by, can_act=method in ALLOWED or method not in READS)
+                    viewers.get_quota_identity(by, can_act=method in MUTATING_METHODS or method not in VIEWER_METHODS)
                 ):
                     if before_send is not None:
                         await before_send()

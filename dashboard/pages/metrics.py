@@ -21,10 +21,9 @@ from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
 from dashboard.live.browser_connection import HubCounters
 from dashboard.pages import cluster_metrics
-from zkbridge.protocol.calls import PERMISSIONS, PROBLEM_STATUS, READS
+from zkbridge.protocol.calls import COMMANDS, PROBLEM_STATUS
 from zkbridge.protocol.clusters import Cluster
 
-METHODS = frozenset({*PERMISSIONS, *READS})
 OUTCOMES = frozenset({"ok", *PROBLEM_STATUS})
 
 
@@ -70,7 +69,7 @@ def _count_calls(counters: HubCounters) -> dict[tuple[str, str], int]:
     """Count calls by method and outcome, grouping unknown values under `"other"` to bound label cardinality."""
     counts: dict[tuple[str, str], int] = {}
     for (method, outcome), count in sorted(counters.calls.items()):
-        key = (method if method in METHODS else "other", outcome if outcome in OUTCOMES else "other")
+        key = (method if method in COMMANDS else "other", outcome if outcome in OUTCOMES else "other")
         counts[key] = counts.get(key, 0) + count
     return counts
 

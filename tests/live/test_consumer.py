@@ -27,8 +27,11 @@ from dashboard.live import consumer
 from dashboard.live.consumer import CLOSE_FORBIDDEN
 from dashboard.live.hub import Hub
 from dashboard.live.origins import CLOSE_FORBIDDEN_ORIGIN, is_allowed_origin
-from tests.live.support import TIMEOUT_SCALE, FakeBridge, until
-from zkbridge.protocol.calls import METHODS, VIEW
+from tests.live.support import FakeBridge
+from tests.live.support import TIMEOUT_SCALE
+from tests.live.support import until
+from zkbridge.protocol.calls import LAB_METHODS
+from zkbridge.protocol.calls import VIEW
 from zkbridge.protocol.frames import Delta, Snapshot
 from zkbridge.protocol.topics import MAX_PATH_BYTES, MAX_TOPIC_KEY_LENGTH, format_topic
 
@@ -78,7 +81,7 @@ class LiveSocket(WebsocketCommunicator):
 def get_operators_group() -> Group:
     """Return the operators group, recreating it if an earlier test flushed the database."""
     group, _ = Group.objects.get_or_create(name=OPERATORS)
-    group.permissions.set(Permission.objects.filter(codename__in=METHODS))
+    group.permissions.set(Permission.objects.filter(codename__in=LAB_METHODS))
     return group
 
 
@@ -137,7 +140,7 @@ async def test_hello_lists_operator_permissions(hub: Hub, bridge: FakeBridge) ->
     socket = LiveSocket(hub, await sign_in(operator=True))
     await socket.connect()
     hello = await socket.receive_frame()
-    assert hello["role"] == "operator" and set(hello["permissions"]) == set(METHODS)
+    assert hello["role"] == "operator" and set(hello["permissions"]) == set(LAB_METHODS)
     await socket.disconnect()
 
 

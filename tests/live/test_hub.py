@@ -345,12 +345,12 @@ async def test_oversized_call_is_rejected_without_dropping_connection(bridge: Fa
 async def test_unanswered_call_has_unknown_outcome_and_is_not_retried(
     bridge: FakeBridge, hub: Hub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(bridge_connection, "DEFAULT_CALL_TIMEOUT_SECONDS", 0.2)
+    monkeypatch.setattr(bridge_connection, "get_timeout_seconds", lambda method: 0.2)
     bridge.handle_call = lambda call: None
     with pytest.raises(CallError) as raised:
         await hub.call("node.kill", {"id": "node-1"}, "ann")
     assert raised.value.problem.code == "unknown"
-    monkeypatch.setattr(bridge_connection, "DEFAULT_CALL_TIMEOUT_SECONDS", 10)
+    monkeypatch.setattr(bridge_connection, "get_timeout_seconds", lambda method: 10)
     interrupted_call = asyncio.create_task(hub.call("node.kill", {"id": "node-2"}, "ann"))
     await until("the call arrives", lambda: len(bridge.calls) == 2)
     await bridge.stop()

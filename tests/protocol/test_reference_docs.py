@@ -12,7 +12,7 @@ import pytest
 from dashboard.core.errors import HTTP_STATUS
 from dashboard.live import browser_connection, consumer, hub
 from zkbridge.protocol import topics
-from zkbridge.protocol.calls import METHODS
+from zkbridge.protocol.calls import LAB_METHODS
 from zkbridge.protocol.frames import (
     MAX_BROWSER_FRAME_BYTES,
     Call,
@@ -80,7 +80,7 @@ def test_reference_lists_every_topic_and_parameter() -> None:
 
 
 def test_reference_lists_every_action() -> None:
-    for method in METHODS:
+    for method in LAB_METHODS:
         assert f"`{method}`" in API["Actions"]
 
 

@@ -12,7 +12,7 @@ import pytest
 from dashboard.accounts import audit_log
 from dashboard.models import AuditEntry, ImmutableEntryError
 from tests.web.support import TIMEOUT_SCALE, Browser, FakeHub, SignedInUser, problem
-from zkbridge.protocol.calls import LINK_ACTIONS, METHODS, NODE_ACTIONS, PROBLEM_STATUS, SERVER_ACTIONS
+from zkbridge.protocol.calls import LAB_METHODS, LINK_ACTIONS, NODE_ACTIONS, PROBLEM_STATUS, SERVER_ACTIONS
 
 ACTION_URLS = {"node.add": "/api/nodes", "server.add": "/api/servers", "lab.heal": "/api/lab/heal"}
 ACTION_URLS |= {f"node.{action}": f"/api/nodes/node-3/{action}" for action in NODE_ACTIONS}
@@ -26,10 +26,10 @@ async def audit_entries() -> list[AuditEntry]:
 
 
 def test_every_action_has_a_url() -> None:
-    assert set(ACTION_URLS) == set(METHODS)
+    assert set(ACTION_URLS) == set(LAB_METHODS)
 
 
-@pytest.mark.parametrize("method", METHODS)
+@pytest.mark.parametrize("method", LAB_METHODS)
 async def test_operator_action_is_called_once_and_audited(operator: SignedInUser, hub: FakeHub, method: str) -> None:
     is_add = method.endswith(".add")
     hub.outcome = {"id": "node-6"} if is_add else {}
@@ -51,14 +51,14 @@ async def test_operator_action_is_called_once_and_audited(operator: SignedInUser
     assert entry.ended_at and entry.ended_at >= entry.at
 
 
-@pytest.mark.parametrize("method", METHODS)
+@pytest.mark.parametrize("method", LAB_METHODS)
 async def test_viewer_cannot_run_action(viewer: SignedInUser, hub: FakeHub, method: str) -> None:
     response = await viewer.post(ACTION_URLS[method], BODIES.get(method))
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     assert hub.calls == [] and await audit_entries() == []
 
 
-@pytest.mark.parametrize("method", METHODS)
+@pytest.mark.parametrize("method", LAB_METHODS)
 async def test_anonymous_user_cannot_run_action(anonymous: Browser, hub: FakeHub, method: str) -> None:
     response = await anonymous.post(ACTION_URLS[method], data=b"", content_type="")
     assert (response.status_code, problem(response)) == (401, "not-authenticated")

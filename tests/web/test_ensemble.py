@@ -19,7 +19,7 @@ from tests.live.support import FakeBridge
 from tests.web.support import FakeHub, SignedInUser, configure_cluster, problem
 from zkbridge.launcher.site import plan_bridges, write_config
 from zkbridge.protocol.base import Problem
-from zkbridge.protocol.calls import ACCEPT
+from zkbridge.protocol.calls import ENSEMBLE_ACCEPT
 from zkbridge.protocol.frames import Result
 
 PREVIEW = "/api/ensemble/preview"
@@ -124,9 +124,11 @@ async def test_operator_can_accept_state_of_read_only_cluster(
 ) -> None:
     configure_cluster(monkeypatch, allow_changes=False)
     assert (await operator.post("/api/ensemble/accept")).json() == {"result": "ok"}
-    assert hub.get_calls(ACCEPT) == [{}]
+    assert hub.get_calls(ENSEMBLE_ACCEPT.name) == [{}]
     assert problem(await viewer.post("/api/ensemble/accept")) == "not-permitted"
-    assert [(entry.action, entry.user, entry.result) for entry in await audit_entries()] == [(ACCEPT, "operator", "ok")]
+    assert [(entry.action, entry.user, entry.result) for entry in await audit_entries()] == [
+        (ENSEMBLE_ACCEPT.name, "operator", "ok")
+    ]
 
 
 async def test_accept_command_calls_bridge_and_reports_errors(
@@ -141,7 +143,9 @@ async def test_accept_command_calls_bridge_and_reports_errors(
     try:
         out = io.StringIO()
         await asyncio.to_thread(call_command, "accept", stdout=out)
-        assert [call.method for call in bridge.calls] == [ACCEPT] and "Accepted the current state" in out.getvalue()
+        assert [call.method for call in bridge.calls] == [
+            ENSEMBLE_ACCEPT.name
+        ] and "Accepted the current state" in out.getvalue()
         bridge.handle_call = lambda call: Result(call.id, problem=Problem("invalid-state", "Nothing is lost."))
         with pytest.raises(CommandError, match="Nothing is lost"):
             await asyncio.to_thread(call_command, "accept")
@@ -150,6 +154,6 @@ async def test_accept_command_calls_bridge_and_reports_errors(
     finally:
         await bridge.stop()
     assert [(entry.action, entry.result, entry.code) for entry in await audit_entries()] == [
-        (ACCEPT, "ok", ""),
-        (ACCEPT, "failed", "invalid-state"),
+        (ENSEMBLE_ACCEPT.name, "ok", ""),
+        (ENSEMBLE_ACCEPT.name, "failed", "invalid-state"),
     ]

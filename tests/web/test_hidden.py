@@ -15,7 +15,7 @@ from dashboard.accounts import permissions
 from dashboard.core.errors import RequestError
 from dashboard.models import AuditEntry, Job
 from tests.web.support import DEFAULT_CLUSTER, FakeHub, SignedInUser, configure_cluster, problem
-from zkbridge.protocol.calls import CHANGES, LONG
+from zkbridge.protocol.calls import JOB_PERMISSIONS, ZNODE_WRITE_METHODS
 
 
 @pytest.fixture(autouse=True)
@@ -34,7 +34,7 @@ async def get_error_code(name: str, path: str, *, recursive: bool = False) -> st
     return ""
 
 
-@pytest.mark.parametrize("name", [*CHANGES, *LONG])
+@pytest.mark.parametrize("name", [*ZNODE_WRITE_METHODS, *JOB_PERMISSIONS])
 async def test_recursive_write_over_hidden_znodes_is_rejected(operator: SignedInUser, name: str) -> None:
     for path in ("/a/hush", "/a/hush/b"):  # The bridge reports that these do not exist.
         assert await get_error_code(name, path) == await get_error_code(name, path, recursive=True) == ""

@@ -27,7 +27,7 @@ from dashboard.core.static_files import StaticFiles
 from dashboard.models import ApiToken, AuditEntry
 from dashboard.pages import views
 from tests.web.support import DEFAULT_CLUSTER, Browser, FakeHub, SignedInUser, configure_cluster, parse_sign_in, problem
-from zkbridge.protocol.calls import CHANGES, METHODS
+from zkbridge.protocol.calls import LAB_METHODS, ZNODE_WRITE_METHODS
 
 PUBLIC_ROUTES = {
     "login",
@@ -209,7 +209,7 @@ async def test_token_without_scopes_cannot_write(operator: SignedInUser, hub: Fa
         for method in WRITE_METHODS if route not in (*PUBLIC_ROUTES, "logout") else ():
             response = await getattr(Browser(hub), method)(url, data=b"", content_type="", headers=headers)
             assert 400 <= response.status_code < 500, f"{method} {route}: {response.status_code}"
-    assert not {method for method, *_ in hub.calls} & {*METHODS, *CHANGES, "subtree.apply"}
+    assert not {method for method, *_ in hub.calls} & {*LAB_METHODS, *ZNODE_WRITE_METHODS, "subtree.apply"}
     assert not [entry.action async for entry in AuditEntry.objects.exclude(action="token.create")]
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from dashboard.models import AuditEntry
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
-from zkbridge.protocol.calls import WORKLOAD
+from zkbridge.protocol.calls import WORKLOAD_METHODS
 
 WORKLOAD_URLS = {
     "workload.start": "/api/workload",
@@ -26,10 +26,10 @@ async def post(client: SignedInUser, method: str):  # type: ignore[no-untyped-de
 
 
 def test_every_workload_call_has_a_url() -> None:
-    assert set(WORKLOAD_URLS) == set(WORKLOAD)
+    assert set(WORKLOAD_URLS) == set(WORKLOAD_METHODS)
 
 
-@pytest.mark.parametrize("method", WORKLOAD)
+@pytest.mark.parametrize("method", WORKLOAD_METHODS)
 async def test_operator_call_is_forwarded_and_audited(operator: SignedInUser, hub: FakeHub, method: str) -> None:
     hub.outcome = {"tasks": 1_000, "first": 20}
     response = await post(operator, method)
@@ -42,7 +42,7 @@ async def test_operator_call_is_forwarded_and_audited(operator: SignedInUser, hu
     assert (entry.action, entry.result, json.loads(entry.parameters)) == (method, "ok", parameters)
 
 
-@pytest.mark.parametrize("method", WORKLOAD)
+@pytest.mark.parametrize("method", WORKLOAD_METHODS)
 async def test_workload_requires_permission(
     viewer: SignedInUser, anonymous: Browser, hub: FakeHub, method: str
 ) -> None:

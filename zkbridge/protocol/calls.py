@@ -73,6 +73,10 @@ def _declare(
     return command
 
 
+def get_timeout_seconds(method: str) -> float:
+    return COMMANDS[method].timeout_seconds if method in COMMANDS else DEFAULT_TIMEOUT_SECONDS
+
+
 # Znodes
 ZNODE_CREATE = _declare("znode.create", editing.CreateZnode, editing.WriteResult, "znode.create", mutates=True)
 ZNODE_SET = _declare("znode.set", editing.SetData, editing.WriteResult, "znode.set", mutates=True)
@@ -172,21 +176,14 @@ CLASSROOM_QUESTION = _declare("classroom.question", classroom.AskQuestion, class
 CLASSROOM_QUESTION_CLOSE = _declare("classroom.question.close", classroom.CloseVoting, Message, "scenario.run")
 CLASSROOM_QUESTION_SKIP = _declare("classroom.question.skip", Request, Message, "scenario.run")
 
-ALLOWED = frozenset(name for name, command in COMMANDS.items() if command.mutates)
+MUTATING_METHODS = frozenset(name for name, command in COMMANDS.items() if command.mutates)
 
 # Commands that every viewer can run, and the steps of jobs.
-READS = tuple(name for name, command in COMMANDS.items() if command.permission == VIEW)
+VIEWER_METHODS = tuple(name for name, command in COMMANDS.items() if command.permission == VIEW)
 
-PATIENCE = {
-    name: command.timeout_seconds
-    for name, command in COMMANDS.items()
-    if command.timeout_seconds != DEFAULT_TIMEOUT_SECONDS
-}
 
-SCENARIO = (SCENARIO_CANCEL.name, SCENARIO_RESET.name)
-WORKLOAD = (WORKLOAD_START.name, WORKLOAD_STOP.name, WORKLOAD_CLEAR.name)
-IDENTITY = IDENTITY_USE.name
-ACCEPT = ENSEMBLE_ACCEPT.name
+SCENARIO_CONTROL_METHODS = (SCENARIO_CANCEL.name, SCENARIO_RESET.name)
+WORKLOAD_METHODS = (WORKLOAD_START.name, WORKLOAD_STOP.name, WORKLOAD_CLEAR.name)
 
 NodeAction = Literal["stop", "kill", "pause", "resume", "start", "dismiss"]
 ServerAction = Literal["stop", "kill", "pause", "resume", "start", "remove", "wipe"]
@@ -197,7 +194,7 @@ SERVER_ACTIONS: tuple[str, ...] = get_args(ServerAction)
 LINK_ACTIONS: tuple[str, ...] = get_args(LinkAction)
 
 # Actions on the lab's nodes, servers and links. Each has a permission of the same name.
-METHODS: tuple[str, ...] = (
+LAB_METHODS: tuple[str, ...] = (
     "node.add",
     "server.add",
     *(f"node.{action}" for action in NODE_ACTIONS),
@@ -207,25 +204,25 @@ METHODS: tuple[str, ...] = (
 )
 
 # Writes to a single znode. Each has a permission of the same name.
-CHANGES: tuple[str, ...] = ("znode.create", "znode.set", "znode.delete", "znode.acl")
+ZNODE_WRITE_METHODS: tuple[str, ...] = ("znode.create", "znode.set", "znode.delete", "znode.acl")
 
 # The permissions for subtree jobs, which the web process runs in steps.
-LONG: tuple[str, ...] = ("subtree.delete", "subtree.copy", "subtree.move", "subtree.import", "subtree.acl")
+JOB_PERMISSIONS: tuple[str, ...] = ("subtree.delete", "subtree.copy", "subtree.move", "subtree.import", "subtree.acl")
 
 # All permissions except `VIEW`, in the order in which the UI lists them.
 PERMISSIONS: tuple[str, ...] = (
-    *METHODS,
+    *LAB_METHODS,
     "scenario.run",
     "workload.run",
     "session.expire",
     "watches.read",
-    IDENTITY,
-    *CHANGES,
-    *LONG,
+    IDENTITY_USE.name,
+    *ZNODE_WRITE_METHODS,
+    *JOB_PERMISSIONS,
     "subtree.export",
     "metrics.read",
     "audit.read",
-    ACCEPT,
+    ENSEMBLE_ACCEPT.name,
     "ensemble.restart",
     "alerts.change",
     "users.manage",

@@ -15,7 +15,7 @@ from dashboard.management.base import get_audit_actor
 from dashboard.management.find_run import RunCommand
 from dashboard.models import AuditEntry
 from zkbridge.launcher.site import CONFIG_FILE
-from zkbridge.protocol.calls import ACCEPT
+from zkbridge.protocol.calls import ENSEMBLE_ACCEPT
 from zkbridge.protocol.clusters import Cluster
 
 
@@ -52,10 +52,10 @@ async def _accept(cluster: Cluster, actor: str) -> None:
     connection_task = asyncio.create_task(connection.run())
     try:
         await connection.wait_until_state_known()
-        entry = AuditEntry(user=actor, action=ACCEPT, cluster=cluster.name, parameters="{}")
+        entry = AuditEntry(user=actor, action=ENSEMBLE_ACCEPT.name, cluster=cluster.name, parameters="{}")
         await sync_to_async(audit_log.open_entry)(entry)
         try:
-            await connection.call(ACCEPT, {}, actor)
+            await connection.call(ENSEMBLE_ACCEPT.name, {}, actor)
         except CallError as error:
             result = audit_log.Result.UNKNOWN if error.problem.code == "unknown" else audit_log.Result.FAILED
             await audit_log.close_entry(entry, result, {"problem": asdict(error.problem)}, error.problem.code)
