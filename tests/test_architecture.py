@@ -1,4 +1,4 @@
-"""The rooms of docs/development/architecture.md: imports go down the list, and only marked rooms do I/O."""
+"""Enforce the layers of docs/development/architecture.md."""
 
 from __future__ import annotations
 
@@ -6,33 +6,36 @@ import ast
 import functools
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable
 from pathlib import Path
 
 import pytest
 
 ROOT = Path(__file__).resolve().parent.parent
 
-BRIDGE = (
+# Each list starts with the highest layer. A module may import from its own layer and from those below it.
+BRIDGE_LAYERS = (
+    "zkbridge.lab",
     "zkbridge.bridge",
-    "zkbridge.commands",
+    "zkbridge.overview",
     "zkbridge.history",
-    "zkbridge.monitoring",
-    "zkbridge.topics",
+    "zkbridge.alerts",
+    "zkbridge.sessions",
+    "zkbridge.tracing",
+    "zkbridge.ensemble",
+    "zkbridge.znodes",
     "zkbridge.events",
     "zkbridge.applications",
-    "zkbridge.mirror",
-    "zkbridge.lab",
-    "zkbridge.launcher",
-    "zkbridge.tracing",
-    "zkbridge.zookeeper",
     "zkbridge.runtime",
+    "zkbridge.mirror",
+    "zkbridge.launcher",
+    "zkbridge.zookeeper",
     "zkbridge.model",
     "zkbridge.protocol",
 )
-"""Each room may import those below it."""
 
-WEB = (
+# The last layer holds the remaining modules, such as the settings and the models.
+WEB_LAYERS = (
     "dashboard.management",
     "dashboard.server",
     "dashboard.web_settings",
@@ -47,22 +50,49 @@ WEB = (
     "dashboard.decoding",
     "dashboard",
 )
-"""The same. The last one is what stands beside the rooms: settings, models, errors."""
 
-PAGE = ("app", "lab", "ensemble", "sessions", "tree", "cluster", "class", "znode", "lib", "protocol")
-"""The same, of the folders in static/src. The files beside them each begin a page, and nothing imports them."""
+# Directories of static/src. The files beside them are entry points, which nothing imports.
+FRONT_END_LAYERS = ("app", "lab", "ensemble", "sessions", "tree", "cluster", "class", "znode", "lib", "protocol")
 
-PURE = (
-    "zkbridge.topics",
-    "zkbridge.events",
-    "zkbridge.applications",
-    "zkbridge.tracing.parser",
-    "zkbridge.tracing.client",
-    "zkbridge.tracing.verdict",
+# Packages and modules that use no sockets, files, processes, clocks or threads.
+IO_FREE = (
     "zkbridge.model",
     "zkbridge.protocol",
+    "zkbridge.applications",
+    "zkbridge.events",
+    "zkbridge.overview",
+    "zkbridge.runtime.context",
+    "zkbridge.runtime.signals",
+    "zkbridge.runtime.subscriptions",
+    "zkbridge.runtime.topics",
+    "zkbridge.alerts.evaluator",
+    "zkbridge.alerts.rules",
+    "zkbridge.alerts.state",
+    "zkbridge.alerts.topic",
+    "zkbridge.ensemble.rolling_restart",
+    "zkbridge.ensemble.servers_topic",
+    "zkbridge.ensemble.state",
+    "zkbridge.ensemble.status_topic",
+    "zkbridge.ensemble.time_series",
+    "zkbridge.history.markers",
+    "zkbridge.lab.faults_topic",
+    "zkbridge.lab.workload.invariant",
+    "zkbridge.lab.workload.topic",
+    "zkbridge.sessions.churn",
+    "zkbridge.sessions.expiry_impact",
+    "zkbridge.sessions.registry",
+    "zkbridge.tracing.client",
+    "zkbridge.tracing.parser",
+    "zkbridge.tracing.topic",
+    "zkbridge.tracing.verdict",
+    "zkbridge.znodes.acl_recheck",
+    "zkbridge.znodes.changes_topic",
+    "zkbridge.znodes.children_topic",
+    "zkbridge.znodes.path_versions",
+    "zkbridge.znodes.search",
+    "zkbridge.znodes.stat_descriptions",
+    "zkbridge.znodes.znode_topic",
 )
-"""Rooms, and modules of a room, that touch no sockets, files, processes, clocks or threads."""
 
 IO_MODULES = frozenset(
     {
@@ -91,110 +121,106 @@ IO_MODULES = frozenset(
     }
 )
 
-
-def within(module: str, room: str) -> bool:
-    return module == room or module.startswith(room + ".")
-
-
-def modules() -> Iterator[tuple[str, Path]]:
-    for top in ("zkbridge", "dashboard"):
-        for file in sorted((ROOT / top).rglob("*.py")):
-            name = ".".join(file.relative_to(ROOT).with_suffix("").parts)
-            yield name.removesuffix(".__init__"), file
+MODULES = {
+    ".".join(file.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__"): file
+    for package in ("zkbridge", "dashboard")
+    for file in sorted((ROOT / package).rglob("*.py"))
+}
 
 
-MODULES = dict(modules())
+def is_within(module: str, packages: Iterable[str]) -> bool:
+    return any(module == package or module.startswith(f"{package}.") for package in packages)
 
 
 @functools.cache
-def imports_of(file: Path) -> set[str]:
-    """Every module that a file names in an import, at any depth of the code."""
-    found: set[str] = set()
+def read_imports(file: Path) -> set[str]:
+    """Return the modules that a file imports, including inside functions."""
+    imports: set[str] = set()
     for statement in ast.walk(ast.parse(file.read_text())):
         if isinstance(statement, ast.Import):
-            found.update(alias.name for alias in statement.names)
+            imports.update(alias.name for alias in statement.names)
         elif isinstance(statement, ast.ImportFrom):
             assert statement.level == 0, f"{file}: relative import"
             module = statement.module or ""
             for alias in statement.names:
-                full = f"{module}.{alias.name}"
-                found.add(full if full in MODULES else module)
-    return found
+                submodule = f"{module}.{alias.name}"
+                imports.add(submodule if submodule in MODULES else module)
+    return imports
 
 
-def place(module: str) -> int:
-    """Of its room in the list."""
-    rooms = BRIDGE if within(module, "zkbridge") else WEB
-    fitting = [number for number, room in enumerate(rooms) if within(module, room)]
-    assert fitting, f"{module} is in no room: see docs/development/architecture.md"
-    return fitting[0]
-
-
-@pytest.mark.parametrize("top", ["zkbridge", "dashboard"])
-def test_imports_go_down_the_list(top: str) -> None:
-    wrong = [
-        f"{module} imports {imported}"
+def find_imports(importers: Iterable[str], targets: Iterable[str]) -> list[tuple[str, str]]:
+    """Return each import from a module within ``importers`` of a module within ``targets``."""
+    return [
+        (module, imported)
         for module, file in MODULES.items()
-        if within(module, top) and module != top
-        for imported in imports_of(file)
-        if within(imported, top) and imported != top and place(imported) < place(module)
+        if is_within(module, importers)
+        for imported in sorted(read_imports(file))
+        if is_within(imported, targets)
     ]
-    assert not wrong
 
 
-def test_imports_of_the_page_go_down_the_list() -> None:
-    """Those of types, too: who reads one folder needs to know those below it alone."""
+def get_depth(module: str, layers: tuple[str, ...]) -> int:
+    for depth, layer in enumerate(layers):
+        if is_within(module, [layer]):
+            return depth
+    pytest.fail(f"{module} belongs to no layer. See docs/development/architecture.md.")
+
+
+@pytest.mark.parametrize(
+    ("package", "layers"), [("zkbridge", BRIDGE_LAYERS), ("dashboard", WEB_LAYERS)], ids=["bridge", "web"]
+)
+def test_no_module_imports_from_a_higher_layer(package: str, layers: tuple[str, ...]) -> None:
+    violations = [
+        (module, imported)
+        for module, imported in find_imports([package], [package])
+        if package not in (module, imported) and get_depth(imported, layers) < get_depth(module, layers)
+    ]
+    assert not violations
+
+
+def test_no_front_end_module_imports_from_a_higher_layer() -> None:
     source = ROOT / "static/src"
-    arrows = [
+    imports = [
         (file.relative_to(source), Path(os.path.relpath(file.parent / imported, source)))
         for file in sorted(source.rglob("*.ts"))
         for imported in re.findall(r"""(?:\bfrom|\bimport|\bimport\()\s*["'](\.[^"']+)""", file.read_text())
     ]
-    assert len(arrows) > 100
-
-    def place(path: Path) -> int:
-        folder = path.parts[0]
-        return PAGE.index(folder) if folder in PAGE else -1
-
-    wrong = [f"{file} imports {to}" for file, to in arrows if place(to) < place(file)]
-    assert not wrong
-
-
-def test_the_web_process_knows_the_protocol_only() -> None:
-    """The commands of manage.py construct what they start."""
-    wrong = [
-        f"{module} imports {imported}"
-        for module, file in MODULES.items()
-        if within(module, "dashboard") and not within(module, "dashboard.management")
-        for imported in imports_of(file)
-        if within(imported, "zkbridge") and not within(imported, "zkbridge.protocol")
+    assert len(imports) > 100
+    depths = {layer: depth for depth, layer in enumerate(FRONT_END_LAYERS)}
+    assert not [
+        (file, imported)
+        for file, imported in imports
+        if depths.get(imported.parts[0], -1) < depths.get(file.parts[0], -1)
     ]
-    assert not wrong
 
 
-def test_the_bridge_knows_nothing_of_django() -> None:
-    wrong = [
-        f"{module} imports {imported}"
-        for module, file in MODULES.items()
-        if within(module, "zkbridge")
-        for imported in imports_of(file)
-        if any(within(imported, other) for other in ("django", "channels", "daphne", "dashboard", "ninja"))
+def test_web_process_imports_only_the_protocol() -> None:
+    """Management commands are exempt, because they start the bridge and the lab."""
+    assert not [
+        (module, imported)
+        for module, imported in find_imports(["dashboard"], ["zkbridge"])
+        if not is_within(module, ["dashboard.management"]) and not is_within(imported, ["zkbridge.protocol"])
     ]
-    assert not wrong
 
 
-def test_pure_rooms_do_no_io() -> None:
-    wrong = [
-        f"{module} imports {imported}"
-        for module, file in MODULES.items()
-        if any(within(module, room) for room in PURE)
-        for imported in imports_of(file)
-        if any(within(imported, forbidden) for forbidden in IO_MODULES)
-    ]
-    assert not wrong
+def test_only_the_commands_that_run_a_lab_import_it() -> None:
+    importers = {module for module, _ in find_imports(["dashboard"], ["zkbridge.lab"])}
+    assert importers == {f"dashboard.management.commands.{name}" for name in ("bridge", "demo", "scenario")}
 
 
-def test_imports_are_found_at_any_depth(tmp_path: Path) -> None:
-    file = tmp_path / "wrong.py"
+def test_bridge_does_not_import_django() -> None:
+    assert not find_imports(["zkbridge"], ["django", "channels", "daphne", "dashboard", "ninja"])
+
+
+def test_io_free_modules_import_no_io() -> None:
+    assert not find_imports(IO_FREE, IO_MODULES)
+
+
+def test_listed_modules_exist() -> None:
+    assert {*BRIDGE_LAYERS, *WEB_LAYERS, *IO_FREE} <= MODULES.keys()
+
+
+def test_imports_inside_functions_are_found(tmp_path: Path) -> None:
+    file = tmp_path / "example.py"
     file.write_text("def f():\n    from kazoo.client import KazooClient\n    import dashboard.live.hub\n")
-    assert {"kazoo.client", "dashboard.live.hub"} <= imports_of(file)
+    assert {"kazoo.client", "dashboard.live.hub"} <= read_imports(file)
