@@ -135,7 +135,7 @@ class Bridge:
         self.services.on_shutdown.insert(0, self._server.close)
 
     async def run(self) -> None:
-        """Serve until SIGTERM or SIGINT. Raise `zkbridge.runtime.server.CannotListen` if the bridge cannot start."""
+        """Serve until SIGTERM or SIGINT. Raise `zkbridge.runtime.server.ListenError` if the bridge cannot start."""
         stopping = asyncio.Event()
         for signal_number in (signal.SIGTERM, signal.SIGINT):
             asyncio.get_running_loop().add_signal_handler(signal_number, stopping.set)

@@ -18,11 +18,11 @@ from tests.benchmarks.metrics import Metric
 from tests.benchmarks.runner import Rounds
 from tests.live.redis_server import RedisServer
 from tests.live.support import until
-from tests.runtime.test_subscriptions import ClusterState
+from tests.runtime.test_subscriptions import FakeTopicSource
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import Call, Hello, Result
 from zkbridge.runtime.server import StreamServer
-from zkbridge.runtime.subscriptions import Values
+from zkbridge.runtime.subscriptions import TopicCache
 
 WEB_PROCESS_COUNT = 50
 TOPICS = ("status", "ensemble", "groups", "summary", "timeline")
@@ -48,7 +48,7 @@ def run_rounds() -> Rounds:
 
 async def measure_cpu_fraction(redis_url: str) -> float:
     """Return the fraction of a core that this process uses while all topics change."""
-    state = ClusterState()
+    state = FakeTopicSource()
 
     def update_topics(number: int, note: str = "") -> None:
         for topic in TOPICS:
@@ -62,7 +62,7 @@ async def measure_cpu_fraction(redis_url: str) -> float:
     with tempfile.TemporaryDirectory(prefix="zs") as directory:
         server = StreamServer(
             Path(directory, "run", "bridge.sock"),
-            Values(state),
+            TopicCache(state),
             hello=lambda: Hello("run", "here", time.time() * 1000),
             epoch=lambda: 1,
             answer=answer,

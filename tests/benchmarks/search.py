@@ -29,7 +29,7 @@ from zkbridge.protocol.frames import Call, Hello, Result
 from zkbridge.protocol.search import Search
 from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.runtime.server import StreamServer
-from zkbridge.runtime.subscriptions import Values
+from zkbridge.runtime.subscriptions import TopicCache
 from zkbridge.znodes.publishing import run_searches
 from zkbridge.znodes.search import SearchStep, SearchTopics
 
@@ -176,7 +176,7 @@ async def measure_stream_latency(tree: Tree, is_searching: bool) -> tuple[float,
         socket = Path(directory) / "s"
         server = StreamServer(
             socket,
-            Values(searches, searches.release),
+            TopicCache(searches, searches.release),
             hello=lambda: Hello("", "", 0),
             epoch=lambda: 1,
             answer=answer,

@@ -16,7 +16,7 @@ from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode, name_of, pack
 from zkbridge.runtime.context import Context
-from zkbridge.runtime.subscriptions import INTERVAL, HubSubscriptions, Values
+from zkbridge.runtime.subscriptions import FRAME_INTERVAL_MS, HubSubscriptions, TopicCache
 from zkbridge.znodes.children_topic import ORDERS
 
 CHILD_COUNT = 100_000
@@ -52,7 +52,7 @@ class BridgeHarness:
         )
         self.inputs.session.send(SessionStatus("live", self.now, 1, CHILD_COUNT), self.now)
         self.zxid = CHILD_COUNT
-        self.subscriptions = HubSubscriptions(Values(self.topics))
+        self.subscriptions = HubSubscriptions(TopicCache(self.topics))
         self.subscriptions.subscribe(f"children?path=%2Fwide&offset={CHILD_COUNT // 2 - 100}&order={order}")
 
     def measure_frames_ms(self) -> float:
@@ -64,7 +64,7 @@ class BridgeHarness:
 
     def apply_changes(self, count: int, number: int) -> float:
         """Apply ``count`` creates, writes and deletes, and return the milliseconds it takes to build the frame."""
-        self.now += INTERVAL
+        self.now += FRAME_INTERVAL_MS
         entries = []
         for n in range(number * count, number * count + count):
             self.zxid += 1

@@ -21,7 +21,7 @@ from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import CommandError, Problem
 from zkbridge.protocol.recording import ReadOverview
-from zkbridge.runtime.subscriptions import Values
+from zkbridge.runtime.subscriptions import TopicCache
 
 
 class Harness:
@@ -30,7 +30,7 @@ class Harness:
     def __init__(self, directory: Path, cluster: SimulatedCluster) -> None:
         self.cluster = cluster
         self.problems = list[Problem | None]()
-        values = Values(cluster.topics)
+        values = TopicCache(cluster.topics)
         lab = cluster.features.context.profile.is_detailed
         self.recorder = FrameRecorder(
             HistoryConfig(str(directory), 1 << 30),
@@ -123,7 +123,12 @@ async def test_full_segment_is_followed_by_another_without_a_gap(
 async def test_disabled_recorder_reports_that_it_is_disabled(tmp_path: Path) -> None:
     cluster = SimulatedCluster()
     disabled = FrameRecorder(
-        HistoryConfig(), Values(cluster.topics), NO_FILTER, lambda: cluster.now, lambda problem: None, is_detailed=True
+        HistoryConfig(),
+        TopicCache(cluster.topics),
+        NO_FILTER,
+        lambda: cluster.now,
+        lambda problem: None,
+        is_detailed=True,
     )
     assert not (await disabled.overview(ReadOverview())).enabled
     with pytest.raises(CommandError, match="Recording is disabled"):

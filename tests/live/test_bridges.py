@@ -19,15 +19,17 @@ from websockets.asyncio.server import ServerConnection, serve
 from dashboard.core.sharing import CapacityError
 from dashboard.live import bridge_connection
 from dashboard.live.hub import MAX_USER_CONNECTIONS, MAX_USER_SEARCHES, Hub
-from tests.live.support import TIMEOUT_SCALE, FakeBrowser, until
-from tests.runtime.test_subscriptions import ClusterState
+from tests.live.support import FakeBrowser
+from tests.live.support import TIMEOUT_SCALE
+from tests.live.support import until
+from tests.runtime.test_subscriptions import FakeTopicSource
 from tests.zookeeper.certificates import CertificateAuthority
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import HEARTBEAT_TIMEOUT_SECONDS, Call, Hello, Result
 from zkbridge.runtime import server as publisher
-from zkbridge.runtime.server import CannotListen, StreamServer
-from zkbridge.runtime.subscriptions import Values
+from zkbridge.runtime.server import ListenError, StreamServer
+from zkbridge.runtime.subscriptions import TopicCache
 
 
 @pytest.fixture
@@ -56,7 +58,7 @@ async def start_bridge(
     directory: Path, run: str, bridges: Bridges, port: int, clock_lag_seconds: float = 0
 ) -> StreamServer:
     """Start a bridge whose clock is ``clock_lag_seconds`` behind."""
-    state = ClusterState()
+    state = FakeTopicSource()
     state.put("status", port=port)
 
     async def handle_call(call: Call) -> Result:
@@ -68,7 +70,7 @@ async def start_bridge(
     listening = Bridges(bridges.ca, bridges.certificate, bridges.key, f"127.0.0.1:{port}")
     server = StreamServer(
         directory / run / "bridge.sock",
-        Values(state),
+        TopicCache(state),
         hello=lambda: Hello(run, "here", clock()),
         epoch=lambda: 1,
         answer=handle_call,
@@ -128,7 +130,7 @@ async def test_all_hubs_choose_longest_responsive_bridge(directory: Path, author
     first = await start_bridge(directory, "again", bridges, ports[0])
     hubs[1].start()
     await until("all use the second one", lambda: all_use(f"run-{ports[1]}"))
-    second._woken -= HEARTBEAT_TIMEOUT_SECONDS * 1000 + 1  # Simulate a paused process.
+    second._last_wake_ms -= HEARTBEAT_TIMEOUT_SECONDS * 1000 + 1  # Simulate a paused process.
     second.wake()
     await until("all use the first one", lambda: all_use("again"))
     for hub in hubs:
@@ -143,7 +145,7 @@ async def test_new_bridge_does_not_take_over_despite_clock_skew(
     """A bridge that has just started may be in a crash loop."""
     ports, bridges = free_ports(2), issue_credentials(authority)
     first = await start_bridge(directory, "first", bridges, ports[0])
-    first._since -= bridge_connection.PROBATION_MS  # Simulate an earlier start.
+    first._responsive_since -= bridge_connection.PROBATION_MS  # Simulate an earlier start.
     second = await start_bridge(directory, "second", bridges, ports[1], clock_lag_seconds=3_600)
     hub = Hub(make_cluster(bridges, *ports))
     hub.start()
@@ -199,7 +201,7 @@ async def test_hub_skips_bridges_that_accept_connections_but_hang(
     async def hang(connection: ServerConnection) -> None:
         await connection.wait_closed()
 
-    async with serve(hang, "127.0.0.1", ports[0], ssl=publisher.certified(bridges)):
+    async with serve(hang, "127.0.0.1", ports[0], ssl=publisher.create_tls_context(bridges)):
         with socket.create_server(("127.0.0.1", ports[1])):
             last = await start_bridge(directory, "run", bridges, ports[2])
             hub = Hub(make_cluster(bridges, *ports))
@@ -228,7 +230,7 @@ async def test_client_without_valid_certificate_receives_nothing(
     bridge_message: str,
 ) -> None:
     """The side that rejects the connection logs the reason."""
-    publisher._tell_refused.cache_clear()
+    publisher._log_rejection.cache_clear()
     (port,) = free_ports(1)
     server = await start_bridge(directory, "run", issue_credentials(authority), port)
     untrusted = issue_credentials(CertificateAuthority(directory / "others", "others"), "stranger")
@@ -272,10 +274,10 @@ async def test_unfinished_handshakes_do_not_lock_out_web_process(
         hubs[0].start()
         await until("a web process is connected", lambda: hubs[0].get_bridge_state() == "up")
         start_time = time.monotonic()
-        for _ in range(publisher.UNFINISHED + 20):
+        for _ in range(publisher.MAX_PENDING_HANDSHAKES + 20):
             idle_clients.append(await asyncio.open_connection("127.0.0.1", port))
         await until("the oldest connections are closed", lambda: count_closed() >= 20)
-        if time.monotonic() - start_time < publisher.HANDSHAKE:  # After the timeout, all are closed.
+        if time.monotonic() - start_time < publisher.HANDSHAKE_TIMEOUT_SECONDS:  # After the timeout, all are closed.
             assert count_closed() == 20 and all(reader.at_eof() for reader, _ in idle_clients[:20])
         hubs[1].start()
         await until("another one is connected", lambda: hubs[1].get_bridge_state() == "up")
@@ -303,11 +305,11 @@ async def test_listen_error_names_the_cause(directory: Path, authority: Certific
     bridges = issue_credentials(authority)
     server = await start_bridge(directory, "one", bridges, port)
     with pytest.raises(
-        CannotListen, match=rf"Cannot listen on 127\.0\.0\.1:{port}: .*'listen' in the cluster's 'bridges'"
+        ListenError, match=rf"Cannot listen on 127\.0\.0\.1:{port}: .*'listen' in the cluster's 'bridges'"
     ):
         await start_bridge(directory, "two", bridges, port)
     await server.close()
-    with pytest.raises(CannotListen, match=r"Cannot load .*nothing\.pem from the 'bridges' table: No such file"):
+    with pytest.raises(ListenError, match=r"Cannot load .*nothing\.pem from the 'bridges' table: No such file"):
         await start_bridge(directory, "three", Bridges("nothing.pem", bridges.certificate, bridges.key), port)
 
 

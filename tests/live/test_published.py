@@ -12,12 +12,13 @@ import pytest_asyncio
 
 from dashboard.live.hub import Hub
 from tests.live.redis_server import RedisServer
-from tests.live.support import FakeBrowser, until
-from tests.runtime.test_subscriptions import ClusterState
+from tests.live.support import FakeBrowser
+from tests.live.support import until
+from tests.runtime.test_subscriptions import FakeTopicSource
 from zkbridge.protocol.clusters import Bridges, Cluster
 from zkbridge.protocol.frames import Call, Hello, Result
 from zkbridge.runtime.server import StreamServer
-from zkbridge.runtime.subscriptions import Values
+from zkbridge.runtime.subscriptions import TopicCache
 
 pytestmark = pytest.mark.thorough
 
@@ -26,12 +27,12 @@ class RedisDeployment:
     """A bridge, and hubs that receive its topics through Redis."""
 
     def __init__(self, directory: Path, redis: str, hub_count: int) -> None:
-        self.state = ClusterState()
+        self.state = FakeTopicSource()
         self.state.put("status", a=0)
         bridges = Bridges("", "", "", redis_url=redis)
         self.server = StreamServer(
             directory / "run" / "bridge.sock",
-            Values(self.state),
+            TopicCache(self.state),
             hello=lambda: Hello("run", "here", time.time() * 1000),
             epoch=lambda: 1,
             answer=self._handle_call,

@@ -1,4 +1,4 @@
-"""The stream's pure half: snapshots, deltas, pace, epochs, sharing."""
+"""Snapshots, deltas, rate limiting, epochs and fair scheduling."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.frames import Delta, ErrorFrame, Snapshot
 from zkbridge.protocol.patch import apply_patch
 from zkbridge.protocol.topics import InvalidTopicError, Topic
-from zkbridge.runtime.subscriptions import INTERVAL, HubSubscriptions, Values
+from zkbridge.runtime.subscriptions import FRAME_INTERVAL_MS, HubSubscriptions, TopicCache
 
 
 class Numbers(Message, frozen=True):
@@ -21,15 +21,15 @@ class Numbers(Message, frozen=True):
     note: str = ""
 
 
-class ClusterState:
-    """A source whose values are set by hand; it counts how often it is asked."""
+class FakeTopicSource:
+    """A topic source whose values the test sets. It counts how often they are computed."""
 
     def __init__(self) -> None:
         self.values: dict[str, Numbers | Exception] = {}
         self.stamps: dict[str, int] = {}
-        self.asked = 0
-        self.spent = 0.0
-        """Seconds: a list of children takes 10 ms, all else one."""
+        self.compute_count = 0
+        self.cpu_seconds = 0.0
+        # Computing a list of children takes 10 ms, and any other topic 1 ms.
 
     def put(self, key: str, note: str = "", **numbers: int) -> None:
         self.values[key] = Numbers(numbers, note)
@@ -40,8 +40,8 @@ class ClusterState:
         self.stamps[key] = self.stamps.get(key, 0) + 1
 
     def value(self, topic: Topic, now: Ms) -> Message:
-        self.asked += 1
-        self.spent += 0.01 if topic.name == "children" else 0.001
+        self.compute_count += 1
+        self.cpu_seconds += 0.01 if topic.name == "children" else 0.001
         value = self.values[topic.key]
         if isinstance(value, Exception):
             raise value
@@ -52,88 +52,88 @@ class ClusterState:
 
 
 @pytest.fixture
-def cluster_state() -> ClusterState:
-    cluster_state = ClusterState()
-    cluster_state.put("status", a=1)
-    return cluster_state
+def source() -> FakeTopicSource:
+    source = FakeTopicSource()
+    source.put("status", a=1)
+    return source
 
 
-def test_a_snapshot_then_deltas_that_rebuild_the_value(cluster_state: ClusterState) -> None:
-    subscriptions = HubSubscriptions(Values(cluster_state))
+def test_snapshot_and_deltas_reconstruct_the_value(source: FakeTopicSource) -> None:
+    subscriptions = HubSubscriptions(TopicCache(source))
     subscriptions.subscribe("status")
     (snapshot,), again = subscriptions.step(1000, 1)
     assert isinstance(snapshot, Snapshot) and again is None
     assert snapshot == Snapshot("status", 1, snapshot.seq, {"numbers": {"a": 1}})
-    cluster_state.put("status", b=2, note="x")
+    source.put("status", b=2, note="x")
     (delta,), _ = subscriptions.step(2000, 1)
     assert delta == Delta("status", 1, snapshot.seq + 1, {"numbers": {"a": None, "b": 2}, "note": "x"})
     assert isinstance(snapshot.data, dict) and isinstance(delta.patch, dict)
-    assert apply_patch(snapshot.data, delta.patch) == msgspec.to_builtins(cluster_state.values["status"])
+    assert apply_patch(snapshot.data, delta.patch) == msgspec.to_builtins(source.values["status"])
 
 
-def test_who_joins_gets_the_value_with_a_seq_that_the_others_have(cluster_state: ClusterState) -> None:
-    subscriptions = HubSubscriptions(Values(cluster_state))
+def test_joining_hub_gets_a_snapshot_with_the_current_seq(source: FakeTopicSource) -> None:
+    subscriptions = HubSubscriptions(TopicCache(source))
     subscriptions.join("status")
     (first,), _ = subscriptions.step(1000, 1)
     assert isinstance(first, Snapshot)
     for _ in range(3):
         subscriptions.join("status")
-    assert subscriptions.step(1001, 1) == ([], 1000 + INTERVAL), "those who come together are answered together"
+    assert subscriptions.step(1001, 1) == ([], 1000 + FRAME_INTERVAL_MS), "simultaneous joins share one snapshot"
     assert subscriptions.step(2000, 1) == ([first], None)
     subscriptions.join("status")
-    cluster_state.put("status", a=2)
+    source.put("status", a=2)
     (delta, second), _ = subscriptions.step(3000, 1)
     assert isinstance(delta, Delta) and second == Snapshot("status", 1, first.seq + 1, {"numbers": {"a": 2}})
     assert delta.seq == second.seq
     assert subscriptions.step(4000, 1) == ([], None)
 
 
-def test_an_empty_patch_is_not_sent_and_leaves_no_gap_in_seq(cluster_state: ClusterState) -> None:
-    subscriptions = HubSubscriptions(Values(cluster_state))
+def test_an_empty_patch_is_not_sent_and_leaves_no_gap_in_seq(source: FakeTopicSource) -> None:
+    subscriptions = HubSubscriptions(TopicCache(source))
     subscriptions.subscribe("status")
     (snapshot,), _ = subscriptions.step(0, 1)
-    cluster_state.put("status", a=1)
+    source.put("status", a=1)
     assert subscriptions.step(1000, 1) == ([], None)
-    cluster_state.put("status", a=2)
+    source.put("status", a=2)
     (delta,), _ = subscriptions.step(1001, 1)
     assert delta.seq == snapshot.seq + 1
 
 
-def test_the_first_change_goes_at_once_the_next_waits(cluster_state: ClusterState) -> None:
-    subscriptions = HubSubscriptions(Values(cluster_state))
+def test_first_change_is_sent_at_once_and_the_next_is_delayed(source: FakeTopicSource) -> None:
+    subscriptions = HubSubscriptions(TopicCache(source))
     subscriptions.subscribe("status")
     subscriptions.step(0, 1)
-    cluster_state.put("status", a=2)
+    source.put("status", a=2)
     frames, _ = subscriptions.step(1000, 1)
     assert len(frames) == 1
-    cluster_state.put("status", a=3)
-    assert subscriptions.step(1001, 1) == ([], 1000 + INTERVAL)
-    cluster_state.put("status", a=4)
-    frames, again = subscriptions.step(1000 + INTERVAL, 1)
+    source.put("status", a=3)
+    assert subscriptions.step(1001, 1) == ([], 1000 + FRAME_INTERVAL_MS)
+    source.put("status", a=4)
+    frames, again = subscriptions.step(1000 + FRAME_INTERVAL_MS, 1)
     assert [frame.patch for frame in frames] == [{"numbers": {"a": 4}}] and again is None
 
 
-def test_never_more_than_twenty_a_second(cluster_state: ClusterState) -> None:
-    subscriptions = HubSubscriptions(Values(cluster_state))
+def test_topic_is_limited_to_twenty_frames_per_second(source: FakeTopicSource) -> None:
+    subscriptions = HubSubscriptions(TopicCache(source))
     subscriptions.subscribe("status")
     sent = 0
     for ms in range(10_000, 12_000):
-        cluster_state.put("status", a=ms)
+        source.put("status", a=ms)
         sent += len(subscriptions.step(ms, 1)[0])
     assert 36 <= sent <= 41
 
 
-def test_topics_that_change_all_the_time_fall_into_step(cluster_state: ClusterState) -> None:
-    cluster_state.put("ensemble", a=1)
-    subscriptions = HubSubscriptions(Values(cluster_state))
+def test_frames_of_busy_topics_are_aligned(source: FakeTopicSource) -> None:
+    source.put("ensemble", a=1)
+    subscriptions = HubSubscriptions(TopicCache(source))
     for key in ("status", "ensemble"):
         subscriptions.subscribe(key)
     subscriptions.step(0, 1)
     together, sent = 0, 0
     for ms in range(1_000, 2_000):
-        cluster_state.put("status", a=ms)
+        source.put("status", a=ms)
         if ms >= 1_031:
-            cluster_state.put("ensemble", a=ms)
+            source.put("ensemble", a=ms)
         frames, _ = subscriptions.step(ms, 1)
         sent += len(frames)
         if ms > 1_120:
@@ -142,8 +142,8 @@ def test_topics_that_change_all_the_time_fall_into_step(cluster_state: ClusterSt
     assert together >= 16 and sent <= 42
 
 
-def test_a_new_epoch_is_a_new_snapshot_and_seq_never_goes_back(cluster_state: ClusterState) -> None:
-    subscriptions = HubSubscriptions(Values(cluster_state))
+def test_a_new_epoch_is_a_new_snapshot_and_seq_never_goes_back(source: FakeTopicSource) -> None:
+    subscriptions = HubSubscriptions(TopicCache(source))
     subscriptions.subscribe("status")
     (first,), _ = subscriptions.step(0, 1)
     (second,), _ = subscriptions.step(1000, 2)
@@ -151,8 +151,8 @@ def test_a_new_epoch_is_a_new_snapshot_and_seq_never_goes_back(cluster_state: Cl
     assert subscriptions.step(2000, 2) == ([], None)
 
 
-def test_a_second_subscribe_asks_for_a_fresh_snapshot(cluster_state: ClusterState) -> None:
-    subscriptions = HubSubscriptions(Values(cluster_state))
+def test_a_second_subscribe_asks_for_a_fresh_snapshot(source: FakeTopicSource) -> None:
+    subscriptions = HubSubscriptions(TopicCache(source))
     subscriptions.subscribe("status")
     (first,), _ = subscriptions.step(0, 1)
     subscriptions.subscribe("status")
@@ -160,32 +160,32 @@ def test_a_second_subscribe_asks_for_a_fresh_snapshot(cluster_state: ClusterStat
     assert isinstance(second, Snapshot) and second.seq > first.seq
 
 
-def test_hubs_share_one_computation_and_differ_in_pace(cluster_state: ClusterState) -> None:
-    values = Values(cluster_state)
+def test_hubs_share_one_computation_at_different_rates(source: FakeTopicSource) -> None:
+    values = TopicCache(source)
     quick, slow = HubSubscriptions(values), HubSubscriptions(values)
     for subscriptions in (quick, slow):
         subscriptions.subscribe("status")
         subscriptions.step(0, 1)
-    assert cluster_state.asked == 1
+    assert source.compute_count == 1
     rebuilt: dict[str, Any] = {}
     for n in range(1, 6):
-        cluster_state.put("status", a=n)
+        source.put("status", a=n)
         quick.step(n * 100, 1)
-    assert cluster_state.asked == 6
+    assert source.compute_count == 6
     (delta,), _ = slow.step(1000, 1)
     assert isinstance(delta, Delta)
     rebuilt = apply_patch({"numbers": {"a": 1}}, delta.patch)  # type: ignore[arg-type]
     assert rebuilt == {"numbers": {"a": 5}}
-    assert cluster_state.asked == 6
+    assert source.asked == 6
 
 
-def test_seq_of_a_later_hub_is_above_what_an_earlier_one_saw(cluster_state: ClusterState) -> None:
-    values = Values(cluster_state)
+def test_seq_of_a_later_hub_is_above_what_an_earlier_one_saw(source: FakeTopicSource) -> None:
+    values = TopicCache(source)
     early = HubSubscriptions(values)
     early.subscribe("status")
     seqs = [frame.seq for frame in early.step(0, 1)[0]]
     for n in range(2, 9):
-        cluster_state.put("status", a=n)
+        source.put("status", a=n)
         seqs += [frame.seq for frame in early.step(n * 1000, 1)[0]]
     early.close()
     late = HubSubscriptions(values)
@@ -194,90 +194,90 @@ def test_seq_of_a_later_hub_is_above_what_an_earlier_one_saw(cluster_state: Clus
     assert snapshot.seq > max(seqs)
 
 
-def test_a_view_that_fails_is_told_once_and_recovers(cluster_state: ClusterState) -> None:
-    cluster_state.put("ensemble", a=1)
-    subscriptions = HubSubscriptions(Values(cluster_state))
+def test_failing_topic_is_reported_once_and_recovers(source: FakeTopicSource) -> None:
+    source.put("ensemble", a=1)
+    subscriptions = HubSubscriptions(TopicCache(source))
     subscriptions.subscribe("status")
     subscriptions.subscribe("ensemble")
     subscriptions.step(0, 1)
-    cluster_state.fail("status")
-    cluster_state.put("ensemble", a=2)
+    source.fail("status")
+    source.put("ensemble", a=2)
     trouble, delta = subscriptions.step(1000, 1)[0]
     assert isinstance(trouble, ErrorFrame) and trouble.topic == "status" and trouble.problem.code == "failed"
     assert isinstance(delta, Delta) and delta.topic == "ensemble"
     assert subscriptions.step(2000, 1) == ([], None)
-    cluster_state.put("status", a=7)
+    source.put("status", a=7)
     (delta,), _ = subscriptions.step(3000, 1)
     assert isinstance(delta, Delta) and delta.patch == {"numbers": {"a": 7}}
 
 
-def test_bad_topics_are_refused(cluster_state: ClusterState) -> None:
-    subscriptions = HubSubscriptions(Values(cluster_state))
+def test_bad_topics_are_refused(source: FakeTopicSource) -> None:
+    subscriptions = HubSubscriptions(TopicCache(source))
     for key in ("nonsense", "znode", "znode?path=%2Fa%2F%2Fb", "status?x=1"):
         with pytest.raises(InvalidTopicError):
             subscriptions.subscribe(key)
 
 
-def test_the_many_topics_of_one_do_not_delay_the_few_of_others(cluster_state: ClusterState) -> None:
-    """Each value takes a ms here, and a step has time for ten. All change all the time, and each comes in the end."""
-    subscriptions = HubSubscriptions(Values(cluster_state), lambda: cluster_state.spent)
+def test_user_with_many_topics_does_not_delay_other_users(source: FakeTopicSource) -> None:
+    """Each value takes 1 ms, and a step has time for ten. All topics change constantly, and none starves."""
+    subscriptions = HubSubscriptions(TopicCache(source), lambda: source.cpu_seconds)
     many = [f"znode?path=%2F{n}" for n in range(200)]
     keys = {key: turn for turn, key in enumerate(many, 1)} | {"status": 0, "znode?path=%2Fother": 2}
     for key, turn in keys.items():
-        subscriptions.subscribe(key, turn=turn)
-    came: dict[str, list[int]] = {key: [] for key in keys}
+        subscriptions.subscribe(key, priority=turn)
+    arrival_times: dict[str, list[int]] = {key: [] for key in keys}
     for ms in range(0, 20_000, 20):
         for key in keys:
-            cluster_state.put(key, a=ms)
+            source.put(key, a=ms)
         frames, again = subscriptions.step(ms, 1)
         assert len(frames) <= 12 and again == ms
         for frame in frames:
-            came[frame.topic].append(ms)
+            arrival_times[frame.topic].append(ms)
     for key in ("status", "znode?path=%2Fother"):
-        assert max(after - before for before, after in itertools.pairwise([0, *came[key], 20_000])) <= 200
-    assert all(came.values())
+        assert max(after - before for before, after in itertools.pairwise([0, *arrival_times[key], 20_000])) <= 200
+    assert all(arrival_times.values())
 
 
-def test_the_large_topics_of_many_do_not_delay_the_small_ones_of_others(cluster_state: ClusterState) -> None:
-    """For somebody who has joined thirty times looks like thirty people."""
-    subscriptions = HubSubscriptions(Values(cluster_state), lambda: cluster_state.spent)
+def test_expensive_topics_do_not_delay_cheap_ones(source: FakeTopicSource) -> None:
+    """One viewer who has joined thirty times looks like thirty users."""
+    subscriptions = HubSubscriptions(TopicCache(source), lambda: source.cpu_seconds)
     many = {f"children?path=%2F{n}-{turn}": turn for n in range(30) for turn in range(1, 11)}
     small = "znode?path=%2Fother"
     for key, turn in {**many, small: 1}.items():
-        subscriptions.subscribe(key, turn=turn)
-    came: dict[str, list[int]] = {key: [] for key in (*many, small)}
+        subscriptions.subscribe(key, priority=turn)
+    arrival_times: dict[str, list[int]] = {key: [] for key in (*many, small)}
     for ms in range(0, 40_000, 20):
-        for key in came:
-            cluster_state.put(key, a=ms)
+        for key in arrival_times:
+            source.put(key, a=ms)
         for frame in subscriptions.step(ms, 1)[0]:
-            came[frame.topic].append(ms)
-    begun = max(times[0] for times in came.values())  # by then it is known how much work each is
-    late = [after - before for before, after in itertools.pairwise(came[small]) if before >= begun]
+            arrival_times[frame.topic].append(ms)
+    warmed_up_at = max(times[0] for times in arrival_times.values())  # By then, the cost of each topic is known.
+    late = [after - before for before, after in itertools.pairwise(arrival_times[small]) if before >= warmed_up_at]
     assert len(late) > 100 and max(late) <= 400 and percentile(late, 0.5) <= 120
 
 
-def test_a_topic_can_be_given_another_turn(cluster_state: ClusterState) -> None:
-    subscriptions = HubSubscriptions(Values(cluster_state))
-    subscriptions.subscribe("status", turn=3)
+def test_resubscribing_changes_the_priority(source: FakeTopicSource) -> None:
+    subscriptions = HubSubscriptions(TopicCache(source))
+    subscriptions.subscribe("status", priority=3)
     assert len(subscriptions.step(0, 1)[0]) == 1
-    subscriptions.subscribe("status", turn=1)
+    subscriptions.subscribe("status", priority=1)
     assert subscriptions.step(1000, 1) == ([], None)
-    subscriptions.subscribe("status", turn=1)
+    subscriptions.subscribe("status", priority=1)
     assert len(subscriptions.step(2000, 1)[0]) == 1
 
 
-def test_values_are_freed_with_the_last_hub(cluster_state: ClusterState) -> None:
-    values = Values(cluster_state)
+def test_values_are_freed_with_the_last_hub(source: FakeTopicSource) -> None:
+    values = TopicCache(source)
     one, two = HubSubscriptions(values), HubSubscriptions(values)
     for subscriptions in (one, two):
         subscriptions.subscribe("status")
         subscriptions.step(0, 1)
     one.close()
-    cluster_state.put("status", a=2)
+    source.put("status", a=2)
     assert len(two.step(1000, 1)[0]) == 1
     two.unsubscribe("status")
     two.unsubscribe("status")
-    asked = cluster_state.asked
+    compute_count = source.compute_count
     one.subscribe("status")
     one.step(2000, 1)
-    assert cluster_state.asked == asked + 1
+    assert source.compute_count == compute_count + 1

@@ -26,7 +26,7 @@ from zkbridge.runtime.connection import Connection
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services, log_exceptions
 from zkbridge.runtime.signals import Phase
-from zkbridge.runtime.subscriptions import Values
+from zkbridge.runtime.subscriptions import TopicCache
 from zkbridge.sessions.feature import SessionsFeature
 from zkbridge.zookeeper.learner import Learner
 
@@ -51,7 +51,7 @@ class HistoryFeature:
         self.markers = MarkerCollector(events.correlator, alerts.monitor.alerts)
         context.inputs.revocation.connect(self._on_revocation)
 
-    def attach(self, services: Services, config: HistoryConfig, values: Values) -> None:
+    def attach(self, services: Services, config: HistoryConfig, values: TopicCache) -> None:
         """Record changes, and the topic ``values`` that subscribers receive."""
         self._attach_change_recorder(services, config)
         self._attach_frame_recorder(services, config, values)
@@ -96,7 +96,7 @@ class HistoryFeature:
         connection.before_streaming.append(partial(self._resume_stream, connection))
         services.tasks += [recorder.run, self._date_earlier_deletions]
 
-    def _attach_frame_recorder(self, services: Services, config: HistoryConfig, values: Values) -> None:
+    def _attach_frame_recorder(self, services: Services, config: HistoryConfig, values: TopicCache) -> None:
         recorder = self._frame_recorder = FrameRecorder(
             config,
             values,

@@ -28,7 +28,7 @@ from zkbridge.protocol.patch import Json, create_patch
 from zkbridge.protocol.recording import EncodedSegment, Overview, ReadOverview, RecordedMark
 from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.protocol.znodes import Change
-from zkbridge.runtime.subscriptions import INTERVAL, Computed, Values
+from zkbridge.runtime.subscriptions import FRAME_INTERVAL_MS, ComputedValue, TopicCache
 
 SESSIONS_FIRST_PAGE = "sessions?offset=0&limit=50"
 
@@ -104,7 +104,7 @@ class FrameRecorder:
     def __init__(
         self,
         config: HistoryConfig,
-        values: Values,
+        values: TopicCache,
         hidden: PathFilter,
         clock: Callable[[], Ms],
         report_problem: Callable[[Problem | None], None],
@@ -126,7 +126,7 @@ class FrameRecorder:
         # Znodes that have become unreadable, and that the store has not withheld yet.
         self._protected: set[str] = set()
         self._withhold_lock = asyncio.Lock()
-        self._poll_interval_ms = INTERVAL if is_detailed else SECOND_MS
+        self._poll_interval_ms = FRAME_INTERVAL_MS if is_detailed else SECOND_MS
         rules = _encode([sorted(hidden.hidden), sorted(hidden.redacted)]).decode()
         self._store = FrameStore(
             Path(config.directory) / "recording",
@@ -156,7 +156,7 @@ class FrameRecorder:
         self._chunks: list[Chunk] = []
         self._problem: Problem | None = None
         if is_detailed and config:
-            values.computed = self._on_topic_computed
+            values.on_computed = self._on_topic_computed
 
     def on_changes(self, changes: Sequence[Change]) -> None:
         """Count changes for the activity histogram."""
@@ -330,21 +330,21 @@ class FrameRecorder:
         }
         if keys != self._topics.keys():
             for key in self._topics.keys() - keys:
-                self._values.forget(self._topics.pop(key))
+                self._values.discard_unused(self._topics.pop(key))
                 self._latest.pop(key, None)
                 self._stamps.pop(key, None)
             self._topics |= {key: parse_topic(key) for key in keys - self._topics.keys()}
 
-    def _on_topic_computed(self, topic: Topic, computed: Computed, now: Ms) -> None:
+    def _on_topic_computed(self, topic: Topic, computed: ComputedValue, now: Ms) -> None:
         try:
             self._record_value(topic, computed, now)
         except Exception:
             logger.exception("Cannot record topic %s", topic.key[:200])
 
-    def _record_value(self, topic: Topic, computed: Computed, now: Ms) -> None:
+    def _record_value(self, topic: Topic, computed: ComputedValue, now: Ms) -> None:
         """Append a frame if the value has changed enough since the last one."""
         value = computed.json
-        if not self._recorded_until_ms or topic.key not in self._topics or computed.trouble is not None:
+        if not self._recorded_until_ms or topic.key not in self._topics or computed.problem is not None:
             return
         if not self._is_detailed and topic.name in TRANSIENT_FIELDS:
             value = _omit_fields(value, *TRANSIENT_FIELDS[topic.name])

@@ -1,7 +1,7 @@
-"""Publishes topics through Redis, each frame once for any number of web processes.
+"""Publish topics through Redis, so that each frame is sent once for any number of web processes.
 
-Each topic has a Redis channel of its own, so that Redis sends it only where it is shown. Redis may lose messages. So a
-beat each second says which frame of each topic was the last, and web processes ask again for what they lack.
+Each topic has its own Redis channel, so only its subscribers receive it. Redis can lose messages. A heartbeat therefore
+lists the last frame of each topic, and web processes request what they have missed.
 """
 
 from __future__ import annotations
@@ -17,87 +17,92 @@ from redis.exceptions import RedisError
 
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.frames import Delta, ErrorFrame, Published, Snapshot, get_redis_channel
-from zkbridge.runtime.subscriptions import Values
-from zkbridge.runtime.writer import Writer
+from zkbridge.runtime.subscriptions import TopicCache
+from zkbridge.runtime.writer import FrameWriter
 
-PATIENCE = 2.0
-"""Seconds that Redis may take for an answer."""
-
-RETRY = 1.0
+REDIS_TIMEOUT_SECONDS = 2.0
+RECONNECT_DELAY_SECONDS = 1.0
 
 logger = logging.getLogger(__name__)
 
 
-class Channel:
-    """Publishes what hubs have subscribed to here. Call `run`. ``address`` is that of Redis, and may have a password.
-    ``run_id`` is that of the bridge's `Hello`."""
+class RedisPublisher:
+    """Publish the topics that hubs have subscribed to through Redis.
+
+    Args:
+        address: The Redis URL, which may contain a password.
+        run_id: The run in the bridge's `Hello`.
+    """
 
     def __init__(
-        self, address: str, run_id: str, values: Values, clock: Callable[[], Ms], epoch: Callable[[], int]
+        self, address: str, run_id: str, values: TopicCache, clock: Callable[[], Ms], epoch: Callable[[], int]
     ) -> None:
-        self.writer = Writer(values, clock, epoch, self._beat, self._publish)
+        self.writer = FrameWriter(values, clock, epoch, self._build_heartbeat, self._publish)
         self._run_id = run_id
         self._redis: Redis = Redis.from_url(
-            address, socket_timeout=PATIENCE, socket_connect_timeout=PATIENCE, retry=Retry(NoBackoff(), 0)
+            address,
+            socket_timeout=REDIS_TIMEOUT_SECONDS,
+            socket_connect_timeout=REDIS_TIMEOUT_SECONDS,
+            retry=Retry(NoBackoff(), 0),
         )
-        self._hubs: dict[str, set[Writer]] = {}
-        """Who has each topic."""
-        self._last: dict[str, tuple[int, int]] = {}
-        """The epoch and seq of each topic that was published since the last beat."""
-        self._beats = 0
+        self._hubs_by_topic: dict[str, set[FrameWriter]] = {}
+        # The epoch and sequence number of each topic that was published since the last heartbeat.
+        self._last_published: dict[str, tuple[int, int]] = {}
+        self._heartbeat_count = 0
 
-    def subscribe(self, topic: str, turn: int, hub: Writer) -> None:
-        """Publish a topic, also for ``hub``. Its value is published once more, unless it is new. Raise `BadTopic`."""
-        self.writer.subscriptions.join(topic, turn)
-        self._hubs.setdefault(topic, set()).add(hub)
+    def subscribe(self, topic: str, priority: int, hub: FrameWriter) -> None:
+        """Subscribe a hub, and publish the topic's current value. Raise `InvalidTopicError` if it is invalid."""
+        self.writer.subscriptions.join(topic, priority)
+        self._hubs_by_topic.setdefault(topic, set()).add(hub)
         self.writer.wake()
 
-    def unsubscribe(self, topic: str, hub: Writer) -> None:
-        hubs = self._hubs.get(topic, set())
+    def unsubscribe(self, topic: str, hub: FrameWriter) -> None:
+        hubs = self._hubs_by_topic.get(topic, set())
         hubs.discard(hub)
-        if not hubs and self._hubs.pop(topic, None) is not None:
+        if not hubs and self._hubs_by_topic.pop(topic, None) is not None:
             self.writer.subscriptions.unsubscribe(topic)
 
-    def leave(self, hub: Writer) -> None:
-        for topic in [topic for topic, hubs in self._hubs.items() if hub in hubs]:
+    def unsubscribe_all(self, hub: FrameWriter) -> None:
+        for topic in [topic for topic, hubs in self._hubs_by_topic.items() if hub in hubs]:
             self.unsubscribe(topic, hub)
 
     async def run(self) -> None:
-        """Ends only when it is canceled."""
-        failing = False
+        """Publish until canceled, and reconnect after failures."""
+        is_failing = False
         try:
             while True:
                 try:
                     await self._redis.ping()
-                    if failing:
+                    if is_failing:
                         logger.info("Resumed publishing through Redis")
-                    failing = False
+                    is_failing = False
                     await self.writer.run()
                 except (RedisError, OSError) as error:
-                    if not failing:
+                    if not is_failing:
                         logger.warning(
                             "Cannot publish through Redis (%s); web processes fall back to direct connections", error
                         )
-                    failing = True
+                    is_failing = True
                 except Exception:
                     logger.exception("Unexpected error while publishing through Redis")
-                self._beats += 1  # frames were lost, and the gap tells web processes so
-                await asyncio.sleep(RETRY)
+                self._heartbeat_count += 1  # The gap shows web processes that frames were lost.
+                await asyncio.sleep(RECONNECT_DELAY_SECONDS)
         finally:
             await self._redis.aclose()
 
-    def _beat(self) -> Message:
-        self._beats += 1
-        last, self._last = self._last, {}
-        return Published(self._beats, last)
+    def _build_heartbeat(self) -> Message:
+        self._heartbeat_count += 1
+        last_published = self._last_published
+        self._last_published = {}
+        return Published(self._heartbeat_count, last_published)
 
     async def _publish(self, frame: Message, text: bytes) -> None:
         topic = ""
-        if isinstance(frame, ErrorFrame):  # it has no seq, by which a web process could see that it was lost
-            for hub in self._hubs.get(frame.topic, ()):
-                hub.say(frame)
+        if isinstance(frame, ErrorFrame):  # It has no sequence number, so its loss could not be detected.
+            for hub in self._hubs_by_topic.get(frame.topic, ()):
+                hub.enqueue(frame)
             return
         if isinstance(frame, Snapshot | Delta):
             topic = frame.topic
-            self._last[topic] = (frame.epoch, frame.seq)
+            self._last_published[topic] = (frame.epoch, frame.seq)
         await self._redis.publish(get_redis_channel(self._run_id, topic), text)

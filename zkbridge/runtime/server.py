@@ -1,8 +1,8 @@
-"""Sends topics to web processes: a WebSocket server on a Unix socket that only this user can open. Web processes on
-other hosts reach it over TLS, with a certificate.
+"""Serve topics and commands to web processes over WebSocket.
 
-A web process that is connected is called a hub. Each hub has one `Writer`. If there are many hubs, `Channel` can
-publish topics to all of them at once.
+Local web processes connect to a private Unix socket, and remote ones over TLS with a client certificate. Each connected
+web process is called a hub, and has its own `FrameWriter`. With many hubs, `RedisPublisher` sends each frame to all at
+once.
 """
 
 from __future__ import annotations
@@ -47,50 +47,50 @@ from zkbridge.protocol.frames import (
     Unsubscribe,
 )
 from zkbridge.protocol.topics import InvalidTopicError
-from zkbridge.runtime.subscriptions import Values
-from zkbridge.runtime.writer import Writer
+from zkbridge.runtime.subscriptions import TopicCache
+from zkbridge.runtime.writer import FrameWriter
 
 if TYPE_CHECKING:
-    from zkbridge.runtime.channel_layer import Channel
+    from zkbridge.runtime.channel_layer import RedisPublisher
 
-MAX_CALLS = 32
-"""Calls of one hub that can run at a time."""
+MAX_CONCURRENT_CALLS = 32  # Per hub.
 
-MAX_OUTGOING = 256
-"""Answers that can wait for a hub. If there are more, the hub does not read, and its socket is closed."""
+# A hub with more responses than this queued is not reading them, and is disconnected.
+MAX_QUEUED_FRAMES = 256
 
-HANDSHAKE = 3.0
-"""Seconds that somebody on another host has to show a certificate. Web processes wait no longer themselves."""
+HANDSHAKE_TIMEOUT_SECONDS = 3.0  # Web processes use the same timeout.
 
-UNFINISHED = 100
-"""Connections from other hosts that can be without a certificate at the same time. Each needs an open file, and many
-systems allow 1,024."""
+# Each connection that has not presented a certificate needs a file descriptor, and many systems allow only 1,024.
+MAX_PENDING_HANDSHAKES = 100
 
-REMIND = 600.0
-"""Seconds after which the log says again that the same host was refused for the same reason."""
+REJECTION_LOG_INTERVAL_SECONDS = 600.0
 
 logger = logging.getLogger(__name__)
 
-_client = ContextVar("_client", default="")
-"""The address of the host whose connection is being accepted. asyncio does everything for a connection in a copy of the
-context in which it was accepted."""
+# The host whose connection is being accepted. asyncio handles a connection in a copy of the context that accepted it.
+_peer_address = ContextVar("_peer_address", default="")
 
 _decoder = msgspec.json.Decoder(HubFrame)
 
 
-class CannotListen(Exception):
-    """Raised if a bridge cannot listen. The text says why and what to do."""
+class ListenError(Exception):
+    """The bridge cannot listen. The message says why, and what to do."""
 
 
 class StreamServer:
-    """Sends ``values`` to any number of hubs. Call `open`, then `wake` after every change, then `close`. ``hello`` and
-    ``epoch`` are called when they are needed. ``answer`` carries out a call and never raises. ``bridges`` is None if no
-    web process runs on another host."""
+    """Publish topic values to any number of hubs. Call `open`, then `wake` after every change, then `close`.
+
+    Args:
+        hello: Returns the first frame of a connection.
+        epoch: Returns the tree's epoch. When it changes, every topic starts again with a snapshot.
+        answer: Runs a call. It must not raise.
+        bridges: The settings for remote web processes, if there are any.
+    """
 
     def __init__(
         self,
         path: Path,
-        values: Values,
+        values: TopicCache,
         *,
         hello: Callable[[], Hello],
         epoch: Callable[[], int],
@@ -105,150 +105,158 @@ class StreamServer:
         self.epoch = epoch
         self.answer = answer
         self.clock = clock
-        self.channel: Channel | None = None
-        """Publishes topics to all hubs at once; None if `Bridges` names no Redis."""
-        self._publishing: asyncio.Task[None] | None = None
-        self._lines: set[_Line] = set()
-        self._people: dict[str, QuotaUsage] = {}
-        """What people have open at all hubs together."""
-        self._crowded: set[str] = set()
-        """Those who have as many places as one person may."""
+        self.channel: RedisPublisher | None = None
+        self._redis_task: asyncio.Task[None] | None = None
+        self._hubs: set[_HubConnection] = set()
+        self._usage_by_user: dict[str, QuotaUsage] = {}  # Summed over all hubs.
+        self._users_at_quota: set[str] = set()
         self._calls: set[asyncio.Task[None]] = set()
         self._servers: list[Server] = []
-        self._port: _Port | None = None
+        self._tls_listener: _TlsListener | None = None
         self._inode = 0
-        self._since = self._woken = clock()
-        """Since when this process has run without a pause, and when it was last seen to."""
+        self._last_wake_ms = clock()
+        self._responsive_since = self._last_wake_ms  # When this process started, or resumed after a pause.
 
     async def open(self) -> None:
-        """Listen. Raise `CannotListen`."""
-        usual: dict[str, Any] = {
+        """Start listening. Raise `ListenError` on failure."""
+        options: dict[str, Any] = {
             "max_size": MAX_HUB_FRAME_BYTES,
             "compression": None,
             "server_header": None,
             "close_timeout": 0.5,
         }
-        listening = bind(self.path)
+        listener = bind(self.path)
         self._inode = self.path.stat().st_ino
-        self._servers = [await unix_serve(self._serve, sock=listening, **usual)]
+        self._servers = [await unix_serve(self._serve, sock=listener, **options)]
         if self._bridges is not None and self._bridges.listen:
-            place, context = split_host_port(self._bridges.listen), certified(self._bridges)
-            assert place is not None
+            address = split_host_port(self._bridges.listen)
+            context = create_tls_context(self._bridges)
+            assert address is not None
             try:
-                port = self._port = _Port(place)
+                port = self._tls_listener = _TlsListener(address)
             except OSError as error:
-                words = f"Cannot listen on {self._bridges.listen}: {error.strerror or error}."
-                raise CannotListen(f"{words} Check 'listen' in the cluster's 'bridges' table.") from None
-            self._servers.append(await serve(self._serve, sock=port, ssl=context, open_timeout=HANDSHAKE, **usual))
+                message = f"Cannot listen on {self._bridges.listen}: {error.strerror or error}."
+                raise ListenError(f"{message} Check 'listen' in the cluster's 'bridges' table.") from None
+            self._servers.append(
+                await serve(self._serve, sock=port, ssl=context, open_timeout=HANDSHAKE_TIMEOUT_SECONDS, **options)
+            )
             logger.info("Listening for remote web processes on %s", self._bridges.listen)
         if self._bridges is not None and self._bridges.redis_url:
-            from zkbridge.runtime.channel_layer import Channel  # its library is installed only where it is used
+            from zkbridge.runtime.channel_layer import RedisPublisher  # redis-py is an optional dependency.
 
-            self.channel = Channel(self._bridges.redis_url, self.hello().run, self.values, self.clock, self.epoch)
-            self._publishing = asyncio.create_task(self.channel.run())
+            self.channel = RedisPublisher(
+                self._bridges.redis_url, self.hello().run, self.values, self.clock, self.epoch
+            )
+            self._redis_task = asyncio.create_task(self.channel.run())
 
     def wake(self) -> None:
-        """Something may have changed: check at once. Call this several times a second in any case."""
+        """Check for changed topics. Also call this several times per second, so that a pause can be detected."""
         now = self.clock()
-        if now - self._woken > HEARTBEAT_TIMEOUT_SECONDS * 1000:
-            self._since = now  # web processes have chosen another bridge, and should stay there
-        self._woken = now
-        for line in self._lines:
-            line.writer.wake()
+        if now - self._last_wake_ms > HEARTBEAT_TIMEOUT_SECONDS * 1000:
+            self._responsive_since = now  # Web processes have switched to another bridge, and should stay there.
+        self._last_wake_ms = now
+        for hub in self._hubs:
+            hub.writer.wake()
         if self.channel is not None:
             self.channel.writer.wake()
 
     async def close(self) -> None:
-        """Stop listening and close all connections. Running calls are given up, and their hubs report 'unknown'."""
+        """Stop listening and close all connections. Running calls are canceled, and their hubs report 'unknown'."""
         for server in self._servers:
             server.close(code=1001, reason="the bridge is stopping")
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(asyncio.gather(*(server.wait_closed() for server in self._servers)), 0.7)
         self._servers = []
-        if self._publishing is not None:
-            self._publishing.cancel()
+        if self._redis_task is not None:
+            self._redis_task.cancel()
         for call in self._calls:
             call.cancel()
         with contextlib.suppress(OSError):
             if self.path.stat().st_ino == self._inode:
                 self.path.unlink()
 
-    def beat(self, line: _Line) -> Heartbeat:
-        """For the hub ``line``, with the pages of all other hubs."""
-        viewers = sum(other.viewers for other in self._lines if other is not line)
-        return Heartbeat(self.clock(), since=self._since, viewers=viewers)
+    def build_heartbeat(self, hub: _HubConnection) -> Heartbeat:
+        """Return a heartbeat that counts the viewers at all other hubs."""
+        viewers = sum(other.viewers for other in self._hubs if other is not hub)
+        return Heartbeat(self.clock(), since=self._responsive_since, viewers=viewers)
 
-    def count(self, line: _Line, people: dict[str, QuotaUsage]) -> None:
-        """These people now have so many places at the hub ``line``."""
-        for name, places in people.items():
-            before = line.people.pop(name, NO_QUOTA_USAGE)
-            if any(places):
-                line.people[name] = places
-            total = _sum(self._people.pop(name, NO_QUOTA_USAGE), places, before)
+    def update_usage(self, hub: _HubConnection, usage_by_user: dict[str, QuotaUsage]) -> None:
+        """Record the current quota usage of some users at one hub."""
+        for name, usage in usage_by_user.items():
+            before = hub.usage_by_user.pop(name, NO_QUOTA_USAGE)
+            if any(usage):
+                hub.usage_by_user[name] = usage
+            total = _adjust_usage(self._usage_by_user.pop(name, NO_QUOTA_USAGE), usage, before)
             if any(total):
-                self._people[name] = total
+                self._usage_by_user[name] = total
             if any(map(ge, total, USER_QUOTA)):
-                self._crowded.add(name)
+                self._users_at_quota.add(name)
             else:
-                self._crowded.discard(name)
+                self._users_at_quota.discard(name)
 
-    def limits(self, line: _Line) -> dict[str, QuotaUsage]:
-        """How many places this hub can give to people who have all places that one person may have. It is what they
-        leave at other hubs, but at least an equal share: logins that count as one person can be different people, and
-        one of them may have taken everything elsewhere."""
-        found = {}
-        for name in self._crowded:
-            hubs = sum(name in other.people or other is line for other in self._lines)
-            left = _sum(USER_QUOTA, line.people.get(name, NO_QUOTA_USAGE), self._people[name])
-            pages, topics, searches = (max(most // hubs, free) for most, free in zip(USER_QUOTA, left, strict=True))
-            found[name] = (pages, topics, searches)
-        return found
+    def get_limits(self, hub: _HubConnection) -> dict[str, QuotaUsage]:
+        """Return one hub's limits for the users who have reached their quota.
 
-    def begin(self, call: Awaitable[None]) -> asyncio.Task[None]:
-        """Carry out a call to its end, even if its hub disconnects, because it may already have taken effect."""
+        A user gets what remains after the other hubs, but at least an equal share. Logins that count as one user can
+        belong
+        to different viewers, and one of them may have used the whole quota elsewhere.
+        """
+        hub_limits = {}
+        for name in self._users_at_quota:
+            hub_count = sum(name in other.usage_by_user or other is hub for other in self._hubs)
+            remaining = _adjust_usage(
+                USER_QUOTA, hub.usage_by_user.get(name, NO_QUOTA_USAGE), self._usage_by_user[name]
+            )
+            pages, topics, searches = (
+                max(quota // hub_count, free) for quota, free in zip(USER_QUOTA, remaining, strict=True)
+            )
+            hub_limits[name] = (pages, topics, searches)
+        return hub_limits
+
+    def start_call(self, call: Awaitable[None]) -> asyncio.Task[None]:
+        """Run a call to completion even if its hub disconnects, because it may already have taken effect."""
         task = asyncio.ensure_future(call)
         self._calls.add(task)
         task.add_done_callback(self._calls.discard)
         return task
 
     async def _serve(self, connection: ServerConnection) -> None:
-        if self._port is not None:
-            self._port.finished(connection.transport.get_extra_info("socket").fileno())
-        line = _Line(self, connection)
-        self._lines.add(line)
-        logger.info("Web process connected (%d in total)", len(self._lines))
+        if self._tls_listener is not None:
+            self._tls_listener.end_handshake(connection.transport.get_extra_info("socket").fileno())
+        hub = _HubConnection(self, connection)
+        self._hubs.add(hub)
+        logger.info("Web process connected (%d in total)", len(self._hubs))
         try:
-            await line.run()
+            await hub.run()
         finally:
-            self._lines.discard(line)
-            logger.info("Web process disconnected (%d remaining)", len(self._lines))
+            self._hubs.discard(hub)
+            logger.info("Web process disconnected (%d remaining)", len(self._hubs))
 
 
-class _Line:
-    """One hub's connection."""
+class _HubConnection:
+    """The connection to one hub."""
 
     def __init__(self, server: StreamServer, connection: ServerConnection) -> None:
         self.viewers = 0
-        self.people: dict[str, QuotaUsage] = {}
-        """What people have open at this hub."""
+        self.usage_by_user: dict[str, QuotaUsage] = {}
         self._limits: dict[str, QuotaUsage] = {}
         self._server = server
         self._connection = connection
-        self.writer = Writer(server.values, server.clock, server.epoch, self._beat, self._send)
-        self._say = self.writer.say
-        self._calls = 0
+        self.writer = FrameWriter(server.values, server.clock, server.epoch, self._build_heartbeat, self._send)
+        self._enqueue = self.writer.enqueue
+        self._running_call_count = 0
 
     async def run(self) -> None:
-        self._say(self._server.hello())
+        self._enqueue(self._server.hello())
         writer = asyncio.create_task(self._write())
         try:
             await self._read()
         finally:
             writer.cancel()
-            self._server.count(self, dict.fromkeys(self.people, NO_QUOTA_USAGE))
+            self._server.update_usage(self, dict.fromkeys(self.usage_by_user, NO_QUOTA_USAGE))
             self.writer.subscriptions.close()
             if self._server.channel is not None:
-                self._server.channel.leave(self.writer)
+                self._server.channel.unsubscribe_all(self.writer)
             with contextlib.suppress(asyncio.CancelledError, ConnectionClosed):
                 await writer
 
@@ -264,29 +272,29 @@ class _Line:
     async def _send(self, frame: Message, text: bytes) -> None:
         await self._connection.send(text, text=True)
 
-    def _beat(self) -> Heartbeat:
-        limits = self._server.limits(self)
+    def _build_heartbeat(self) -> Heartbeat:
+        limits = self._server.get_limits(self)
         if limits != self._limits:
             self._limits = limits
-            self._say(Limits(limits))
-        return self._server.beat(self)
+            self._enqueue(Limits(limits))
+        return self._server.build_heartbeat(self)
 
     async def _read(self) -> None:
         try:
             async for message in self._connection:
-                self._take(message)
-                if len(self.writer.outgoing) > MAX_OUTGOING:
+                self._handle_message(message)
+                if len(self.writer.outgoing) > MAX_QUEUED_FRAMES:
                     logger.warning("Disconnecting a web process that is not reading its responses")
                     await self._connection.close(1008, "responses are not being read")
                     return
         except ConnectionClosed:
             return
 
-    def _take(self, message: str | bytes) -> None:
+    def _handle_message(self, message: str | bytes) -> None:
         try:
             frame = _decoder.decode(message)
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-            self._say(
+            self._enqueue(
                 ErrorFrame(Problem("bad-frame", f"The frame is not valid: {error}.", "See docs/reference/protocol.md."))
             )
             return
@@ -294,24 +302,26 @@ class _Line:
             try:
                 self._subscribe(frame)
             except InvalidTopicError as bad:
-                self._say(ErrorFrame(bad.problem, frame.topic))
+                self._enqueue(ErrorFrame(bad.problem, frame.topic))
         elif isinstance(frame, Unsubscribe):
             self.writer.subscriptions.unsubscribe(frame.topic)
             if self._server.channel is not None:
                 self._server.channel.unsubscribe(frame.topic, self.writer)
         elif isinstance(frame, Presence):
             self.viewers = frame.viewers
-            self._server.count(self, frame.users)
-        elif self._calls >= MAX_CALLS:
-            words = f"{self._calls} actions are already running, which is the limit."
-            self._say(Result(frame.id, problem=Problem("too-many", words, "Try again when one has finished.")))
+            self._server.update_usage(self, frame.users)
+        elif self._running_call_count >= MAX_CONCURRENT_CALLS:
+            words = f"{self._running_call_count} actions are already running, which is the limit."
+            self._enqueue(Result(frame.id, problem=Problem("too-many", words, "Try again when one has finished.")))
         else:
-            self._calls += 1
-            self._server.begin(self._call(frame))
+            self._running_call_count += 1
+            self._server.start_call(self._call(frame))
 
     def _subscribe(self, frame: HubSubscribe) -> None:
-        """A topic comes on this connection or through Redis. It begins one way before it ends the other way, because
-        its value is dropped when nobody has it."""
+        """Deliver a topic either on this connection or through Redis.
+
+        The new subscription starts before the old one ends, because a value is dropped with its last subscriber.
+        """
         channel = self._server.channel
         if channel is not None and frame.published:
             channel.subscribe(frame.topic, frame.priority, self.writer)
@@ -324,50 +334,53 @@ class _Line:
 
     async def _call(self, call: Call) -> None:
         try:
-            self._say(await self._server.answer(call))
+            self._enqueue(await self._server.answer(call))
         finally:
-            self._calls -= 1
+            self._running_call_count -= 1
 
 
-def _sum(before: QuotaUsage, more: QuotaUsage, less: QuotaUsage) -> QuotaUsage:
-    pages, topics, searches = (one + two - three for one, two, three in zip(before, more, less, strict=True))
+def _adjust_usage(before: QuotaUsage, added: QuotaUsage, removed: QuotaUsage) -> QuotaUsage:
+    pages, topics, searches = (base + plus - minus for base, plus, minus in zip(before, added, removed, strict=True))
     return pages, topics, searches
 
 
-class _Port(socket.socket):
-    """A listening socket that accepts anybody, and has at most `UNFINISHED` connections that have not shown a
-    certificate yet.
+class _TlsListener(socket.socket):
+    """A listening socket that limits the number of connections that have not presented a certificate.
 
-    If there are more, it ends the oldest one of the address with the most. So a web process can always connect, because
-    it shows its certificate at once.
+    Beyond the limit, it closes the oldest connection of the host that has the most. A web process can therefore always
+    connect, because it presents its certificate at once.
     """
 
-    def __init__(self, place: tuple[str, int]) -> None:
-        family = socket.getaddrinfo(*place, type=socket.SOCK_STREAM)[0][0]
-        super().__init__(fileno=socket.create_server(place, family=family).detach())
-        self._unfinished: dict[socket.socket, str] = {}
+    def __init__(self, address: tuple[str, int]) -> None:
+        family = socket.getaddrinfo(*address, type=socket.SOCK_STREAM)[0][0]
+        super().__init__(fileno=socket.create_server(address, family=family).detach())
+        self._pending_handshakes: dict[socket.socket, str] = {}
 
     def accept(self) -> tuple[socket.socket, Any]:
-        """asyncio calls this for each connection."""
+        """Accept a connection on behalf of asyncio."""
         connection, address = super().accept()
-        _client.set(address[0])
-        self.finished(-1)
-        self._unfinished[connection] = address[0]
-        if len(self._unfinished) > UNFINISHED:
-            ((crowded, _),) = Counter(self._unfinished.values()).most_common(1)
-            oldest = next(one for one, of in self._unfinished.items() if of == crowded)
-            del self._unfinished[oldest]
+        _peer_address.set(address[0])
+        self.end_handshake(-1)
+        self._pending_handshakes[connection] = address[0]
+        if len(self._pending_handshakes) > MAX_PENDING_HANDSHAKES:
+            ((busiest_host, _),) = Counter(self._pending_handshakes.values()).most_common(1)
+            oldest = next(pending for pending, host in self._pending_handshakes.items() if host == busiest_host)
+            del self._pending_handshakes[oldest]
             with contextlib.suppress(OSError):
                 oldest.shutdown(socket.SHUT_RDWR)
         return connection, address
 
-    def finished(self, number: int) -> None:
-        """The connection with this file number has shown its certificate. Those that were closed have the number -1."""
-        self._unfinished = {one: of for one, of in self._unfinished.items() if one.fileno() not in (number, -1)}
+    def end_handshake(self, descriptor: int) -> None:
+        """Stop tracking the connection with this descriptor, and all closed ones, whose descriptor is -1."""
+        self._pending_handshakes = {
+            pending: host
+            for pending, host in self._pending_handshakes.items()
+            if pending.fileno() not in (descriptor, -1)
+        }
 
 
-class _Handshake(ssl.SSLObject):
-    """Logs why a connection fails. asyncio and websockets only close it."""
+class _LoggingSSLObject(ssl.SSLObject):
+    """Log why a handshake fails, because asyncio and websockets only close the connection."""
 
     def do_handshake(self) -> None:
         try:
@@ -375,81 +388,82 @@ class _Handshake(ssl.SSLObject):
         except (ssl.SSLWantReadError, ssl.SSLWantWriteError, ssl.SSLEOFError):
             raise
         except ssl.SSLError as error:
-            why = getattr(error, "verify_message", "") or (error.reason or str(error)).replace("_", " ").lower()
-            _tell_refused(_client.get(), why, int(time.monotonic() / REMIND))
+            reason = getattr(error, "verify_message", "") or (error.reason or str(error)).replace("_", " ").lower()
+            _log_rejection(_peer_address.get(), reason, int(time.monotonic() / REJECTION_LOG_INTERVAL_SECONDS))
             raise
 
 
 @functools.lru_cache(100)
-def _tell_refused(client: str, why: str, period: int) -> None:
-    """Log this once for each host, reason and period."""
-    logger.warning("Rejected the web process at %s: %s", client, why)
+def _log_rejection(client: str, reason: str, period: int) -> None:
+    """Log a rejection. The cache limits this to once per host, reason and period."""
+    logger.warning("Rejected the web process at %s: %s", client, reason)
 
 
-def certified(bridges: Bridges) -> ssl.SSLContext:
-    """Lets in whoever has a certificate of the authority ``ca``, and nobody else. Raise `CannotListen`.
+def create_tls_context(bridges: Bridges) -> ssl.SSLContext:
+    """Return a context that accepts only clients with a certificate from ``bridges.ca``. Raise `ListenError` on
+    failure.
 
-    The files are read for each connection, because certificates are renewed while a bridge runs.
+    The files are reread for each connection, because certificates are renewed while a bridge runs.
     """
-    context = _read(bridges)
+    context = _load_tls_context(bridges)
 
     def renew(connection: ssl.SSLObject, name: str | None, old: ssl.SSLContext) -> None:
         try:
-            connection.context = _read(bridges)
-        except CannotListen as error:
+            connection.context = _load_tls_context(bridges)
+        except ListenError as error:
             logger.warning("Keeping the previously loaded certificates. %s", error)
 
     context.sni_callback = renew
-    context.sslobject_class = _Handshake
+    context.sslobject_class = _LoggingSSLObject
     return context
 
 
-def _read(bridges: Bridges) -> ssl.SSLContext:
+def _load_tls_context(bridges: Bridges) -> ssl.SSLContext:
     try:
         for file in (bridges.ca, bridges.certificate, bridges.key):
-            Path(file).read_bytes()  # its error names the file
+            Path(file).read_bytes()  # Unlike the errors of the ssl module, this one names the file.
         context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=bridges.ca)
         context.load_cert_chain(bridges.certificate, bridges.key, "")
     except OSError as error:
         file = error.filename or f"{bridges.ca}, {bridges.certificate} or {bridges.key}"
-        raise CannotListen(f"Cannot load {file} from the 'bridges' table: {error.strerror or error}.") from None
+        raise ListenError(f"Cannot load {file} from the 'bridges' table: {error.strerror or error}.") from None
     context.verify_mode = ssl.CERT_REQUIRED
     return context
 
 
 def bind(path: Path) -> socket.socket:
-    """A listening socket at ``path`` with mode 0600, in a directory with mode 0700, which is created if necessary.
+    """Listen on a Unix socket with mode 0600, in a directory with mode 0700. A stale socket is replaced.
 
-    An old socket that nobody uses is removed. Raise `CannotListen` if the socket is in use, if something else is there,
-    or if others can open the directory.
+    Raises:
+        ListenError: The socket is in use, the path is not a socket, or other users can access the directory.
     """
     if len(os.fsencode(path)) > 100:
-        raise CannotListen(f"The Unix socket path is longer than 100 bytes: {path}. Use a shorter path.")
+        raise ListenError(f"The Unix socket path is longer than 100 bytes: {path}. Use a shorter path.")
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     directory = path.parent.stat()
     if directory.st_uid != os.getuid() or stat.S_IMODE(directory.st_mode) & 0o077:
-        raise CannotListen(
+        raise ListenError(
             f"The directory {path.parent} is accessible to other users. Use one that you own, with mode 0700."
         )
     if path.is_socket():
-        if _answers(path):
-            raise CannotListen(f"Another bridge is already listening on {path}. Stop it, or choose another socket.")
+        if _is_in_use(path):
+            raise ListenError(f"Another bridge is already listening on {path}. Stop it, or choose another socket.")
         path.unlink()
     elif path.exists():
-        raise CannotListen(f"{path} exists and is not a socket. Remove it, or choose another path.")
-    listening = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+        raise ListenError(f"{path} exists and is not a socket. Remove it, or choose another path.")
+    listener = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
     try:
-        listening.bind(str(path))
+        listener.bind(str(path))
         path.chmod(0o600)
-        listening.listen(128)
-        listening.setblocking(False)
+        listener.listen(128)
+        listener.setblocking(False)
     except OSError as error:
-        listening.close()
-        raise CannotListen(f"Cannot listen on {path}: {error.strerror}.") from error
-    return listening
+        listener.close()
+        raise ListenError(f"Cannot listen on {path}: {error.strerror}.") from error
+    return listener
 
 
-def _answers(path: Path) -> bool:
+def _is_in_use(path: Path) -> bool:
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as probe:
         probe.settimeout(1)
         try:
@@ -457,5 +471,5 @@ def _answers(path: Path) -> bool:
         except ConnectionRefusedError:
             return False
         except OSError:
-            return True  # its queue is full, or it is slow: somebody is there
+            return True  # The listener is slow, or its backlog is full.
         return True

@@ -1,13 +1,14 @@
-"""Decides what each hub gets next: a snapshot or a delta of each topic. Pure.
+"""Decide which snapshots and deltas each hub receives next. This module performs no I/O.
 
-The writer of a hub asks `HubSubscriptions` for frames when it can send. So a slow hub gets fewer and newer frames, and
-delays nobody. Each value is computed once for all hubs (`Values`).
+A hub's writer requests frames only when it can send them, which provides backpressure: a slow hub gets fewer and newer
+frames, and delays no other hub. `TopicCache` computes each value once for all hubs.
 """
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from dataclasses import dataclass
 from math import inf
 from operator import itemgetter
 from typing import Any
@@ -20,224 +21,244 @@ from zkbridge.protocol.patch import Json, create_patch
 from zkbridge.protocol.topics import InvalidTopicError, Topic, parse_topic
 from zkbridge.runtime.topics import TopicSource
 
-INTERVAL = 50.0
-"""ms between two frames of one topic to one hub, so there are 20 a second. The first frame after a pause is sent at
-once. Later frames of all topics are sent together, so that a page draws only once."""
+# The minimum time between two frames of a topic. The first frame after a pause is sent at once. Later frames of all
+# topics are aligned, so that a browser renders only once.
+FRAME_INTERVAL_MS = 50.0
 
-BUDGET = 0.01
-"""Seconds after which `HubSubscriptions.step` leaves the rest for the next call."""
+# After this much CPU time, `HubSubscriptions.step` leaves the remaining topics for its next call.
+STEP_BUDGET_SECONDS = 0.01
 
-LEAST = 0.0001
-"""Topics that need less work than this, in seconds, are treated as equal."""
+# Topics that are cheaper than this are scheduled as equally expensive.
+MIN_COST_SECONDS = 0.0001
 
 logger = logging.getLogger(__name__)
 
 Frame = Snapshot | Delta | ErrorFrame
 
 
-class Computed(msgspec.Struct, frozen=True):
-    """A value as JSON objects, or the problem if it could not be computed."""
+class ComputedValue(msgspec.Struct, frozen=True):
+    """A topic's value as JSON objects, or the problem that prevented computing it."""
 
     stamp: int
     json: Json
-    trouble: Problem | None = None
+    problem: Problem | None = None
 
 
-class Values:
-    """The latest value of each topic that any hub has, computed once for each stamp. ``released`` is called when the
-    last hub has ended a topic. Nothing is sent before the topic is ``ready``."""
+class TopicCache:
+    """Cache the value of each subscribed topic until its stamp rises.
+
+    Args:
+        on_release: Called when a topic loses its last subscriber.
+        ready: Returns whether a topic may be sent yet.
+    """
 
     def __init__(
         self,
         source: TopicSource,
-        released: Callable[[Topic], None] = lambda topic: None,
+        on_release: Callable[[Topic], None] = lambda topic: None,
         ready: Callable[[Topic], bool] = lambda topic: True,
     ) -> None:
         self._source = source
-        self._released = released
+        self._on_release = on_release
         self.ready = ready
-        self.computed: Callable[[Topic, Computed, Ms], None] = lambda topic, found, now: None
-        """Is told of each new value. It must not raise."""
-        self._latest: dict[str, Computed] = {}
-        self._hubs: dict[str, int] = {}
-        self._seqs = 0
+        # Called with each new value. It must not raise.
+        self.on_computed: Callable[[Topic, ComputedValue, Ms], None] = lambda topic, entry, now: None
+        self._latest: dict[str, ComputedValue] = {}
+        self._subscriber_counts: dict[str, int] = {}
+        self._last_seq = 0
 
-    def seq(self) -> int:
-        """The seq for a new snapshot. It is higher than that of any topic of this source so far."""
-        self._seqs += 1
-        return self._seqs
+    def next_seq(self) -> int:
+        """Return the sequence number for a new snapshot, which is higher than any that has been sent."""
+        self._last_seq += 1
+        return self._last_seq
 
-    def used(self, seq: int) -> None:
-        self._seqs = max(self._seqs, seq)
+    def note_seq(self, seq: int) -> None:
+        self._last_seq = max(self._last_seq, seq)
 
     def stamp(self, topic: Topic) -> int:
         return self._source.stamp(topic)
 
-    def latest(self, topic: Topic, now: Ms) -> Computed:
-        """The current value. If it cannot be computed, this is logged and reported, and tried again when the stamp
-        rises."""
+    def latest(self, topic: Topic, now: Ms) -> ComputedValue:
+        """Return the current value. A failure is returned as a problem, and is retried when the stamp rises."""
         stamp = self._source.stamp(topic)
-        found = self._latest.get(topic.key)
-        if found is None or found.stamp != stamp:
+        entry = self._latest.get(topic.key)
+        if entry is None or entry.stamp != stamp:
             try:
                 json: Any = msgspec.to_builtins(self._source.value(topic, now))
-                found = Computed(stamp, json)
-            except InvalidTopicError as bad:
-                found = Computed(stamp, {}, bad.problem)
+                entry = ComputedValue(stamp, json)
+            except InvalidTopicError as error:
+                entry = ComputedValue(stamp, {}, error.problem)
             except Exception:
                 logger.exception("Cannot compute topic %s", topic.key[:200])
-                words = f"Zooscope could not compute the topic {topic.key[:200]!r}."
-                found = Computed(stamp, {}, Problem("failed", words, "See the bridge's log for details."))
-            self._latest[topic.key] = found
-            self.computed(topic, found, now)
-        return found
+                message = f"Zooscope could not compute the topic {topic.key[:200]!r}."
+                entry = ComputedValue(stamp, {}, Problem("failed", message, "See the bridge's log for details."))
+            self._latest[topic.key] = entry
+            self.on_computed(topic, entry, now)
+        return entry
 
-    def forget(self, topic: Topic) -> None:
-        """Drop the value of a topic that no hub has."""
-        if topic.key not in self._hubs:
+    def discard_unused(self, topic: Topic) -> None:
+        """Drop a topic's value unless a hub subscribes to it."""
+        if topic.key not in self._subscriber_counts:
             self._latest.pop(topic.key, None)
 
-    def hold(self, topic: Topic) -> None:
-        self._hubs[topic.key] = self._hubs.get(topic.key, 0) + 1
+    def acquire(self, topic: Topic) -> None:
+        self._subscriber_counts[topic.key] = self._subscriber_counts.get(topic.key, 0) + 1
 
     def release(self, topic: Topic) -> None:
-        """A hub has ended this topic. If it was the last one, the value is dropped."""
-        self._hubs[topic.key] -= 1
-        if not self._hubs[topic.key]:
-            del self._hubs[topic.key]
+        """Remove one subscriber. The value is dropped with the last one."""
+        self._subscriber_counts[topic.key] -= 1
+        if not self._subscriber_counts[topic.key]:
+            del self._subscriber_counts[topic.key]
             self._latest.pop(topic.key, None)
-            self._released(topic)
+            self._on_release(topic)
 
 
+@dataclass(slots=True)
 class _Subscription:
-    """What one hub has of one topic. ``sent`` None: a snapshot is due."""
+    """One hub's subscription to one topic."""
 
-    __slots__ = ("due", "epoch", "joined", "sent", "seq", "since", "stamp", "took", "topic", "turn")
-
-    def __init__(self, topic: Topic, turn: int) -> None:
-        self.topic, self.turn = topic, turn
-        self.since: Ms | None = None
-        """When it was first seen to wait for a frame, None while it does not."""
-        self.took = 0.0
-        """Seconds of work that its last frame was."""
-        self.sent: Json | None = None
-        self.joined = False
-        """Whether somebody has come who lacks the value that others have."""
-        self.stamp = -1
-        self.epoch = -1
-        self.seq = 0
-        self.due: Ms = 0
+    topic: Topic
+    priority: int
+    waiting_since: Ms | None = None
+    cost_seconds: float = 0.0  # The CPU time of the last frame.
+    sent: Json | None = None  # None if a snapshot is due.
+    has_new_subscriber: bool = False
+    stamp: int = -1
+    epoch: int = -1
+    seq: int = 0
+    due_at: Ms = 0
 
 
 class HubSubscriptions:
-    """The subscriptions of one hub. Call `close` when the hub disconnects. ``clock`` counts seconds of work."""
+    """The subscriptions of one hub. Call `close` when it disconnects. ``clock`` returns CPU seconds."""
 
-    def __init__(self, values: Values, clock: Callable[[], float] = lambda: 0.0) -> None:
-        self._values, self._clock = values, clock
+    def __init__(self, values: TopicCache, clock: Callable[[], float] = lambda: 0.0) -> None:
+        self._values = values
+        self._cpu_clock = clock
         self._subscriptions: dict[str, _Subscription] = {}
 
     def __bool__(self) -> bool:
-        """Whether there are any."""
         return bool(self._subscriptions)
 
-    def subscribe(self, key: str, turn: int = 0) -> None:
-        """Start a topic, or start it again with a new snapshot. With another ``turn``, change only that. Raise
-        `InvalidTopicError` if there is no such topic. The hub itself limits how many topics it has."""
-        known = self._subscriptions.get(key)
-        if known is not None and known.turn != turn:
-            known.turn = turn
+    def subscribe(self, key: str, priority: int = 0) -> None:
+        """Subscribe to a topic. A repeated call changes the priority, or requests a snapshot if that is unchanged.
+
+        The hub limits the number of its topics itself. Raise `InvalidTopicError` if the key is invalid.
+        """
+        subscription = self._subscriptions.get(key)
+        if subscription is not None and subscription.priority != priority:
+            subscription.priority = priority
             return
-        if known is not None:
-            known.sent, known.stamp, known.due = None, -1, 0
+        if subscription is not None:
+            subscription.sent = None
+            subscription.stamp = -1
+            subscription.due_at = 0
             return
         topic = parse_topic(key)
-        self._values.hold(topic)
-        self._subscriptions[topic.key] = _Subscription(topic, turn)
+        self._values.acquire(topic)
+        self._subscriptions[topic.key] = _Subscription(topic, priority)
 
-    def join(self, key: str, turn: int = 0) -> None:
-        """Start a topic that several hubs share. For a later one, its value is sent again with the same seq, by which
-        the others know that they have it. The lowest ``turn`` counts. Raise `InvalidTopicError`."""
-        known = self._subscriptions.get(key)
-        if known is None:
-            self.subscribe(key, turn)
+    def join(self, key: str, priority: int = 0) -> None:
+        """Add a hub to a subscription that several hubs share. The lowest ``priority`` applies.
+
+        For a later hub, the value is sent again with the same sequence number, so the others can ignore it. Raise
+        `InvalidTopicError` if the key is invalid.
+        """
+        subscription = self._subscriptions.get(key)
+        if subscription is None:
+            self.subscribe(key, priority)
         else:
-            known.joined, known.stamp, known.turn = True, -1, min(known.turn, turn)
+            subscription.has_new_subscriber = True
+            subscription.stamp = -1
+            subscription.priority = min(subscription.priority, priority)
 
-    def unsent(self, key: str) -> None:
-        """The last frame of a topic was not sent. When the topic changes, a snapshot is due."""
+    def mark_unsent(self, key: str) -> None:
+        """Record that a topic's last frame was not sent, so that its next frame is a snapshot."""
         if key in self._subscriptions:
             self._subscriptions[key].sent = None
 
     def unsubscribe(self, key: str) -> None:
-        gone = self._subscriptions.pop(key, None)
-        if gone is not None:
-            self._values.release(gone.topic)
+        subscription = self._subscriptions.pop(key, None)
+        if subscription is not None:
+            self._values.release(subscription.topic)
 
     def close(self) -> None:
         for key in list(self._subscriptions):
             self.unsubscribe(key)
 
     def step(self, now: Ms, epoch: int) -> tuple[list[Frame], Ms | None]:
-        """The frames to send now, and when to call this again for topics that have changed but must wait (None: after
-        the next change). It works for about `BUDGET` seconds.
+        """Compute the frames that are due, for about `STEP_BUDGET_SECONDS`.
 
-        A topic waits longer if its owner has many topics open, or if it is much work. So the topics of one person do
-        not delay those of others, and each topic is sent in the end.
+        A topic waits longer if it is expensive or its user has many topics open. One user's topics therefore do not
+        delay
+        those of others, and no topic starves.
+
+        Returns:
+            The frames, and when the next postponed topic is due, or None if there is none.
         """
         frames: list[Frame] = []
-        again: Ms | None = None
+        next_due_at: Ms | None = None
         waiting: list[tuple[float, _Subscription]] = []
         for subscription in self._subscriptions.values():
             if subscription.epoch == epoch and subscription.stamp == self._values.stamp(subscription.topic):
                 continue
             if not self._values.ready(subscription.topic):
                 continue
-            if now < subscription.due < now + 2 * INTERVAL:  # beyond it the clock was set back
-                again = subscription.due if again is None else min(again, subscription.due)
+            # A due time that is further ahead means that the clock was set back.
+            if now < subscription.due_at < now + 2 * FRAME_INTERVAL_MS:
+                next_due_at = subscription.due_at if next_due_at is None else min(next_due_at, subscription.due_at)
                 continue
-            if subscription.since is None or subscription.since > now:
-                subscription.since = now
-            share = subscription.turn * max(subscription.took, LEAST)
-            waiting.append(((now - subscription.since + INTERVAL) / share if share else inf, subscription))
+            if subscription.waiting_since is None or subscription.waiting_since > now:
+                subscription.waiting_since = now
+            share = subscription.priority * max(subscription.cost_seconds, MIN_COST_SECONDS)
+            waiting.append(
+                ((now - subscription.waiting_since + FRAME_INTERVAL_MS) / share if share else inf, subscription)
+            )
         waiting.sort(key=itemgetter(0), reverse=True)
-        began = at = self._clock()
+        started_at = self._cpu_clock()
+        cpu_time = started_at
         for _, subscription in waiting:
-            if at > began + BUDGET:
+            if cpu_time > started_at + STEP_BUDGET_SECONDS:
                 return frames, now
-            subscription.since = None
-            frame = self._frame(subscription, now, epoch)
-            before, at = at, self._clock()
-            subscription.took = at - before
-            if subscription.joined and subscription.sent is not None and not isinstance(frame, Snapshot | ErrorFrame):
+            subscription.waiting_since = None
+            frame = self._build_frame(subscription, now, epoch)
+            previous_cpu_time = cpu_time
+            cpu_time = self._cpu_clock()
+            subscription.cost_seconds = cpu_time - previous_cpu_time
+            if (
+                subscription.has_new_subscriber
+                and subscription.sent is not None
+                and not isinstance(frame, Snapshot | ErrorFrame)
+            ):
                 frames += [frame] if frame is not None else []
                 frame = Snapshot(subscription.topic.key, epoch, subscription.seq, subscription.sent)
-            subscription.joined = False
+            subscription.has_new_subscriber = False
             if frame is not None:
-                subscription.due = _in_step(now + INTERVAL)
+                subscription.due_at = _align_to_interval(now + FRAME_INTERVAL_MS)
                 frames.append(frame)
-        return frames, again
+        return frames, next_due_at
 
-    def _frame(self, subscription: _Subscription, now: Ms, epoch: int) -> Frame | None:
+    def _build_frame(self, subscription: _Subscription, now: Ms, epoch: int) -> Frame | None:
         topic = subscription.topic
         computed = self._values.latest(topic, now)
         if subscription.epoch != epoch:
-            subscription.epoch, subscription.sent = epoch, None
+            subscription.epoch = epoch
+            subscription.sent = None
         subscription.stamp = computed.stamp
-        if computed.trouble is not None:
-            return ErrorFrame(computed.trouble, topic.key)
+        if computed.problem is not None:
+            return ErrorFrame(computed.problem, topic.key)
         if subscription.sent is None:
             subscription.sent = computed.json
-            subscription.seq = self._values.seq()
+            subscription.seq = self._values.next_seq()
             return Snapshot(topic.key, epoch, subscription.seq, computed.json)
         patch = create_patch(subscription.sent, computed.json)
         subscription.sent = computed.json
         if not patch:
             return None
         subscription.seq += 1
-        self._values.used(subscription.seq)
+        self._values.note_seq(subscription.seq)
         return Delta(topic.key, epoch, subscription.seq, patch)
 
 
-def _in_step(due: Ms) -> Ms:
-    """The moment nearest to ``due`` at which all topics are due."""
-    return round(due / INTERVAL) * INTERVAL
+def _align_to_interval(due_at: Ms) -> Ms:
+    return round(due_at / FRAME_INTERVAL_MS) * FRAME_INTERVAL_MS

@@ -1,4 +1,4 @@
-"""Computes and sends what one receiver gets: answers, a beat each second, and the frames of its topics."""
+"""Send responses, heartbeats and topic frames to one receiver."""
 
 from __future__ import annotations
 
@@ -13,77 +13,84 @@ import msgspec
 
 from zkbridge.protocol.base import Message, Ms, Problem
 from zkbridge.protocol.frames import MAX_BRIDGE_FRAME_BYTES, Delta, ErrorFrame, Result, Snapshot
-from zkbridge.runtime.subscriptions import HubSubscriptions, Values
+from zkbridge.runtime.subscriptions import HubSubscriptions, TopicCache
 
-BEAT = 1.0
+HEARTBEAT_INTERVAL_SECONDS = 1.0
 
 logger = logging.getLogger(__name__)
 
 _encoder = msgspec.json.Encoder()
 
 
-class Writer:
-    """Call `run`, and `wake` after every change. ``sink`` sends a frame, which it gets as a value and encoded.
-    Frames are computed only when it has sent those before. So a receiver that stops reading costs one batch of frames,
-    and delays nobody."""
+class FrameWriter:
+    """Compute frames only after the previous ones are sent. Call `run`, and `wake` after every change.
+
+    A receiver that stops reading therefore costs one batch of frames, and delays no other receiver.
+
+    Args:
+        sink: Sends a frame, which it receives both as a struct and encoded.
+    """
 
     def __init__(
         self,
-        values: Values,
+        values: TopicCache,
         clock: Callable[[], Ms],
         epoch: Callable[[], int],
-        beat: Callable[[], Message],
+        build_heartbeat: Callable[[], Message],
         sink: Callable[[Message, bytes], Awaitable[None]],
     ) -> None:
         self._changed = asyncio.Event()
         self.subscriptions = HubSubscriptions(values, time.thread_time)
         self.outgoing: deque[Message] = deque()
-        self._clock, self._epoch, self._beat, self._sink = clock, epoch, beat, sink
+        self._clock = clock
+        self._epoch = epoch
+        self._build_heartbeat = build_heartbeat
+        self._sink = sink
 
     def wake(self) -> None:
-        """A topic may have changed: check at once."""
+        """Check for changed topics."""
         if self.subscriptions:
             self._changed.set()
 
-    def say(self, frame: Message) -> None:
-        """Send this before anything else."""
+    def enqueue(self, frame: Message) -> None:
+        """Send a frame ahead of any topic frames."""
         self.outgoing.append(frame)
         self._changed.set()
 
     async def run(self) -> None:
-        """Ends only with an exception of the sink."""
+        """Send frames until the sink raises an exception."""
         loop = asyncio.get_running_loop()
-        beat = loop.time()
+        heartbeat_due_at = loop.time()
         while True:
             self._changed.clear()
             while self.outgoing:
                 await self._send(self.outgoing.popleft())
-            if loop.time() >= beat:
-                await self._send(self._beat())
-                beat = loop.time() + BEAT
-            began = time.thread_time()
-            frames, again = self.subscriptions.step(self._clock(), self._epoch())
-            took = time.thread_time() - began
+            if loop.time() >= heartbeat_due_at:
+                await self._send(self._build_heartbeat())
+                heartbeat_due_at = loop.time() + HEARTBEAT_INTERVAL_SECONDS
+            started_at = time.thread_time()
+            frames, next_due_at = self.subscriptions.step(self._clock(), self._epoch())
+            cost_seconds = time.thread_time() - started_at
             for frame in frames:
                 await self._send(frame)
-            await asyncio.sleep(took)  # half of the time is for all else that the bridge does
-            wait = beat - loop.time()
-            if again is not None:
-                wait = min(wait, (again - self._clock()) / 1000)
-            if wait > 0 and not self.outgoing:
+            await asyncio.sleep(cost_seconds)  # Leave half of the time for the bridge's other work.
+            wait_seconds = heartbeat_due_at - loop.time()
+            if next_due_at is not None:
+                wait_seconds = min(wait_seconds, (next_due_at - self._clock()) / 1000)
+            if wait_seconds > 0 and not self.outgoing:
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(wait):
+                    async with asyncio.timeout(wait_seconds):
                         await self._changed.wait()
 
     async def _send(self, frame: Message) -> None:
         text = _encoder.encode(frame)
-        if len(text) > MAX_BRIDGE_FRAME_BYTES:  # the hub would close the connection
+        if len(text) > MAX_BRIDGE_FRAME_BYTES:  # The hub would close the connection.
             size = f"has {len(text):,} bytes, but the limit is {MAX_BRIDGE_FRAME_BYTES:,}."
             if isinstance(frame, Result):
                 frame = Result(frame.id, problem=Problem("too-large", f"The response {size}", "Request less data."))
             elif isinstance(frame, Snapshot | Delta):
-                self.subscriptions.unsent(frame.topic)
-                # With this code the hub keeps the topic, which may be shorter later.
+                self.subscriptions.mark_unsent(frame.topic)
+                # With this code, the hub stays subscribed, because the value may become smaller.
                 frame = ErrorFrame(Problem("failed", f"The topic {frame.topic[:200]!r} {size}"), frame.topic)
             text = _encoder.encode(frame)
         await self._sink(frame, text)

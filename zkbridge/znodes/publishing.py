@@ -12,7 +12,7 @@ from zkbridge.protocol.topics import Topic
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.data_fetcher import DataFetcher
 from zkbridge.runtime.services import Services
-from zkbridge.runtime.subscriptions import Values
+from zkbridge.runtime.subscriptions import TopicCache
 from zkbridge.znodes.acl_recheck import AclRecheck
 from zkbridge.znodes.search import SearchStep, SearchTopics
 from zkbridge.znodes.znode_topic import PreviewLoader, RedactionMarker
@@ -66,7 +66,7 @@ class PublishedTopics:
             self._previews, context.tree, services.connection.config.preview_bytes, self._has_search_work.set
         )
         self._acl_recheck = AclRecheck(self._searches, self._get_revealed_paths, self._needs_acl_check.set)
-        self.values = Values(self._acl_recheck, self._release, self._acl_recheck.ready)
+        self.values = TopicCache(self._acl_recheck, self._release, self._acl_recheck.ready)
 
         context.inputs.changes.connect(lambda changes, now_ms: self._searches.on_changes(changes))
         context.inputs.revocation.connect(lambda *_: self._has_search_work.set())

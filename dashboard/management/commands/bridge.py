@@ -19,7 +19,7 @@ from zkbridge.model import connect_string
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.clusters import Cluster, ConfigError
 from zkbridge.runtime.connection import ConnectionConfig
-from zkbridge.runtime.server import CannotListen
+from zkbridge.runtime.server import ListenError
 from zkbridge.tracing.feature import ProxyConfig
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.secret_files import SettingError
@@ -110,7 +110,7 @@ class Command(ZooscopeCommand):
             options.OptionError,
             ConfigError,
             SettingError,
-            CannotListen,
+            ListenError,
         ) as error:
             raise CommandError(str(error)) from None
 
