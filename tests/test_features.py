@@ -1,4 +1,4 @@
-"""Stamps, status and the small topics."""
+"""Topic invalidation across all features, and the ``status`` and ``changes`` topics."""
 
 from __future__ import annotations
 
@@ -20,56 +20,56 @@ from zkbridge.protocol.base import Problem
 from zkbridge.protocol.topics import TOPIC_PARAMETERS, InvalidTopicError, parse_topic
 
 
-def stamp(world: SimulatedCluster, topic: str) -> int:
-    return world.topics.stamp(parse_topic(topic))
+def get_stamp(cluster: SimulatedCluster, topic: str) -> int:
+    return cluster.topics.stamp(parse_topic(topic))
 
 
-# Searches are not the cluster state's: zkbridge.search runs them over the same tree.
+# The "search" topic is added by zkbridge.znodes.publishing.
 TOPICS = [name for name in TOPIC_PARAMETERS if name != "search"]
 
 
-def needed(name: str) -> str:
+def get_required_query(name: str) -> str:
     return "?path=%2F" if "path" in TOPIC_PARAMETERS[name] else "?id=0x200000000001000" if name == "session" else ""
 
 
-def test_every_topic_has_a_value_that_can_be_sent() -> None:
-    world = SimulatedCluster().start_nodes(3)
+def test_every_topic_can_be_serialized() -> None:
+    cluster = SimulatedCluster().start_nodes(3)
     for name in TOPICS:
-        key = name + needed(name)
-        assert isinstance(msgspec.json.decode(msgspec.json.encode(world.value(key))), dict)
+        key = name + get_required_query(name)
+        assert isinstance(msgspec.json.decode(msgspec.json.encode(cluster.value(key))), dict)
 
 
-def test_a_tree_that_was_read_again_is_shown_as_it_is_now_whatever_the_log_left_out() -> None:
-    world = SimulatedCluster(lab=False)
-    world.put("/a/old")
-    assert list(world.value("children?path=%2Fa").rows) == ["old"]
-    left_out = world.put("/a/new", notify=False)
-    found = world.put("/b", notify=False)
-    found.is_inferred = True
-    rate = world.value("status").rates
-    world.notify_changes([ChangeEntry("gap", "/", world.now, is_overload=True), found])
-    assert left_out.path == "/a/new" and list(world.value("children?path=%2Fa").rows) == ["new", "old"]
-    assert world.value("status").rates == rate, "nobody knows in which second it changed"
+def test_reloaded_tree_shows_changes_missing_from_the_log() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/a/old")
+    assert list(cluster.value("children?path=%2Fa").rows) == ["old"]
+    unlogged = cluster.put("/a/new", notify=False)
+    inferred = cluster.put("/b", notify=False)
+    inferred.is_inferred = True
+    rate = cluster.value("status").rates
+    cluster.notify_changes([ChangeEntry("gap", "/", cluster.now, is_overload=True), inferred])
+    assert unlogged.path == "/a/new" and list(cluster.value("children?path=%2Fa").rows) == ["new", "old"]
+    assert cluster.value("status").rates == rate, "the time of an inferred change is not known"
 
 
 def test_summary_labels_counts_as_incomplete_after_a_bulk_load() -> None:
-    world = SimulatedCluster(lab=False)
-    world.advance(60_000)
+    cluster = SimulatedCluster(lab=False)
+    cluster.advance(60_000)
     for number in range(20):
-        world.put(f"/bulk/{number}")
-    world.advance(10_000)
-    assert "incomplete" not in repr(world.value("summary"))
-    world.notify_changes([ChangeEntry("gap", "/", world.now, gap_ms=10_000, is_overload=True)])
-    world.advance(1_000)
-    summary = world.value("summary")
+        cluster.put(f"/bulk/{number}")
+    cluster.advance(10_000)
+    assert "incomplete" not in repr(cluster.value("summary"))
+    cluster.notify_changes([ChangeEntry("gap", "/", cluster.now, gap_ms=10_000, is_overload=True)])
+    cluster.advance(1_000)
+    summary = cluster.value("summary")
     text = "".join(part.text for part in summary.entries[summary.order[-1]].parts)
     assert "created" in text
     assert text.endswith(". These counts are incomplete: too many znodes changed at once.")
 
 
-def test_only_what_is_touched_gets_a_new_stamp() -> None:
-    world = SimulatedCluster(lab=False)
-    world.put("/a/b/c")
+def test_write_invalidates_only_nearby_paths() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/a/b/c")
     topics = [
         "children?path=%2Fa",
         "children?path=%2Fa%2Fb",
@@ -77,101 +77,101 @@ def test_only_what_is_touched_gets_a_new_stamp() -> None:
         "children?path=%2Fother",
         "changes",
     ]
-    before = [stamp(world, topic) for topic in topics]
-    world.put("/a/b/d")
-    after = [stamp(world, topic) for topic in topics]
+    before = [get_stamp(cluster, topic) for topic in topics]
+    cluster.put("/a/b/d")
+    after = [get_stamp(cluster, topic) for topic in topics]
     assert [new > old for old, new in zip(before, after, strict=True)] == [True, True, True, False, True]
 
 
-def test_an_idle_scene_rests() -> None:
-    world = SimulatedCluster().start_nodes(3)
-    world.advance(70_000)
-    restless = ("ensemble", "servers", "diagram", "status", "charts", "sessions", "session")
-    topics = [name for name in TOPICS if name not in restless]
-    before = [stamp(world, name + needed(name)) for name in topics]
-    world.advance(5_000)
-    assert [stamp(world, name + needed(name)) for name in topics] == before
+def test_idle_cluster_does_not_invalidate_static_topics() -> None:
+    cluster = SimulatedCluster().start_nodes(3)
+    cluster.advance(70_000)
+    time_dependent = ("ensemble", "servers", "diagram", "status", "charts", "sessions", "session")
+    topics = [name for name in TOPICS if name not in time_dependent]
+    before = [get_stamp(cluster, name + get_required_query(name)) for name in topics]
+    cluster.advance(5_000)
+    assert [get_stamp(cluster, name + get_required_query(name)) for name in topics] == before
 
 
-def test_a_new_reading_touches_everything() -> None:
-    world = SimulatedCluster().start_nodes(1)
-    before = stamp(world, "children?path=%2Fx"), stamp(world, "groups")
-    world.inputs.session.send(SessionStatus("stale", world.now, 1), world.now)
-    world.inputs.session.send(SessionStatus("live", world.now, 2), world.now)
-    after = stamp(world, "children?path=%2Fx"), stamp(world, "groups")
+def test_reloading_the_tree_invalidates_all_paths_and_groups() -> None:
+    cluster = SimulatedCluster().start_nodes(1)
+    before = get_stamp(cluster, "children?path=%2Fx"), get_stamp(cluster, "groups")
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
+    after = get_stamp(cluster, "children?path=%2Fx"), get_stamp(cluster, "groups")
     assert all(new > old for old, new in zip(before, after, strict=True))
 
 
-def test_a_nodes_word_touches_the_rows_of_its_znodes() -> None:
-    world = SimulatedCluster(lab=True)
-    world.put("/election/c_0000000000", owner=0x77)
-    before = stamp(world, "children?path=%2Felection")
-    world.report("node-7", "connected", session="0x77", timeout=4000)
-    assert stamp(world, "children?path=%2Felection") > before
-    assert world.value("children?path=%2Felection").rows["c_0000000000"].owner_name == "node-7"
+def test_node_record_invalidates_the_rows_of_its_znodes() -> None:
+    cluster = SimulatedCluster(lab=True)
+    cluster.put("/election/c_0000000000", owner=0x77)
+    before = get_stamp(cluster, "children?path=%2Felection")
+    cluster.report("node-7", "connected", session="0x77", timeout=4000)
+    assert get_stamp(cluster, "children?path=%2Felection") > before
+    assert cluster.value("children?path=%2Felection").rows["c_0000000000"].owner_name == "node-7"
 
 
-def test_changes_are_the_logs() -> None:
-    world = SimulatedCluster(lab=False)
-    world.put("/a")
-    world.put("/b/c")
-    changes = world.value("changes?limit=2")
+def test_changes_topic_reflects_the_change_log() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/a")
+    cluster.put("/b/c")
+    changes = cluster.value("changes?limit=2")
     assert list(changes.changes) == ["2", "3"]
     assert changes.last == 3
-    assert list(world.value("changes?prefix=%2Fb").changes) == ["2", "3"]
+    assert list(cluster.value("changes?prefix=%2Fb").changes) == ["2", "3"]
     with pytest.raises(InvalidTopicError):
-        world.value("changes?limit=1001")
+        cluster.value("changes?limit=1001")
 
 
-def test_status_counts_changes_a_second() -> None:
-    world = SimulatedCluster(lab=False)
-    world.advance(500)
+def test_status_counts_changes_per_second() -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.advance(500)
     for number in range(7):
-        world.put(f"/n{number}")
-    world.advance(1000)
-    status = world.value("status")
+        cluster.put(f"/n{number}")
+    cluster.advance(1000)
+    status = cluster.value("status")
     assert (status.rate, status.rates[-1], len(status.rates), status.znodes) == (7.0, 7, 60, 8)
-    world.advance(61_000)
-    assert world.value("status").rates == []
+    cluster.advance(61_000)
+    assert cluster.value("status").rates == []
 
 
-def test_status_is_what_the_session_says_while_the_quorum_holds() -> None:
-    world = SimulatedCluster().start_nodes(1)
+def test_status_follows_the_session_while_there_is_a_quorum() -> None:
+    cluster = SimulatedCluster().start_nodes(1)
     problem = Problem("lost", "The connection broke.")
-    world.inputs.session.send(SessionStatus("stale", world.now, 1, zxid=0x51, problem=problem), world.now)
-    status = world.value("status")
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1, zxid=0x51, problem=problem), cluster.now)
+    status = cluster.value("status")
     assert (status.state, status.zxid, status.problem, status.lab) == ("stale", "0x51", problem, True)
 
 
-def test_status_says_that_changes_are_not_recorded_unless_there_is_something_worse() -> None:
-    world, full = (
+def test_status_shows_storage_problem_unless_the_session_has_one() -> None:
+    cluster, full = (
         SimulatedCluster(lab=False),
         Problem("not-recorded", "Changes are not being recorded: no space left on device."),
     )
-    before = stamp(world, "status")
-    world.features.ensemble.set_storage_problem("changes", full)
-    assert world.value("status").problem == full and stamp(world, "status") > before
+    before = get_stamp(cluster, "status")
+    cluster.features.ensemble.set_storage_problem("changes", full)
+    assert cluster.value("status").problem == full and get_stamp(cluster, "status") > before
     worse = Problem("restored", "The ensemble has lost changes.")
-    world.inputs.session.send(SessionStatus("live", world.now, 1, problem=worse), world.now)
-    assert world.value("status").problem == worse
-    world.inputs.session.send(SessionStatus("live", world.now, 1), world.now)
-    world.features.ensemble.set_storage_problem("changes", None)
-    assert world.value("status").problem is None
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, problem=worse), cluster.now)
+    assert cluster.value("status").problem == worse
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
+    cluster.features.ensemble.set_storage_problem("changes", None)
+    assert cluster.value("status").problem is None
 
 
-def test_no_quorum_needs_both_a_session_that_is_not_served_and_the_servers_word() -> None:
-    world = SimulatedCluster().start_nodes(1)
-    world.probe(s1="", s2="", s3="looking")
-    assert world.value("status").state == "live"
-    lost = world.now
-    world.advance(500)
-    world.inputs.session.send(SessionStatus("stale", world.now, 1), world.now)
-    status = world.value("status")
+def test_no_quorum_requires_both_a_lost_session_and_failed_probes() -> None:
+    cluster = SimulatedCluster().start_nodes(1)
+    cluster.probe(s1="", s2="", s3="looking")
+    assert cluster.value("status").state == "live"
+    lost = cluster.now
+    cluster.advance(500)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
+    status = cluster.value("status")
     assert (status.state, status.since) == ("no-quorum", lost + 500)
     assert status.problem is not None
     assert status.problem.message == "The ensemble has no quorum: it needs 2 of 3, has 1."
-    world.probe(s2="leader", s1="follower", s3="follower")
-    assert world.value("status").state == "stale"
+    cluster.probe(s2="leader", s1="follower", s3="follower")
+    assert cluster.value("status").state == "stale"
 
 
 @pytest.mark.parametrize(
@@ -182,39 +182,39 @@ def test_no_quorum_needs_both_a_session_that_is_not_served_and_the_servers_word(
         (Problem("no-quorum", "The server is up but has no quorum."), "no-quorum"),
     ],
 )
-def test_before_the_first_connection_only_a_diagnosis_says_no_quorum(problem: Problem | None, state: str) -> None:
-    world = SimulatedCluster(lab=False, live=False)
-    world.modes = {"1": "looking", "2": "", "3": ""}
-    world.probe()
-    world.inputs.session.send(SessionStatus("connecting", world.now, problem=problem), world.now)
-    world.advance(10_000)
-    status = world.value("status")
+def test_no_quorum_before_the_first_connection_requires_a_diagnosis(problem: Problem | None, state: str) -> None:
+    cluster = SimulatedCluster(lab=False, live=False)
+    cluster.modes = {"1": "looking", "2": "", "3": ""}
+    cluster.probe()
+    cluster.inputs.session.send(SessionStatus("connecting", cluster.now, problem=problem), cluster.now)
+    cluster.advance(10_000)
+    status = cluster.value("status")
     assert (status.state, status.problem is None) == (state, problem is None)
 
 
-def test_a_connect_string_that_names_one_follower_loses_no_quorum() -> None:
-    world = SimulatedCluster(lab=False, live=False)
-    world.modes = {"1": "follower"}
-    world.probe()
-    world.inputs.session.send(SessionStatus("live", world.now, 1), world.now)
-    world.advance(10_000)
-    assert world.ensemble.quorum.has_quorum
-    world.inputs.session.send(SessionStatus("stale", world.now, 1), world.now)
-    world.advance(5_000)
-    assert world.value("status").state == "stale"
-    assert not any("quorum" in sentence for sentence in world.summary[1:])
+def test_connect_string_with_one_follower_does_not_report_quorum_loss() -> None:
+    cluster = SimulatedCluster(lab=False, live=False)
+    cluster.modes = {"1": "follower"}
+    cluster.probe()
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
+    cluster.advance(10_000)
+    assert cluster.ensemble.quorum.has_quorum
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.advance(5_000)
+    assert cluster.value("status").state == "stale"
+    assert not any("quorum" in sentence for sentence in cluster.summary[1:])
 
 
-def test_servers_that_were_not_asked_lately_prove_nothing() -> None:
-    world = SimulatedCluster().start_nodes(1)
-    world.inputs.session.send(SessionStatus("stale", world.now, 1), world.now)
-    world.now += 60_000
-    world.inputs.tick.send(world.now)
-    assert world.value("status").state == "stale"
+def test_outdated_probes_do_not_report_quorum_loss() -> None:
+    cluster = SimulatedCluster().start_nodes(1)
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
+    cluster.now += 60_000
+    cluster.inputs.tick.send(cluster.now)
+    assert cluster.value("status").state == "stale"
 
 
 @pytest.mark.parametrize(
-    ("ms", "words"),
+    ("ms", "expected"),
     [
         (0.2, "less than 1 ms"),
         (31.4, "31 ms"),
@@ -227,8 +227,8 @@ def test_servers_that_were_not_asked_lately_prove_nothing() -> None:
         (10_920_000, "3 h 2 min"),
     ],
 )
-def test_durations(ms: float, words: str) -> None:
-    assert format_duration(ms) == words
+def test_durations(ms: float, expected: str) -> None:
+    assert format_duration(ms) == expected
 
 
 def test_ordinals_and_counts() -> None:
@@ -237,7 +237,7 @@ def test_ordinals_and_counts() -> None:
     assert (format_count(1, "server"), format_count(12_345, "child", "children")) == ("1 server", "12,345 children")
 
 
-def test_names_from_outside_are_made_fit() -> None:
+def test_untrusted_names_are_sanitized() -> None:
     assert sanitize_name("<b>ok</b>") == "<b>ok</b>"
     assert sanitize_name("a\u202eb\nc\x00") == "a\\u202eb\\x0ac\\x00"
     assert sanitize_name("x" * 100 + "y") == "x" * 39 + "…" + "x" * 39 + "y"
@@ -248,81 +248,86 @@ def test_names_from_outside_are_made_fit() -> None:
     assert shorten_name("c_0000000003") == "c_0000000003"
 
 
-def test_changes_have_the_authors_that_the_leader_told() -> None:
-    """Also a deletion, of which a watch tells only the highest possible zxid."""
-    world = SimulatedCluster()
-    world.put("/a", b"1")
-    world.put("/a", b"2")
-    written = parse_hex(world.value("changes").changes["2"].zxid)
-    world.log.append(ChangeEntry("deleted", "/a", world.now, written + 5, is_zxid_certain=False))
+def test_changes_show_authors_from_the_transaction_stream() -> None:
+    """This includes deletions, for which a watch reveals only an upper bound of the zxid."""
+    cluster = SimulatedCluster()
+    cluster.put("/a", b"1")
+    cluster.put("/a", b"2")
+    written = parse_hex(cluster.value("changes").changes["2"].zxid)
+    cluster.log.append(ChangeEntry("deleted", "/a", cluster.now, written + 5, is_zxid_certain=False))
 
-    def told() -> list[tuple[str, bool, str]]:
-        return [(one.zxid, one.certain, one.session) for one in world.value("changes").changes.values()][1:]
+    def read_authors() -> list[tuple[str, bool, str]]:
+        return [(change.zxid, change.certain, change.session) for change in cluster.value("changes").changes.values()][
+            1:
+        ]
 
-    def hear(zxid: int, kind: Literal["data", "deleted"], session: int) -> None:
-        world.inputs.transactions.send([Transaction(zxid, 0, session, (Write(kind, "/app/a"),))], "/app", world.now)
+    def send_transaction(zxid: int, kind: Literal["data", "deleted"], session: int) -> None:
+        cluster.inputs.transactions.send([Transaction(zxid, 0, session, (Write(kind, "/app/a"),))], "/app", cluster.now)
 
-    hear(written, "data", 0x100000000000001)
-    hear(written + 2, "deleted", 0x200000000000002)
+    send_transaction(written, "data", 0x100000000000001)
+    send_transaction(written + 2, "deleted", 0x200000000000002)
     unsure = (format_hex(written + 5), False, "")
-    assert told() == [(format_hex(written), True, "0x100000000000001"), unsure], "there may be a later one"
-    hear(written + 6, "data", 3)
-    assert told()[1] == (format_hex(written + 2), True, "0x200000000000002")
-    world.log.append(ChangeEntry("deleted", "/a", world.now, written + 7))
-    hear(written + 7, "deleted", 0)
-    assert told()[2] == (format_hex(written + 7), True, ""), "a server did it, as its TTL was over"
-    world.inputs.transactions.send([TransactionGap(written + 7, written + 20)], "/app", world.now)
-    world.log.append(ChangeEntry("deleted", "/a", world.now, written + 15, is_zxid_certain=False))
-    assert told()[3] == (format_hex(written + 15), False, ""), "this one was missed, and is none of those before"
+    assert read_authors() == [(format_hex(written), True, "0x100000000000001"), unsure], "there may be a later one"
+    send_transaction(written + 6, "data", 3)
+    assert read_authors()[1] == (format_hex(written + 2), True, "0x200000000000002")
+    cluster.log.append(ChangeEntry("deleted", "/a", cluster.now, written + 7))
+    send_transaction(written + 7, "deleted", 0)
+    assert read_authors()[2] == (format_hex(written + 7), True, ""), "the server deleted it when its TTL expired"
+    cluster.inputs.transactions.send([TransactionGap(written + 7, written + 20)], "/app", cluster.now)
+    cluster.log.append(ChangeEntry("deleted", "/a", cluster.now, written + 15, is_zxid_certain=False))
+    assert read_authors()[3] == (format_hex(written + 15), False, ""), "a deletion in a gap has no known author"
 
 
-def test_znodes_tell_when_they_were_set_before_anybody_watched() -> None:
-    """On a quiet ensemble the table of changes was empty for days after a start."""
-    world = SimulatedCluster(live=False)
+def test_changes_topic_lists_writes_from_before_the_bridge_started() -> None:
+    """Otherwise the table of changes would stay empty for days on a quiet ensemble."""
+    cluster = SimulatedCluster(live=False)
     for path in ("/old", "/new"):
-        world.put(path, notify=False)
-    world.put("/old", b"2", notify=False)
-    earlier = world.value("changes").earlier
-    assert [(one.path, one.kind, one.version) for one in earlier] == [("/old", "data", 1), ("/new", "created", 0)]
-    world.put("/new", b"seen")
-    changes = world.value("changes")
-    assert [one.path for one in changes.changes.values()] == ["/new"]
-    assert [one.path for one in changes.earlier] == ["/old"]
-    world.tree.apply({f"/many-{number}": Znode(1, 1) for number in range(10_000)})
-    assert world.value("changes").earlier == []
+        cluster.put(path, notify=False)
+    cluster.put("/old", b"2", notify=False)
+    earlier = cluster.value("changes").earlier
+    assert [(change.path, change.kind, change.version) for change in earlier] == [
+        ("/old", "data", 1),
+        ("/new", "created", 0),
+    ]
+    cluster.put("/new", b"seen")
+    changes = cluster.value("changes")
+    assert [change.path for change in changes.changes.values()] == ["/new"]
+    assert [change.path for change in changes.earlier] == ["/old"]
+    cluster.tree.apply({f"/many-{number}": Znode(1, 1) for number in range(10_000)})
+    assert cluster.value("changes").earlier == []
 
 
 def test_precise_diagnosis_is_not_replaced_by_failed_probes() -> None:
-    world = SimulatedCluster(lab=False)
-    world.probe()
+    cluster = SimulatedCluster(lab=False)
+    cluster.probe()
     expired = Problem("certificate-expired", "The certificate has expired.")
-    world.inputs.session.send(SessionStatus("stale", world.now, 1, problem=expired), world.now)
-    world.probe(s1="", s2="", s3="")
-    assert world.advance(10_000).value("status").problem == expired
+    cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1, problem=expired), cluster.now)
+    cluster.probe(s1="", s2="", s3="")
+    assert cluster.advance(10_000).value("status").problem == expired
 
 
-def test_burst_of_locks_renders_only_the_chapters_that_are_kept(monkeypatch: pytest.MonkeyPatch) -> None:
-    world = SimulatedCluster(lab=False)
-    world.advance(60_000)
+def test_burst_of_locks_renders_only_the_retained_summary_entries(monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.advance(60_000)
     rendered = set()
     monkeypatch.setattr(story.SummaryBuilder, "_render", lambda self, chain, now: rendered.add(chain.id))
-    world.notify_changes(
-        [world.put(f"/locks/{number}/lock-0000000001", owner=0x77, notify=False) for number in range(300)]
+    cluster.notify_changes(
+        [cluster.put(f"/locks/{number}/lock-0000000001", owner=0x77, notify=False) for number in range(300)]
     )
-    world.advance(1_000)
+    cluster.advance(1_000)
     assert 0 < len(rendered) <= story.MAX_ENTRIES + 1
 
 
 def test_burst_of_writes_does_not_scan_all_groups_for_each_write() -> None:
-    world = SimulatedCluster(lab=False)
-    world.advance(60_000)
-    world.notify_changes(
-        [world.put(f"/g/{index}/m{owner}", owner=owner, notify=False) for index in range(100) for owner in (1, 2)]
+    cluster = SimulatedCluster(lab=False)
+    cluster.advance(60_000)
+    cluster.notify_changes(
+        [cluster.put(f"/g/{index}/m{owner}", owner=owner, notify=False) for index in range(100) for owner in (1, 2)]
     )
-    world.advance(5_000)
+    cluster.advance(5_000)
     with mock.patch.object(
         EventCorrelator, "get_application", autospec=True, side_effect=EventCorrelator.get_application
     ) as system:
-        world.notify_changes([world.put(f"/w/{number}", notify=False) for number in range(100)])
-        world.advance(1_000)
+        cluster.notify_changes([cluster.put(f"/w/{number}", notify=False) for number in range(100)])
+        cluster.advance(1_000)
     assert system.call_count < 2_000

@@ -176,7 +176,7 @@ def test_hubs_share_one_computation_at_different_rates(source: FakeTopicSource) 
     assert isinstance(delta, Delta)
     rebuilt = apply_patch({"numbers": {"a": 1}}, delta.patch)  # type: ignore[arg-type]
     assert rebuilt == {"numbers": {"a": 5}}
-    assert source.asked == 6
+    assert source.compute_count == 6
 
 
 def test_seq_of_a_later_hub_is_above_what_an_earlier_one_saw(source: FakeTopicSource) -> None:

@@ -301,8 +301,8 @@ class _HubConnection:
         if isinstance(frame, HubSubscribe):
             try:
                 self._subscribe(frame)
-            except InvalidTopicError as bad:
-                self._enqueue(ErrorFrame(bad.problem, frame.topic))
+            except InvalidTopicError as invalid:
+                self._enqueue(ErrorFrame(invalid.problem, frame.topic))
         elif isinstance(frame, Unsubscribe):
             self.writer.subscriptions.unsubscribe(frame.topic)
             if self._server.channel is not None:
@@ -311,8 +311,8 @@ class _HubConnection:
             self.viewers = frame.viewers
             self._server.update_usage(self, frame.users)
         elif self._running_call_count >= MAX_CONCURRENT_CALLS:
-            words = f"{self._running_call_count} actions are already running, which is the limit."
-            self._enqueue(Result(frame.id, problem=Problem("too-many", words, "Try again when one has finished.")))
+            reason = f"{self._running_call_count} actions are already running, which is the limit."
+            self._enqueue(Result(frame.id, problem=Problem("too-many", reason, "Try again when one has finished.")))
         else:
             self._running_call_count += 1
             self._server.start_call(self._call(frame))
