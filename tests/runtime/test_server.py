@@ -142,8 +142,8 @@ async def test_error_names_the_invalid_topic(harness: ServerHarness, path: Path)
     async with await connect(path) as hub:
         await receive(hub)
         await hub.send('{"op":"subscribe","topic":"znode?path=%2F..%2Fetc"}')
-        trouble = await receive(hub)
-        assert trouble["problem"]["code"] == "bad-path" and trouble["topic"] == "znode?path=%2F..%2Fetc"
+        error_frame = await receive(hub)
+        assert error_frame["problem"]["code"] == "bad-path" and error_frame["topic"] == "znode?path=%2F..%2Fetc"
 
 
 async def test_error_contains_the_full_key_of_a_long_topic(harness: ServerHarness, path: Path) -> None:
@@ -209,8 +209,8 @@ async def test_oversized_topic_does_not_affect_other_topics(
             await hub.send(msgspec.json.encode({"op": "subscribe", "topic": topic}), text=True)
             await receive(hub, "snapshot")
         harness.put("x" * 400)
-        trouble = await receive(hub, "error", "snapshot", "delta")
-        assert (trouble["topic"], trouble["problem"]["code"]) == ("status", "failed")
+        error_frame = await receive(hub, "error", "snapshot", "delta")
+        assert (error_frame["topic"], error_frame["problem"]["code"]) == ("status", "failed")
         harness.source.put("ensemble", a=2)
         harness.server.wake()
         assert (await receive(hub, "error", "snapshot", "delta"))["topic"] == "ensemble"

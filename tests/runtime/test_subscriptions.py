@@ -61,8 +61,8 @@ def source() -> FakeTopicSource:
 def test_snapshot_and_deltas_reconstruct_the_value(source: FakeTopicSource) -> None:
     subscriptions = HubSubscriptions(TopicCache(source))
     subscriptions.subscribe("status")
-    (snapshot,), again = subscriptions.step(1000, 1)
-    assert isinstance(snapshot, Snapshot) and again is None
+    (snapshot,), next_due_at = subscriptions.step(1000, 1)
+    assert isinstance(snapshot, Snapshot) and next_due_at is None
     assert snapshot == Snapshot("status", 1, snapshot.seq, {"numbers": {"a": 1}})
     source.put("status", b=2, note="x")
     (delta,), _ = subscriptions.step(2000, 1)
@@ -109,8 +109,8 @@ def test_first_change_is_sent_at_once_and_the_next_is_delayed(source: FakeTopicS
     source.put("status", a=3)
     assert subscriptions.step(1001, 1) == ([], 1000 + FRAME_INTERVAL_MS)
     source.put("status", a=4)
-    frames, again = subscriptions.step(1000 + FRAME_INTERVAL_MS, 1)
-    assert [frame.patch for frame in frames] == [{"numbers": {"a": 4}}] and again is None
+    frames, next_due_at = subscriptions.step(1000 + FRAME_INTERVAL_MS, 1)
+    assert [frame.patch for frame in frames] == [{"numbers": {"a": 4}}] and next_due_at is None
 
 
 def test_topic_is_limited_to_twenty_frames_per_second(source: FakeTopicSource) -> None:
@@ -202,8 +202,10 @@ def test_failing_topic_is_reported_once_and_recovers(source: FakeTopicSource) ->
     subscriptions.step(0, 1)
     source.fail("status")
     source.put("ensemble", a=2)
-    trouble, delta = subscriptions.step(1000, 1)[0]
-    assert isinstance(trouble, ErrorFrame) and trouble.topic == "status" and trouble.problem.code == "failed"
+    error_frame, delta = subscriptions.step(1000, 1)[0]
+    assert (
+        isinstance(error_frame, ErrorFrame) and error_frame.topic == "status" and error_frame.problem.code == "failed"
+    )
     assert isinstance(delta, Delta) and delta.topic == "ensemble"
     assert subscriptions.step(2000, 1) == ([], None)
     source.put("status", a=7)
@@ -222,15 +224,15 @@ def test_user_with_many_topics_does_not_delay_other_users(source: FakeTopicSourc
     """Each value takes 1 ms, and a step has time for ten. All topics change constantly, and none starves."""
     subscriptions = HubSubscriptions(TopicCache(source), lambda: source.cpu_seconds)
     many = [f"znode?path=%2F{n}" for n in range(200)]
-    keys = {key: turn for turn, key in enumerate(many, 1)} | {"status": 0, "znode?path=%2Fother": 2}
-    for key, turn in keys.items():
-        subscriptions.subscribe(key, priority=turn)
+    keys = {key: priority for priority, key in enumerate(many, 1)} | {"status": 0, "znode?path=%2Fother": 2}
+    for key, priority in keys.items():
+        subscriptions.subscribe(key, priority=priority)
     arrival_times: dict[str, list[int]] = {key: [] for key in keys}
     for ms in range(0, 20_000, 20):
         for key in keys:
             source.put(key, a=ms)
-        frames, again = subscriptions.step(ms, 1)
-        assert len(frames) <= 12 and again == ms
+        frames, next_due_at = subscriptions.step(ms, 1)
+        assert len(frames) <= 12 and next_due_at == ms
         for frame in frames:
             arrival_times[frame.topic].append(ms)
     for key in ("status", "znode?path=%2Fother"):
@@ -241,10 +243,10 @@ def test_user_with_many_topics_does_not_delay_other_users(source: FakeTopicSourc
 def test_expensive_topics_do_not_delay_cheap_ones(source: FakeTopicSource) -> None:
     """One viewer who has joined thirty times looks like thirty users."""
     subscriptions = HubSubscriptions(TopicCache(source), lambda: source.cpu_seconds)
-    many = {f"children?path=%2F{n}-{turn}": turn for n in range(30) for turn in range(1, 11)}
+    many = {f"children?path=%2F{n}-{priority}": priority for n in range(30) for priority in range(1, 11)}
     small = "znode?path=%2Fother"
-    for key, turn in {**many, small: 1}.items():
-        subscriptions.subscribe(key, priority=turn)
+    for key, priority in {**many, small: 1}.items():
+        subscriptions.subscribe(key, priority=priority)
     arrival_times: dict[str, list[int]] = {key: [] for key in (*many, small)}
     for ms in range(0, 40_000, 20):
         for key in arrival_times:

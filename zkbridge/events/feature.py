@@ -61,7 +61,7 @@ class EventsFeature:
         groups_detected: Sent with the changed groups (None if removed), before the correlator sees them.
         groups_changed: Sent when groups have changed other than through the ``changes`` input.
         tree_reloaded: Sent when the whole tree was read again, so that individual changes were missed.
-        events_changed: Sent by whoever adds or amends an event without an input that the timeline depends on.
+        events_changed: Sent by a feature that adds or amends an event outside the timeline's other inputs.
         losses_changed: Sent when the cause of a leadership loss has become known.
         node_reported: Sent with a record about a node, which is in its ``who``.
         server_reported: Sent after any other record.

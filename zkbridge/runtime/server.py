@@ -400,10 +400,12 @@ def _log_rejection(client: str, reason: str, period: int) -> None:
 
 
 def create_tls_context(bridges: Bridges) -> ssl.SSLContext:
-    """Return a context that accepts only clients with a certificate from ``bridges.ca``. Raise `ListenError` on
-    failure.
+    """Return a context that accepts only clients with a certificate from ``bridges.ca``.
 
     The files are reread for each connection, because certificates are renewed while a bridge runs.
+
+    Raises:
+        ListenError: A file cannot be loaded.
     """
     context = _load_tls_context(bridges)
 

@@ -51,7 +51,7 @@ class Signal(Generic[P]):
             receiver(*args, **kwargs)
 
     def send_robust(self, *args: P.args, **kwargs: P.kwargs) -> None:
-        """Call every receiver and log exceptions, so that a bug in one feature stops neither the sender nor the rest."""
+        """Call every receiver and log exceptions, so that one feature's bug stops neither the sender nor the rest."""
         self.count += 1
         for _, receiver in self._receivers:
             try:
