@@ -27,11 +27,8 @@ from dashboard.live import consumer
 from dashboard.live.consumer import CLOSE_FORBIDDEN
 from dashboard.live.hub import Hub
 from dashboard.live.origins import CLOSE_FORBIDDEN_ORIGIN, is_allowed_origin
-from tests.live.support import FakeBridge
-from tests.live.support import TIMEOUT_SCALE
-from tests.live.support import until
-from zkbridge.protocol.calls import LAB_METHODS
-from zkbridge.protocol.calls import VIEW
+from tests.live.support import TIMEOUT_SCALE, FakeBridge, until
+from zkbridge.protocol.calls import LAB_METHODS, VIEW
 from zkbridge.protocol.frames import Delta, Snapshot
 from zkbridge.protocol.topics import MAX_PATH_BYTES, MAX_TOPIC_KEY_LENGTH, format_topic
 
