@@ -21,7 +21,9 @@ ALERT_SUPPRESSION_MS = 120_000.0
 
 
 class RestartPlan:
-    """The state of a rolling restart. With ``is_automatic``, Zooscope restarts the servers instead of prompting the user.
+    """The state of a rolling restart.
+
+    With ``is_automatic``, Zooscope restarts the servers instead of prompting the user.
 
     Attributes:
         value: The current or most recent rolling restart, or None if there has been none.
