@@ -98,7 +98,7 @@ class Alerts(Message, frozen=True):
 # Parameters and results of the commands that read, change and test the rules.
 
 RuleTable = dict[str, Any]
-"""A rule with the keys of the configuration file. See `zkbridge.protocol.alert_rules.parse`."""
+"""A rule with the keys of the configuration file. See `zkbridge.protocol.alert_rules.parse_rules`."""
 
 
 class ChangeRules(Request, frozen=True):

@@ -161,7 +161,7 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
         DEFAULT_RETENTION_DAYS
     )
     """How long the change history is retained."""
-    alerts: dict[str, Rule] | None = None  # None selects `zkbridge.protocol.alert_rules.DEFAULTS`.
+    alerts: dict[str, Rule] | None = None  # None selects `zkbridge.protocol.alert_rules.DEFAULT_RULES`.
     webhook: Webhook | None = None
     notifications: Notifications | None = None
     bridges: Bridges | None = None
