@@ -50,7 +50,7 @@ def test_json_logs_contain_no_invite_tokens() -> None:
     with stack:
         with contextlib.suppress(HTTPError):
             urlopen(f"{stack.origin}/invite/secret", timeout=10 * TIMEOUT_SCALE)
-        for name, logger in (("web", "django.request"), ("bridge", "zkbridge.bridge")):
+        for name, logger in (("web", "django.request"), ("bridge", "zkbridge.runtime.connection")):
             wait_for(f"{name} has logged something", lambda: logger in stack.log(name))  # noqa: B023
             lines = [json.loads(line) for line in stack.log(name).splitlines()]
             assert logger in {line["logger"] for line in lines} and all(line["message"] for line in lines)
