@@ -115,7 +115,7 @@ def test_malformed_server_responses_are_reported_and_page_stays_live(operator: P
     ):
         missing_metrics = operator.find(".lacks")
         expect(missing_metrics).to_contain_text(
-            "it returned a web page larger than 512 KiB", timeout=40_000 * TIMEOUT_SCALE
+            "it returned a web page larger than 4,096 KiB", timeout=40_000 * TIMEOUT_SCALE
         )
         expect(missing_metrics).to_contain_text(f"the service on port {member.admin_port} is not AdminServer")
         expect(server_row(operator, number).locator(".of-watches")).to_have_class(re.compile("is-none"))

@@ -157,9 +157,9 @@ HOSTILE_MNTR: dict[str, tuple[Handler | bytes, str]] = {
     "sends garbage": (bytes(range(256)) * 20, "invalid response"),
     "sends HTML": (WEB_PAGE, "the response is a web page"),
     "sends HTTP": (b"HTTP/1.1 400 Bad Request\r\n\r\n" + WEB_PAGE, "invalid response"),
-    "sends 10 MB": (b"x" * 10_000_000, "an unrecognized response larger than 512 KiB"),
-    "sends HTML forever": (hostile.flood(WEB_PAGE), "a web page larger than 512 KiB"),
-    "sends lines forever": (hostile.flood(b"zk_watch_count\t1\n"), "larger than 512 KiB"),
+    "sends 10 MB": (b"x" * 10_000_000, "an unrecognized response larger than 4,096 KiB"),
+    "sends HTML forever": (hostile.flood(WEB_PAGE), "a web page larger than 4,096 KiB"),
+    "sends lines forever": (hostile.flood(b"zk_watch_count\t1\n"), "larger than 4,096 KiB"),
 }
 
 

@@ -15,7 +15,7 @@ T = TypeVar("T")
 
 MAX_RESPONSE_BYTES = 4 * 1024 * 1024  # About 20,000 connections or sessions.
 
-MAX_MONITOR_RESPONSE_BYTES = 512 * 1024
+MAX_MONITOR_RESPONSE_BYTES = 4 * 1024 * 1024  # Grows with the number of top-level znodes.
 MAX_SNAPSHOT_RESPONSE_BYTES = 64 * 1024
 
 

@@ -65,12 +65,18 @@ async def test_probe_rounds_run_periodically(ensemble: RunningEnsemble) -> None:
     assert 1.0 < rounds[2] - rounds[0] < 4.0
 
 
-async def test_metrics_are_read_from_mntr_and_admin_server(ensemble: RunningEnsemble) -> None:
+async def test_metrics_are_read_from_mntr_and_admin_server(make_ensemble: Factory) -> None:
+    ensemble = make_ensemble(3)
     server_probes = ServerProbes(lambda: ensemble.plan.members, clock)
     metrics_reader = MetricsReader(lambda: server_probes.responding_modes, clock)
     reports: dict[str, ServerMetricsReport] = {}
     try:
         with ensemble.client(timeout=4.0) as client:
+            # Servers report metrics for each top-level znode, which makes the responses large.
+            transaction = client.transaction()
+            for index in range(2_000):
+                transaction.create(f"/application-with-a-long-name-{index}")
+            transaction.commit()
             client.create("/seen", ephemeral=True)
             client.get("/seen", watch=lambda event: None)
             await server_probes.probe_all()
