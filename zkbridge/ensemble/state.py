@@ -144,7 +144,7 @@ class EnsembleState:
         self._commit_test_passed: bool | None = None
         # Voters that do not respond to Zooscope but may be serving clients.
         self._possibly_serving: list[str] = []
-        # Voters of which one is the leader, but is unreachable or has leaderServes=no.
+        # One of these voters is the leader, which is unreachable or runs with leaderServes=no.
         self._possible_leaders: list[str] = []
         # The highest zxid of each recent epoch, and the servers that reported it.
         self._highest_zxid_by_epoch: dict[int, tuple[int, set[str]]] = {}

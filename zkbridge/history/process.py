@@ -91,11 +91,7 @@ class Worker:
         self._stopped = threading.Event()
 
     def run(self, requests: RequestQueue) -> None:
-        """Answer requests until None arrives, then close the store.
-
-        Raises:
-            UnusableFolder: A write failed.
-        """
+        """Answer requests until None arrives, then close the store. A failed write propagates its exception."""
         maintenance = threading.Thread(target=self._run_maintenance, daemon=True)
         maintenance.start()
         threading.Thread(target=self._run_slow_reads, daemon=True).start()

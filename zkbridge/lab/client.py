@@ -38,8 +38,7 @@ class LabClient:
     """Send commands to the supervisor, over a Unix socket that only this user can access.
 
     Calls may run concurrently. IDs are process names ('node-2', 'server-1'), or a plain number for a server. Failures
-    raise
-    `LabError`.
+    raise `LabError`.
 
     Args:
         endpoint: The path of the socket, from the lab description.
@@ -63,8 +62,7 @@ class LabClient:
         """Send a signal to a node or a server on behalf of the user ``by``.
 
         A paused process resumes after ``seconds``, or after a minute by default. A stopped or killed server restarts
-        after
-        ``seconds``, if given.
+        after ``seconds``, if given.
         """
         await self.request("signal", name=_to_process_name(id), signal=signal, seconds=seconds, by=by)
 

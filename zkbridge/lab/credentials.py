@@ -1,10 +1,9 @@
 """The credentials of a lab.
 
 Every local user can reach the lab's ports, so each run generates a password and stores it in a file that only its owner
-can
-read. It is the password of ZooKeeper's superuser, who bypasses all ACLs; the bridge and the nodes use it. Other clients
-can
-read what nodes create. They can also create znodes under the shared parents, and so take part in the election.
+can read. It is the password of ZooKeeper's superuser, who bypasses all ACLs; the bridge and the nodes use it. Other
+clients can read what nodes create. They can also create znodes under the shared parents, and so take part in the
+election.
 
 The same password authenticates servers to each other, and signs the requests between nodes and to the storage.
 """

@@ -1,8 +1,7 @@
 """Inject and heal the lab's faults: partitions, slow links, and paused or stopped processes.
 
 The supervisor owns the faults, so that each expires on time even if the bridge and the web process are down. It writes
-every
-change to the process log, where other processes read it.
+every change to the process log, where other processes read it.
 """
 
 from __future__ import annotations

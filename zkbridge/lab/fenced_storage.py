@@ -3,14 +3,12 @@
     python -m zkbridge.lab.fenced_storage --port 2190 --records FILE --identity FILE
 
 ZooKeeper cannot protect an external value. A leader that is paused until its session expires still believes that it is
-the
-leader when it resumes, possibly in the middle of a write. Each write therefore carries a fencing token: the czxid of
-the writer's
-candidate znode, which increases with each leader. The storage rejects any token below the highest one that it has seen.
+the leader when it resumes, possibly in the middle of a write. Each write therefore carries a fencing token: the czxid
+of the writer's candidate znode, which increases with each leader. The storage rejects any token below the highest one
+that it has seen.
 
 The first write of each leader and every rejected write go to the process log, from which a restarted service restores
-the
-highest tokens.
+the highest tokens.
 
 Only the lab's processes may write. Otherwise anyone could send a token high enough to lock out all future leaders.
 """

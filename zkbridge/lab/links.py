@@ -1,12 +1,9 @@
 """Value types for the lab's network: addresses, routes and link states.
 
 On Linux, a process can listen on any address in 127.0.0.0/8. Each process therefore reaches each server at an address
-that is
-unique to the pair. The relay (`zkbridge.lab.relay`) listens there on the server's ports, while the server itself
-listens on
-127.0.0.1. The ensemble configuration uses host names so that it is identical everywhere, and each server resolves them
-with its
-own hosts file.
+that is unique to the pair. The relay (`zkbridge.lab.relay`) listens there on the server's ports, while the server
+itself listens on 127.0.0.1. The ensemble configuration uses host names so that it is identical everywhere, and each
+server resolves them with its own hosts file.
 """
 
 from __future__ import annotations

@@ -6,14 +6,11 @@ A node takes part in a leader election and a service registry, and writes what i
 (`zkbridge.model.process_log`). The tree can be ahead of that log: a node can be first in line without knowing it yet.
 
 Election: every node creates an ephemeral sequential znode /election/c_N, and the lowest number is the leader. Every
-other node
-watches only its predecessor, so a failure wakes up one node. In the 'herd' variant, which uses a separate election, all
-nodes
-watch the leader instead (`zkbridge.lab.variants`).
+other node watches only its predecessor, so a failure wakes up one node. In the 'herd' variant, which uses a separate
+election, all nodes watch the leader instead (`zkbridge.lab.variants`).
 
 Registry: every worker creates an ephemeral znode /service_registry/n_N that holds its address. A node that becomes the
-leader
-deletes its own entry, watches the others, and announces itself to them (`LeaderListener`).
+leader deletes its own entry, watches the others, and announces itself to them (`LeaderListener`).
 
 Storage: the leader writes to a storage service that rejects earlier leaders (`StorageWriter`).
 
@@ -70,15 +67,12 @@ class LeaderListener:
     """A worker's HTTP server, on a free loopback port, that receives the leader's announcement.
 
     The leader finds the workers' addresses in the registry and sends ``PUT /leader`` with the path of its candidate
-    znode. Workers
-    therefore need no watch on the leader. When the leader dies, only its successor wakes up, and it notifies the others
-    a few
-    milliseconds after the tree shows the change.
+    znode. Workers therefore need no watch on the leader. When the leader dies, only its successor wakes up, and it
+    notifies the others a few milliseconds after the tree shows the change.
 
     The candidate's sequence number acts as a fencing token: the worker rejects numbers below the highest one it has
-    seen. This stops
-    a leader that was paused until its session expired and still believes that it leads. Requests are signed
-    (`zkbridge.lab.credentials`), because otherwise anyone could send a very high number and lock out all future
+    seen. This stops a leader that was paused until its session expired and still believes that it leads. Requests are
+    signed (`zkbridge.lab.credentials`), because otherwise anyone could send a very high number and lock out all future
     leaders.
 
     Args:
@@ -170,8 +164,7 @@ class StorageWriter:
     """Write to the lab's storage on a background thread while the node is the leader.
 
     The leader reads its fencing token once, when it is elected, and then works in units, as real programs do. If the
-    process is
-    paused during a unit, that unit still ends with a write, even if there is a new leader by then.
+    process is paused during a unit, that unit still ends with a write, even if there is a new leader by then.
 
     Args:
         address: The host:port of the storage, or '' if there is none.

@@ -3,10 +3,8 @@
     python -m zkbridge.lab.relay --plan FILE --socket PATH --seen PATH
 
 The plan (`zkbridge.lab.links.RelayPlan`) lists the addresses to listen on and the state of each link. The relay reads
-it at
-startup and whenever it receives a line on the control socket, and replies with one line once the plan is applied. A
-restarted
-relay therefore resumes with the same faults, although its previous connections are lost.
+it at startup and whenever it receives a line on the control socket, and replies with one line once the plan is applied.
+A restarted relay therefore resumes with the same faults, although its previous connections are lost.
 
 The relay also traces the nodes' requests and publishes them on a second Unix socket (`zkbridge.tracing.feed`).
 """
@@ -421,8 +419,7 @@ def rewrite_election_address(data: bytes, address: str) -> bytes | None:
     """Replace the sender's address in the first message of an election connection.
 
     In this message a server announces its own address. A peer with a higher ID closes the connection and opens a new
-    one to that
-    address, which must also go through the relay.
+    one to that address, which must also go through the relay.
 
     Returns:
         The rewritten data, the original data if it is not such a message, or None if the message is incomplete.

@@ -271,8 +271,7 @@ async def run_scenarios(
     """Run scenarios in order on the bridge at ``socket``.
 
     Canceling this coroutine cancels the current scenario and waits for the lab to reset. With ``hold``, each final
-    state is kept
-    until the user presses Enter.
+    state is kept until the user presses Enter.
     """
     outcomes = []
     for name in names:

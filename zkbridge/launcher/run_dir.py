@@ -8,8 +8,7 @@ therefore
 abandoned: `remove_abandoned` kills the processes in its registry and deletes it.
 
 When Zooscope monitors an existing cluster, the web process's state (users, tokens, the audit log) outlives the run. It
-is stored
-per port, so that a restart on the same address finds the same users.
+is stored per port, so that a restart on the same address finds the same users.
 """
 
 from __future__ import annotations

@@ -59,8 +59,8 @@ def write_config(directory: Path, clusters: Sequence[BridgeSpec]) -> Path:
     """Write ``clusters.json`` atomically, readable only by its owner, and return its path.
 
     The file lives in the web process's state directory, where management commands also find it. It is a snapshot of the
-    configuration
-    validated at startup, so later edits to the original cannot break a restarted process or give it different clusters.
+    configuration validated at startup, so later edits to the original cannot break a restarted process or give it
+    different clusters.
     """
     tables = {bridge.cluster.name: msgspec.to_builtins(bridge.cluster) for bridge in clusters}
     for table in tables.values():
@@ -108,8 +108,7 @@ class Address(msgspec.Struct, frozen=True):
     """The dashboard's listening address.
 
     The supervisor owns the socket and the web process inherits it. No other process can take the port, and browsers
-    wait while the
-    web process restarts.
+    wait while the web process restarts.
     """
 
     host: str

@@ -30,8 +30,7 @@ class SelfCheck:
     Attributes:
         checked: The number of znodes compared.
         mismatches: How many of them were wrong in the tree. The cause is either a bug, or a znode that became
-            unreadable
-            and was then deleted.
+            unreadable and was then deleted.
     """
 
     def __init__(self, tree: Tree) -> None:

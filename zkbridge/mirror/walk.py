@@ -121,8 +121,7 @@ class Walk:
 
     Args:
         get_old_children: Returns a path's children in the old tree. Unchanged znodes are shared with it, so the two
-            trees
-            need little more memory than one.
+            trees need little more memory than one.
 
     Attributes:
         dirty_paths: The paths that may have changed after they were read.

@@ -36,7 +36,7 @@ class Sources(Message, frozen=True):
     data: list[Path] = []
     """Znodes whose data it reveals, such as the name of a member."""
     sessions: list[Hex] = []
-    """Sessions whose data-derived names it reveals. They distinguish successive ephemerals at the same path."""
+    """The owners of the ephemerals in ``data``. They distinguish successive ephemerals at the same path."""
 
     @classmethod
     def of(cls, paths: Iterable[Path] = (), data: Iterable[Path] = (), sessions: Iterable[Hex] = ()) -> Sources:

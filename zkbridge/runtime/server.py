@@ -198,8 +198,7 @@ class StreamServer:
         """Return one hub's limits for the users who have reached their quota.
 
         A user gets what remains after the other hubs, but at least an equal share. Logins that count as one user can
-        belong
-        to different viewers, and one of them may have used the whole quota elsewhere.
+        belong to different viewers, and one of them may have used the whole quota elsewhere.
         """
         hub_limits = {}
         for name in self._users_at_quota:

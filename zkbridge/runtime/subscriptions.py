@@ -190,8 +190,7 @@ class HubSubscriptions:
         """Compute the frames that are due, for about `STEP_BUDGET_SECONDS`.
 
         A topic waits longer if it is expensive or its user has many topics open. One user's topics therefore do not
-        delay
-        those of others, and no topic starves.
+        delay those of others, and no topic starves.
 
         Returns:
             The frames, and when the next postponed topic is due, or None if there is none.

@@ -126,14 +126,12 @@ class Learner:
         on_problem: Receives the reason when the stream is interrupted, and None when it resumes.
         max_replay_seconds: After a longer absence, the learner requests a snapshot, which does not delay clients. To
             replay more than its last 500 transactions, the leader reads its log files and blocks all commits until it
-                is
-            done. For one minute at 1,000 transactions a second, clients waited up to 1.2 s (`make bench`).
+            is done. For one minute at 1,000 transactions a second, clients waited up to 1.2 s (`make bench`).
 
     Attributes:
         last_zxid: The last transaction delivered, or 0.
         complete_zxid: The stream is complete up to here. After an election, this is the start of the epoch, which is
-            not
-            a transaction.
+            not a transaction.
         is_streaming: Whether a leader is sending commits. It counts the learner as an observer.
     """
 

@@ -317,8 +317,7 @@ class Session:
 
         Returns:
             None after a connection was used, an `Attempt` for a failure with a known cause, or `NoSessionGranted` for
-                one
-            that still has to be diagnosed.
+            one that still has to be diagnosed.
         """
         connection = WireConnection(self._clock, self._dispatch_event, self.traffic)
         loop = asyncio.get_running_loop()

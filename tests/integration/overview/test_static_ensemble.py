@@ -86,9 +86,9 @@ async def test_servers_are_identified_without_false_outages(static: StaticEnsemb
             )
             assert page.values["status"]["state"] == "no-quorum"
             await page.until("the alert fires", has_no_leader_alert, 15)
-            removed_settings = {"1", "2", "3"} - {leader}
+            surviving_ids = {"1", "2", "3"} - {leader}
             await page.until(
-                "a new leader is elected", lambda: page.values["ensemble"].get("leader") in removed_settings, 60
+                "a new leader is elected", lambda: page.values["ensemble"].get("leader") in surviving_ids, 60
             )
             await page.until("the bridge is live again", lambda: page.values["status"]["state"] == "live", 30)
             static.signal(leader, signal.SIGCONT)

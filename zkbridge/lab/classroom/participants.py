@@ -3,16 +3,12 @@
     python -m zkbridge.lab.classroom.participants --lab RUN_DIRECTORY
 
 A participant's phone only displays a page. This process holds the sessions for the whole class. Each participant is a
-candidate
-in the election ``/class``: it owns an ephemeral sequential znode and watches its predecessor. The lab's nodes use a
-different
-election, so participants never affect them.
+candidate in the election ``/class``: it owns an ephemeral sequential znode and watches its predecessor. The lab's nodes
+use a different election, so participants never affect them.
 
 A participant is awake while its browser sends heartbeats. Otherwise this process stops pinging for its session and
-ignores its
-events, so ZooKeeper expires the session as it would for a paused process. A participant that wakes up in time keeps its
-session.
-One that wakes up later gets a new session and rejoins at the end of the line.
+ignores its events, so ZooKeeper expires the session as it would for a paused process. A participant that wakes up in
+time keeps its session. One that wakes up later gets a new session and rejoins at the end of the line.
 
 The bridge sends one request per connection to a Unix socket. The ``follow`` request streams the ``classroom`` topic.
 """

@@ -1,8 +1,8 @@
 """Run one scenario at a time, publish its progress, and always reset the lab afterward.
 
 A run records the lab's initial state when it starts, and writes a second record once the lab is reset. If a bridge
-finds only the
-first record and the scenario lock is free, the bridge that started the run has died, and this one resets the lab.
+finds only the first record and the scenario lock is free, the bridge that started the run has died, and this one resets
+the lab.
 """
 
 from __future__ import annotations

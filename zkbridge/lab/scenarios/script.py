@@ -1,8 +1,7 @@
 """The API that scenarios are written against.
 
 `LabDriver` observes and controls the lab, and `Script` publishes a run's steps, checks, tables and questions. The rest
-are helpers
-for elections and watches.
+are helpers for elections and watches.
 """
 
 from __future__ import annotations
@@ -255,8 +254,7 @@ class StepResult:
     """The outcome of a step, which the scenario assigns to ``text``.
 
     The text is the headline for the class until the next result, so it must be self-contained. The last one remains
-    after the lab is
-    reset, so it should be in the past tense.
+    after the lab is reset, so it should be in the past tense.
 
     The text can contain markup. '<node-3>', '<server 2>' and '</election>' refer to a node, a server and a znode.
     '[process_killed node-3]' refers to an event by its tag and its process or path, and is shown as a numeral.
@@ -272,10 +270,8 @@ class Question(msgspec.Struct, frozen=True):
     """A multiple-choice question, asked before the step that reveals its answer.
 
     Wrong ``options`` should be common misconceptions. The text and the options can contain placeholders in braces,
-    which
-    `Script.ask` fills in. Once the step starts, only the last sentence of ``text`` is shown, so that sentence must make
-    sense on its
-    own and remain true.
+    which `Script.ask` fills in. Once the step starts, only the last sentence of ``text`` is shown, so that sentence
+    must make sense on its own and remain true.
     """
 
     text: str
@@ -331,8 +327,7 @@ class Script:
         """Give the audience time to read the previous step.
 
         If that step revealed an answer, the lecturer decides when to continue. There is no pause right after a
-        question, because there was
-        one before it.
+        question, because there was one before it.
         """
         index = len(self.run.steps)
         if not index or any(question.step == index for question in self.run.questions):
@@ -605,8 +600,7 @@ def get_expiry_window(driver: LabDriver, node: Node) -> tuple[float, float]:
     """Return the minimum and maximum time in milliseconds that a node's znodes outlive its process.
 
     A client sends a heartbeat at least every third of its timeout, so at least two thirds remain. The ensemble's leader
-    expires
-    sessions once per tick, and learns about the clients of other servers every half tick.
+    expires sessions once per tick, and learns about the clients of other servers every half tick.
     """
     return node.timeout * 2 / 3, node.timeout + 1.5 * driver.context.tick_ms
 

@@ -1,8 +1,7 @@
 """Commands that start, stop and clear a workload, and the loop that creates its tasks.
 
 The lab's nodes process the tasks (`zkbridge.lab.workload.worker`). The task count is read from /tasks at every step, so
-a
-restarted bridge resumes where the previous one stopped.
+a restarted bridge resumes where the previous one stopped.
 """
 
 from __future__ import annotations
@@ -153,8 +152,7 @@ class WorkloadCommands:
         """Stop creating tasks and delete the existing ones.
 
         The three roots are kept because they hold the sequence counter. Task numbers are therefore never reused, and a
-        worker that
-        still holds an old task is harmless.
+        worker that still holds an old task is harmless.
         """
         self._require_visible()
         async with self._lock:
