@@ -17,8 +17,11 @@ import watchfiles
 ROOT = Path(__file__).resolve().parents[2]
 FRONTEND_DIR = ROOT / "static" / "src"
 
-# The management commands to restart for a change in each directory. The web process indexes static files at startup.
-COMMANDS_BY_DIR = {
+# The argument that identifies each process on its command line.
+MARKER_BY_PROCESS = {"bridge": "bridge", "web": "dashboard.server"}
+
+# The processes to restart for a change in each directory. The web process indexes static files at startup.
+PROCESSES_BY_DIR = {
     ROOT / "zkbridge": {"bridge", "web"},
     ROOT / "dashboard": {"web"},
     ROOT / "templates": {"web"},
@@ -37,7 +40,7 @@ def main(demo_arguments: list[str]) -> int:
 
     watch_filter = watchfiles.DefaultFilter(ignore_paths=[GENERATED_TYPES])
     for changes in watchfiles.watch(
-        *COMMANDS_BY_DIR, watch_filter=watch_filter, rust_timeout=500, yield_on_timeout=True
+        *PROCESSES_BY_DIR, watch_filter=watch_filter, rust_timeout=500, yield_on_timeout=True
     ):
         if demo.poll() is not None:
             break
@@ -46,17 +49,18 @@ def main(demo_arguments: list[str]) -> int:
 
 
 def _reload(demo: psutil.Process, paths: list[Path]) -> None:
-    directories = {directory for directory in COMMANDS_BY_DIR for path in paths if path.is_relative_to(directory)}
+    directories = {directory for directory in PROCESSES_BY_DIR for path in paths if path.is_relative_to(directory)}
     if FRONTEND_DIR in directories:
         print("Building the front end", flush=True)
         subprocess.run(["npm", "run", "--silent", "build"], cwd=FRONTEND_DIR.parent, check=False)
 
-    commands = {command for directory in directories for command in COMMANDS_BY_DIR[directory]}
+    names = {name for directory in directories for name in PROCESSES_BY_DIR[directory]}
     for child in demo.children():
         with contextlib.suppress(psutil.NoSuchProcess):
-            for command in commands.intersection(child.cmdline()):
-                print(f"Restarting the {command} process", flush=True)
-                child.terminate()  # The demo's supervisor starts it again.
+            for name in names:
+                if MARKER_BY_PROCESS[name] in child.cmdline():
+                    print(f"Restarting the {name} process", flush=True)
+                    child.terminate()  # The demo's supervisor starts it again.
 
 
 if __name__ == "__main__":
