@@ -187,7 +187,7 @@ async def test_diagram_shows_watches_of_external_clients_after_a_watch_query(mak
             first = format_hex(session_clients[0].session)
             expected_watches = {first: [persistent], second: [first], third: [first]}
             await page.until("the watches are shown", lambda: watches() == expected_watches)
-            await page.until("the watch list is marked as old", lambda: "listed" in diagram())
+            await page.until("the watch list is marked as old", lambda: "watches_listed_at" in diagram())
             await asyncio.to_thread(session_clients[0].kazoo.delete, persistent)
             await page.until("the first candidate leads", lambda: diagram().get("leader") == first)
 
