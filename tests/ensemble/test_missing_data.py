@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.alerts.monitored_cluster import MonitoredCluster
+from tests.ensemble.external_cluster import ExternalCluster
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import Member, Probe
 from zkbridge.model.znode import Znode
@@ -44,3 +45,16 @@ def test_placeholder_stat_fields_are_not_interpreted(path: str, znode: Znode) ->
     assert "1970" not in text
     assert "days after" not in text
     assert OVERFLOWED not in text
+
+
+@pytest.mark.parametrize(
+    ("mode", "phrase"), [("follower", "followers were seen again"), ("observer", "servers were seen serving again")]
+)
+def test_probe_timeouts_are_not_reported_as_rejoins(mode: str, phrase: str) -> None:
+    cluster = ExternalCluster()
+    cluster.times_out = True
+    cluster.poll_for(20, s1=mode, s2="leader", s3="follower")
+    for _ in range(6):
+        cluster.poll_for(1, s2="leader", s3="follower")
+        cluster.poll_for(1, s1=mode, s2="leader", s3="follower")
+    assert f"Servers stopped responding 6 times (1) and {phrase} 6 times (2)." in cluster.headline

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from tests.ensemble.external_cluster import UP, ExternalCluster
 from tests.support.simulated_cluster import SimulatedCluster
+from zkbridge.model.observations import ServerMetricsReport
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.ensemble import RollingRestart
 
@@ -61,6 +63,21 @@ def test_restart_waits_while_another_server_is_not_serving() -> None:
         cluster.features.ensemble.restart_plan.skip("1", cluster.ensemble, cluster.now)
     cluster.features.ensemble.restart_plan.end(cluster.now)
     assert progress(cluster).ended_at == cluster.now
+
+
+@pytest.mark.parametrize(("uptime_ms", "state"), [(3_600_000, "pending"), (None, "pending"), (500, "restarted")])
+def test_probe_timeouts_are_a_restart_only_if_the_uptime_confirms_it(uptime_ms: int | None, state: str) -> None:
+    cluster = ExternalCluster()
+    cluster.times_out = True
+    cluster.poll_for(1, **UP)
+    cluster.features.ensemble.restart_plan.start(cluster.ensemble, "ann", cluster.now, force=False)
+    cluster.poll_for(3, s2="leader", s3="follower")
+    cluster.poll_for(1, **UP)
+    assert (progress(cluster).servers["1"].state, progress(cluster).safe) == ("restarting", False)
+    serving_since = None if uptime_ms is None else cluster.now - uptime_ms
+    cluster.inputs.server_metrics.send(ServerMetricsReport("1", cluster.now, serving_since=serving_since), cluster.now)
+    cluster.poll_for(1, **UP)
+    assert (progress(cluster).servers["1"].state, progress(cluster).next) == (state, "1" if state == "pending" else "3")
 
 
 def test_alerts_are_suppressed_unless_the_server_stays_down() -> None:

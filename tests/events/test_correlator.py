@@ -131,7 +131,7 @@ def test_headline_is_self_contained_when_two_servers_are_lost() -> None:
     assert kill_two_servers(SimulatedCluster().start_nodes(2)) == [first, first, outage, outage, outage]
 
 
-@pytest.mark.parametrize(("role", "phrase"), [("follower", "was seen following"), ("observer", "resumed serving")])
+@pytest.mark.parametrize(("role", "phrase"), [("follower", "was seen following"), ("observer", "was seen serving")])
 def test_server_recovery_is_reported_after_a_looking_phase(role: str, phrase: str) -> None:
     """Otherwise the headline would keep saying that the server stopped responding."""
     cluster = SimulatedCluster(lab=False)

@@ -1088,7 +1088,7 @@ def test_flapping_servers_are_aggregated() -> None:
         for mode in ("", "follower"):
             cluster.probe(s1=mode)
             cluster.advance(1_000)
-    assert "Servers stopped responding 6 times (1) and followers rejoined 6 times (2)." in cluster.headline
+    assert "Servers stopped responding 6 times (1) and followers were seen again 6 times (2)." in cluster.headline
     assert len(cluster.headline) < 200
 
 

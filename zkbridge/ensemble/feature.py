@@ -199,7 +199,7 @@ class EnsembleFeature:
 
     def _finish_probe_round(self, probes: tuple[Probe, ...], now_ms: Ms) -> None:
         ensemble = self.state.value(now_ms)
-        has_completed = self.restart_plan.update(ensemble, now_ms)
+        has_completed = self.restart_plan.update(ensemble, self.state.is_outage_confirmed, now_ms)
         restart = self.restart_plan.value
         if has_completed and restart is not None:
             restarted = [server_id for server_id, server in restart.servers.items() if server.state == "restarted"]
@@ -219,6 +219,7 @@ class EnsembleFeature:
     def _on_server_metrics(self, report: ServerMetricsReport, now_ms: Ms) -> None:
         self._server_details.add_details(report)
         self.state.add_leader_report(report)
+        self.restart_plan.add_report(report)
 
     def _on_foreign_addresses(self, addresses: Sequence[tuple[str, int]]) -> None:
         formatted = [format_address(*address) for address in addresses]

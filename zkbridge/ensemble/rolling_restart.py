@@ -1,19 +1,21 @@
 """Track a rolling restart: which server is next, and whether it is safe to restart it now.
 
-A restart is inferred from polling: the server stops responding and later serves again. This works for any ensemble,
-regardless of who restarts the servers. This module performs no I/O.
+A restart is inferred from polling: the server stops responding and later serves again. If its probes only timed out,
+its uptime must confirm the restart. This works for any ensemble, regardless of who restarts the servers. This module
+performs no I/O.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 import msgspec
 
+from zkbridge.model.observations import ServerMetricsReport
 from zkbridge.model.quorum import QuorumRule
 from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.base import CommandError, Ms
-from zkbridge.protocol.ensemble import SERVING_ROLES, VOTING_ROLES, Ensemble, RestartedServer, RollingRestart
+from zkbridge.protocol.ensemble import SERVING_ROLES, VOTING_ROLES, Ensemble, RestartedServer, RollingRestart, Server
 
 # A server this close to the leader counts as in sync, because the leader keeps as many transactions in memory.
 MAX_RESTART_LAG_TXNS = 500
@@ -34,6 +36,9 @@ class RestartPlan:
         self.is_automatic = is_automatic
         self.value: RollingRestart | None = None
         self.restarting = set[str]()
+        # For each restarting server whose probes have only timed out, the entry to restore if it did not restart.
+        self._unconfirmed: dict[str, RestartedServer] = {}
+        self._reports: dict[str, ServerMetricsReport] = {}
 
     @property
     def in_progress(self) -> bool:
@@ -59,6 +64,8 @@ class RestartPlan:
             if len(voters) == 1:
                 message = "There is only one voter."
             raise CommandError("would-lose-quorum", f"{message} The ensemble is unavailable while a voter restarts.")
+        self._unconfirmed.clear()
+        self._reports.clear()
         servers = {server_id: RestartedServer() for server_id in ensemble.servers}
         self.value = self._advance(RollingRestart(user, now, servers, message="", forced=force), ensemble, now)
 
@@ -75,7 +82,11 @@ class RestartPlan:
             self._require_in_progress(), ended_at=now, next="", safe=False, message=message
         )
 
-    def update(self, ensemble: Ensemble, now: Ms) -> bool:
+    def add_report(self, report: ServerMetricsReport) -> None:
+        if self.in_progress:
+            self._reports[report.server] = report
+
+    def update(self, ensemble: Ensemble, is_outage_confirmed: Callable[[str, Ms], bool], now: Ms) -> bool:
         """Apply the current server states, and return True if the rolling restart has just completed."""
         self.restarting.clear()
         progress = self.value
@@ -86,15 +97,31 @@ class RestartPlan:
             if entry is None:
                 continue
             if server.role == "down" and entry.state in ("pending", "skipped"):
+                self._unconfirmed[server_id] = entry
                 progress = _with_server(progress, server_id, RestartedServer("restarting", server.since))
             elif server.role in SERVING_ROLES and entry.state == "restarting":
-                progress = _with_server(progress, server_id, RestartedServer("restarted", entry.down_at, server.since))
+                progress = _with_server(progress, server_id, self._resolve_restart(server, entry))
             elif (
                 entry.state == "restarting" and entry.down_at is not None and now - entry.down_at < ALERT_SUPPRESSION_MS
             ):
                 self.restarting.add(server_id)
+            if is_outage_confirmed(server_id, now):
+                self._unconfirmed.pop(server_id, None)
         self.value = self._advance(progress, ensemble, now)
         return self.value.ended_at is not None
+
+    def _resolve_restart(self, server: Server, entry: RestartedServer) -> RestartedServer:
+        """Return the entry of a restarting server that is serving again. It is unchanged until the uptime arrives."""
+        restarted = RestartedServer("restarted", entry.down_at, server.since)
+        previous = self._unconfirmed.get(server.id)
+        if previous is None:
+            return restarted
+        if server.contact != "responding":  # The other servers show that it is still in the quorum.
+            return previous
+        report = self._reports.get(server.id)
+        if report is None or report.at < server.since:
+            return entry
+        return restarted if (report.serving_since or 0) > (entry.down_at or 0) else previous
 
     def _require_in_progress(self) -> RollingRestart:
         if self.value is None or self.value.ended_at is not None:

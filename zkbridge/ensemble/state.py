@@ -318,6 +318,13 @@ class EnsembleState:
         """Record whether the `followers_of_unresponsive_leader` were able to commit a transaction."""
         self._commit_test_passed = passed
 
+    def is_outage_confirmed(self, server_id: str, now: Ms) -> bool:
+        """Return whether a server is known not to serve. A timeout alone is no proof: the bridge may be overloaded."""
+        role = self.role(server_id)
+        if role != "down":
+            return role in NOT_SERVING_ROLES
+        return not self._only_timed_out(server_id) or self._evidence.leader_counts(server_id, now) is False
+
     def _only_timed_out(self, server_id: str) -> bool:
         """Return whether a server's probe timed out, with no other evidence that it has stopped."""
         process = self._processes.get(f"server-{server_id}")

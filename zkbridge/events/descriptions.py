@@ -82,8 +82,13 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
     ev.ServerLeading: EventTemplate(
         "leading", "{who} was seen leading the ensemble{later}{detail}", "the ensemble elected a leader {n} times"
     ),
-    ev.ServerFollowing: EventTemplate("following", "{who} was seen following{later}", "followers rejoined {n} times"),
-    ev.ServerServing: EventTemplate("following", "{who} resumed serving{later}", "it resumed serving {n} times"),
+    # A server that missed a probe may have served all along, so these must not say that it rejoined or resumed.
+    ev.ServerFollowing: EventTemplate(
+        "following", "{who} was seen following{later}", "followers were seen again {n} times"
+    ),
+    ev.ServerServing: EventTemplate(
+        "following", "{who} was seen serving{later}", "servers were seen serving again {n} times"
+    ),
     ev.EnsembleReconfigured: EventTemplate("other", "{detail}"),
     ev.ReconfigRolledBack: EventTemplate("other", "{who} failed to join the ensemble, so the change was rolled back"),
     ev.RollingRestartFinished: EventTemplate("other", "{detail}{by}"),

@@ -139,7 +139,7 @@ async def test_standalone_server_is_never_described_as_leader(tmp_path: Path) ->
             assert isinstance(status, Status) and status.problem is not None
             assert status.problem.message == "The only server is not serving requests."
             standalone.launch("1")
-            await observed.wait_for_headline(r".* resumed serving.*")
+            await observed.wait_for_headline(r".* was seen serving.*")
             timeline = observed.topics.value(parse_topic("timeline"), clock())
             assert isinstance(timeline, Timeline)
             texts = [*observed.summary[1:], *(event.label for event in timeline.events.values())]
