@@ -108,16 +108,21 @@ async def _read_cluster(
         _find_problems(topics, is_served=is_served),
         key=lambda problem: (problem.severity != "critical", PROBLEM_ORDER[problem.severity].index(problem.kind)),
     )
+    # A group with an unrecognized layout is not an application, and never has a status.
+    applications = [group for group in topics.groups.groups.values() if group.kind] if topics.groups else []
+    unknown_count = sum(application.state == "unknown" for application in applications)
+    is_complete = len(snapshots) == len(keys) and not unknown_count
     status = ClusterStatus(
         cluster.name,
         cluster.title,
         cluster.label,
-        _rate_health(topics, problems, is_served=is_served, is_complete=len(snapshots) == len(keys)),
+        _rate_health(topics, problems, is_served=is_served, is_complete=is_complete),
         topics.status.state if topics.status else "down",
         problems,
         _compute_metrics(topics, is_served=is_served),
         topics.ensemble.quorum if topics.ensemble and topics.ensemble.answered else None,
-        sum(bool(group.kind) for group in topics.groups.groups.values()) if topics.groups and is_served else None,
+        len(applications) if topics.groups and is_served else None,
+        unknown_count if is_served else 0,
     )
     return status, topics
 

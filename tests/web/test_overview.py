@@ -63,6 +63,16 @@ async def test_missing_data_is_not_healthy(viewer: SignedInUser, hub: FakeHub, t
     assert (status["health"], status["connection"]) == ("unknown", "down")
 
 
+async def test_unknown_application_is_not_healthy(viewer: SignedInUser, topics: dict[str, Any]) -> None:
+    (group,) = topics["groups"]["groups"].values()
+    group |= {"state": "unknown", "incomplete": True}
+    status = await get_status(viewer)
+    assert (status["health"], status["unknown_application_count"]) == ("unknown", 1)
+    assert (await viewer.browser.get("/api/overview")).json()["cluster"] == status
+    group |= {"kind": "", "incomplete": False}
+    assert (await get_status(viewer))["health"] == "healthy", "an unrecognized group is not an application"
+
+
 async def test_data_directory_reports_only_its_damage(viewer: SignedInUser, topics: dict[str, Any]) -> None:
     topics["groups"] = {"groups": {}}
     directory = {"path": "/backup", "problems": [{"code": "damaged-log", "message": "log.1 is damaged."}]}

@@ -45,6 +45,7 @@ class ClusterStatus(Message, frozen=True):
     metrics: KeyMetrics
     quorum: Quorum | None = None
     application_count: int | None = None
+    unknown_application_count: int = 0
 
 
 class ClusterList(Message, frozen=True):

@@ -1,4 +1,4 @@
-export { areStatesCurrent, formatApplicationSummary, getApplicationName } from "./application";
+export { areStatesCurrent, formatApplicationSummary, getApplicationName, getApplicationState } from "./application";
 export { ApplicationList } from "./application_list";
 export { ApplicationPane } from "./application_pane";
 export { renderProblemsOrStatus } from "./application_status";

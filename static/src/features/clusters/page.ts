@@ -128,7 +128,13 @@ function renderRow(cluster: ClusterStatus): TemplateResult {
   </tr>`;
 }
 
-function renderProblems({ name, health, problems: [worst, ...others] }: ClusterStatus): unknown {
+function renderProblems(cluster: ClusterStatus): unknown {
+  const { name, health, unknown_application_count: unknownCount } = cluster;
+  const [worst, ...others] = cluster.problems;
+  if (!worst && unknownCount) {
+    const message = `The status of ${pluralize(unknownCount, "application")} is unknown.`;
+    return html`<a href=${otherClusterUrl(name, "/")}>${message}</a>`;
+  }
   if (!worst) return health === "healthy" ? "No problems found." : "The health checks have no current results.";
   const more = html`<a class="cluster-more" href=${otherClusterUrl(name, "/")}>+${formatCount(others.length)} more</a>`;
   return html`<a href=${otherClusterUrl(name, getProblemPath(worst))}>${renderFindingText(worst.message)}</a>

@@ -1,6 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { formatCount, pluralize } from "../../format/numbers";
 import type { AppComponent } from "../../ui/app_component";
+import { getApplicationState } from "../applications";
 import { getReports } from "../health";
 import { type ClusterHealth, renderHealthLabel } from "./health_label";
 import { type LinkTarget, renderLink } from "./links";
@@ -36,13 +37,17 @@ export function renderStatusBanner(host: AppComponent): unknown {
   const skipped = reports.flatMap((report) => report.skipped ?? []);
   const findings = reports.flatMap((report) => Object.values(report.findings ?? {}));
   const silencedCount = findings.filter(({ silence }) => silence).length;
-  const incompleteCount = Object.values(view.groups.groups).filter(({ incomplete }) => incomplete).length;
-  const message = html`<b>No problems found.</b> ${pluralize(passed.length, "check")} passed.
+  const unknownCount = Object.values(view.groups.groups).filter(
+    (group) => group.kind && getApplicationState(group) === "unknown",
+  ).length;
+  const verdict = unknownCount
+    ? `The status of ${pluralize(unknownCount, "application")} is unknown.`
+    : "No problems found.";
+  const message = html`<b>${verdict}</b> ${pluralize(passed.length, "check")} passed.
     ${skipped.length ? `${formatCount(skipped.length)} could not run.` : nothing}
     ${silencedCount ? `${pluralize(silencedCount, "finding is", "findings are")} silenced.` : nothing}
-    ${view.playback && !view.store.value("security") ? "Security checks are not recorded." : nothing}
-    ${incompleteCount ? `The status of ${pluralize(incompleteCount, "application")} is incomplete.` : nothing}`;
-  return renderBanner("healthy", message, action);
+    ${view.playback && !view.store.value("security") ? "Security checks are not recorded." : nothing}`;
+  return renderBanner(unknownCount ? "unknown" : "healthy", message, action);
 }
 
 function renderBanner(health: ClusterHealth, message: unknown, actions: unknown): TemplateResult {

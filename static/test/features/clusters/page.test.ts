@@ -22,3 +22,11 @@ it("lists problems first, and shows no status after a failed refresh", async () 
   expect(page.texts(".health-label")).toEqual([]);
   expect(page.text()).toContain("No response from the server.");
 });
+
+it("says when the status of an application is unknown", async () => {
+  const cluster = { name: "a", title: "A", label: "", connection: "live", problems: [], metrics: {} };
+  const server = new FakeApi();
+  server.handlers.unshift(() => [200, { clusters: [{ ...cluster, health: "unknown", unknown_application_count: 2 }] }]);
+  const page = await mount(html`<zs-clusters-page></zs-clusters-page>`, { server });
+  expect(page.text(".cluster-problem")).toBe("The status of 2 applications is unknown.");
+});

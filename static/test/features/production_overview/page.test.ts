@@ -43,10 +43,12 @@ describe("the status banner", () => {
     expect(page.text(".status-banner")).toContain("Security checks are not recorded.");
   });
 
-  it("counts the applications whose status is incomplete", async () => {
+  it("is unknown if an application's status is, but ignores unrecognized groups", async () => {
     const group = { ...Object.values(HEALTHY.groups!.groups)[0]!, state: "unknown", incomplete: true } as const;
     const page = await mountOverview({ groups: { ...HEALTHY.groups!, groups: { [group.path]: group } } });
-    expect(page.text(".status-banner")).toContain("The status of 1 application is incomplete.");
+    expect(page.text(".status-banner")).toContain("Unknown The status of 1 application is unknown. 1 check passed.");
+    await page.setView({ groups: { groups: { [group.path]: { ...group, kind: "", incomplete: false } } } });
+    expect(page.text(".status-banner")).toContain("Healthy No problems found.");
   });
 
   it("puts a critical finding before a failed application, and a warning after it", async () => {
