@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Annotated, Any, Literal
 from uuid import UUID
 
 import msgspec
 from django.http import HttpResponse, JsonResponse
+from django.utils import timezone
 from ninja import Query, Router, Schema
 from pydantic import ConfigDict, Field
 
@@ -47,6 +49,9 @@ from zkbridge.protocol.topics import MAX_PATH_DEPTH, InvalidTopicError
 router = Router(tags=["jobs"])
 
 MAX_LISTED_JOBS = 100
+
+# Zxids reveal later writes, but not a changed ACL, a rebuilt ensemble or values that the history has since dropped.
+DRY_RUN_EXPIRY_MINUTES = 60
 
 # The quotas are separate so that diffs, which any user can run, cannot block imports.
 import_uploads = UploadSpace()
@@ -287,7 +292,11 @@ async def _get_dry_run(request: ApiRequest, id: str, parameters: dict[str, Any])
     if job.parameters != {**parameters, "dry_run": True}:
         message = "The request differs from the dry run."
         raise RequestError(errors.make_problem("bad-request", message, "Start another dry run."))
-    assert job.report is not None
+    assert job.report is not None and job.ended_at is not None
+    if timezone.now() - job.ended_at > timedelta(minutes=DRY_RUN_EXPIRY_MINUTES):
+        message = f"The dry run has expired, because it finished more than {DRY_RUN_EXPIRY_MINUTES} minutes ago."
+        hint = "Nothing was changed. Start another dry run and review its report."
+        raise RequestError(errors.make_problem("invalid-state", message, hint))
     return DryRun(int(job.report["zxid"], 16), job.report.get("as_of", 0), job.report["counts"].get("delete", 0))
 
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import Any
 
 import pytest
 from django.contrib.auth.models import Group
+from django.utils import timezone
 from msgspec.structs import replace
 
 from dashboard.accounts.models import Grant
@@ -50,6 +52,19 @@ async def test_filtered_delete_requires_own_dry_run_with_same_filter(operator: S
     assert (entry.action, entry.target, entry.result) == ("subtree.delete", "/a", "ok")
     assert (entry.parameters["pattern"], entry.parameters["dry_run_id"]) == ("old-*", dry_run["id"])
     assert problem(await operator.post(DELETE_URL, request | {"dry_run_id": job["id"]})) == "bad-request"
+
+
+async def test_dry_run_expires_after_an_hour(operator: SignedInUser, hub: FakeTree) -> None:
+    dry_run = await run_job(operator, DELETE_URL, {**FILTER, "dry_run": True})
+    request = {**FILTER, "confirm": "/a", "dry_run_id": dry_run["id"]}
+    await Job.objects.aupdate(ended_at=timezone.now() - timedelta(minutes=61))
+    response = await operator.post(DELETE_URL, request)
+    assert problem(response) == "invalid-state"
+    assert "The dry run has expired" in response.content.decode()
+    assert hub.batches == []
+    await Job.objects.aupdate(ended_at=timezone.now() - timedelta(minutes=50))
+    await run_job(operator, DELETE_URL, request)
+    assert hub.list_subtree("/a") == ["/a", "/a/file"]
 
 
 async def test_filtered_delete_rejects_invalid_requests(operator: SignedInUser) -> None:
