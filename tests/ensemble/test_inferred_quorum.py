@@ -79,7 +79,7 @@ def test_replacing_provisional_ids_is_not_reported_as_an_election() -> None:
     terms = cluster.value("servers").terms
     assert [(term.leader, term.epoch) for term in terms.values()] == [("2", 10)]
     cluster.poll_for(3, 11, s1="leader", s2="follower", s3="follower")
-    assert cluster.headline.startswith("Server 1 was seen leading the ensemble, in epoch 11 (1).")
+    assert cluster.headline.startswith("Server 1 became the ensemble leader, in epoch 11 (1).")
 
 
 def test_replacing_provisional_addresses_is_not_reported_as_an_election() -> None:
@@ -133,7 +133,7 @@ def test_failed_commit_test_reports_a_stopped_leader_as_lost() -> None:
     cluster.poll_for(1, 11, s1="leader", s3="follower")
     assert cluster.value("status").state == "live"
     summary = " ".join(cluster.summary)
-    assert "server 1 was seen leading the ensemble" in summary
+    assert "server 1 became the ensemble leader" in summary
     assert "the quorum was restored after 9.0 s" in summary
 
 

@@ -72,13 +72,14 @@ def test_partition_that_is_healed_before_the_session_expires() -> None:
 
 
 @pytest.mark.parametrize(
-    ("source", "target", "direction"), [("node-3", "ensemble", "outbound"), ("ensemble", "node-3", "inbound")]
+    ("source", "target", "link"),
+    [("node-3", "ensemble", "outbound link to"), ("ensemble", "node-3", "inbound link from")],
 )
-def test_one_way_partition_names_its_direction(source: str, target: str, direction: str) -> None:
+def test_one_way_partition_names_its_direction(source: str, target: str, link: str) -> None:
     cluster = SimulatedCluster().start_nodes(5)
     cluster.probe()
     partition(cluster, source, target, both=False)
-    assert cluster.headline.startswith(f"node-3 was partitioned from the ensemble by ann ({direction} only) (1).")
+    assert cluster.headline.startswith(f"node-3's {link} the ensemble was cut by ann (1).")
     assert cluster.diagram.nodes["node-3"].link == "one-way partition"
 
 
@@ -106,8 +107,8 @@ def test_partition_of_the_ensemble_leader_causes_an_election() -> None:
     cluster.advance(400)
     cluster.probe(6, s1="follower", s2="looking", s3="leader")
     expected = (
-        "Server 2 was partitioned from the other servers by ann (1), server 3 was seen leading the ensemble 4.4 s "
-        "later, in epoch 6 (2), and server 2's link was healed by ann 5.0 s later (3)."
+        "Server 2 was partitioned from the other servers by ann (1), server 3 became the ensemble leader within "
+        "4.4 s, in epoch 6 (2), and server 2's link was healed by ann 5.0 s later (3)."
     )
     cluster.advance(5_000)
     heal(cluster, process_id="server-2")
@@ -117,13 +118,13 @@ def test_partition_of_the_ensemble_leader_causes_an_election() -> None:
 def test_slow_link_is_reported_with_its_parameters() -> None:
     cluster = SimulatedCluster().start_nodes(5)
     cluster.report("node-3", "fault", fault="f2", action="link.slow", actor="ann", to="ensemble", latency=200, loss=10)
-    slow = "node-3's link to the ensemble was slowed down by ann: +200 ms, 10% loss (1)"
+    slow = "node-3's link to the ensemble was slowed (+200 ms, 10% loss) by ann (1)"
     assert cluster.headline == f"{slow}."
     cluster.advance(3_000)
     cluster.report("node-3", "healed", fault="f2", action="link.slow", actor="its time limit", to="ensemble")
     assert (
         cluster.headline
-        == f"{slow} and its link was healed automatically 3.0 s later (2). node-3's session is still alive."
+        == f"{slow} and was healed automatically 3.0 s later (2). node-3's session is still alive."
     )
 
 
@@ -139,7 +140,7 @@ def test_server_pause_and_resume_are_reported() -> None:
     cluster.modes = {"1": "follower", "2": "", "3": "leader"}
     cluster.epoch = 6
     cluster.advance(2_000)
-    assert "server 3 was seen leading the ensemble 1.0 s later, in epoch 6 (2)" in cluster.headline
+    assert "server 3 became the ensemble leader within 1.0 s, in epoch 6 (2)" in cluster.headline
     cluster.advance(9_000)
     cluster.report("server-2", "requested", action="server.resume", actor="its time limit")
     cluster.modes["2"] = "follower"

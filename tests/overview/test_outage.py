@@ -9,7 +9,7 @@ from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import SessionStatus
 
 RECOVERY_PREFIX = (
-    "Server 2 was started again (1), server 1 was seen leading the ensemble 800 ms later, in epoch 7 (2), the quorum "
+    "Server 2 was started again (1), server 1 became the ensemble leader within 800 ms, in epoch 7 (2), the quorum "
     "was restored after 1 min 7 s (3), and "
 )
 
@@ -17,7 +17,7 @@ RECOVERY_PREFIX = (
 def test_quorum_loss_is_attributed_to_the_server_failure() -> None:
     cluster = lose_quorum(SimulatedCluster())
     assert cluster.summary[-2:] == [
-        "Server 2 was killed (1) and server 3 was seen leading the ensemble 300 ms later, in epoch 6 (2).",
+        "Server 2 was killed (1) and server 3 became the ensemble leader within 300 ms, in epoch 6 (2).",
         "Server 3 was killed (1). There is no quorum (2): 1 of 3 servers responds, and 2 are needed.",
     ]
     assert cluster.summary_entries[-1].open

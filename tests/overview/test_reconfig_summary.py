@@ -108,8 +108,8 @@ def test_removing_the_leader_reports_the_election() -> None:
     cluster.now += 1_000
     probe(cluster, 6, s1="leader", s3="follower")
     assert cluster.headline == (
-        "Server 2 left the ensemble: 2 voters, quorum of 2, fault tolerance drops from 1 to 0 (1). Server 1 was seen "
-        "leading the ensemble 1.0 s later, in epoch 6 (2)."
+        "Server 2 left the ensemble: 2 voters, quorum of 2, fault tolerance drops from 1 to 0 (1). Server 1 became "
+        "the ensemble leader within 1.0 s, in epoch 6 (2)."
     )
 
 

@@ -15,7 +15,7 @@ from zkbridge.model.members import MembershipChange
 from zkbridge.model.process_log import format_slowdown, is_node
 from zkbridge.model.quorum import ENSEMBLE
 from zkbridge.model.text import format_count, format_duration, format_list, format_timeout, sanitize_name
-from zkbridge.protocol.base import Ms, Path, Sources
+from zkbridge.protocol.base import Path, Sources
 from zkbridge.protocol.events import Part, TimelineEventKind
 from zkbridge.protocol.groups import FailoverTiming, Group
 
@@ -46,8 +46,8 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
     ),
     ev.ProcessPaused: EventTemplate("paused", "{who} was paused{by}", "{who} were paused{by}"),
     ev.ProcessResumed: EventTemplate("resumed", "{who} was resumed{by}{later}", "{who} were resumed{by}{later}"),
-    ev.LinkPartitioned: EventTemplate("cut", "{who} was partitioned from {peer}{by}{detail}"),
-    ev.LinkSlowed: EventTemplate("cut", "{whose} link to {peer} was slowed down{by}{detail}"),
+    ev.LinkPartitioned: EventTemplate("cut", "{who} was partitioned from {peer}{by}"),
+    ev.LinkSlowed: EventTemplate("cut", "{whose} link to {peer} was slowed{detail}{by}"),
     ev.LinkHealed: EventTemplate("healed", "{whose} link was healed{by}{later}"),
     ev.SessionOpened: EventTemplate("session", "{who} opened a session", is_implied=True),
     ev.ClientSuspended: EventTemplate("suspended", "{who} lost its connection", "{who} lost their connections"),
@@ -80,7 +80,7 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
     ev.ServerDown: EventTemplate("down", "{who} stopped responding{detail}", "servers stopped responding {n} times"),
     ev.ServerLooking: EventTemplate("looking", "{who} is looking for a leader", is_implied=True),
     ev.ServerLeading: EventTemplate(
-        "leading", "{who} was seen leading the ensemble{later}{detail}", "the ensemble elected a leader {n} times"
+        "leading", "{who} became the ensemble leader{within}{detail}", "the ensemble elected a leader {n} times"
     ),
     # A server that missed a probe may have served all along, so these must not say that it rejoined or resumed.
     ev.ServerFollowing: EventTemplate(
@@ -120,6 +120,7 @@ _DELETED_WITH_SESSION = EventTemplate("deleted", "ZooKeeper deleted {znode}", "{
 _LOCK_ACQUIRED = EventTemplate("leads", "{who} holds {group}", "{group} changed holders {n} times")
 _QUORUM_UNREACHABLE = EventTemplate("other", "no quorum was seen")
 _QUORUM_REACHABLE = EventTemplate("other", "the same leader was seen again after {since}")
+_INITIAL_LEADER = EventTemplate("leading", "{who} leads the ensemble{detail}")
 _LEADER_RESPONDING = EventTemplate("following", "{who} responded again{later}", "the leader responded again {n} times")
 
 _EXIT_TEMPLATES = {
@@ -131,10 +132,16 @@ _SIGNALED = EventTemplate("exited", "{who} was terminated by {detail}{by}")
 
 _START_MODES = {ev.StartMode.FIRST: "", ev.StartMode.RESTART: " again", ev.StartMode.WIPED: ", without data"}
 
-_DIRECTIONS = {
+_PARTITION_TEMPLATES = {
+    ev.Direction.BOTH: TEMPLATES[ev.LinkPartitioned],
+    ev.Direction.INBOUND: EventTemplate("cut", "{whose} inbound link from {peer} was cut{by}"),
+    ev.Direction.OUTBOUND: EventTemplate("cut", "{whose} outbound link to {peer} was cut{by}"),
+}
+
+_DIRECTION_PREFIXES = {
     ev.Direction.BOTH: "",
-    ev.Direction.INBOUND: " (inbound only)",
-    ev.Direction.OUTBOUND: " (outbound only)",
+    ev.Direction.INBOUND: "inbound only: ",
+    ev.Direction.OUTBOUND: "outbound only: ",
 }
 
 _CREATE_MODES = {
@@ -156,7 +163,7 @@ _OWN_PROCESS_NAMES = {"bridge": "the bridge", "zooscope": "Zooscope"}
 _FAULT_VERBS: dict[type[Event], str] = {
     ev.ProcessPaused: "paused",
     ev.LinkPartitioned: "partitioned",
-    ev.LinkSlowed: "slowed down",
+    ev.LinkSlowed: "slowed",
 }
 
 # More members than this are counted instead of named.
@@ -195,6 +202,10 @@ def get_template(event: Event, correlator: EventCorrelator) -> EventTemplate:
             return _QUORUM_UNREACHABLE
         case ev.QuorumRestored(is_unconfirmed=True):
             return _QUORUM_REACHABLE
+        case ev.LinkPartitioned():
+            return _PARTITION_TEMPLATES[event.direction]
+        case ev.ServerLeading(is_inferred=True):
+            return _INITIAL_LEADER
         case ev.ServerServing(is_leader=True):
             return _LEADER_RESPONDING
     return TEMPLATES[type(event)]
@@ -281,11 +292,9 @@ def format_detail(event: Event) -> str:
             return " from outside Zooscope"
         case ev.ProcessExited():
             return f"exit code {event.exit_code}" if event.signal is None else f"signal {event.signal}"
-        case ev.LinkPartitioned():
-            return _DIRECTIONS[event.direction]
         case ev.LinkSlowed():
             slowdown = format_slowdown(event.latency_ms, event.jitter_ms, event.rate_kb_per_second, event.loss_percent)
-            return f"{_DIRECTIONS[event.direction]}: {slowdown}"
+            return f" ({_DIRECTION_PREFIXES[event.direction]}{slowdown})"
         case ev.WriteRefused():
             holder = f"{event.current_holder}'s" if event.current_holder else "the highest accepted token"
             token = event.token[:_MAX_TOKEN_LENGTH]
@@ -432,7 +441,8 @@ class ClauseWriter:
         # False if that subject appeared only as a possessive (`{whose}`), so that the next clause cannot omit it.
         self._subject_was_named = False
         self._is_clause_start = True
-        self._previous_at: Ms | None = None
+        # The first event of the previous clause.
+        self._previous_event: Event | None = None
 
     def start_sentence(self) -> None:
         """Start a new sentence, in which the subject is named again."""
@@ -445,6 +455,9 @@ class ClauseWriter:
         omits_subject = repeats_subject and self._subject_was_named and template.startswith("{who} ")
         if omits_subject:
             template = template.removeprefix("{who} ")
+        if isinstance(self._previous_event, ev.LinkSlowed) and events[0].cause is self._previous_event:
+            # The link is already the subject: "node-1's link was slowed and was healed."
+            template = template.removeprefix("{whose} link ")
         # Splitting yields literal text at even indexes and placeholder names at odd ones.
         for index, piece in enumerate(re.split(r"\{(\w+)\}", template)):
             self._is_clause_start = index == 1 and template.startswith("{who")
@@ -454,7 +467,7 @@ class ClauseWriter:
                 self.sentence.text(piece)
         self._subject = subject if omits_subject or template.startswith("{who") else ""
         self._subject_was_named = not template.startswith("{whose}")
-        self._previous_at = events[0].at
+        self._previous_event = events[0]
 
     def write_name(self, subject: str) -> None:
         """Append the display name of a node, a server or a client."""
@@ -584,12 +597,22 @@ class ClauseWriter:
         event = events[0]
         if event.is_inferred:
             return
-        if self._previous_at is not None and event.at - self._previous_at >= 1:
-            self.sentence.text(f" {format_duration(event.at - self._previous_at)} later")
-        elif self._previous_at is None and event.cause is not None and type(event.cause) in _FAULT_VERBS:
+        if delay := self._format_delay(event):
+            self.sentence.text(f" {delay} later")
+        elif self._previous_event is None and event.cause is not None and type(event.cause) in _FAULT_VERBS:
             self.sentence.text(
                 f" {format_duration(event.ms_since_cause)} after it was {_FAULT_VERBS[type(event.cause)]}"
             )
+
+    def _write_max_delay(self, events: Sequence[Event]) -> None:
+        """Append the time since the previous clause as an upper bound, because a probe sees a change only later."""
+        if delay := self._format_delay(events[0]):
+            self.sentence.text(f" within {delay}")
+
+    def _format_delay(self, event: Event) -> str:
+        """Format the time since the previous clause. Return '' for the first clause, or if it is under 1 ms."""
+        delay_ms = 0 if self._previous_event is None else event.at - self._previous_event.at
+        return format_duration(delay_ms) if delay_ms >= 1 else ""
 
     _PLACEHOLDERS: ClassVar[dict[str, Callable[[ClauseWriter, Sequence[Event]], None]]] = {
         "who": _write_subjects,
@@ -610,4 +633,5 @@ class ClauseWriter:
         "by": _write_actor,
         "since": _write_duration,
         "later": _write_delay,
+        "within": _write_max_delay,
     }
