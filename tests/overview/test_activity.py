@@ -45,7 +45,7 @@ def test_steady_writer_has_one_burst_that_does_not_hide_an_edit(cluster: Simulat
     assert list_bursts(cluster) == [("data", "/app/config/limits", 1), ("data", "/app/queue/offset", 10)]
 
 
-def test_pause_ends_a_burst_and_the_topic_then_rests(cluster: SimulatedCluster) -> None:
+def test_burst_ends_and_topic_stops_changing_after_idle_timeout(cluster: SimulatedCluster) -> None:
     for _ in range(2):
         cluster.put("/app/config/limits")
         cluster.advance(IDLE_TIMEOUT_MS + 1_000)
@@ -54,7 +54,7 @@ def test_pause_ends_a_burst_and_the_topic_then_rests(cluster: SimulatedCluster) 
     assert cluster.advance(5_000).topics.stamp(parse_topic("activity")) == stamp
 
 
-def test_ephemerals_are_listed_only_in_large_numbers(cluster: SimulatedCluster) -> None:
+def test_burst_of_ephemerals_is_listed_only_from_20_changes(cluster: SimulatedCluster) -> None:
     for number in range(19):
         cluster.put(f"/dubbo/provider-{number}", owner=7)
     assert list_bursts(cluster) == []
@@ -96,7 +96,7 @@ def test_number_of_bursts_is_bounded() -> None:
     assert max((burst.count, burst.path) for burst in bursts) == (1_000 - MAX_BURSTS, "/")
 
 
-def test_burst_that_is_no_longer_visible_does_not_return_when_it_ends() -> None:
+def test_hidden_burst_is_not_published_again_when_it_ends() -> None:
     tracker = make_tracker("/secret/name", "/public")
     tracker.retain(lambda sources: sources.paths == ["/public"])
     tracker.update(2 * IDLE_TIMEOUT_MS)

@@ -65,17 +65,17 @@ def test_a_process_without_a_candidate_is_starting() -> None:
     assert (node.state, node.position, node.actions) == ("starting", None, ["stop", "kill"])
 
 
-def test_a_killed_node_is_silent_then_dead_then_dismissed() -> None:
+def test_killed_node_is_unresponsive_then_dead_then_dismissed() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     kill(cluster, "node-1")
     killed_at = cluster.now
-    silent = cluster.diagram.nodes["node-1"]
-    assert (silent.state, silent.cause, silent.since, silent.leads) == ("unresponsive", "kill -9", killed_at, True)
-    assert silent.expiry == "estimated"
-    assert silent.expires_at is not None
-    assert killed_at + SESSION_TIMEOUT_MS <= silent.expires_at <= killed_at + SESSION_TIMEOUT_MS + 1000
-    assert silent.expires_at % 1000 == 0
-    assert silent.actions == []
+    node = cluster.diagram.nodes["node-1"]
+    assert (node.state, node.cause, node.since, node.leads) == ("unresponsive", "kill -9", killed_at, True)
+    assert node.expiry == "estimated"
+    assert node.expires_at is not None
+    assert killed_at + SESSION_TIMEOUT_MS <= node.expires_at <= killed_at + SESSION_TIMEOUT_MS + 1000
+    assert node.expires_at % 1000 == 0
+    assert node.actions == []
     cluster.advance(4200)
     cluster.expire("node-1")
     dead = cluster.diagram.nodes["node-1"]
@@ -125,7 +125,7 @@ def test_expiry_estimate_uses_the_last_heartbeat() -> None:
     assert node.actions == ["kill", "resume"]
 
 
-def test_node_without_recent_heartbeats_is_silent() -> None:
+def test_node_without_recent_heartbeats_is_unresponsive() -> None:
     cluster = SimulatedCluster().start_nodes(2)
     last_seen = cluster.now - SESSION_TIMEOUT_MS * 0.8
     sessions = (make_session_seen(cluster.sessions["node-2"], last_seen),)
@@ -175,7 +175,7 @@ def test_failover_is_backdated_when_a_watch_fires_before_the_bridge_sees_the_del
     assert cluster.diagram.failover == Failover(fired_at, "node-1", "node-2", 4200.0, 0.0, "killed")
 
 
-def test_a_fired_watch_stays_for_ten_seconds() -> None:
+def test_fired_watch_is_shown_for_ten_seconds() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     kill(cluster, "node-1")
     cluster.advance(4200)
@@ -187,7 +187,7 @@ def test_a_fired_watch_stays_for_ten_seconds() -> None:
     assert cluster.advance(200).diagram.nodes["node-2"].fired is None
 
 
-def test_elected_and_acknowledged_come_from_node_records() -> None:
+def test_election_and_acknowledgment_are_shown_once_nodes_report_them() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     kill(cluster, "node-1")
     cluster.advance(4200)
@@ -285,7 +285,7 @@ def test_only_watches_that_servers_listed_are_drawn() -> None:
     cluster.advance(10_000)
     assert cluster.value("diagram?group=%2Flocks").watches_listed_at == cluster.now - 10_000
     cluster.put(first, b"changed", 7)
-    assert drawn_watches(cluster) == {"0x9": ["0x8"]}, "the change fired the watches on it"
+    assert drawn_watches(cluster) == {"0x9": ["0x8"]}, "changing the first znode consumed its watches"
     cluster.advance(60_000)
     assert drawn_watches(cluster) == {}, "the list is too old"
 
@@ -352,7 +352,7 @@ def test_cause_of_departure_is_refined_by_server_evidence() -> None:
     assert probe_and_get_cause(8) == "session expired"
 
 
-@pytest.mark.parametrize("owner", [0, 11], ids=["persistent", "another session's"])
+@pytest.mark.parametrize("owner", [0, 11], ids=["by a persistent znode", "by another session"])
 def test_candidate_is_dead_when_its_znode_is_replaced(owner: int) -> None:
     cluster = SimulatedCluster(lab=False)
     first, _ = create_contenders(cluster, 7, 8)
@@ -386,7 +386,9 @@ def test_explicit_leader_znode_overrides_the_queue_order() -> None:
 
 
 @pytest.mark.parametrize(
-    "arrange", [create_shared_lock, create_solr_with_last_candidate_leading], ids=["shared", "led out of order"]
+    "arrange",
+    [create_shared_lock, create_solr_with_last_candidate_leading],
+    ids=["shared lock", "last candidate leads"],
 )
 def test_summary_mentions_no_position_in_an_unordered_group(arrange: Callable[[SimulatedCluster], None]) -> None:
     cluster = SimulatedCluster(lab=False)
@@ -402,7 +404,7 @@ def test_summary_mentions_no_position_in_an_unordered_group(arrange: Callable[[S
 
 
 @settings(max_examples=60)
-@given(st.lists(st.tuples(st.sampled_from("adks"), st.integers(1, 8)), max_size=40))
+@given(st.lists(st.tuples(st.sampled_from(["add", "dismiss", "kill", "wait"]), st.integers(1, 8)), max_size=40))
 def test_slots_never_move(steps: list[tuple[str, int]]) -> None:
     cluster = SimulatedCluster().start_nodes(2)
     alive = {"node-1", "node-2"}
@@ -410,19 +412,19 @@ def test_slots_never_move(steps: list[tuple[str, int]]) -> None:
     count = 2
     for step, number in steps:
         name = f"node-{number}"
-        if step == "a":
+        if step == "add":
             count += 1
             name = f"node-{count}"
             cluster.start_node(name)
             cluster.join(name)
             alive.add(name)
-        elif step == "k" and name in alive:
+        elif step == "kill" and name in alive:
             kill(cluster, name)
             cluster.expire(name)
             alive.discard(name)
-        elif step == "d" and name in slots and name not in alive:
+        elif step == "dismiss" and name in slots and name not in alive:
             cluster.features.overview.dismiss(name)
-        elif step == "s":
+        elif step == "wait":
             cluster.advance(300)
         diagram = cluster.diagram
         for node_id, node in diagram.nodes.items():

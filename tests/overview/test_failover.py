@@ -1,4 +1,4 @@
-"""Failovers report detection and election separately."""
+"""A failover's detection time and election time are reported separately."""
 
 from __future__ import annotations
 
@@ -37,11 +37,11 @@ def get_timing(cluster: SimulatedCluster) -> FailoverTiming | None:
     return timing
 
 
-def report(cluster: SimulatedCluster, **fields: object) -> None:
+def send_transaction(cluster: SimulatedCluster, **fields: object) -> None:
     cluster.inputs.transactions.send([Transaction(1, cluster.now, A, **fields)], "", cluster.now)  # type: ignore[arg-type]
 
 
-def test_detection_is_reported_as_not_included_without_evidence() -> None:
+def test_detection_time_is_unknown_if_the_session_was_not_observed() -> None:
     cluster = start_cluster(PATRONI)
     end_session(cluster)
     assert elect_successor(cluster) == FailoverTiming(49, "unknown")
@@ -49,7 +49,7 @@ def test_detection_is_reported_as_not_included_without_evidence() -> None:
     assert "not included" in cluster.headline
 
 
-def test_connection_lists_bound_detection_by_the_session_timeout() -> None:
+def test_detection_time_is_bounded_by_the_listed_session_timeout() -> None:
     cluster = start_cluster(PATRONI)
     probe(cluster, ClientConnection(A, "10.0.0.7:1", TIMEOUT_MS, cluster.now))
     probe(cluster.advance(1_000))
@@ -65,12 +65,12 @@ def test_connection_lists_bound_detection_by_the_session_timeout() -> None:
 @pytest.mark.parametrize("expired", [True, False])
 def test_learner_distinguishes_expiry_from_close(expired: bool, learner_is_first: bool) -> None:
     cluster = start_cluster(PATRONI)
-    report(cluster, opened_timeout_ms=TIMEOUT_MS)
+    send_transaction(cluster, opened_timeout_ms=TIMEOUT_MS)
     if learner_is_first:
-        report(cluster, closes_session=True, is_expiry=expired)
+        send_transaction(cluster, closes_session=True, is_expiry=expired)
     end_session(cluster)
     if not learner_is_first:
-        report(cluster, closes_session=True, is_expiry=expired)
+        send_transaction(cluster, closes_session=True, is_expiry=expired)
     expected = FailoverTiming(49, "expired", None, TIMEOUT_MS) if expired else FailoverTiming(49, "released")
     assert elect_successor(cluster) == expected
     assert ("failure" in cluster.headline) is expired and "crashed" not in cluster.headline

@@ -48,7 +48,7 @@ def rejoin_with_new_session(cluster: SimulatedCluster) -> None:
 REJECTION = f"The storage rejected node-1's write: fencing token {OLD_ZXID} is lower than node-2's, {NEW_ZXID}"
 
 
-def test_rejected_write_before_the_zombie_notices_its_expiry() -> None:
+def test_write_rejected_before_the_old_leader_notices_its_expiry_is_reported() -> None:
     cluster = resume_expired_leader()
     refuse(cluster, "node-1")
     cluster.advance(7)
@@ -63,7 +63,7 @@ def test_rejected_write_before_the_zombie_notices_its_expiry() -> None:
 
 
 @pytest.mark.parametrize("first", ["lost", "refused"])
-def test_rejected_write_after_the_zombie_notices_its_expiry(first: str) -> None:
+def test_write_rejected_after_the_old_leader_notices_its_expiry_is_reported(first: str) -> None:
     """The timestamps decide the order, regardless of which record the bridge reads first."""
     cluster = resume_expired_leader()
     old_candidate = cluster.candidates["node-1"]

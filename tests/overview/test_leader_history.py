@@ -71,17 +71,17 @@ def test_new_session_at_the_same_path_starts_a_new_term() -> None:
     assert get_terms(cluster, "/hadoop-ha/ns") == [("nn1", 0, 1_000), ("nn2", 1_000, None)]
 
 
-@pytest.mark.parametrize("same", [True, False])
-def test_leader_znode_ctime_fills_a_connection_gap(same: bool) -> None:
+@pytest.mark.parametrize("is_same_leader", [True, False])
+def test_leader_znode_ctime_fills_a_connection_gap(is_same_leader: bool) -> None:
     cluster = create_patroni(SimulatedCluster(lab=False))
     cluster.put(f"{DB}/leader", b"pg1", owner=1)
     cluster.advance(1_000).inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.advance(1_000)
-    if not same:
+    if not is_same_leader:
         cluster.tree.apply({f"{DB}/leader": None})
         cluster.tree.apply({f"{DB}/leader": Znode(owner=2, data=b"pg2", ctime=int(START_MS) + 1_500)})
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 2), cluster.now)
-    assert get_terms(cluster) == ([("pg1", 0, None)] if same else [("pg1", 0, 1_000), ("pg2", 1_500, None)])
+    assert get_terms(cluster) == ([("pg1", 0, None)] if is_same_leader else [("pg1", 0, 1_000), ("pg2", 1_500, None)])
 
 
 def test_initial_term_start_comes_from_a_non_sequential_leader_znode() -> None:
@@ -170,7 +170,7 @@ def test_departure_during_a_gap_has_no_timestamp() -> None:
     assert get_missing(cluster) == [("pg1", None)]
 
 
-def test_failing_declaration_reports_no_departures(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_application_analysis_does_not_mark_members_as_missing(monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = create_patroni(SimulatedCluster(lab=False))
     cluster.put(f"{DB}/leader", b"pg1", owner=1)
     cluster.advance(5_000)
@@ -227,7 +227,8 @@ def test_all_missing_members_are_counted() -> None:
     assert cluster.value("groups").groups[DB].problems == ["60 members are missing."]
 
 
-STEPS = ("take 1", "take 2", "lose", "expire 1", "expire 2", "join 1", "join 2", "cut", "mend")
+# A number selects the member, pg1 or pg2. The last two steps apply to the bridge's connection.
+STEPS = ("elect 1", "elect 2", "resign", "expire 1", "expire 2", "join 1", "join 2", "disconnect", "reconnect")
 
 
 @settings(max_examples=60, deadline=None)
@@ -242,10 +243,10 @@ def test_history_matches_the_leader_whenever_the_bridge_was_connected(steps: lis
         action, _, number = step.partition(" ")
         member = f"{DB}/members/pg{number}"
         changed = []
-        if action in ("lose", "take") and leader:
+        if action in ("resign", "elect") and leader:
             changed += cluster.delete(key, notify=False)
             leader = ""
-        if action == "take" and cluster.tree.get(member) is not None:
+        if action == "elect" and cluster.tree.get(member) is not None:
             changed.append(cluster.put(key, f"pg{number}".encode(), owner=int(number), notify=False))
             leader = f"pg{number}"
         elif action == "expire" and cluster.tree.get(member) is not None:
@@ -253,8 +254,8 @@ def test_history_matches_the_leader_whenever_the_bridge_was_connected(steps: lis
             leader = "" if leader == f"pg{number}" else leader
         elif action == "join" and cluster.tree.get(member) is None:
             changed.append(cluster.put(member, b"{}", owner=int(number), notify=False))
-        elif action in ("cut", "mend") and is_connected is (action == "cut"):
-            is_connected = action == "mend"
+        elif action == ("disconnect" if is_connected else "reconnect"):
+            is_connected = not is_connected
             state = "live" if is_connected else "stale"
             cluster.inputs.session.send(SessionStatus(state, cluster.now, 1 + is_connected), cluster.now)  # type: ignore[arg-type]
         if changed and is_connected:

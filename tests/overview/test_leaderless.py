@@ -15,7 +15,7 @@ def stop(cluster: SimulatedCluster, node_id: str) -> None:
     cluster.report(node_id, "exited", code=0)
 
 
-def without_leader() -> SimulatedCluster:
+def make_leaderless_cluster() -> SimulatedCluster:
     cluster = SimulatedCluster().start_nodes(3)
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.probe(0, s1="looking", s2="", s3="")
@@ -23,7 +23,7 @@ def without_leader() -> SimulatedCluster:
 
 
 def test_sessions_have_no_expiry_time_without_a_leader() -> None:
-    cluster = without_leader()
+    cluster = make_leaderless_cluster()
     kill(cluster, "node-2")
     cluster.advance(10_000)
     diagram = cluster.diagram
@@ -33,7 +33,7 @@ def test_sessions_have_no_expiry_time_without_a_leader() -> None:
 
 
 def test_new_leader_restarts_session_timeouts() -> None:
-    cluster = without_leader()
+    cluster = make_leaderless_cluster()
     kill(cluster, "node-2")
     cluster.advance(10_000)
     cluster.probe(6, s1="leader", s2="follower")
@@ -46,8 +46,8 @@ def test_new_leader_restarts_session_timeouts() -> None:
     assert (listed.expires_at, listed.expiry) == (expires_at, "estimated"), "the sessions topic must agree"
 
 
-def test_node_is_not_marked_silent_without_a_leader() -> None:
-    cluster = without_leader()
+def test_node_is_not_marked_unresponsive_without_a_leader() -> None:
+    cluster = make_leaderless_cluster()
     probe = Probe(
         Member("1", "127.0.0.1", 2181),
         cluster.now,
@@ -58,7 +58,7 @@ def test_node_is_not_marked_silent_without_a_leader() -> None:
     assert cluster.diagram.nodes["node-2"].state == "alive"
 
 
-def test_delayed_probe_does_not_mark_a_node_silent() -> None:
+def test_delayed_probe_does_not_mark_a_node_unresponsive() -> None:
     """An unresponsive server delays the whole round, so the other servers' results are old when they arrive."""
     cluster = SimulatedCluster().start_nodes(2)
     probed_at = cluster.now

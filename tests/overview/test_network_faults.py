@@ -1,4 +1,7 @@
-"""Partitioned, slow and healed links in the summary, the timeline and the diagram."""
+"""Tests of how the summary, the timeline and the diagram describe network faults and paused servers.
+
+In the expected sentences, "ann" is the user who injected the fault, and "(1)" is a mark that links to the diagram.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,7 @@ import pytest
 from tests.overview.support import heal, partition, watch_new_predecessor
 from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.model.observations import format_hex
+from zkbridge.model.process_log import TIME_LIMIT
 
 
 def reconnect(cluster: SimulatedCluster, process_id: str, server: str = "127.0.0.1:2182") -> None:
@@ -21,7 +25,7 @@ def reconnect(cluster: SimulatedCluster, process_id: str, server: str = "127.0.0
     )
 
 
-def test_partition_that_outlasts_the_session() -> None:
+def test_long_partition_is_reported_with_the_session_expiry() -> None:
     cluster = SimulatedCluster().start_nodes(5)
     partition(cluster)
     cluster.advance(500)
@@ -41,7 +45,7 @@ def test_partition_that_outlasts_the_session() -> None:
     assert cluster.headline == f"{expired} node-1 still leads /election."
     assert cluster.diagram.nodes["node-3"].cause == "partitioned too long"
     cluster.advance(5_000)
-    heal(cluster, "its time limit")
+    heal(cluster, actor=TIME_LIMIT)
     cluster.advance(100)
     cluster.report("node-3", "lost")
     cluster.connect("node-3", is_new_session=True)
@@ -56,7 +60,7 @@ def test_partition_that_outlasts_the_session() -> None:
     assert events["expired"].delta == 4_100
 
 
-def test_partition_that_is_healed_before_the_session_expires() -> None:
+def test_short_partition_is_reported_with_the_surviving_session() -> None:
     cluster = SimulatedCluster().start_nodes(5)
     partition(cluster)
     cluster.report("node-3", "suspended")
@@ -103,9 +107,9 @@ def test_partition_of_the_ensemble_leader_causes_an_election() -> None:
     cluster.advance(2_000)
     partition(cluster, "server-2")
     cluster.advance(4_000)
-    cluster.probe(5, s1="looking", s3="looking")
+    cluster.probe(epoch=5, s1="looking", s3="looking")
     cluster.advance(400)
-    cluster.probe(6, s1="follower", s2="looking", s3="leader")
+    cluster.probe(epoch=6, s1="follower", s2="looking", s3="leader")
     expected = (
         "Server 2 was partitioned from the other servers by ann (1), server 3 became the ensemble leader within "
         "4.4 s, in epoch 6 (2), and server 2's link was healed by ann 5.0 s later (3)."
@@ -121,11 +125,8 @@ def test_slow_link_is_reported_with_its_parameters() -> None:
     slow = "node-3's link to the ensemble was slowed (+200 ms, 10% loss) by ann (1)"
     assert cluster.headline == f"{slow}."
     cluster.advance(3_000)
-    cluster.report("node-3", "healed", fault="f2", action="link.slow", actor="its time limit", to="ensemble")
-    assert (
-        cluster.headline
-        == f"{slow} and was healed automatically 3.0 s later (2). node-3's session is still alive."
-    )
+    cluster.report("node-3", "healed", fault="f2", action="link.slow", actor=TIME_LIMIT, to="ensemble")
+    assert cluster.headline == f"{slow} and was healed automatically 3.0 s later (2). node-3's session is still alive."
 
 
 def test_server_pause_and_resume_are_reported() -> None:
@@ -142,7 +143,7 @@ def test_server_pause_and_resume_are_reported() -> None:
     cluster.advance(2_000)
     assert "server 3 became the ensemble leader within 1.0 s, in epoch 6 (2)" in cluster.headline
     cluster.advance(9_000)
-    cluster.report("server-2", "requested", action="server.resume", actor="its time limit")
+    cluster.report("server-2", "requested", action="server.resume", actor=TIME_LIMIT)
     cluster.modes["2"] = "follower"
     cluster.advance(1_000)
     assert cluster.headline.startswith("Server 2 was resumed automatically (1) and was seen following ")

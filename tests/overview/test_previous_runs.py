@@ -25,7 +25,7 @@ TOPICS = ("summary", "timeline", "groups")
 
 
 class Run(SimulatedCluster):
-    """A bridge that has not connected yet."""
+    """One run of a bridge that stores its records in ``directory``. It is disconnected until `go_live`."""
 
     def __init__(self, directory: Path, now: float = START_MS) -> None:
         super().__init__(lab=False, live=False, now=now)
@@ -117,7 +117,7 @@ async def test_summary_and_timeline_survive_two_restarts_and_show_the_downtime(t
         assert span.kind == "gap" or not span.start < first.now + 1 < (span.end or third.now), span
 
 
-async def test_records_about_znodes_are_withheld_but_kept_until_the_tree_is_read(tmp_path: Path) -> None:
+async def test_records_about_znodes_are_not_shown_until_the_tree_is_read(tmp_path: Path) -> None:
     first = await run_with_failover(tmp_path)
     second = await first.restart()
     second.advance(1_000)

@@ -144,16 +144,16 @@ def test_spans_of_a_vanished_node_end_at_the_gap() -> None:
 
 def test_history_supplies_the_expiry_time_of_a_dead_node() -> None:
     cluster = go_live(restart_bridge(), 2, 3)
-    silent = get_span(cluster, "node-1", "unresponsive")
+    unresponsive_span = get_span(cluster, "node-1", "unresponsive")
     node = cluster.diagram.nodes["node-1"]
     # The expiry time is not known yet.
-    assert (silent.start, silent.end) == (START_MS - 40_000, START_MS - 40_000)
+    assert (unresponsive_span.start, unresponsive_span.end) == (START_MS - 40_000, START_MS - 40_000)
     assert (node.state, node.ended_at, node.detection_ms) == ("dead", START_MS - 40_000, None)
     [path] = cluster.features.events.correlator.undated_deletions
     cluster.features.events.date_deletion(path, START_MS - 36_010, "0x7")
-    silent = get_span(cluster, "node-1", "unresponsive")
+    unresponsive_span = get_span(cluster, "node-1", "unresponsive")
     node = cluster.diagram.nodes["node-1"]
-    assert (silent.start, silent.end) == (START_MS - 40_000, START_MS - 36_010)
+    assert (unresponsive_span.start, unresponsive_span.end) == (START_MS - 40_000, START_MS - 36_010)
     assert (node.znode, node.number, node.detection_ms) == ("/election/c_0000000001", 1, 3990)
     assert not cluster.features.events.correlator.undated_deletions
     assert len(cluster.summary) == 1

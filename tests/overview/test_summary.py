@@ -1,7 +1,8 @@
 """The exact text of the summary for each scenario.
 
-Each scenario function drives a simulated cluster and returns its headline. In those that end in ``tree_only``, the
-nodes do not report what they did next, so the bridge sees only the changes to the tree.
+Each scenario function drives a simulated cluster and returns its headline, which `SCENARIOS` pairs with the expected
+text. If the function's name ends in ``tree_only``, the nodes do not report their reactions, so the bridge sees only the
+changes to the tree.
 """
 
 from __future__ import annotations
@@ -888,7 +889,7 @@ def test_manually_deleted_candidate_is_not_reported_as_expired() -> None:
     assert not any("expired" in label or "session ended" in label for label in labels)
 
 
-def test_deletions_of_one_transaction_end_the_session_across_batches() -> None:
+def test_session_end_is_detected_if_its_deletions_arrive_in_separate_batches() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     candidate = cluster.candidates["node-2"]
     entry = cluster.registry_entries["node-2"]

@@ -1,4 +1,7 @@
-"""The ``activity`` topic, which summarizes znode changes as bursts."""
+"""The ``activity`` topic, which summarizes znode changes as bursts.
+
+A burst is a series of changes of one kind in one subtree, such as "50 znodes were created under /dubbo".
+"""
 
 from __future__ import annotations
 
@@ -16,10 +19,11 @@ MAX_BURSTS = 50
 # A burst ends after this long without a change. Periodic writes, such as Patroni's every 10 s, thus form one burst.
 IDLE_TIMEOUT_MS = 60_000
 
-# Under one top-level znode, this many subtrees have their own bursts. With more, they are merged into one.
+# If more subtrees than this are active under one top-level znode, their bursts are merged into one.
 MAX_SUBTREES = 3
 
-# The summary already reports members that join and leave, so fewer ephemerals than this are not listed.
+# A burst that consists only of ephemeral znodes is listed once it has this many changes. Smaller ones are usually
+# members that join or leave, which the summary already reports.
 MIN_EPHEMERAL_CHANGES = 20
 
 # Each update is recorded for time travel, so the count of a long-running burst is updated less often.
@@ -30,7 +34,7 @@ LONG_RUNNING_MS = 60_000
 
 @dataclass
 class _Tally:
-    """The changes of an ongoing burst. ``owner`` is '' unless one session owns all of the znodes."""
+    """The running totals of an ongoing burst. ``owner`` is the session that owns all of its znodes, if any."""
 
     id: str
     kind: BurstKind
@@ -86,14 +90,14 @@ class BurstTracker:
         self._is_omitted = is_omitted
         self._get_name = get_name
         self._get_name_sources = get_name_sources
-        # By kind and top-level znode, and then by subtree.
+        # Maps (kind of change, top-level znode) to the tally of each subtree.
         self._tallies: dict[tuple[BurstKind, Path], dict[Path, _Tally]] = {}
         self._ids = count(1)
 
     def add(self, changes: Sequence[Change]) -> None:
         """Count a batch of changes. They appear in `bursts` after the next `update`."""
-        # After an overload, the batch has the net differences of the tree, and possibly not all of them. Other
-        # inferred changes happened at an unknown time, or only became visible.
+        # Inferred changes are normally skipped, because they happened at an unknown time. After an overload they are
+        # recent, so they are counted, although the mirror may have missed some while it reloaded the tree.
         is_overload = any(change.overloaded for change in changes)
         for change in changes:
             if change.kind == "gap" or change.kind == "children" or (change.inferred and not is_overload):
@@ -126,7 +130,7 @@ class BurstTracker:
         return has_changed
 
     def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
-        """Drop the bursts that may no longer be shown."""
+        """Drop the bursts that are derived from znodes that ``is_allowed`` rejects."""
         self.bursts = {key: burst for key, burst in self.bursts.items() if is_allowed(burst.sources or Sources())}
         for key, tallies in self._tallies.items():
             self._tallies[key] = {

@@ -30,12 +30,13 @@ from zkbridge.tracing.topic import TracingTopic
 
 FIRED_WATCH_VISIBLE_MS = 10_000
 
-# The servers' watch lists become stale, because nothing reports when clients set new watches.
+# A server's watch list is ignored after this long, because clients may have changed their watches since.
 WATCH_LIST_TTL_MS = 60_000
 
 _MAX_WATCHES_PER_NODE = 8
 
-# An idle client pings after a third of its session timeout, and abandons a silent connection after two thirds.
+# A session counts as unresponsive after this fraction of its timeout without a heartbeat. An idle client pings after
+# a third of its timeout, and abandons a silent connection after two thirds.
 _SILENCE_TIMEOUT_FRACTION = 2 / 3
 
 # The diagram is refreshed for this much longer than an element is visible, so that the element's removal is published.
@@ -61,7 +62,7 @@ class DiagramRenderer:
         self._describe_link = describe_link
         self.tracing = tracing
         self.listed_watches = ListedWatches()
-        # Classroom participants by znode path. Only the process that holds their sessions knows which are unresponsive.
+        # Maps znode paths to classroom participants. Their state comes from the classroom process, not the servers.
         self.participants: dict[Path, Phone] = {}
 
     def value(self, group_slots: GroupSlots, failover: Failover | None, now: Ms) -> Diagram:
@@ -102,12 +103,12 @@ class DiagramRenderer:
         )
 
     def leader(self, path: Path) -> str:
-        """Return the subject that leads a group, or '' if there is none."""
+        """Return the member ID of a group's leader, or '' if there is none."""
         group = self._detector.get(path)
         return self._correlator.subject_of(group.leader_session) if group is not None else ""
 
     def display_name(self, member_id: str, slot: Slot) -> str:
-        """Return the member's name, or else its znode's name, which is more recognizable than a session ID."""
+        """Return the member's name. An unnamed member is labeled with the name of its znode."""
         if slot.is_persistent:
             return "no session"
         return self._correlator.name_of_subject(member_id) or name_of(slot.path)
@@ -119,7 +120,7 @@ class DiagramRenderer:
     def _render_node(
         self, member_id: str, slot: Slot, group: Path, queue: list[Path], is_leader: bool, watches: list[str], now: Ms
     ) -> Node:
-        """Render one member. ``queue`` lists the members' znodes if their order determines the successor."""
+        """Render one member. ``queue`` lists the members' znodes in succession order, or is empty if there is none."""
         process = self._correlator.get_process(member_id)
         session = parse_hex(process.session)
         ephemerals = sorted(self._tree.owners.get(session, ())) if session else []
@@ -196,6 +197,7 @@ class DiagramRenderer:
         timeout_ms: int,
         now: Ms,
     ) -> tuple[NodeState, Ms]:
+        """Return the member's state and when it entered that state."""
         started_at = joined_at or process.joined_at or process.connected_at or process.started_at
         if slot.is_persistent:
             return "orphaned", started_at
@@ -227,8 +229,8 @@ class DiagramRenderer:
     def _watch_targets(self, group_slots: GroupSlots, now: Ms) -> dict[str, list[str]]:
         """Return the members that each member watches.
 
-        Traced requests take precedence. Otherwise, lab nodes report their own watches, and the servers list those of
-        external clients.
+        The watches of a traced client come from its requests. An untraced lab node reports its own watches. For any
+        other client, they come from the servers' watch lists.
         """
         members_by_path = {slot.path: member_id for member_id, slot in group_slots.slots.items() if slot.is_present}
         listed = self._listed_watch_targets(members_by_path) if now - self.listed_watches.at < WATCH_LIST_TTL_MS else {}
@@ -265,8 +267,7 @@ class DiagramRenderer:
 def dead_since(process: Process, slot: Slot, *, owns_ephemerals: bool) -> Ms | None:
     """Return when a member died, or None if it is not dead.
 
-    A lab node is dead if its znodes are deleted and its process has not restarted. For other clients, only the znodes
-    count.
+    A member is dead once its znodes are deleted. A lab node stops being dead as soon as its process is restarted.
     """
     if owns_ephemerals:
         return None
@@ -340,7 +341,9 @@ _MAX_OTHER_GROUPS = 16
 
 
 class DiagramTopic:
-    """Maintain the slots of the main group, and those of the most recently viewed other groups.
+    """Build the diagrams of the main group and of the most recently viewed other groups.
+
+    Each member has a slot, which is a position in the diagram that does not change when other members join or leave.
 
     Args:
         describe_link: Returns the state of a process's network links.
@@ -363,9 +366,9 @@ class DiagramTopic:
         self._renderer = DiagramRenderer(tree, correlator, detector, sessions, describe_link, tracing)
         self._main = GroupSlots(fixed_main_group or "")
         self._others: OrderedDict[str, GroupSlots] = OrderedDict()
-        # The group that the current scenario acts on, unless that is the main group.
+        # The group that the current scenario acts on, or '' for the main group.
         self._scenario_group: Path = ""
-        # Earlier failovers are hidden, because they do not belong to the latest scenario.
+        # When the latest scenario started. The diagram omits failovers from before that time.
         self._scenario_started_at: Ms = 0
         correlator.log.listeners.append(self._on_event)
 
@@ -401,7 +404,7 @@ class DiagramTopic:
                 group_slots.update(self._detector.get(group_slots.path), self._correlator, now)
 
     def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
-        """Remove the members whose znodes may no longer be named."""
+        """Remove the members whose znodes ``is_allowed`` rejects."""
         for group_slots in self._all_group_slots():
             for member_id, slot in list(group_slots.slots.items()):
                 if not is_allowed(Sources.of([slot.path])):
@@ -422,7 +425,7 @@ class DiagramTopic:
         return self._scenario_group if self._detector.get(self._scenario_group) is not None else self._main.path
 
     def lanes(self, group: Path, now: Ms) -> tuple[list[Lane], Path]:
-        """Return a group's timeline lanes in slot order, and its path. '' selects the followed group."""
+        """Return a group's timeline lanes in slot order, and its path. ``group`` defaults to `followed_group`."""
         group = group or self.followed_group
         slots = sorted(self._get_group_slots(group, now).slots.items(), key=lambda item: item[1].number)
         lanes = [
@@ -450,7 +453,7 @@ class DiagramTopic:
         return was_present
 
     def value(self, group: str, now: Ms) -> Diagram:
-        """Return the diagram of a group. '' selects the followed group."""
+        """Return the diagram of ``group``, or of `followed_group` if ``group`` is ''."""
         group_slots = self._get_group_slots(group or self.followed_group, now)
         failover = last_failover(self._correlator, group_slots.path) if group_slots is self._main else None
         if failover is not None and failover.at < self._scenario_started_at:

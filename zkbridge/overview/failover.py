@@ -1,4 +1,4 @@
-"""Measures failovers from the event log, with detection and election reported separately."""
+"""Measure failovers from the event log, with detection and election reported separately."""
 
 from __future__ import annotations
 

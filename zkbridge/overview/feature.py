@@ -1,4 +1,8 @@
-"""Wire the ``diagram``, ``timeline``, ``groups``, ``summary`` and ``activity`` topics, and ``node.dismiss``."""
+"""Set up the Overview page.
+
+This registers the ``diagram``, ``timeline``, ``groups``, ``summary`` and ``activity`` topics, and the ``node.dismiss``
+command.
+"""
 
 from __future__ import annotations
 
@@ -36,11 +40,11 @@ T = TypeVar("T")
 
 
 class OverviewFeature:
-    """Present groups and events.
+    """Own the state behind the Overview page's topics, and update it from the bridge's inputs.
 
     Attributes:
         diagram_changed: Sent when only the appearance of a node has changed.
-        layout_changed: Sent when the nodes or the group that the diagram and the timeline show have changed.
+        layout_changed: Sent when the diagram and the timeline must show different nodes or a different group.
     """
 
     def __init__(
@@ -215,7 +219,7 @@ class OverviewFeature:
         return {probe.member.id for probe in self._ensemble_state.probes}
 
     def _is_own_znode(self, path: Path) -> bool:
-        """Return whether the znode belongs to the election of the bridge that sends alerts."""
+        """Return whether the znode belongs to Zooscope's own election, which decides which bridge sends alerts."""
         application = self._correlator.get_application(parent_of(path))
         return application is not None and application.layout == ZOOSCOPE.title
 
@@ -229,7 +233,7 @@ class OverviewFeature:
 
     def _build_groups(self, topic: Topic, now_ms: Ms) -> Groups:
         groups = {path: self._absences.annotate(group, now_ms) for path, group in self._detector.value().groups.items()}
-        if self._context.profile.is_data_directory:  # No term was observed.
+        if self._context.profile.is_data_directory:  # A data directory has no observed leader history.
             return truncate_groups(groups, {})
         current_terms = self._leader_history.value(now_ms)
         terms = self._previous_runs.extend_terms(current_terms, self._initial_state.live_since, now_ms)

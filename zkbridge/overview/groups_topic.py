@@ -1,4 +1,4 @@
-"""Limits the size of the ``groups`` topic."""
+"""Limit the size of the ``groups`` topic."""
 
 from __future__ import annotations
 

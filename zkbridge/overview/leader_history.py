@@ -1,4 +1,4 @@
-"""Tracks the leader terms and the missing members of each group for 24 hours.
+"""Track the leader terms and the missing members of each group for 24 hours.
 
 Both are derived from events but stored separately, because the event log retains only a few hundred events.
 """
@@ -31,17 +31,18 @@ _MAX_LISTED_NAMES = 3
 class LeaderHistory:
     """Record the leader terms and vacancies of each group.
 
-    Nothing is recorded for the time in which the bridge is disconnected. A group's history is deleted with the group,
-    because a later group at the same path is unrelated.
+    A term is a period with one leader, and a vacancy is a period without any. Nothing is recorded while the bridge is
+    disconnected. A group's history is deleted with the group, because a later group at the same path is unrelated.
     """
 
     def __init__(self, correlator: EventCorrelator) -> None:
         self._correlator = correlator
         self._terms: dict[Path, deque[Leadership]] = {}
-        # The election that started each term, by start time. Its failover timing can change as evidence arrives.
+        # For each group, maps a term's start time to its election event. The failover timing is computed on demand,
+        # because later observations can refine it.
         self._elections: dict[Path, dict[Ms, ev.LeaderElected]] = {}
-        # The terms that were open when the bridge disconnected, each with the start time from the leader's znode. An
-        # entry is removed when an event about its group arrives.
+        # Maps each group to the term that was open when the bridge disconnected, and to that term's start time
+        # according to the leader's znode. An entry is removed when an event about its group arrives.
         self._interrupted_terms: dict[Path, tuple[Leadership, Ms | None]] = {}
         correlator.log.listeners.append(self.on_event)
 
@@ -138,7 +139,7 @@ class AbsenceTracker:
 
     def __init__(self, correlator: EventCorrelator) -> None:
         self._correlator = correlator
-        # By group, and then by the member's stable name.
+        # For each group, maps the stable name of a missing member to its absence.
         self._absences: dict[Path, dict[str, _Absence]] = {}
         correlator.log.listeners.append(self.on_event)
 

@@ -1,4 +1,4 @@
-"""The summary entries, bursts, timeline and leader terms of the bridge's previous runs.
+"""Keep the summary entries, bursts, timeline and leader terms across restarts of the bridge.
 
 Records are stored in their rendered form, because an event can only be described while its group and its clients are
 known. Entries, spans and terms that were open when a run ended are closed at that time, and the downtime is shown as
@@ -23,7 +23,7 @@ from zkbridge.protocol.events import INITIAL_ENTRY_ID, Burst, Part, Span, Summar
 from zkbridge.protocol.groups import Leadership
 from zkbridge.storage.records import Record
 
-# The limit for each kind of timeline item, and for leader terms. A cluster can have thousands of busy locks.
+# Timeline events, spans and leader terms are each limited to this number, because busy locks can produce far more.
 MAX_SAVED_RECORDS = 5_000
 
 T = TypeVar("T")
@@ -38,6 +38,9 @@ class Scoped(msgspec.Struct, Generic[T], frozen=True):
 
 class PreviousRuns:
     """Hold the restored records, and combine them with those of this run for display and for saving.
+
+    For each kind of record, ``restore_*`` loads the saved records, ``extend_*`` adds them to a topic's value, and
+    ``list_*`` returns the records to save.
 
     ACLs may have changed during the downtime, so a record that is derived from znodes is withheld until `retain` has
     been called with the current tree.
@@ -57,7 +60,7 @@ class PreviousRuns:
         self._has_checked_acls = False
 
     def retain(self, is_allowed: Callable[[Sources], bool]) -> None:
-        """Forget the records that may no longer be shown."""
+        """Drop the records that are derived from znodes that ``is_allowed`` rejects."""
 
         def is_visible(sources: Sources | None, group: Path = "") -> bool:
             return sources is not None and is_allowed(sources | Sources.of([group]))
@@ -77,6 +80,7 @@ class PreviousRuns:
         return self._has_checked_acls or (sources == Sources() and not group)
 
     def _qualify(self, record_id: str) -> str:
+        """Prefix an ID with the start time of this run, so that it is unique across runs."""
         return f"{self._started_at:.0f}-{record_id}" if record_id else ""
 
     # The summary
@@ -131,7 +135,7 @@ class PreviousRuns:
         self._downtime_start = ended_at if ended_at < self._started_at else None
 
     def extend_timeline(self, timeline: Timeline, group: Path, live_since: Ms | None, now: Ms) -> Timeline:
-        """Add the restored items that belong to the timeline's lanes. The downtime lasts until ``live_since``."""
+        """Add the restored items that belong to the timeline's lanes, and a gap that ends at ``live_since``."""
         lane_ids = {lane.id for lane in timeline.lanes}
         events = [
             event.item
@@ -146,7 +150,7 @@ class PreviousRuns:
             if span.group in ("", group) and span.item.lane in lane_ids and self._may_show(Sources(), span.group)
         ]
         start = timeline.start
-        if start <= self._started_at:  # Otherwise the window has moved past the previous runs.
+        if start <= self._started_at:  # The timeline still reaches back to the start of this run.
             earliest = min((start, *(event.at for event in events), *(span.start for span in spans)))
             start = max(earliest, get_window_start(now))
         return replace(
@@ -194,7 +198,7 @@ class PreviousRuns:
     def extend_terms(
         self, current: Mapping[Path, list[Leadership]], live_since: Ms | None, now: Ms
     ) -> dict[Path, list[Leadership]]:
-        """Return the terms of each group, oldest first. Nothing was observed in this run before ``live_since``."""
+        """Return the terms of each group, oldest first. ``live_since`` is when this run first read the tree."""
         return self._combine_terms(current, live_since, now) if self._has_checked_acls else dict(current)
 
     def list_terms(
@@ -216,7 +220,8 @@ class PreviousRuns:
             if not recent:
                 continue
             terms = list(current.get(group, ()))
-            # The leader's znode can date the first term from before this run, but the downtime was not observed.
+            # According to the leader's znode, the first term may have begun before this run. Start it at
+            # `live_since` instead, because the downtime was not observed.
             if terms and live_since is not None and terms[0].since < live_since:
                 terms[0] = replace(terms[0], since=live_since, since_or_earlier=True)
             combined[group] = [*recent, *terms][-MAX_TERMS_PER_GROUP:]

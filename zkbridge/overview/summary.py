@@ -60,13 +60,13 @@ _NODE_STARTUP_SETTLE_MS = 10 * SETTLE_MS
 # Ensemble events are attributed to a server's failure or start within this time.
 INCIDENT_WINDOW_MS = 15_000
 
-# How long an event is held back while its cause is expected.
+# How long an event waits for its cause to be reported, before it is summarized without one.
 CAUSE_TIMEOUT_MS = 1_000
 
 # How long the loss of an application's leader stays the headline if there is no successor.
 LEADERLESS_HEADLINE_MS = 3_600_000
 
-# These events belong to the chain of the server that was started, not of the one that failed.
+# After an outage, these events are attributed to the start of a server rather than to the original failure.
 _RECOVERY_EVENTS = (ev.QuorumRestored, ev.ClientReconnected)
 
 # An action on a process or link starts a new chain, unless its cause is in the newest chain.
@@ -151,8 +151,8 @@ _STANDALONE_EVENTS = (ev.EnsembleReconfigured, ev.WriteRefused, ev.WorkloadUpdat
 class EventChain(msgspec.Struct, eq=False):
     """The related events from which one summary entry is rendered.
 
-    ``category`` is a node ID, a group's path, 'ensemble' (optionally with 'up' or 'down'), 'znodes', 'initial' or
-    'scenario'.
+    ``category`` says what the chain is about. It is a node ID, a group's path, 'ensemble', 'ensemble up',
+    'ensemble down', 'znodes', 'initial' or 'scenario'.
     """
 
     id: str
@@ -162,7 +162,7 @@ class EventChain(msgspec.Struct, eq=False):
     # The scenario step whose result the entry shows. Before the first result, a placeholder holds the title.
     step: Step | None = None
     events: list[Event] = []
-    # Includes the events that exceeded `MAX_EVENTS_PER_CHAIN`.
+    # The number of events of each type, including those that were not stored because of `MAX_EVENTS_PER_CHAIN`.
     counts: Counter[type[Event]] = msgspec.field(default_factory=Counter)
     create_modes: Counter[ev.CreateMode] = msgspec.field(default_factory=Counter)
     # The deepest path at or above all changed znodes.
@@ -207,7 +207,7 @@ class EventChain(msgspec.Struct, eq=False):
 
 
 class InitialState(msgspec.Struct):
-    """The facts for the first entry that the event log does not provide."""
+    """Facts about the cluster that the initial entry needs but the event log does not provide."""
 
     cluster: str
     # Why the bridge has not connected yet.
@@ -232,8 +232,8 @@ class SummaryBuilder:
         self._chains_by_event: dict[int, EventChain] = {}
         self._is_startup_over = False
         self._skipped_range: tuple[Ms, Ms] = (0.0, 0.0)
-        # Recent scenario states with their start times. While a scenario is running or resetting, events start no
-        # chains, because the results of its steps are shown instead.
+        # Recent scenario states, as (start time, state). While a scenario is running or resetting, the summary shows
+        # the results of its steps, and events do not start new chains.
         self._scenario_states: deque[tuple[Ms, str]] = deque([(0, "")], maxlen=20)
         self._names_version = 0
         self.version = 0
@@ -246,7 +246,7 @@ class SummaryBuilder:
         return Summary(entries, [chain.id for chain in order if chain.id in entries])
 
     def retain(self, is_allowed: Callable[[Sources], bool], is_visible: Callable[[Event], bool]) -> None:
-        """Drop the entries that may no longer be shown. The initial entry is rendered again instead."""
+        """Drop the entries that would reveal inaccessible znodes. The initial entry is kept, but rendered again."""
 
         def is_shown(chain: EventChain) -> bool:
             sources = Sources.of([chain.common_ancestor, *chain.shortest_paths.values()]) | chain.ensemble_state.sources
@@ -358,7 +358,7 @@ class SummaryBuilder:
         if chain.add(event):
             self._chains_by_event[event.id] = chain
         for ancestor in iter_causes(event):
-            # Implied causes that started no chain join this one, so that their other effects do too.
+            # Assign the causes that have no chain yet to this one, so that their other effects end up here too.
             self._chains_by_event.setdefault(ancestor.id, chain)
 
     def _choose_chain(self, event: Event, cause_chain: EventChain | None) -> EventChain | None:
@@ -450,7 +450,10 @@ class SummaryBuilder:
         self._is_startup_over = now - max(live_since, latest_at) > settle_ms
 
     def _outage_chain(self) -> EventChain | None:
-        """Return the newest chain about the ensemble while there is no quorum, unless a scenario reports the outage."""
+        """Return the chain that reports the current loss of quorum, which is the newest one about the ensemble.
+
+        Return None if there is a quorum, or if a scenario's result already reports the outage.
+        """
         if self._correlator.quorum_loss is None or self._chains[-1].step is not None:
             return None
         return next((chain for chain in reversed(self._chains) if chain.category.startswith("ensemble")), None)
@@ -618,7 +621,7 @@ class SummaryBuilder:
         return list(clauses.values())
 
     def _find_named_types(self, chain: EventChain) -> set[type[Event]]:
-        """Return which of an application's joins and departures involve so few members that each is named."""
+        """Return the event types (joins, departures) that involve few enough members to list them by name."""
         if self._correlator.get_application(chain.category) is None or len(chain.events) >= MAX_EVENTS_PER_CHAIN:
             return set()
         return {
@@ -676,7 +679,7 @@ class SummaryBuilder:
         return (type(event), event.cause) if isinstance(event, ev.TasksReassigned) else event.id
 
     def _add_mark(self, sentence: Sentence, clause_events: list[Event]) -> None:
-        """Add a numbered mark that links a clause to the affected elements of the diagram."""
+        """Add a numbered mark, such as "(1)", that links a clause to the affected elements of the diagram."""
         event = clause_events[0]
         target: MarkerTarget = "node"
         ref = event.subject

@@ -1,4 +1,7 @@
-"""The ``timeline`` topic: events and spans in one lane per member, one for the ensemble and one for other znodes."""
+"""The ``timeline`` topic, which arranges events and spans (periods such as "leading" or "paused") in lanes.
+
+There is one lane for each member of a group, one for the ensemble, and one for changes to other znodes.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ ZNODES_LANE = "znodes"
 
 _HIDDEN_EVENTS = (ev.ExpiryRequested, ev.MemberAbsent, ev.GroupRemoved)
 
-# These events belong to the timeline of their own group.
+# These events appear only in the timeline of the group in which they happened.
 _GROUP_EVENTS = (ev.MemberJoined, ev.LeaderElected, ev.LeaderLost)
 
 # Beyond this number of closed spans, the oldest are dropped and the timeline's window is shortened.
@@ -42,8 +45,8 @@ class SpanTracker:
     """Derive spans from events. A span is identified by its lane, its kind and a scope: a group, a server or ''."""
 
     def __init__(self) -> None:
-        # Open spans by lane and kind, and then by scope. The index avoids a scan for each replayed event, because a
-        # cluster can have thousands of locks.
+        # Maps (lane, kind) to the open span of each scope. A cluster can have thousands of locks, so scanning all
+        # spans for each event would be too slow.
         self._open: dict[tuple[str, SpanKind], dict[str, Span]] = {}
         self._leader_lanes: dict[Path, str] = {}
         # Each closed span with its scope, oldest first.
@@ -67,7 +70,7 @@ class SpanTracker:
             self.closed.popleft()
 
     def close_removed_servers(self, servers: Collection[str]) -> None:
-        """Close the downtime spans of servers that are not in ``servers``. A server can exit after it was removed."""
+        """Close the "down" spans of servers that are no longer in ``servers``, because they will never recover."""
         for subject in list(self._open.get((ENSEMBLE_LANE, "down"), ())):
             if server_id_of(subject) not in servers:
                 self._end(Event(self._reconfigured_at), ENSEMBLE_LANE, "down", scope=subject)
@@ -108,7 +111,7 @@ class SpanTracker:
         elif isinstance(event, (ev.ProcessResumed, ev.SessionEnded)):
             self._end(event, subject, "paused", "unresponsive")
         elif isinstance(event, (ev.MemberJoined, ev.JoinReported)):
-            # A restarted bridge replays the node's earlier exits, but not the ends of those sessions.
+            # A restarted bridge replays a node's exits but not its session expiries, so this span may still be open.
             self._end(event, subject, "unresponsive")
             self._begin(event, subject, "alive", group)
         elif isinstance(event, ev.EphemeralDeleted):
@@ -126,7 +129,7 @@ class SpanTracker:
         self._open.setdefault((lane, kind), {}).setdefault(scope, Span(f"s{event.id}{kind}", lane, event.at, kind))
 
     def _end(self, event: Event, lane: str, *kinds: SpanKind, scope: str = "") -> None:
-        """Close the lane's open spans of these kinds: only those of ``scope``, or all of them if it is ''."""
+        """Close the lane's open spans of these kinds. If ``scope`` is given, close only the spans with that scope."""
         for kind in kinds:
             spans = self._open.get((lane, kind), {})
             scopes = spans.keys() & {scope} if scope else list(spans)
@@ -143,7 +146,10 @@ class SpanTracker:
 
 
 class TimelineBuilder:
-    """Build the timeline by replaying the event log, which is short. Evicted events are retained as spans."""
+    """Build the timeline by replaying the event log, which is short.
+
+    When the log evicts an event, the spans that the event began or ended are kept.
+    """
 
     def __init__(self, correlator: EventCorrelator) -> None:
         self._correlator = correlator
@@ -153,7 +159,7 @@ class TimelineBuilder:
         correlator.log.on_evicted = self._on_evicted
 
     def value(self, lanes: Sequence[Lane], group: Path, servers: Collection[str], now: Ms) -> Timeline:
-        """Return a group's timeline. ``lanes`` are its members in slot order, and ``servers`` the ensemble's IDs."""
+        """Return a group's timeline. ``lanes`` are its members in slot order. ``servers`` are the server IDs."""
         correlator = self._correlator
         events = correlator.log.sorted_events()
         earliest = events[0].at if events and correlator.previous_bridge_exit is not None else correlator.started_at

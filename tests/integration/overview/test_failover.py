@@ -15,7 +15,7 @@ from tests.support.stack import LiveClient, Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
-# Patroni's layout.
+# These paths follow Patroni's layout, so that Zooscope recognizes the election.
 CLUSTER = "/failover/db"
 LOCK = f"{CLUSTER}/leader"
 TIMEOUT_SECONDS = 6
@@ -53,7 +53,7 @@ async def test_crash_and_graceful_stop_are_distinguished(ensemble: RunningEnsemb
                     for row in page.values.get("sessions", {}).get("sessions", {}).values()
                 ),
             )
-            await asyncio.sleep(1.5)  # One more round of probes, now that the session is known to lead.
+            await asyncio.sleep(1.5)  # Wait for one more round of probes, so that they observe the session as leader.
             if crash:
                 leader.kill()
         await page.until("the leader znode is deleted", lambda: get_last_term().get("leader") == "")

@@ -31,7 +31,7 @@ pytestmark = pytest.mark.ensemble
 
 
 class ObservedCluster:
-    """The bridge's features, which receive the same inputs as in the bridge."""
+    """Run the bridge's features in the test process, with inputs from a real ensemble and real nodes."""
 
     def __init__(self, harness: MirrorHarness, ensemble: RunningEnsemble, nodes: Nodes) -> None:
         self.harness = harness
