@@ -48,7 +48,7 @@ ALLOCATE_SCRIPT = "from zkbridge.launcher import readiness; print(*readiness.fre
 
 
 def test_concurrent_processes_get_disjoint_ports() -> None:
-    """Otherwise one lab could take another's port just before its server starts listening."""
+    """Ports are reserved across processes, so that a lab cannot take a port that another lab is about to use."""
     processes = [
         subprocess.Popen(
             [sys.executable, "-c", ALLOCATE_SCRIPT],
@@ -74,7 +74,7 @@ def random_port_range(count: int) -> range:
 
 
 def test_ports_are_reused_only_when_the_range_is_exhausted() -> None:
-    """A killed server's port is free too, but must stay reserved for its restart."""
+    """An allocated port without a listener may belong to a killed server, which needs it in order to restart."""
     port_range = random_port_range(31)
     pool = readiness.PortPool(port_range)
     allocated = [port for _ in range(5) for port in pool.allocate(6)]

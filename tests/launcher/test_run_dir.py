@@ -132,14 +132,14 @@ def test_socket_paths_stay_within_the_length_limit(tmp_path: Path) -> None:
 def test_persistent_state_is_exclusive_and_outlives_the_run(tmp_path: Path) -> None:
     first, _ = run_dir.create(tmp_path, "serve")
     first.use_persistent_state(8000)
-    (first.web / "secret-key").write_text("of one")
+    (first.web / "secret-key").write_text("first key")
     second, _ = run_dir.create(tmp_path, "serve")
     with pytest.raises(
         run_dir.DataDirectoryError, match="Another Zooscope instance is using .*kept-8000. Use a different --port"
     ):
         second.use_persistent_state(8000)
     second.use_persistent_state(8001)
-    (second.web / "secret-key").write_text("of two")
+    (second.web / "secret-key").write_text("second key")
     assert run_dir.find_web_dirs(tmp_path) == ([first.web, second.web], True)
     first.remove()
     assert run_dir.find_web_dirs(tmp_path) == ([second.web], True), "only the live run is listed"
@@ -147,7 +147,7 @@ def test_persistent_state_is_exclusive_and_outlives_the_run(tmp_path: Path) -> N
     assert run_dir.find_web_dirs(tmp_path) == ([tmp_path / "kept-8000/web", tmp_path / "kept-8001/web"], False)
     third, killed = run_dir.create(tmp_path, "serve")
     third.use_persistent_state(8000)
-    assert killed == [] and (third.web / "secret-key").read_text() == "of one"
+    assert killed == [] and (third.web / "secret-key").read_text() == "first key"
     third.remove()
 
 

@@ -1,4 +1,4 @@
-"""Which status updates `serve` prints."""
+"""Tests of which status updates ``zooscope serve`` prints."""
 
 from __future__ import annotations
 

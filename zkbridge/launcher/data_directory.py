@@ -23,7 +23,7 @@ class DataDirectorySite(Site):
 
     Args:
         bridge_options: The bridge's arguments that name the files.
-        prints_viewer_link: The files bypass ACLs, so viewers are invited only on request.
+        prints_viewer_link: Whether to print the invite link for viewers. This is opt-in, because the files bypass ACLs.
     """
 
     def __init__(

@@ -17,12 +17,16 @@ def get_variable_name(flag: str) -> str:
 
 
 def read_text(flag: str, flag_value: str) -> str:
-    """Return the flag's value, or else its variable's. The result is empty if neither is set."""
+    """Return the value of the flag or, if it is not set, of its environment variable. Return '' if neither is set."""
     return flag_value.strip() or os.environ.get(get_variable_name(flag), "").strip()
 
 
 def read_integer(flag: str, flag_value: str, allowed: Collection[int], default: int) -> int:
-    """Return the flag's value, or else its variable's, or else ``default``. Raise `OptionError` if it is invalid."""
+    """Read an integer from the flag or its environment variable, or return ``default`` if neither is set.
+
+    Raises:
+        OptionError: The value is not in ``allowed``.
+    """
     text = read_text(flag, flag_value)
     source = flag if flag_value.strip() else get_variable_name(flag)
     return parse_integer(source, text, allowed) if text else default

@@ -16,7 +16,7 @@ from zkbridge.model.process_log import ProcessRecord, decode_record, encode_reco
 
 logger = logging.getLogger(__name__)
 
-# A reader that is further behind than this needs several calls to catch up.
+# The most that one call to `read_new` reads. A reader that is further behind needs several calls to catch up.
 READ_CHUNK_BYTES = 1 << 20
 
 MAX_LINE_BYTES = 1 << 16
@@ -54,7 +54,7 @@ def watch_process_log(path: Path | str, on_write: Callable[[], None]) -> Iterato
     fifo_path = f"{path}{FIFO_SUFFIX}"
     with contextlib.suppress(FileExistsError):
         os.mkfifo(fifo_path, 0o600)
-    # A FIFO that is open only for reading reports the end of the file whenever a writer closes it.
+    # Open the FIFO for writing too. A read-only FIFO would report the end of the file whenever a writer closes it.
     fifo = os.open(fifo_path, os.O_RDWR | os.O_NONBLOCK)
 
     def on_readable() -> None:

@@ -53,7 +53,8 @@ async def poll_until(check: ReadinessCheck, timeout_seconds: float) -> bool:
     return True
 
 
-# This is below the kernel's ephemeral range (from 32768 on Linux), so a killed server can restart on the same ports.
+# The ports for lab servers. They are below the kernel's ephemeral range (from 32768 on Linux), so that no outgoing
+# connection takes the port of a killed server before it restarts.
 DEFAULT_PORT_RANGE = range(20_000, 32_000)
 
 # Ports are reserved in blocks. One block is enough for seven servers and several added later.
@@ -106,7 +107,7 @@ def read_port_range(environ: Mapping[str, str]) -> range:
 def free_ports(count: int) -> list[int]:
     """Allocate ``count`` free loopback ports.
 
-    They stay reserved against other Zooscope processes while this one lives, even if their server is down.
+    Other Zooscope processes will not allocate them while this process runs, even if nothing is listening on them.
 
     Raises:
         NoFreePortError: The range has too few free ports.
@@ -119,7 +120,7 @@ class PortPool:
 
     def __init__(self, ports: range) -> None:
         self._ports = ports
-        # The bound socket of each owned block, by first port.
+        # Maps the first port of each owned block to the socket that is bound to it.
         self._claims: dict[int, socket.socket] = {}
         self._unused: list[int] = []
         self._lock = threading.Lock()

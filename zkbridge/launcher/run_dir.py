@@ -1,4 +1,4 @@
-"""Run directories. Each supervisor has its own and holds a lock on it while it lives.
+"""Create and clean up run directories. Each supervisor has its own, which it keeps locked while it runs.
 
     .run/<name>/  lock  processes  lab.json  records.jsonl[.fifo]  logs/  server-N/  web/  *.sock
     .run/kept-<port>/  held  web/  alerts/
@@ -103,7 +103,7 @@ def signal_processes(
     return signaled
 
 
-# The operating system's limit is 104 to 108 bytes.
+# Operating systems limit the path of a Unix socket to between 104 and 108 bytes.
 MAX_SOCKET_PATH_BYTES = 100
 
 # A run locks this file in the persistent state directory that it uses.
@@ -143,7 +143,7 @@ class RunDirectory:
         """Store the web process's files where the next run on ``port`` will find them.
 
         Raises:
-            DataDirectoryError: The directory is unusable, or a run on the same port of another address has locked it.
+            DataDirectoryError: The directory is unusable, or another run with the same port number has locked it.
         """
         state_dir = self.path.parent / f"kept-{port}"
         try:
@@ -237,8 +237,8 @@ def find_web_dirs(home: Path) -> tuple[list[Path], bool]:
     """Find the state directories of web processes.
 
     Returns:
-        The directories of running web processes or, if there are none, those of earlier runs, and whether the processes
-        are running.
+        The directories of the running web processes, and True. If none is running, the directories of earlier runs,
+        and False.
     """
     web_dirs = sorted(path.parent for path in home.glob("*/web/secret-key"))
     live_dirs = [web for web in web_dirs if _is_locked(web.parent / "lock") or _is_locked(web.parent / STATE_LOCK_FILE)]

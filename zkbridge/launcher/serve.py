@@ -14,7 +14,8 @@ from zkbridge.protocol.status import SERVED_STATES, MirrorStatus, Status
 # A problem that was seen within this time is not reported again, unless the state changed in between.
 DEDUPLICATION_WINDOW_SECONDS = 60.0
 
-# Under a bulk load the bridge catches up and falls behind many times. It counts as live again after this long.
+# After catching up, the bridge must stay live for this long before that is reported. During a bulk load, it falls
+# behind and catches up many times.
 RECOVERY_HOLD_SECONDS = 10.0
 
 
@@ -64,7 +65,7 @@ class Serve(Site):
                 report()
 
         async def poll() -> None:
-            # An idle bridge sends no status when the recovery hold expires.
+            # Recheck every second, because an idle bridge sends no new status when `RECOVERY_HOLD_SECONDS` has passed.
             while True:
                 await asyncio.sleep(1)
                 report()
@@ -94,7 +95,7 @@ class StatusFilter:
         self._reported_finding_count = 0
         self._last_message = ""
         self._last_seen_seconds: dict[str, float] = {}
-        # Reset by an outage, so that the first recovery after it is reported without the hold.
+        # Whether the bridge has been live since the last outage. The first recovery is reported without a delay.
         self._has_been_live = False
         self._live_since_seconds: float | None = None
 

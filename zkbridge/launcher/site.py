@@ -93,7 +93,8 @@ LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "::1")
 # Unauthenticated requests can trigger these warnings, so the number printed to the terminal is limited.
 MAX_SETTING_WARNINGS = 20
 
-# Matches a warning that names a setting in the web process's log, in text or JSON format.
+# Matches a warning in the web process's log that names a ZOOSCOPE_ setting. The line can be in text or JSON format, and
+# the second group is the message.
 _SETTING_WARNING = re.compile(r"""( WARNING [\w.]+: |"WARNING", .*"message": ")(.*\bZOOSCOPE_[A-Z].*?)("}|$)""")
 
 # This variable may contain a password, so only the web process and database commands inherit it.
@@ -257,7 +258,9 @@ class Site(ABC):
         await self.wait_for("web", lambda: readiness.serves_http(local_host, port, "/"))
 
     def start_tracing_proxy(self, hosts: str) -> list[str]:
-        """Start the proxy to the servers ``hosts``, on the dashboard's address, and return the bridge's arguments.
+        """Start the tracing proxy in front of the servers ``hosts``, and return the arguments that the bridge needs.
+
+        The proxy listens on the same host as the dashboard.
 
         Raises:
             StartupError: No port is free.

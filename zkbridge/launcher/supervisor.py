@@ -29,7 +29,7 @@ SERVER_GRACE_SECONDS = 1.0
 
 RESPAWN_DELAY_SECONDS = 0.5
 
-# Other processes need the servers and the network to close their sessions.
+# These kinds of processes are stopped last, because the others need them in order to close their sessions.
 STOPPED_LAST = ("server", "network")
 
 
@@ -75,7 +75,7 @@ class Supervisor:
         self.run_dir = run_dir
         self.records = records
         self.on_exit: Callable[[Program, ExitStatus], None] = lambda program, exit_status: None
-        # Includes programs that have exited.
+        # All programs by name, including those that have exited.
         self._programs: dict[str, Program] = {}
         self._running: dict[str, subprocess.Popen[bytes]] = {}
         self._exit_futures: dict[str, asyncio.Future[ExitStatus]] = {}
@@ -143,7 +143,7 @@ class Supervisor:
         return pid
 
     async def stop(self) -> None:
-        """Terminate all processes, the ensemble's clients first so that they can close their sessions."""
+        """Terminate all processes. The ensemble's clients are stopped first, so that they can close their sessions."""
         self._stopping = True
         for is_last_phase in (False, True):
             names = [name for name in self._running if (self._programs[name].kind in STOPPED_LAST) == is_last_phase]
@@ -208,7 +208,7 @@ class Supervisor:
             asyncio.get_running_loop().call_later(RESPAWN_DELAY_SECONDS, self._respawn, program)
 
     def process_exited(self, name: str) -> None:
-        """Handle an exit outside of `stop`. Subclasses may override this hook."""
+        """Do nothing by default. Subclasses override this hook, which is called for each exit except during `stop`."""
 
 
 def _now_ms() -> float:
