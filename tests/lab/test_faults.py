@@ -76,7 +76,7 @@ class FakeSupervisor:
         self.faults.on_started(name)
         return name
 
-    def kinds(self) -> list[tuple[str, str, str]]:
+    def summarize_records(self) -> list[tuple[str, str, str]]:
         return [(record.kind, record.process_id, record.actor) for record in self.records]
 
 
@@ -96,12 +96,8 @@ async def wait_for_expiry(supervisor: FakeSupervisor) -> None:
     assert time.monotonic() - started_at > 0.95
 
 
-def keys(states: Mapping[str, LinkState]) -> set[str]:
-    return set(states)
-
-
 async def test_node_is_partitioned_from_all_servers(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", ENSEMBLE, True, 30, "ann")
+    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=30, actor="ann")
     assert supervisor.network.states == {
         f"{a}>{b}": PARTITIONED for n in "123" for a, b in (("node-1", f"server-{n}"), (f"server-{n}", "node-1"))
     }
@@ -117,49 +113,51 @@ async def test_node_is_partitioned_from_all_servers(supervisor: FakeSupervisor) 
 
 
 async def test_one_way_partition_affects_one_direction(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("server-2", ENSEMBLE, False, None, "ann")
-    assert keys(supervisor.network.states) == {"server-2>server-1", "server-2>server-3"}
-    await supervisor.faults.cut(ENSEMBLE, "node-2", False, None, "ann")
+    await supervisor.faults.cut("server-2", ENSEMBLE, both=False, seconds=None, actor="ann")
+    assert set(supervisor.network.states) == {"server-2>server-1", "server-2>server-3"}
+    await supervisor.faults.cut(ENSEMBLE, "node-2", both=False, seconds=None, actor="ann")
     assert "server-1>node-2" in supervisor.network.states and "node-2>server-1" not in supervisor.network.states
 
 
 async def test_link_fault_expires(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", "server-1", True, 1, "ann")
+    await supervisor.faults.cut("node-1", "server-1", both=True, seconds=1, actor="ann")
     await wait_for_expiry(supervisor)
     assert supervisor.network.states == {} and supervisor.faults.active == []
-    assert supervisor.kinds() == [("fault", "node-1", "ann"), ("healed", "node-1", TIME_LIMIT)]
+    assert supervisor.summarize_records() == [("fault", "node-1", "ann"), ("healed", "node-1", TIME_LIMIT)]
 
 
 async def test_partition_and_slow_link_combine(supervisor: FakeSupervisor) -> None:
     slow = LinkState(latency=100)
-    await supervisor.faults.slow("node-1", "server-1", True, None, "ann", slow)
-    await supervisor.faults.cut("node-1", "server-1", False, None, "ann")
+    await supervisor.faults.slow("node-1", "server-1", both=True, seconds=None, actor="ann", state=slow)
+    await supervisor.faults.cut("node-1", "server-1", both=False, seconds=None, actor="ann")
     assert supervisor.network.states == {"node-1>server-1": LinkState(cut=True, latency=100), "server-1>node-1": slow}
     with pytest.raises(CommandError, match="latency"):
-        await supervisor.faults.slow("node-1", "server-1", True, None, "ann", LinkState(latency=1e9))
+        await supervisor.faults.slow(
+            "node-1", "server-1", both=True, seconds=None, actor="ann", state=LinkState(latency=1e9)
+        )
     with pytest.raises(CommandError, match="at least one nonzero setting"):
-        await supervisor.faults.slow("node-1", "server-1", True, None, "ann", LinkState())
+        await supervisor.faults.slow("node-1", "server-1", both=True, seconds=None, actor="ann", state=LinkState())
 
 
 async def test_wider_partition_replaces_a_narrower_one(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", "server-1", True, 10, "ann")
-    await supervisor.faults.cut("node-1", ENSEMBLE, True, 20, "bob")
+    await supervisor.faults.cut("node-1", "server-1", both=True, seconds=10, actor="ann")
+    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=20, actor="bob")
     assert [fault.actor for fault in supervisor.faults.active] == ["bob"]
 
 
-async def test_partial_heal_keeps_the_expiry_of_the_rest(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", ENSEMBLE, True, 30, "ann")
+async def test_healing_one_link_keeps_the_expiry_time_of_the_other_links(supervisor: FakeSupervisor) -> None:
+    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=30, actor="ann")
     until = supervisor.faults.active[0].until_ms
-    await supervisor.faults.heal("node-1", "server-2", True, "ann")
+    await supervisor.faults.heal("node-1", "server-2", both=True, actor="ann")
     assert not any("server-2" in key for key in supervisor.network.states) and len(supervisor.network.states) == 4
     assert {(fault.to, fault.both, fault.until_ms) for fault in supervisor.faults.active} == {
         ("server-1", True, until),
         ("server-3", True, until),
     }
-    await supervisor.faults.heal("node-1", "server-1", False, "ann")
-    assert keys(supervisor.network.states) == {"server-1>node-1", "node-1>server-3", "server-3>node-1"}
+    await supervisor.faults.heal("node-1", "server-1", both=False, actor="ann")
+    assert set(supervisor.network.states) == {"server-1>node-1", "node-1>server-3", "server-3>node-1"}
     with pytest.raises(CommandError, match="has no fault"):
-        await supervisor.faults.heal("node-2", ENSEMBLE, True, "ann")
+        await supervisor.faults.heal("node-2", ENSEMBLE, both=True, actor="ann")
 
 
 @pytest.mark.parametrize(
@@ -174,19 +172,19 @@ async def test_partial_heal_keeps_the_expiry_of_the_rest(supervisor: FakeSupervi
 )
 async def test_invalid_link_is_rejected(supervisor: FakeSupervisor, origin: str, to: str, code: str) -> None:
     with pytest.raises(CommandError) as refused:
-        await supervisor.faults.cut(origin, to, True, None, "ann")
+        await supervisor.faults.cut(origin, to, both=True, seconds=None, actor="ann")
     assert refused.value.problem.code == code and supervisor.records == []
 
 
 async def test_link_faults_need_a_network() -> None:
     supervisor = FakeSupervisor()
     with pytest.raises(CommandError) as refused:
-        await FaultInjector(supervisor).cut("node-1", ENSEMBLE, True, None, "ann")
+        await FaultInjector(supervisor).cut("node-1", ENSEMBLE, both=True, seconds=None, actor="ann")
     assert refused.value.problem.code == "unsupported"
 
 
 async def test_pause_expires(supervisor: FakeSupervisor) -> None:
-    supervisor.faults.on_paused("node-1", 1, "ann")
+    supervisor.faults.on_paused("node-1", seconds=1, actor="ann")
     await wait_for_expiry(supervisor)
     assert supervisor.signals == [("node-1", signal.SIGCONT)] and supervisor.faults.active == []
     assert [(record.kind, record.action, record.actor) for record in supervisor.records] == [
@@ -197,18 +195,18 @@ async def test_pause_expires(supervisor: FakeSupervisor) -> None:
 
 
 async def test_stopped_server_restarts_on_expiry(supervisor: FakeSupervisor) -> None:
-    supervisor.faults.on_shut_down("server-2", "server.stop", 1, "ann")
+    supervisor.faults.on_shut_down("server-2", "server.stop", seconds=1, actor="ann")
     supervisor.running.discard("server-2")
     supervisor.faults.on_exited("server-2")
     assert len(supervisor.faults.active) == 1
     await wait_for_expiry(supervisor)
     assert "server-2" in supervisor.running and supervisor.faults.active == []
-    supervisor.faults.on_shut_down("server-2", "server.kill", None, "ann")
+    supervisor.faults.on_shut_down("server-2", "server.kill", seconds=None, actor="ann")
     assert supervisor.faults.active[0].until_ms is None
 
 
 async def test_expired_stop_restarts_the_server_once_it_has_exited(supervisor: FakeSupervisor) -> None:
-    supervisor.faults.on_shut_down("server-2", "server.stop", 1, "ann")
+    supervisor.faults.on_shut_down("server-2", "server.stop", seconds=1, actor="ann")
     (fault,) = supervisor.faults.active
     supervisor.faults._on_expired(fault)
     await asyncio.sleep(0)
@@ -217,12 +215,12 @@ async def test_expired_stop_restarts_the_server_once_it_has_exited(supervisor: F
     supervisor.faults.on_exited("server-2")
     await asyncio.sleep(0)
     assert "server-2" in supervisor.running and supervisor.faults.active == []
-    assert supervisor.kinds()[1:] == [("requested", "server-2", TIME_LIMIT), ("healed", "server-2", "")]
+    assert supervisor.summarize_records()[1:] == [("requested", "server-2", TIME_LIMIT), ("healed", "server-2", "")]
 
 
 async def test_failed_restart_is_retried(supervisor: FakeSupervisor, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(faults, "RETRY_DELAY_SECONDS", 0.01)
-    supervisor.faults.on_shut_down("server-2", "server.kill", 3_600, "ann")
+    supervisor.faults.on_shut_down("server-2", "server.kill", seconds=3_600, actor="ann")
     supervisor.running.discard("server-2")
     supervisor.faults.on_exited("server-2")
     supervisor.failing_starts = 2
@@ -236,11 +234,11 @@ async def test_failed_restart_is_retried(supervisor: FakeSupervisor, monkeypatch
 
 
 async def test_latest_process_fault_replaces_the_previous_one(supervisor: FakeSupervisor) -> None:
-    """Otherwise the first pause could expire while the dashboard still shows the second."""
-    supervisor.faults.on_paused("node-1", 30, "ann")
-    supervisor.faults.on_paused("node-1", 60, "bob")
-    supervisor.faults.on_shut_down("server-2", "server.stop", None, "ann")
-    supervisor.faults.on_shut_down("server-2", "server.kill", None, "bob")
+    """The first pause is replaced, so that its expiry cannot resume a process that is still shown as paused."""
+    supervisor.faults.on_paused("node-1", seconds=30, actor="ann")
+    supervisor.faults.on_paused("node-1", seconds=60, actor="bob")
+    supervisor.faults.on_shut_down("server-2", "server.stop", seconds=None, actor="ann")
+    supervisor.faults.on_shut_down("server-2", "server.kill", seconds=None, actor="bob")
     assert [(fault.kind, fault.actor) for fault in supervisor.faults.active] == [
         ("node.pause", "bob"),
         ("server.kill", "bob"),
@@ -248,22 +246,22 @@ async def test_latest_process_fault_replaces_the_previous_one(supervisor: FakeSu
 
 
 async def test_invalid_fault_keeps_the_previous_one(supervisor: FakeSupervisor) -> None:
-    supervisor.faults.on_paused("node-1", 30, "ann")
+    supervisor.faults.on_paused("node-1", seconds=30, actor="ann")
     with pytest.raises(CommandError, match="seconds"):
-        supervisor.faults.on_paused("node-1", 0, "bob")
+        supervisor.faults.on_paused("node-1", seconds=0, actor="bob")
     assert [fault.actor for fault in supervisor.faults.active] == ["ann"]
 
 
 async def test_ensemble_partition_extends_to_a_new_server(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("server-1", ENSEMBLE, True, 60, "ann")
+    await supervisor.faults.cut("server-1", ENSEMBLE, both=True, seconds=60, actor="ann")
     supervisor.network.server_count = 4
     await supervisor.faults.on_server_added()
-    assert {"server-1>server-4", "server-4>server-1"} <= keys(supervisor.network.states)
+    assert {"server-1>server-4", "server-4>server-1"} <= set(supervisor.network.states)
 
 
 async def test_node_exit_clears_its_faults(supervisor: FakeSupervisor) -> None:
-    supervisor.faults.on_paused("node-1", 60, "ann")
-    await supervisor.faults.cut("node-1", ENSEMBLE, True, 60, "ann")
+    supervisor.faults.on_paused("node-1", seconds=60, actor="ann")
+    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=60, actor="ann")
     supervisor.running.discard("node-1")
     supervisor.faults.on_exited("node-1")
     await asyncio.sleep(0)
@@ -272,10 +270,10 @@ async def test_node_exit_clears_its_faults(supervisor: FakeSupervisor) -> None:
 
 
 async def test_heal_all_clears_every_fault(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", ENSEMBLE, True, None, "ann")
-    await supervisor.faults.slow("server-1", "server-2", True, None, "ann", LinkState(rate=1))
-    supervisor.faults.on_paused("server-3", None, "ann")
-    supervisor.faults.on_shut_down("server-2", "server.kill", None, "ann")
+    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=None, actor="ann")
+    await supervisor.faults.slow("server-1", "server-2", both=True, seconds=None, actor="ann", state=LinkState(rate=1))
+    supervisor.faults.on_paused("server-3", seconds=None, actor="ann")
+    supervisor.faults.on_shut_down("server-2", "server.kill", seconds=None, actor="ann")
     supervisor.running.discard("server-2")
     assert await supervisor.faults.heal_all("bob") == {"links": 2, "resumed": 1, "started": 1}
     assert supervisor.faults.active == [] and supervisor.network.states == {} and supervisor.running >= {"server-2"}
@@ -284,8 +282,8 @@ async def test_heal_all_clears_every_fault(supervisor: FakeSupervisor) -> None:
 
 
 async def test_heal_all_continues_after_a_failure(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", ENSEMBLE, True, None, "ann")
-    supervisor.faults.on_paused("node-2", None, "ann")
+    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=None, actor="ann")
+    supervisor.faults.on_paused("node-2", seconds=None, actor="ann")
     supervisor.running -= {"server-2", "server-3"}
     supervisor.network.error_message = "The lab's relay did not answer within 3 s."
     supervisor.failing_starts = 1
@@ -300,7 +298,7 @@ async def test_heal_all_continues_after_a_failure(supervisor: FakeSupervisor) ->
 
 
 async def test_heal_all_restarts_a_stopping_server_once_it_has_exited(supervisor: FakeSupervisor) -> None:
-    supervisor.faults.on_shut_down("server-2", "server.stop", None, "ann")
+    supervisor.faults.on_shut_down("server-2", "server.stop", seconds=None, actor="ann")
     assert await supervisor.faults.heal_all("bob") == {"links": 0, "resumed": 0, "started": 1}
     supervisor.running.discard("server-2")
     supervisor.faults.on_exited("server-2")
@@ -311,16 +309,16 @@ async def test_heal_all_restarts_a_stopping_server_once_it_has_exited(supervisor
 @pytest.mark.parametrize("seconds", [0, 0.5, 3_601, -1])
 async def test_duration_out_of_range_is_rejected(supervisor: FakeSupervisor, seconds: float) -> None:
     with pytest.raises(CommandError, match="seconds"):
-        await supervisor.faults.cut("node-1", ENSEMBLE, True, seconds, "ann")
+        await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=seconds, actor="ann")
 
 
 async def test_only_expiring_kinds_get_a_default_duration(supervisor: FakeSupervisor) -> None:
-    await supervisor.faults.cut("node-1", ENSEMBLE, True, None, "ann")
-    await supervisor.faults.slow("node-1", ENSEMBLE, True, None, "ann", LinkState(latency=100))
-    supervisor.faults.on_paused("node-1", None, "ann")
-    supervisor.faults.on_paused("server-1", None, "ann")
-    supervisor.faults.on_shut_down("server-2", "server.stop", None, "ann")
-    supervisor.faults.on_shut_down("server-3", "server.kill", None, "ann")
+    await supervisor.faults.cut("node-1", ENSEMBLE, both=True, seconds=None, actor="ann")
+    await supervisor.faults.slow("node-1", ENSEMBLE, both=True, seconds=None, actor="ann", state=LinkState(latency=100))
+    supervisor.faults.on_paused("node-1", seconds=None, actor="ann")
+    supervisor.faults.on_paused("server-1", seconds=None, actor="ann")
+    supervisor.faults.on_shut_down("server-2", "server.stop", seconds=None, actor="ann")
+    supervisor.faults.on_shut_down("server-3", "server.kill", seconds=None, actor="ann")
     assert {fault.kind for fault in supervisor.faults.active if fault.until_ms is not None} == set(
         faults.EXPIRING_KINDS
     )

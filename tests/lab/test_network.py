@@ -1,4 +1,4 @@
-"""Tests of the plans that the supervisor sends to the relay, and of relay failures."""
+"""Tests of how `Network` updates the relay's configuration (the plan), and how it handles relay failures."""
 
 from __future__ import annotations
 
@@ -17,56 +17,72 @@ from zkbridge.lab.servers import plan_ensemble
 
 
 class FakeRelay:
-    """Record each plan, and report a failure for the routes of ``failing_origin``."""
+    """A relay that records each plan it is asked to load, but does not listen on the plan's routes.
+
+    Attributes:
+        failing_node: The name of a node whose addresses the relay reports as already in use.
+    """
 
     def __init__(self, network: Network) -> None:
         self.network = network
-        self.failing_origin = ""
+        self.failing_node = ""
         self.plans: list[RelayPlan] = []
 
     @property
-    def origins(self) -> set[str]:
+    def routed_nodes(self) -> set[str]:
+        """The names of the nodes that have a route in the latest plan."""
         return {route.origin for route in self.plans[-1].routes if route.purpose == "client"}
 
     async def handle_reload(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await ipc.receive(reader, rpc.request_decoder)
-        self.plans.append(msgspec.json.decode(self.network.plan.read_bytes(), type=RelayPlan))
-        failures = [f"{route.address}: taken" for route in self.plans[-1].routes if route.origin == self.failing_origin]
+        plan = msgspec.json.decode(self.network.plan.read_bytes(), type=RelayPlan)
+        self.plans.append(plan)
+        failures = [f"{route.address}: in use" for route in plan.routes if route.origin == self.failing_node]
         await ipc.send(writer, rpc.Response({"failures": failures}))
+
+
+def make_network(directory: Path) -> Network:
+    """Return a network with one server and no nodes."""
+    network = Network(directory, socket_dir=directory)
+    network.initialize(plan_ensemble(directory, size=1))
+    return network
 
 
 @pytest.fixture
 async def relay(tmp_path: Path) -> AsyncIterator[FakeRelay]:
-    network = Network(tmp_path, tmp_path)
-    network.initialize(plan_ensemble(tmp_path, 1))
+    network = make_network(tmp_path)
     relay = FakeRelay(network)
     async with await ipc.listen(network.socket, relay.handle_reload):
         yield relay
 
 
-async def test_failed_route_is_dropped_from_later_plans(relay: FakeRelay) -> None:
-    """Otherwise every later plan would contain the failed route, and no node or link could be changed again."""
-    relay.failing_origin = "node-2"
+async def test_nodes_that_failed_to_be_added_are_dropped_from_later_plans(relay: FakeRelay) -> None:
+    """Nodes that could not be added are dropped from the plan, so that they do not make every later reload fail."""
+    relay.failing_node = "node-2"
     await relay.network.add_nodes([1])
     with pytest.raises(RelayError, match="cannot listen"):
-        await relay.network.add_nodes([2, 3])
+        await relay.network.add_nodes([2, 3])  # Node 3 is dropped too, because a batch is all or nothing.
     await relay.network.add_nodes([4])
     await relay.network.set_link_states({})
-    assert relay.origins == {"node-1", "node-4"}
+    assert relay.routed_nodes == {"node-1", "node-4"}
 
 
-async def test_readded_node_survives_a_concurrent_reload(relay: FakeRelay) -> None:
+async def test_restarted_node_keeps_its_route_during_a_concurrent_reload(relay: FakeRelay) -> None:
+    """When a node exits, a reload removes its route. That reload must not undo an immediate restart of the node."""
     await relay.network.add_nodes([1, 2])
     relay.network.forget_node(1)
     await asyncio.gather(relay.network.try_reload(), relay.network.add_nodes([1]))
-    assert relay.origins == {"node-1", "node-2"}
+    assert relay.routed_nodes == {"node-1", "node-2"}
 
 
-async def test_unresponsive_relay_raises(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_add_nodes_fails_if_the_relay_does_not_respond(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.lab.network.RELAY_TIMEOUT_SECONDS", 0.05)
-    network = Network(tmp_path, tmp_path)
-    network.initialize(plan_ensemble(tmp_path, 1))
+    network = make_network(tmp_path)
     with pytest.raises(RelayError, match="did not respond"):
         await network.add_nodes([1])
     assert network.nodes == set()
-    await network.try_reload()
+
+
+async def test_try_reload_ignores_an_unresponsive_relay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("zkbridge.lab.network.RELAY_TIMEOUT_SECONDS", 0.05)
+    await make_network(tmp_path).try_reload()

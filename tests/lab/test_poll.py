@@ -23,7 +23,7 @@ def test_votes_can_change_until_closing_and_the_answer_is_revealed_later() -> No
     poll = Poll()
     poll.ask(AskQuestion("Who is the next leader?", ["The newest", "The next lowest number"]))
     question_id = get_question(poll).id
-    for login, option in (("ann", "a"), ("ann", "b"), ("ben", "a"), ("a viewer without a phone", "b")):
+    for login, option in (("ann", "a"), ("ann", "b"), ("ben", "a"), ("viewer who has not joined", "b")):
         poll.answer(AnswerQuestion(login, question_id, option))
     question = get_question(poll)
     assert (question.answers, question.participant_count, question.open) == ({"a": 1, "b": 2}, 4, True)

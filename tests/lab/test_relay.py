@@ -263,7 +263,7 @@ async def test_packet_loss_delays_data_without_dropping_it(
     harness: RelayHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     client, server = await harness.connect_pair()
-    draws = iter([0.0, 0.0, 0.9])
+    draws = iter([0.0, 0.0, 0.9])  # The data is lost twice and then delivered.
     monkeypatch.setattr(relay.random, "random", lambda: next(draws, 0.99))
     await harness.set_links(LinkState(loss=50))
     started_at = time.monotonic()
@@ -280,7 +280,7 @@ async def test_buffers_are_bounded(harness: RelayHarness) -> None:
     client.writer.transport.set_write_buffer_limits(0)
     client.send(b"y" * 64_000_000)
     await asyncio.sleep(0.2)
-    assert client.writer.transport.get_write_buffer_size() > 40_000_000, "the rest is in the kernel"
+    assert client.writer.transport.get_write_buffer_size() > 40_000_000, "most of the data is still with the sender"
     (connection,) = harness.relay.connections
     assert connection.upstream._buffered_bytes <= 2 * MAX_BUFFERED_BYTES
     await harness.set_links()

@@ -126,13 +126,13 @@ async def test_add_rolls_back_if_the_server_does_not_follow(state: str, monkeypa
 
 async def test_add_rolls_back_if_reconfig_is_refused() -> None:
     lab = FakeLab()
-    lab.reconfig_problem = Problem("acl-denied", "The bridge may not.")
+    lab.reconfig_problem = Problem("acl-denied", "Permission denied.")
     problem = await expect_problem(lambda: lab.server_commands.add("observer", lab.record_request))
-    assert problem.code == "acl-denied" and problem.message.startswith("The bridge may not. Zooscope rolled back")
+    assert problem.code == "acl-denied" and problem.message.startswith("Permission denied. Zooscope rolled back")
     assert lab.steps[-2:] == ["server-4 undone", "end server-4"]
 
 
-async def test_add_does_not_roll_back_an_unknown_outcome() -> None:
+async def test_add_does_not_roll_back_if_the_outcome_is_unknown() -> None:
     lab = FakeLab()
     lab.reconfig_problem = Problem("unknown", "The connection was lost.")
     assert (await expect_problem(lambda: lab.server_commands.add("participant", lab.record_request))).code == "unknown"
@@ -161,7 +161,7 @@ async def test_refused_removal_changes_nothing() -> None:
     assert lab.steps == []
 
 
-async def test_failure_to_stop_a_removed_server_is_unknown() -> None:
+async def test_outcome_is_unknown_if_a_removed_server_cannot_be_stopped() -> None:
     lab = FakeLab()
     lab.removal_problem = Problem("failed", "It is stuck.")
     problem = await expect_problem(lambda: lab.server_commands.remove("3", lab.record_request))

@@ -123,7 +123,7 @@ def test_node_factory_applies_the_variant(tmp_path) -> None:  # type: ignore[no-
 
 
 def test_restarted_storage_remembers_the_highest_tokens() -> None:
-    """Otherwise a paused leader could overwrite its successor's value."""
+    """The tokens are restored, so that a paused leader cannot overwrite its successor's value after the restart."""
     records: list[ProcessRecord] = []
     first = Storage(records.append)
     for token, election in ((7, "/election"), (9, "/election"), (8, "/election"), (3, "/election_herd")):

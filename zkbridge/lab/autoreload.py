@@ -61,7 +61,8 @@ def _build_frontend() -> bool:
 def _reload(demo: psutil.Process, paths: list[Path]) -> None:
     directories = {directory for directory in PROCESSES_BY_DIR for path in paths if path.is_relative_to(directory)}
     if FRONTEND_DIR in directories and not _build_frontend():
-        # A restart would make open pages reload into an error page, which does not reload after the next build.
+        # The build failed, so keep the web process running. After a restart, open pages would show an error page,
+        # which does not reload itself after the next build.
         directories.remove(FRONTEND_DIR)
 
     names = {name for directory in directories for name in PROCESSES_BY_DIR[directory]}

@@ -40,7 +40,8 @@ from zkbridge.runtime.command_helpers import record_request
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.runtime.topics import TopicSource
 
-# A server that was stopped, killed or paused here counts as down for this long, regardless of the last probe.
+# After a command stops, kills or pauses a server, the quorum check treats the server as down for this long, because
+# the probes take time to notice.
 ASSUME_DOWN_MS = 15_000.0
 
 
@@ -56,7 +57,9 @@ logger = logging.getLogger(__name__)
 
 
 class LabCommands:
-    """Check that lab commands apply and keep the quorum, then forward them to the supervisor.
+    """Validate lab commands and forward them to the supervisor.
+
+    A command that would lose the quorum is refused unless it is forced.
 
     Args:
         find_node: Returns a node as the diagram shows it.

@@ -30,14 +30,14 @@ REQUEST_TIMEOUT_SECONDS = 8.0
 
 
 class LabError(CommandError):
-    """The supervisor refused a request or did not respond. With the code ``unknown``, it may still have acted."""
+    """The supervisor refused a request or did not respond. If the code is ``unknown``, the action may have run."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(problem.code, problem.message, problem.hint)
 
 
 class LabClient:
-    """Send commands to the supervisor, over a Unix socket that only this user can access.
+    """Send commands to the supervisor, over a Unix socket that only its owner can access.
 
     Calls may run concurrently. IDs are process names ('node-2', 'server-1'), or a plain number for a server. Failures
     raise `LabError`.
@@ -159,7 +159,7 @@ class UsageMeter:
     def __init__(self) -> None:
         self._processes: dict[str, psutil.Process] = {}
         self._pids: dict[str, int] = {}
-        # The monotonic time and the total CPU seconds at each process's last measurement.
+        # Maps each process name to its last measurement: (monotonic time, total CPU seconds).
         self._cpu_samples: dict[str, tuple[float, float]] = {}
 
     def apply_record(self, record: ProcessRecord) -> None:

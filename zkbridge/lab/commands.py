@@ -67,7 +67,7 @@ class ServerProvisioner:
 
     @contextlib.contextmanager
     def _reserve(self, name: str) -> Iterator[None]:
-        """Prevent an expiring fault or a heal-all command from starting the server."""
+        """Reserve a server for a wipe or a removal, so that healing a fault cannot start it in the meantime."""
         reserved = self._supervisor.reserved_servers
         if name in reserved:
             raise CommandError("invalid-state", f"{name} is being wiped or removed.", "Try again in a moment.")

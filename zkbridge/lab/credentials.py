@@ -29,8 +29,8 @@ FILE_NAME = "identity"
 
 READ_ONLY_ACL = [make_acl("world", "anyone", read=True)]
 
-# Other clients may create children. ZooKeeper checks the delete permission on the parent, so only the superuser or a
-# session expiry can remove them.
+# Other clients may create children but not delete them, because ZooKeeper checks the delete permission on the parent.
+# A child is removed only by the superuser or when its session ends.
 SHARED_PARENT_ACL = [make_acl("world", "anyone", read=True, create=True)]
 
 # Other clients may create and delete children of '/', but cannot change its ACL to lock anyone out.
@@ -77,7 +77,7 @@ def read_quorum_login(path: Path) -> DigestMd5Exchange:
 
 def set_acl(hosts: str, user: SuperUser, path: str, acl: Sequence[ACL]) -> None:
     """Set the ACL of a znode as the superuser. Connecting blocks for up to `CONNECT_TIMEOUT_SECONDS`."""
-    # Without this, kazoo's messages appear on the demo's terminal.
+    # Keep kazoo's informational messages off the demo's terminal.
     kazoo_logger = logging.getLogger(__name__)
     kazoo_logger.setLevel(logging.WARNING)
     client = KazooClient(hosts, auth_data=[("digest", user.credentials)], logger=kazoo_logger)
@@ -92,7 +92,8 @@ def set_acl(hosts: str, user: SuperUser, path: str, acl: Sequence[ACL]) -> None:
 def ensure_shared_parent(client: KazooClient, path: str) -> None:
     """Ensure that ``path`` exists and has `SHARED_PARENT_ACL`.
 
-    While the znode is empty, any client can delete it and recreate it with an open ACL.
+    An existing znode is checked too, because any client can delete it while it is empty and recreate it with a
+    different ACL.
     """
     if not client.auth_data:
         client.ensure_path(path)

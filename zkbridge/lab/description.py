@@ -26,10 +26,10 @@ class LabDescription(msgspec.Struct, frozen=True):
     # All servers of the lab. /zookeeper/config lists those that are members of the ensemble.
     members: tuple[Member, ...]
     process_log: str
-    # See `zkbridge.lab.client.LabClient`.
+    # The socket on which the supervisor accepts commands (see `zkbridge.lab.client.LabClient`).
     supervisor_socket: str
     max_nodes: int = 40
-    # See `zkbridge.lab.network`.
+    # Whether links can be partitioned or slowed down (see `zkbridge.lab.network`).
     has_network_faults: bool = False
     # Whether other clients have read-only access to the lab's znodes (see `zkbridge.lab.credentials`).
     has_acls: bool = False

@@ -92,11 +92,11 @@ class LabConnection(Connection):
                     await has_records.wait()
 
     def _send_tick(self) -> None:
-        self.read_records()  # Another bridge of this lab may have received the notification.
+        self.read_records()  # Only one bridge of a lab is notified of each record, so also poll for them.
         super()._send_tick()
 
     def _on_changes(self, changes: list[Change]) -> None:
-        self.read_records()  # A process's own report can be the cause of these changes.
+        self.read_records()  # Apply pending records first, because they may explain these changes.
         super()._on_changes(changes)
 
     def _get_configured_hosts(self) -> ConnectString:
@@ -219,7 +219,7 @@ class LabExtension:
     async def _poll_watches(self, features: Features) -> None:
         """List the servers' watches while the diagram shows a client that does not report its own.
 
-        Other clusters are queried only on request, because a server has to scan all its watches.
+        Only the lab polls for watches. Listing them is expensive for a server, so other clusters do it on request.
         """
         while True:
             await asyncio.sleep(aligned_delay(WATCH_POLL_INTERVAL_SECONDS))

@@ -97,7 +97,7 @@ class FaultInjector:
         self._faults: dict[str, Fault] = {}
         self._timers: dict[str, asyncio.TimerHandle] = {}
         self._tasks: set[asyncio.Task[Any]] = set()
-        # Servers to restart as soon as their process has exited, with the user who requested it.
+        # Maps each server that must be restarted once its process has exited to the user who requested the restart.
         self._pending_restarts: dict[str, str] = {}
         self._last_id = 0
 

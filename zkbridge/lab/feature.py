@@ -1,4 +1,7 @@
-"""Wire the ``lab``, ``workload``, ``scenario`` and ``classroom`` topics. `zkbridge.lab.extension` feeds them."""
+"""Set up the ``lab``, ``workload``, ``scenario`` and ``classroom`` topics.
+
+`zkbridge.lab.extension` supplies their data.
+"""
 
 from __future__ import annotations
 
@@ -18,9 +21,9 @@ class LabFeature:
     """Add the lab's topics, and show its faults, workload, scenarios and classroom in the other features.
 
     Attributes:
-        usage_measured: The input with the resource usage of the lab's processes.
-        scenarios_reported: The input from the scenario engine.
-        classroom_reported: The input from the classroom process.
+        usage_measured: Sent with the resource usage of the lab's processes.
+        scenarios_reported: Sent when the scenario engine publishes a new state.
+        classroom_reported: Sent when the classroom process publishes a new state.
     """
 
     def __init__(self, features: Features, info: LabInfo) -> None:

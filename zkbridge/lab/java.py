@@ -50,7 +50,7 @@ class Java(NamedTuple):
 
 
 def supports_hosts_file(java: str) -> bool:
-    """Return whether Java supports ``jdk.net.hosts.file`` (JDK 9 and later). An unknown version counts as recent."""
+    """Return whether Java supports ``jdk.net.hosts.file`` (JDK 9 and later). Assume so if the version is unknown."""
     with contextlib.suppress(OSError):
         release = Path(java).resolve().parents[1].joinpath("release").read_text(errors="replace")
         return 'JAVA_VERSION="1.' not in release

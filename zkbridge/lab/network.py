@@ -40,7 +40,10 @@ def is_supported() -> bool:
 
 
 class Network:
-    """Control the relay through a plan file and a Unix socket. Call `initialize` first."""
+    """Control the relay by writing its configuration (the plan) to a file and asking it to reload that file.
+
+    Call `initialize` first.
+    """
 
     def __init__(self, directory: Path, socket_dir: Path) -> None:
         self.plan = directory / PLAN_FILE
@@ -79,7 +82,8 @@ class Network:
         """Add the addresses of new nodes before they start.
 
         Raises:
-            RelayError: None of the nodes was added, because one unusable address would break every later plan.
+            RelayError: The relay did not accept the addresses. All new nodes are then removed from the plan, so that
+                an unusable address does not make every later reload fail.
         """
         new_nodes = set(numbers) - self.nodes
         self.nodes |= new_nodes

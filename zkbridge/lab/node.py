@@ -154,7 +154,7 @@ def announce_leader(address: str, candidate: str, secret: str = "") -> bool:
         connection.close()
 
 
-# Each unit of work ends with a write to the storage.
+# The duration of one simulated unit of work, which ends with a write to the storage.
 WORK_UNIT_SECONDS = 0.5
 
 STORAGE_TIMEOUT_SECONDS = 1.0
@@ -166,8 +166,9 @@ Token = tuple[str, Hex]
 class StorageWriter:
     """Write to the lab's storage on a background thread while the node is the leader.
 
-    The leader reads its fencing token once, when it is elected, and then works in units, as real programs do. If the
-    process is paused during a unit, that unit still ends with a write, even if there is a new leader by then.
+    The leader reads its fencing token once, when it is elected. It then repeatedly simulates a unit of work and writes
+    the result. If the process is paused during a unit, it still writes afterward, even if there is a new leader by
+    then. Real programs have the same race.
 
     Args:
         address: The host:port of the storage, or '' if there is none.
@@ -200,7 +201,7 @@ class StorageWriter:
         self._is_leading.set()
 
     def stop_writing(self) -> None:
-        """Start no further units. A unit in progress still ends with its write."""
+        """Stop after the current unit of work, which still ends with a write."""
         self._is_leading.clear()
 
     def _work(self) -> None:
@@ -243,7 +244,7 @@ class StorageWriter:
 
 CANDIDATE_PREFIX = "c_"
 ENTRY_PREFIX = "n_"
-# The requested timeout. The znodes of a dead node remain for about this long.
+# The session timeout that a node requests. The znodes of a dead node remain for about this long.
 SESSION_TIMEOUT_SECONDS = 4.0
 # The time allowed for closing the session after SIGTERM.
 SHUTDOWN_TIMEOUT_SECONDS = 2.0
@@ -300,7 +301,7 @@ class Node:
         self.acknowledged = ""
         self.is_leader = False
         self.storage_writer.stop_writing()
-        # False until `run_election` has completed. Each tick retries it until then.
+        # Whether `run_election` has completed. While this is False, each tick calls it again.
         self.is_settled = False
         self.tasks.clear_role()
         self.workers: list[str] = []

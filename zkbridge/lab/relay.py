@@ -38,8 +38,8 @@ RETRANSMIT_TIMEOUT_SECONDS = 0.2
 MAX_RETRANSMITS = 6
 
 # How long the relay retries a port that refuses connections. A new leader opens its quorum port slightly after its
-# followers first connect. A follower retries a refused connection, but starts a new election if the connection is
-# accepted and then closed.
+# followers first connect. By then the relay has accepted the follower's connection, and closing it would make the
+# follower start a new election.
 CONNECT_RETRY_WINDOW_SECONDS = {"client": 0.0, "quorum": 0.8, "election": 0.0}
 
 _CONNECT_RETRY_DELAY_SECONDS = 0.02
@@ -56,7 +56,7 @@ class FaultyLink(Link):
 
     def __init__(self, get_state: Callable[[], LinkState]) -> None:
         self._get_state = get_state
-        # On a rate-limited link, the time at which the last segment has been sent.
+        # On a rate-limited link, when the last queued segment finishes sending.
         self._busy_until = 0.0
 
     @property
@@ -141,7 +141,7 @@ class RelayedConnection(ProxiedConnection):
         self._relay.connections.discard(self)
 
     async def _simulate_tcp_handshake(self) -> None:
-        """Wait for one round trip without a partition. If the link changes meanwhile, the new latency applies."""
+        """Wait until the link has been unpartitioned for one round trip, measured at its current latency."""
         loop = asyncio.get_running_loop()
         started_at = loop.time()
         while True:

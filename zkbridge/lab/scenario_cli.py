@@ -179,9 +179,9 @@ class RunPrinter:
             print_line(f"  {_FINAL_STATE_LABELS[run.state]}  {run.message}")
 
     def _print_next(self, run: ScenarioRun) -> bool:
-        """Print the next check or table of a printed step, or else the next finished step.
+        """Print the next check, table or finished step, and return whether there was one.
 
-        Return False if there is none.
+        A step's checks and tables are printed after that step and before the next one.
         """
         # Each counter is also the index of the next item to print.
         step_index = self._printed_steps

@@ -71,7 +71,7 @@ class EnsemblePlan(msgspec.Struct, frozen=True):
     relayed: bool = False
     # The superuser's digest, or empty for no superuser (see `zkbridge.lab.credentials`).
     super_digest: str = ""
-    # The quorum authentication password, or empty. Without one, any local user could add a server that becomes leader.
+    # The password with which servers authenticate to each other. If it is empty, any local user can add a server.
     password: str = ""
 
     @property
@@ -204,6 +204,7 @@ def _escape_path(path: Path) -> str:
     return text.replace("\\", "\\\\")
 
 
+# Matches 'server.ID=peer address;client address', and captures the ID and the value.
 _SERVER_LINE = re.compile(r"server\.(\d{1,3})=([A-Za-z0-9_.\-\[\]:|]{3,600};[A-Za-z0-9_.\-\[\]:]{1,300})")
 
 

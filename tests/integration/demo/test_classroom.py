@@ -1,4 +1,7 @@
-"""The programs in docs/teaching/lesson.md: starter code connects, solutions pass, and each mistake is reported."""
+"""Tests of the programs in docs/teaching/lesson.md.
+
+The starter code must connect, the solutions must pass, and Zooscope must report each documented mistake.
+"""
 
 from __future__ import annotations
 

@@ -243,7 +243,7 @@ async def test_class_is_restored_after_a_crash(election: ClassroomElection) -> N
 
 @pytest.mark.thorough
 async def test_participants_survive_a_quorum_loss(make_ensemble: Factory, tmp_path: Path) -> None:
-    """The outage does not put participants to sleep, and they do not all retry during it."""
+    """All participants are disconnected during the outage, and form a complete watch chain again afterward."""
     ensemble = make_ensemble(3)
     description.write(tmp_path, description.LabDescription("tested", 1_000, ensemble.hosts, (), "", ""))
     election = ClassroomElection(SessionFactory(tmp_path))

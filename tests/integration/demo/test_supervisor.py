@@ -207,7 +207,7 @@ async def test_supervisor_recovers_from_a_failed_launch(lab: RunningSupervisor) 
     assert await lab.client.add_nodes() == ["node-2"]
 
 
-async def test_timeout_is_unknown_and_unreachable_supervisor_is_no_lab(lab: RunningSupervisor) -> None:
+async def test_hanging_and_unreachable_supervisors_have_different_error_codes(lab: RunningSupervisor) -> None:
     async def code() -> str:
         with pytest.raises(LabError) as error:
             await LabClient(str(run_dir.get_socket_dir(lab.path) / "supervisor.sock"), timeout_seconds=0.2).add_nodes()

@@ -24,7 +24,7 @@ from tests.support.exactly_once import find_violations
 from tests.support.mirror_harness import running_mirror
 from tests.support.workload_lab import WorkloadLab, workload_lab
 from zkbridge.lab.workload.commands import WorkloadCommands
-from zkbridge.lab.workload.worker import LeadershipLostError, Master, NodeTasks, Worker, commit
+from zkbridge.lab.workload.worker import BUSY_INTERVAL_SECONDS, LeadershipLostError, Master, NodeTasks, Worker, commit
 from zkbridge.model.workload import (
     ASSIGN_PATH,
     STATUS_PATH,
@@ -235,7 +235,7 @@ class UnfencedMaster(Master):
 
 
 @pytest.mark.parametrize("master_class", [Master, UnfencedMaster])
-def test_deposed_leader_assigns_nothing(client: KazooClient, master_class: type[Master]) -> None:
+def test_deposed_leader_cannot_assign_tasks(client: KazooClient, master_class: type[Master]) -> None:
     records: list[object] = []
     master = master_class(client, "/election/c_0000000000", lambda *_: None, lambda *fields: records.append(fields))
     master.workers = ["n_0000000001"]
@@ -255,7 +255,7 @@ def test_new_leader_reassigns_the_tasks_of_a_dead_worker(client: KazooClient) ->
     records: list[Any] = []
     master = Master(client, "/election/c_0000000001", lambda *_: None, lambda *fields: records.append(fields))
     master.workers = ["n_0000000001"]
-    while master.step() == 0.02:
+    while master.step() == BUSY_INTERVAL_SECONDS:
         pass
     assert records[0] == ("inherited", "/election/c_0000000001", 2)
     assert records[1] == ("reassigned", f"{ASSIGN_PATH}/n_0000000000", 1)
@@ -318,7 +318,7 @@ def test_worker_abandons_its_task_when_its_role_changes(client: KazooClient) -> 
     assert time.monotonic() - deadline < 5 and journal.lines == [] and client.get_children(STATUS_PATH) == []
 
 
-def test_unregistered_worker_completes_nothing(client: KazooClient) -> None:
+def test_unregistered_worker_cannot_complete_tasks(client: KazooClient) -> None:
     journal = FakeJournal()
     client.delete("/service_registry/n_0000000000")
     make_worker(client, "n_0000000000", journal).step()

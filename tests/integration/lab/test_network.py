@@ -1,4 +1,7 @@
-"""Tests of network faults in two concurrent demos, one with three servers and one with a single server."""
+"""Tests of network faults on real servers.
+
+``shared_lab`` is a demo with three servers, and ``single_lab`` is a separate demo with one server.
+"""
 
 from __future__ import annotations
 
@@ -76,10 +79,10 @@ def now_ms() -> float:
 @pytest.mark.thorough
 def test_partition_does_not_affect_another_lab(shared_lab: RunningLab, single_lab: RunningLab) -> None:
     since = now_ms()
-    single_lab.run(single_lab.client.cut("node-1", "ensemble", True, 60, "ann"))
-    shared_lab.run(shared_lab.client.cut(shared_lab.nodes[1], "server-1", False, 60, "ann"))
+    single_lab.run(single_lab.client.cut("node-1", "ensemble", both=True, seconds=60, actor="ann"))
+    shared_lab.run(shared_lab.client.cut(shared_lab.nodes[1], "server-1", both=False, seconds=60, actor="ann"))
     wait_for("the node is suspended", lambda: single_lab.find_records("node-1", "suspended", since))
-    single_lab.run(single_lab.client.heal("node-1", "ensemble", True, "ann"))
+    single_lab.run(single_lab.client.heal("node-1", "ensemble", both=True, actor="ann"))
     shared_lab.run(shared_lab.client.heal_all("ann"))
     wait_for("the node reconnects", lambda: single_lab.find_records("node-1", "connected", since))
     assert not single_lab.find_records("node-2", "suspended", since)
@@ -90,7 +93,7 @@ def test_partition_does_not_affect_another_lab(shared_lab: RunningLab, single_la
 def test_partition_survives_a_relay_restart(shared_lab: RunningLab) -> None:
     partitioned_node, other_node, *_ = shared_lab.nodes
     since = now_ms()
-    shared_lab.run(shared_lab.client.cut(partitioned_node, "ensemble", True, 60, "ann"))
+    shared_lab.run(shared_lab.client.cut(partitioned_node, "ensemble", both=True, seconds=60, actor="ann"))
     relay = shared_lab.command.running()["relay"]
     os.kill(relay, signal.SIGKILL)
     wait_for("the relay restarts", lambda: shared_lab.command.running().get("relay", relay) != relay)
@@ -98,7 +101,7 @@ def test_partition_survives_a_relay_restart(shared_lab: RunningLab) -> None:
     wait_for("the other node reconnects", lambda: shared_lab.find_records(other_node, "connected", since))
     time.sleep(SESSION_TIMEOUT_SECONDS / 2)
     assert not shared_lab.find_records(partitioned_node, "connected", since), "the node is still partitioned"
-    shared_lab.run(shared_lab.client.heal(partitioned_node, "ensemble", True, "ann"))
+    shared_lab.run(shared_lab.client.heal(partitioned_node, "ensemble", both=True, actor="ann"))
     wait_for("the partitioned node reconnects", lambda: shared_lab.find_records(partitioned_node, "connected", since))
 
 
@@ -108,9 +111,9 @@ def test_faults_expire_while_bridge_and_web_are_paused(shared_lab: RunningLab) -
     since = now_ms()
     paused_pids = [shared_lab.command.running()[name] for name in ("bridge", "web")]
     try:
-        shared_lab.run(shared_lab.client.signal(paused_node, "STOP", 2, "ann"))
-        shared_lab.run(shared_lab.client.cut(partitioned_node, "ensemble", True, 2, "ann"))
-        shared_lab.run(shared_lab.client.signal("server-1", "KILL", 2, "ann"))
+        shared_lab.run(shared_lab.client.signal(paused_node, "STOP", seconds=2, actor="ann"))
+        shared_lab.run(shared_lab.client.cut(partitioned_node, "ensemble", both=True, seconds=2, actor="ann"))
+        shared_lab.run(shared_lab.client.signal("server-1", "KILL", seconds=2, actor="ann"))
         for pid in paused_pids:
             os.kill(pid, signal.SIGSTOP)
         for process_name in (paused_node, partitioned_node, "server-1"):
@@ -133,9 +136,9 @@ def test_faults_expire_while_bridge_and_web_are_paused(shared_lab: RunningLab) -
 @pytest.mark.parametrize("endpoints", [("node-2", "ensemble"), ("ensemble", "node-2")])
 def test_one_way_partition_expires_the_session(single_lab: RunningLab, endpoints: tuple[str, str]) -> None:
     since = now_ms()
-    single_lab.run(single_lab.client.cut(*endpoints, False, 60, "ann"))
-    wait_for("node-1 reports its members", lambda: single_lab.find_records("node-1", "members", since), 20)
-    single_lab.run(single_lab.client.heal(*endpoints, False, "ann"))
+    single_lab.run(single_lab.client.cut(*endpoints, both=False, seconds=60, actor="ann"))
+    wait_for("the leader sees node-2 leave", lambda: single_lab.find_records("node-1", "members", since), 20)
+    single_lab.run(single_lab.client.heal(*endpoints, both=False, actor="ann"))
     wait_for("the node reports the session loss", lambda: single_lab.find_records("node-2", "lost", since))
     wait_for("the node reconnects", lambda: single_lab.find_records("node-2", "connected", since))
     reconnection = single_lab.find_records("node-2", "connected", since)[0]
@@ -150,7 +153,9 @@ def test_slow_link_keeps_the_session(shared_lab: RunningLab) -> None:
     node = shared_lab.nodes[0]
     since = now_ms()
     link_settings = {"latency": 150.0, "jitter": 50.0, "rate": 64.0, "loss": 5.0}
-    shared_lab.run(shared_lab.client.slow(node, "ensemble", True, 60, "ann", link_settings))
+    shared_lab.run(
+        shared_lab.client.slow(node, "ensemble", both=True, seconds=60, actor="ann", link_settings=link_settings)
+    )
     wait_for("the fault is recorded", lambda: shared_lab.find_records(node, "fault", since))
     fault = shared_lab.find_records(node, "fault", since)
     assert [(record.latency, record.jitter, record.rate, record.loss) for record in fault] == [(150, 50, 64, 5)]
@@ -159,8 +164,8 @@ def test_slow_link_keeps_the_session(shared_lab: RunningLab) -> None:
     shared_lab.run(shared_lab.client.heal_all("ann"))
 
 
-@pytest.mark.parametrize("outward", [pytest.param(True, marks=pytest.mark.thorough), False])
-def test_partitioned_zab_leader_is_replaced_and_rejoins(shared_lab: RunningLab, outward: bool) -> None:
+@pytest.mark.parametrize("is_outbound", [pytest.param(True, marks=pytest.mark.thorough), False])
+def test_partitioned_zab_leader_is_replaced_and_rejoins(shared_lab: RunningLab, is_outbound: bool) -> None:
     modes: list[str] = []
 
     def has_leader() -> bool:
@@ -170,14 +175,14 @@ def test_partitioned_zab_leader_is_replaced_and_rejoins(shared_lab: RunningLab, 
     wait_for("there is a leader", has_leader)
     leader = modes.index("leader")
     name = f"server-{leader + 1}"
-    endpoints = (name, "ensemble") if outward else ("ensemble", name)
-    shared_lab.run(shared_lab.client.cut(*endpoints, False, 60, "ann"))
+    endpoints = (name, "ensemble") if is_outbound else ("ensemble", name)
+    shared_lab.run(shared_lab.client.cut(*endpoints, both=False, seconds=60, actor="ann"))
     wait_for(
         "there is a new leader",
         lambda: "leader" in [mode for index, mode in enumerate(shared_lab.modes()) if index != leader],
     )
     wait_for("the old leader steps down", lambda: shared_lab.modes()[leader] != "leader")
-    shared_lab.run(shared_lab.client.heal(*endpoints, False, "ann"))
+    shared_lab.run(shared_lab.client.heal(*endpoints, both=False, actor="ann"))
     wait_for("all servers are serving", lambda: sorted(shared_lab.modes()) == ["follower", "follower", "leader"])
 
 

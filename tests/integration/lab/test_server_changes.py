@@ -118,17 +118,17 @@ async def test_rolling_restart_keeps_quorum_and_sessions(demo: Command, operator
         status, response = await post(operator, "/api/ensemble/restart")
         assert status == 200 and response["next"] != leader, response
         assert (await post(operator, "/api/ensemble/restart"))[0] == 409
-        quorum_losses = set[bool]()
+        quorum_lost_samples = set[bool]()
 
         def has_ended() -> bool:
-            quorum_losses.add(browser.values["ensemble"]["quorum"].get("up", 0) < 2)
+            quorum_lost_samples.add(browser.values["ensemble"]["quorum"].get("up", 0) < 2)
             return "ended_at" in browser.values["servers"].get("restart", {})
 
         await browser.until("all servers have restarted", has_ended, 60)
         restart = browser.values["servers"]["restart"]
         assert {server["state"] for server in restart["servers"].values()} == {"restarted"}, restart
         assert restart["servers"][leader]["down_at"] == max(server["down_at"] for server in restart["servers"].values())
-        assert quorum_losses == {False}, "the quorum was never lost"
+        assert quorum_lost_samples == {False}, "the quorum was never lost"
 
         def headline() -> str:
             summary = browser.values["summary"]

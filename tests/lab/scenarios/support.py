@@ -42,7 +42,7 @@ class FakeLab:
         self.workload = ""
         self.calls: list[str] = []
         self.refused_method: str = ""
-        # If there is a gate, calls block until it is set.
+        # If a test assigns an event here, calls block until that event is set.
         self.gate: asyncio.Event | None = None
         self.now = time.time() * 1000
 
@@ -129,14 +129,15 @@ class EngineHarness:
         self.lab = lab or FakeLab()
         self.records = records if records is not None else []
         self.published: list[Scenarios] = []
+        self.is_disk_full = False
         context = ScenarioContext(
-            self.lab.value,
-            self.lab.dispatch,
-            lambda: time.time() * 1000,
-            lambda: None,
-            lambda: (),
-            1_000,  # type: ignore[arg-type,return-value]
-            self.write,
+            value=self.lab.value,
+            dispatch=self.lab.dispatch,
+            clock=lambda: time.time() * 1000,
+            session=lambda: None,  # type: ignore[arg-type,return-value]
+            members=lambda: (),
+            tick_ms=1_000,
+            write_record=self.write,
             lock=lock,
         )
         scenario = Scenario("one", "One", "It shows one thing.", body, questions, min_nodes=2)
@@ -150,8 +151,6 @@ class EngineHarness:
             raise OSError(28, "No space left on device")
         self.records.append(record)
         self.engine.on_record(record)
-
-    is_disk_full = False
 
     async def run(self, actor: str = "ann", **options: bool) -> None:
         await self.engine.run(RunScenario("one", actor=actor, **options))
@@ -182,7 +181,7 @@ async def break_lab(script: Script) -> None:
 
 async def wait_forever(script: Script) -> None:
     await break_lab(script)
-    async with script.step("Wait for ever"):
+    async with script.step("Wait forever"):
         await asyncio.Event().wait()
 
 

@@ -53,7 +53,8 @@ class FakeClassroom:
     async def publish_run(self, **changes: Any) -> Question | None:
         """Publish a run, and return the question that participants then see.
 
-        With ``changes``, the run is in progress and its question has these changes. Without any, the run has failed.
+        If ``changes`` are given, they are applied to the question of a run that is in progress. If there are none, the
+        run is published as failed.
         """
         question = msgspec.structs.replace(QUESTION, **changes)
         state = "running" if changes else "failed"

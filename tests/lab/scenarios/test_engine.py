@@ -309,7 +309,7 @@ async def test_later_bridge_does_not_reset_a_finished_run() -> None:
 
 
 async def test_cancel_waits_for_the_call_in_progress() -> None:
-    """An interrupted call could take effect after the reset."""
+    """The reset waits for a call in progress, because an interrupted call could still take effect afterward."""
     harness = EngineHarness(break_lab)
     harness.lab.gate = asyncio.Event()
     await harness.run()
@@ -337,7 +337,7 @@ async def test_reset_keeps_a_preexisting_herd() -> None:
         script.check("Herd", 3, harness.lab.herd)
 
     second = EngineHarness(change_herd)
-    harness.lab = second.lab
+    harness.lab = second.lab  # `change_herd` reads the lab through `harness`.
     second.lab.herd = 1
     assert (await second.run_to_end()).state == "passed"
     assert second.lab.herd == 1
@@ -380,14 +380,14 @@ async def test_answer_is_revealed_only_by_a_passing_check() -> None:
     answered = asyncio.Event()
     lab = FakeLab()
     context = ScenarioContext(
-        lab.value,
-        lab.dispatch,
-        time.time,
-        lambda: None,
-        lambda: (),
-        1_000,  # type: ignore[arg-type,return-value]
-        lambda record: None,
-        lambda question: answered.wait(),  # type: ignore[arg-type,return-value]
+        value=lab.value,
+        dispatch=lab.dispatch,
+        clock=time.time,
+        session=lambda: None,  # type: ignore[arg-type,return-value]
+        members=lambda: (),
+        tick_ms=1_000,
+        write_record=lambda record: None,
+        wait_for_votes=lambda question: answered.wait(),  # type: ignore[arg-type,return-value]
     )
     question = Question("Who follows {leader}?", ("node-2", "nobody"), "It is next in line.")
     script = Script(

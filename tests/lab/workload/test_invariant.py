@@ -78,8 +78,8 @@ def test_task_names_are_parsed_and_invalid_data_decodes_to_defaults() -> None:
 def test_truncated_ledger_is_reliable_up_to_the_reported_number(numbers: list[int], prefix_length: int) -> None:
     ledger = CompletedTasks().with_numbers(numbers)
     data = encode_json(ledger)
-    assert read_ledger(data, True, 900) == (ledger, 900)
-    truncated, complete_below = read_ledger(data[: max(20, prefix_length)], False, 900)
+    assert read_ledger(data, is_complete=True, next_number=900) == (ledger, 900)
+    truncated, complete_below = read_ledger(data[: max(20, prefix_length)], is_complete=False, next_number=900)
     assert truncated.done in (0, ledger.done)
     assert all(truncated.contains(number) == ledger.contains(number) for number in range(complete_below))
 
@@ -99,20 +99,21 @@ def make_locations(**overrides: object) -> TaskLocations:
 
 def test_lost_and_duplicated_tasks_are_suspects() -> None:
     assert not find_suspects(make_locations())
-    assert list(find_suspects(make_locations(waiting={5}))) == [(4, "lost")]
-    assert list(find_suspects(make_locations(assigned={"n_1": {3}, "n_2": {3}}))) == [(3, "double")]
-    assert list(find_suspects(make_locations(results={1, 2}))) == [(1, "double")], (
-        "in the ledger, and still with a result"
+    assert find_suspects(make_locations(waiting={5})) == [(4, "lost")]
+    assert find_suspects(make_locations(assigned={"n_1": {3}, "n_2": {3}})) == [(3, "double")]
+    assert find_suspects(make_locations(results={1, 2})) == [(1, "double")], (
+        "task 1 is in the ledger and also has a result znode"
     )
-    assert list(find_suspects(make_locations(ledger=CompletedTasks(), results={2}))) == [(0, "lost"), (1, "lost")]
+    assert find_suspects(make_locations(ledger=CompletedTasks(), results={2})) == [(0, "lost"), (1, "lost")]
     assert not find_suspects(make_locations(ledger=CompletedTasks(), results={2}, ledger_complete_below=0)), (
         "the ledger is truncated"
     )
-    assert not find_suspects(make_locations(first=2, ledger=CompletedTasks())), "numbers of an earlier workload"
+    assert not find_suspects(make_locations(first=2, ledger=CompletedTasks())), "tasks 0 and 1 are from an earlier run"
 
 
 @given(st.permutations(range(30)), st.lists(st.integers(0, 29), min_size=4, max_size=4).map(sorted))
 def test_any_distribution_is_valid_and_any_missing_task_is_found(order: list[int], cuts: list[int]) -> None:
+    # Split the shuffled tasks into five parts: waiting, two workers' queues, results and the ledger.
     a, b, c, d = cuts
     ledger = CompletedTasks().with_numbers(order[d:])
     locations = TaskLocations(
@@ -121,7 +122,7 @@ def test_any_distribution_is_valid_and_any_missing_task_is_found(order: list[int
     assert not find_suspects(locations)
     if order[:a]:
         locations.waiting = set(order[: a - 1])
-        assert list(find_suspects(locations)) == [(order[a - 1], "lost")]
+        assert find_suspects(locations) == [(order[a - 1], "lost")]
 
 
 def test_only_persistent_suspects_become_violations() -> None:
@@ -129,11 +130,11 @@ def test_only_persistent_suspects_become_violations() -> None:
     checker.check(make_locations(waiting={5}), 0)
     checker.check(make_locations(), GRACE_PERIOD_MS - 1)
     checker.check(make_locations(waiting={5}), GRACE_PERIOD_MS)
-    assert checker.violation_count == 0 and checker.checked == 5
+    assert checker.violation_count == 0 and checker.verified_count == 5
     checker.check(make_locations(waiting={5}), 2 * GRACE_PERIOD_MS)
     assert [(violation.task, violation.kind) for violation in checker.violations] == [(4, "lost")]
     checker.clear_suspects()
-    assert checker.violation_count == 1, "violations survive a gap"
+    assert checker.violation_count == 1, "clearing the suspects keeps confirmed violations"
     checker.clear()
     assert checker.violation_count == 0
 

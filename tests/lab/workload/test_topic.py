@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Literal
 
 import msgspec
 
@@ -17,6 +17,19 @@ def task_name(number: int) -> str:
     return f"task-{number:010d}"
 
 
+def make_spec(state: Literal["creating", "stopped"]) -> WorkloadSpec:
+    """Return the spec of a workload with ten tasks of 20 ms each."""
+    return WorkloadSpec(run="run", first=0, tasks=10, rate=0, work=20, state=state)
+
+
+def set_created_count(cluster: SimulatedCluster, count: int) -> None:
+    """Give /tasks the Stat that it has after ``count`` tasks were created."""
+    znode = cluster.tree.get("/tasks")
+    assert znode is not None
+    # Each task advances cversion twice: when it is created, and when it is deleted.
+    cluster.tree.apply({"/tasks": msgspec.structs.replace(znode, cversion=2 * count, num_children=0)})
+
+
 class WorkloadCluster(SimulatedCluster):
     """A cluster with a leader, two workers, and a workload of ten tasks, six of which have been created."""
 
@@ -26,25 +39,20 @@ class WorkloadCluster(SimulatedCluster):
         self.advance(5_000)
         self.put("/assign", encode_json(Reassignments(3)))
         self.put("/status", encode_json(CompletedTasks(2, 0, [(0, 1)])))
-        self.write_spec(WorkloadSpec("run", 0, 10, 0, 20, "creating"))
+        self.write_spec(make_spec("creating"))
         entry = self.entry(2)
         self.put(f"/assign/{entry}/{task_name(3)}")
         self.put(f"/tasks/{task_name(4)}", encode_json(Task(20)))
         self.put(f"/tasks/{task_name(5)}", encode_json(Task(20)))
 
     def entry(self, number: int) -> str:
+        """Return the name of a node's entry in the service registry."""
         return self.registry_entries[f"node-{number}"].rpartition("/")[2]
 
     def write_spec(self, spec: WorkloadSpec, created_count: int = 6) -> None:
         """Write /tasks, with the Stat that it has after ``created_count`` tasks were created."""
         self.put("/tasks", encode_json(spec))
-        self.set_created_count(created_count)
-
-    def set_created_count(self, count: int) -> None:
-        znode = self.tree.get("/tasks")
-        assert znode is not None
-        # Each task advances cversion twice: when it is created, and when it is deleted.
-        self.tree.apply({"/tasks": msgspec.structs.replace(znode, cversion=2 * count, num_children=0)})
+        set_created_count(self, created_count)
 
     @property
     def workload(self) -> Workload:
@@ -60,7 +68,7 @@ def test_topic_is_empty_without_a_workload() -> None:
     cluster.put("/tasks", b"foreign data")
     assert cluster.advance(1_000).value("workload") == Workload("")
     foreign = SimulatedCluster(lab=False)
-    foreign.put("/tasks", encode_json(WorkloadSpec("run", 0, 10, 0, 20, "creating")))
+    foreign.put("/tasks", encode_json(make_spec("creating")))
     assert foreign.advance(1_000).value("workload") == Workload("")
 
 
@@ -111,9 +119,9 @@ def test_stopped_workload_finishes_and_can_be_cleared() -> None:
     for number in (2, 3, 4, 5):
         cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult()))
     cluster.delete(f"/tasks/{task_name(4)}", f"/tasks/{task_name(5)}", f"/assign/{cluster.entry(2)}/{task_name(3)}")
-    cluster.set_created_count(6)
+    set_created_count(cluster, 6)
     assert cluster.advance(600).workload.state == "creating"
-    cluster.write_spec(WorkloadSpec("run", 0, 10, 0, 20, "stopped"))
+    cluster.write_spec(make_spec("stopped"))
     value = cluster.advance(600).workload
     assert (value.state, value.stopped, value.done) == ("done", True, 6)
     cluster.write_spec(WorkloadSpec())
@@ -143,11 +151,11 @@ def test_topic_changes_at_most_twice_a_second() -> None:
 # Summary entries
 
 
-def start_workload(cluster: SimulatedCluster, **options: Any) -> SimulatedCluster:
+def start_workload(cluster: SimulatedCluster) -> SimulatedCluster:
     """Write the znodes of a ten-task workload, as the bridge does."""
     cluster.put("/assign", encode_json(Reassignments()))
     cluster.put("/status", encode_json(CompletedTasks()))
-    cluster.put("/tasks", encode_json(WorkloadSpec("run", 0, 10, 0, 20, "creating")))
+    cluster.put("/tasks", encode_json(make_spec("creating")))
     return cluster.advance(1_000)
 
 
@@ -165,7 +173,7 @@ def test_summary_reports_start_and_completion() -> None:
         *before,
         "A workload of 10 tasks of 20 ms each was requested: node-1 assigns them to 2 workers (1).",
     ]
-    WorkloadCluster.set_created_count(cluster, 10)  # type: ignore[arg-type]
+    set_created_count(cluster, 10)
     for number in range(10):
         cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult("node-2", "n_0000000000")))
     cluster.put("/assign", encode_json(Reassignments(3)))
@@ -177,16 +185,16 @@ def test_summary_reports_start_and_completion() -> None:
     ]
     assert cluster.summary_entries[-1].at == last_result_at
     cluster.advance(20_000)
-    assert len(cluster.summary) == len(before) + 2, "once"
+    assert len(cluster.summary) == len(before) + 2, "the completion is reported only once"
 
 
 def test_summary_reports_stop_and_clear() -> None:
     cluster = make_idle_cluster()
     start_workload(cluster)
-    WorkloadCluster.set_created_count(cluster, 6)  # type: ignore[arg-type]
+    set_created_count(cluster, 6)
     cluster.advance(1_000)
-    entry = cluster.put("/tasks", encode_json(WorkloadSpec("run", 0, 10, 0, 20, "stopped")), notify=False)
-    WorkloadCluster.set_created_count(cluster, 6)  # type: ignore[arg-type]
+    entry = cluster.put("/tasks", encode_json(make_spec("stopped")), notify=False)
+    set_created_count(cluster, 6)
     cluster.notify_changes([entry])
     assert cluster.advance(1_000).headline == (
         "The workload was stopped: no new tasks are created, and the 6 of 10 tasks that exist will still be done (1)."
@@ -220,7 +228,7 @@ def test_manual_write_to_tasks_is_an_ordinary_change() -> None:
 def test_summary_reports_violations_on_completion() -> None:
     cluster = make_idle_cluster()
     start_workload(cluster)
-    WorkloadCluster.set_created_count(cluster, 10)  # type: ignore[arg-type]
+    set_created_count(cluster, 10)
     for number in range(10):
         cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult("node-2", "n_0000000000")))
     cluster.put(f"/status/{task_name(4)}", encode_json(TaskResult("node-3", "n_0000000001")))

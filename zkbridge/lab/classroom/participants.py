@@ -80,14 +80,14 @@ DEPARTED_VISIBLE_MS = 10_000.0
 
 NICKNAME_RETENTION_MS = 3 * 3_600_000.0
 
-# Departures in quick succession are reported as one event, a wave.
+# Departures in quick succession are reported together as a "wave", for example when the whole class leaves.
 WAVE_MAX_GAP_MS = 1_000.0
 WAVE_MIN_DEPARTURES = 4
 
-# A URL on this site, without spaces or backslashes.
+# A URL on this site: a single '/', followed by printable ASCII characters other than spaces and backslashes.
 LOCAL_URL = re.compile(r"/(?!/)[!-\[\]-~]{0,2000}")
 
-# The ensemble is reported as unreachable after this long. Switching to another server takes less.
+# The ensemble is reported as unreachable after this long without a connection. A failover between servers is faster.
 UNREACHABLE_AFTER_MS = 1_000.0
 
 RETRY_DELAY_SECONDS = 0.25
@@ -98,8 +98,8 @@ JOIN_BATCH_SECONDS = 0.5
 
 MIN_PUBLISH_INTERVAL_SECONDS = 0.02
 
-# Each update is sent to every participant, as one frame each. While a large class is joining, updates are spaced out to
-# stay below this rate, so that they do not compete with the sign-ins. For 300 participants, that is one per 150 ms.
+# Each update costs one WebSocket frame per participant. While a large class is joining, updates are throttled to this
+# rate, so that they do not slow down the sign-ins. With 300 participants, that allows one update every 150 ms.
 MAX_JOIN_FRAMES_PER_SECOND = 2_000
 
 STATE_FILE = "class.json"
@@ -116,7 +116,7 @@ class SavedState(msgspec.Struct):
 
     is_open: bool = True
     shown_url: str = ""
-    # The nicknames of active participants, by login.
+    # Maps the login of each active participant to its nickname.
     names: dict[str, str] = {}
     poll: Poll = msgspec.field(default_factory=Poll)
 
@@ -149,7 +149,7 @@ class SessionFactory:
 
 
 class Candidate:
-    """One participant in the election, and the listener of its session.
+    """One participant in the election. It also receives the callbacks of the participant's ZooKeeper session.
 
     Attributes:
         phone: The published state. Its ``since`` is 0 until the first znode is created.
@@ -288,7 +288,7 @@ class Candidate:
                 await self._run_election(session)
             except (ZooKeeperError, TimeoutError) as error:
                 logger.info("%s: %r", self.name, error)
-                if session.connected:  # Otherwise the reconnection triggers a recheck.
+                if session.connected:  # A disconnected session rechecks when it reconnects.
                     await asyncio.sleep(RETRY_DELAY_SECONDS)
                     self._recheck.set()
 
@@ -338,7 +338,7 @@ class Candidate:
             except ZooKeeperError as error:
                 if error.code != NO_NODE:
                     raise
-                # ZooKeeper deletes a container automatically once the class is over.
+                # Create the missing parent as a container, which ZooKeeper deletes automatically after the class.
                 with contextlib.suppress(ZooKeeperError):  # Another participant created it first.
                     await session.request(CreateRequest(CLASSROOM_PATH, b"", acl, "container"))
                 self._recheck.set()
@@ -374,7 +374,7 @@ async def list_candidates(session: Session) -> list[str]:
 class ClassroomElection:
     """The state of the class: its participants, their election and the poll.
 
-    It listens to an observer session of its own, which sees every deletion of a candidate znode.
+    It has an additional ZooKeeper session, the observer, which is notified of every deletion of a candidate znode.
     """
 
     def __init__(self, session_factory: SessionFactory) -> None:
@@ -437,7 +437,7 @@ class ClassroomElection:
     def _is_unreachable(self, now: Ms) -> bool:
         if self._observer is None or self.connected.is_set() or now - self._disconnected_at < UNREACHABLE_AFTER_MS:
             return False
-        # A silent participant's session does not notice a connection loss.
+        # Consider only awake participants, because a session that sends no pings does not notice a connection loss.
         awake_sessions = [
             participant.session
             for participant in self._by_login.values()
@@ -455,8 +455,8 @@ class ClassroomElection:
     def can_participate(self, login: str) -> bool:
         """Return whether ``login`` is allowed to join and vote.
 
-        An invite link yields any number of logins, so a closed class accepts only those that joined while it was open.
-        Ending the class revokes their admission.
+        An open class accepts everyone. A closed class accepts only the logins that joined while it was open, because
+        anyone with the invite link can create new logins. After `end`, those logins are not accepted either.
         """
         if self.is_open:
             return True
@@ -580,7 +580,7 @@ class ClassroomElection:
             await self._observer.close()
 
     def _prune_departed(self, now: Ms) -> None:
-        """Release the nicknames of participants who left long ago, or of the earliest to leave if none are free."""
+        """Release the nicknames of participants who left long ago. If all are taken, also release the oldest one."""
         departed = sorted(
             (participant for participant in self._by_login.values() if participant.session is None),
             key=lambda participant: participant.phone.since,
@@ -684,7 +684,7 @@ class ClassroomElection:
 
 
 def find_wave(departures: Sequence[Departure]) -> Wave | None:
-    """Summarize the latest of ``departures`` (oldest first) if they form a wave."""
+    """Summarize the most recent departures if they form a wave. ``departures`` must be ordered oldest first."""
     wave: list[Departure] = []
     for departure in reversed(departures):
         if wave and wave[-1].at - departure.at > WAVE_MAX_GAP_MS:

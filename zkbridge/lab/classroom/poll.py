@@ -22,10 +22,10 @@ MAX_ANSWERS = 2_000
 
 
 class Poll(msgspec.Struct):
-    """One question at a time. The correct option is supplied only when voting closes, so it cannot leak."""
+    """The current question and its votes. The correct option is supplied only when voting closes, so it cannot leak."""
 
     question: Question | None = None
-    # The chosen letter, by login.
+    # Maps each login to the letter of the option that it chose.
     answers: dict[str, str] = {}
 
     def value(self, logins: Collection[str]) -> Question | None:

@@ -190,8 +190,10 @@ class LabDriver:
     async def call(self, method: str, /, **params: Any) -> dict[str, Any]:
         """Execute a call as a user would, and return its result.
 
-        Faults get the maximum duration, so that they outlast any class discussion and expire only if no bridge is left
-        to heal them. Cancellation waits for the call to finish, because a half-finished action could not be undone.
+        Faults get the maximum duration by default, so that they do not expire during a class discussion.
+
+        If the caller is canceled, this first waits for the call to finish, because the reset could not undo a
+        half-finished action.
 
         Raises:
             CallRefusedError: The bridge refused the call.

@@ -139,8 +139,9 @@ async def wait_for_exit(driver: LabDriver, node: Node) -> Ms:
 def get_expiry_window(driver: LabDriver, node: Node) -> tuple[float, float]:
     """Return the minimum and maximum time in milliseconds that a node's znodes outlive its process.
 
-    A client sends a heartbeat at least every third of its timeout, so at least two thirds remain. The ensemble's leader
-    expires sessions once per tick, and learns about the clients of other servers every half tick.
+    The minimum is two thirds of the session timeout, because the last heartbeat is at most a third of the timeout old.
+    The maximum is the timeout plus 1.5 ticks: the ensemble's leader learns about heartbeats to other servers every half
+    tick, and expires sessions once per tick.
     """
     return node.timeout * 2 / 3, node.timeout + 1.5 * driver.context.tick_ms
 

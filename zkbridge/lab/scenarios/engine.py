@@ -1,8 +1,8 @@
 """Run one scenario at a time, publish its progress, and always reset the lab afterward.
 
-A run records the lab's initial state when it starts, and writes a second record once the lab is reset. If a bridge
-finds only the first record and the scenario lock is free, the bridge that started the run has died, and this one resets
-the lab.
+A run writes two records to the process log: one with the lab's initial state when it starts, and one after the reset.
+If the second record is missing and the scenario lock is free, the bridge that started the run has died. The next bridge
+that notices this resets the lab.
 """
 
 from __future__ import annotations
@@ -176,10 +176,9 @@ class ScenarioEngine:
                 )
                 for name, scenario in self._scenarios.items()
             }
-            self._refresh()
+            self._publish_if_changed()
 
-    def _refresh(self) -> None:
-        """Publish the topic's value if it has changed."""
+    def _publish_if_changed(self) -> None:
         value = Scenarios(self._catalog, list(self._catalog), self._current_run, list(self._finished_runs))
         if value != self._value:
             self._value = value
@@ -250,7 +249,7 @@ class ScenarioEngine:
         self._lock = lock
         script = Script(driver, run, self._set_current_run, scenario.questions, slow=request.slow)
         self._task = asyncio.create_task(self._run_and_reset(scenario, script, initial_state, request.hold))
-        self._refresh()
+        self._publish_if_changed()
         # Let the task start. A task that is canceled before its first step never runs its reset.
         await asyncio.sleep(0)
         return RunReference(run.run)
@@ -315,7 +314,7 @@ class ScenarioEngine:
         message = "Zooscope stopped during the scenario and reset the lab after restarting."
         script = Script(driver, run, self._set_current_run)
         self._task = asyncio.create_task(self._finish(script, record.before or LabState(), "failed", message))
-        self._refresh()
+        self._publish_if_changed()
 
     async def _finish(self, script: Script, initial_state: LabState, state: RunState, message: str) -> None:
         """Reset the lab and publish the run's final state."""
@@ -355,7 +354,7 @@ class ScenarioEngine:
             logger.exception("Cannot record the end of the scenario; the next bridge may reset the lab again")
         if self._lock is not None:
             self._lock.close()
-        self._refresh()
+        self._publish_if_changed()
 
     async def _run_script(self, scenario: Scenario, script: Script) -> tuple[RunState, str]:
         try:
@@ -395,7 +394,7 @@ class ScenarioEngine:
 
     def _set_current_run(self, run: ScenarioRun) -> None:
         self._current_run = run
-        self._refresh()
+        self._publish_if_changed()
 
     def _read_conditions(self) -> _LabConditions:
         values: dict[str, Message] = {}
@@ -435,7 +434,14 @@ class ScenarioEngine:
 
 
 class _LabConditions(msgspec.Struct, frozen=True):
-    """The server count, the live node count, whether the bridge is live, and any problem that blocks a run."""
+    """The facts that determine whether a scenario can run.
+
+    Attributes:
+        servers: The number of servers.
+        nodes: The number of nodes that are alive.
+        live: Whether the bridge is connected to the ensemble.
+        problem: Why no scenario can run, or ''.
+    """
 
     servers: int
     nodes: int
@@ -443,7 +449,7 @@ class _LabConditions(msgspec.Struct, frozen=True):
     problem: str
 
 
-# The scenarios of the course, in teaching order. The test of a user's own client is not part of it.
+# The scenarios of the course, in teaching order. `own_client` is not part of the course, so `build_engine` adds it.
 SCENARIOS: tuple[Scenario, ...] = tuple(
     module.SCENARIO
     for module in (

@@ -24,8 +24,8 @@ LATENCY_MS = 300
 
 SLOW_LINK_SECONDS = 2.0
 
-# A fraction of the session timeout. The last heartbeat is at most a third of the timeout old, so a partition shorter
-# than two thirds never expires a session.
+# The duration of the short partition, as a fraction of the session timeout. The last heartbeat is at most a third of
+# the timeout old, so a partition shorter than two thirds never expires a session.
 SHORT_PARTITION_FRACTION = 0.5
 
 

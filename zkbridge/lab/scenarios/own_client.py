@@ -1,6 +1,6 @@
 """Test a user's own election client against the failures that an election must handle.
 
-The other candidates are plain sessions of this process in the client's group. The lab's nodes are not involved.
+The bridge opens extra ZooKeeper sessions that act as the other candidates. The lab's nodes are not involved.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from zkbridge.zookeeper.requests import CreateRequest
 
 OTHER_CANDIDATES = 4
 
-# The user may have to restart the client by hand.
+# How long to wait for the user to restart a client that did not rejoin on its own.
 RESTART_TIMEOUT_SECONDS = 60.0
 
 # A notification takes only milliseconds, so a client that has received none after this time was not notified.
@@ -58,7 +58,7 @@ async def play(script: Script) -> None:
             await asyncio.sleep(NOTIFICATION_WAIT_SECONDS)
             notifications = [
                 step
-                for step in _refresh(driver, client).steps
+                for step in _reread_client(driver, client).steps
                 if step.at >= changed_at and step.operation.startswith("event:")
             ]
             outcome = "was notified" if notifications else "was not notified"
@@ -70,7 +70,7 @@ async def play(script: Script) -> None:
             await driver.context.drop_connection(client.session)
             await driver.wait_until(
                 "the client reconnects",
-                lambda: _has_reconnected(_refresh(driver, client), changed_at),
+                lambda: _has_reconnected(_reread_client(driver, client), changed_at),
                 EXPIRY_TIMEOUT_SECONDS,
             )
             client = await _wait_for_verdict(driver, client, changed_at)
@@ -95,7 +95,7 @@ def _find_latest_client(driver: LabDriver) -> TracedClient:
     return client
 
 
-def _refresh(driver: LabDriver, client: TracedClient) -> TracedClient:
+def _reread_client(driver: LabDriver, client: TracedClient) -> TracedClient:
     for traced in driver.topic(Tracing, "tracing").clients:
         if traced.session == client.session:
             return traced
@@ -112,7 +112,7 @@ async def _join(driver: LabDriver, group: Path, name: str, cleanup: AsyncExitSta
 
 
 async def _leave(driver: LabDriver, others: list[tuple[Path, AsyncExitStack]], index: int) -> Ms:
-    """Close the session of one of the other candidates, and return the time just before."""
+    """Close the session of ``others[index]``, and return a timestamp from just before it was closed."""
     changed_at = driver.now
     _, candidate_cleanup = others.pop(index)
     await candidate_cleanup.aclose()
@@ -147,13 +147,13 @@ async def _wait_for_verdict(driver: LabDriver, client: TracedClient, since: Ms) 
     """Return the client once it has a verdict newer than ``since``. On timeout, return its current state."""
 
     def find_judged() -> TracedClient | None:
-        current = _refresh(driver, client)
+        current = _reread_client(driver, client)
         return current if current.judged_at >= since and current.verdict != "unknown" else None
 
     try:
         return await driver.wait_until("the client reacts", find_judged, EXPIRY_TIMEOUT_SECONDS)
     except ScenarioError:
-        return _refresh(driver, client)
+        return _reread_client(driver, client)
 
 
 def _has_reconnected(client: TracedClient, since: Ms) -> bool:

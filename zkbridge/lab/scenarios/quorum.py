@@ -48,27 +48,27 @@ async def _measure_tolerance(script: Script, size: int) -> list[str]:
             await _wait_until_all_serving(driver, size)
             result.text = f"A server joined, bringing the ensemble to {size}."
     quorum_size = size // 2 + 1
-    spare = size - quorum_size  # The number of servers that can fail without losing the quorum.
+    tolerance = size - quorum_size  # The number of servers that can fail without losing the quorum.
     followers = await driver.wait_until(
         "the ensemble's leader is known", lambda: _list_followers(driver), EXPIRY_TIMEOUT_SECONDS
     )
-    victims = followers[: spare + 1]
-    victim_names = f"server {victims[0]}" if spare == 1 else f"servers {' and '.join(victims[:spare])}"
+    victims = followers[: tolerance + 1]
+    victim_names = f"server {victims[0]}" if tolerance == 1 else f"servers {' and '.join(victims[:tolerance])}"
     if size == ASK_WITH_QUORUM_AT_SIZE:
         await script.ask()
-    async with script.step(f"Kill {victim_names}, {'one' if spare == 1 else spare} of {size}") as result:
-        await asyncio.gather(*(driver.call("server.kill", id=victim, force=True) for victim in victims[:spare]))
+    async with script.step(f"Kill {victim_names}, {'one' if tolerance == 1 else tolerance} of {size}") as result:
+        await asyncio.gather(*(driver.call("server.kill", id=victim, force=True) for victim in victims[:tolerance]))
         await driver.wait_until(
             f"{quorum_size} servers are up", lambda: driver.ensemble().quorum.up == quorum_size, EXPIRY_TIMEOUT_SECONDS
         )
         outcome_with_quorum = "accepted" if await _wait_until_writable(driver) else "rejected"
         result.text = (
-            f"With {spare} of {size} servers down{_format_kill_events(victims[:spare])}, "
+            f"With {tolerance} of {size} servers down{_format_kill_events(victims[:tolerance])}, "
             f"a write was {outcome_with_quorum}."
         )
     answer = outcome_with_quorum if size == ASK_WITH_QUORUM_AT_SIZE else None
-    script.check(f"Write with {spare} of {size} servers down", "accepted", outcome_with_quorum, answer=answer)
-    last = victims[spare]
+    script.check(f"Write with {tolerance} of {size} servers down", "accepted", outcome_with_quorum, answer=answer)
+    last = victims[tolerance]
     if size == ASK_WITHOUT_QUORUM_AT_SIZE:
         await script.ask()
     async with script.step(f"Kill one more, server {last}") as result:
@@ -80,13 +80,15 @@ async def _measure_tolerance(script: Script, size: int) -> list[str]:
         )
         code = await driver.try_call("znode.set", path=SCENARIO_ROOT, data="", version=-1)
         result.text = (
-            f"With {spare + 1} of {size} servers down{_format_kill_events(victims)}, a write was "
+            f"With {tolerance + 1} of {size} servers down{_format_kill_events(victims)}, a write was "
             f"{'rejected' if code else 'accepted'}. Consensus needs a quorum of {quorum_size}."
         )
     outcome_without_quorum = "rejected" if code in WRITE_UNAVAILABLE_CODES else code or "accepted"
     answer = outcome_without_quorum if size == ASK_WITHOUT_QUORUM_AT_SIZE else None
-    script.check(f"Write with {spare + 1} of {size} servers down", "rejected", outcome_without_quorum, answer=answer)
-    async with script.step(f"Restart {pluralize(spare + 1, 'server')}") as result:
+    script.check(
+        f"Write with {tolerance + 1} of {size} servers down", "rejected", outcome_without_quorum, answer=answer
+    )
+    async with script.step(f"Restart {pluralize(tolerance + 1, 'server')}") as result:
         restarted_at = driver.now
         await asyncio.gather(*(driver.call("server.start", id=victim) for victim in victims))
         await _wait_until_all_serving(driver, size)
@@ -99,8 +101,8 @@ async def _measure_tolerance(script: Script, size: int) -> list[str]:
     return [
         str(size),
         str(quorum_size),
-        str(spare),
-        str(spare) if outcome_with_quorum == "accepted" else "fewer",
+        str(tolerance),
+        str(tolerance) if outcome_with_quorum == "accepted" else "fewer",
         outcome_without_quorum,
     ]
 

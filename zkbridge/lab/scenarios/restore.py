@@ -23,7 +23,7 @@ CREATED_PATHS: tuple[Path, ...] = (SCENARIO_ROOT, HERD.election, HERD.registry)
 
 LIVE_STATES = ("alive", "starting", "unresponsive", "paused")
 
-# Deleting a znode fails if it gains children in the meantime.
+# A recursive delete is retried, because it fails if the znode gains children in the meantime.
 MAX_DELETE_ATTEMPTS = 100
 
 # The time until an action is visible in the diagram.
@@ -83,7 +83,7 @@ async def _call_ignoring_refusal(driver: LabDriver, method: str, /, **params: An
 
 
 def _lab_nodes(driver: LabDriver, *states: str, group: Path = CHAIN.election) -> list[Node]:
-    """Return the lab's own nodes. Other clients in the same election cannot be restored."""
+    """Return the lab's own nodes in ``states``. Other clients are excluded, because the reset cannot control them."""
     return [node for node in driver.nodes(*states, group=group) if node.lab]
 
 
@@ -197,7 +197,8 @@ def _is_chain_stable(driver: LabDriver) -> bool:
 def _has_herd_size(driver: LabDriver, target_count: int) -> bool:
     """Return whether the herd has ``target_count`` nodes.
 
-    The sessions of its dead nodes may still be open, because their candidates are deleted along with the election.
+    This does not wait for the sessions of killed nodes to expire, because the reset deletes their candidate znodes
+    together with the election.
     """
     running = [
         node

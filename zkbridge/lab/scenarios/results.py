@@ -9,6 +9,7 @@ from zkbridge.lab.scenarios.driver import ScenarioError
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.scenarios import ResultSpan
 
+# Matches ' [event subject]' or '<reference>'. `StepResult` describes the markup.
 _MARKUP = re.compile(
     r" \[(?P<event>\w+) (?P<subject>[^]]+)\]"
     r"|<(?P<text>(?P<node>node-\d+)|[Ss]erver (?P<server>\d+)|(?P<znode>/[^<>]*)|(?P<other>[^<>]+))>"
@@ -21,9 +22,12 @@ class StepResult:
     The text is the headline for the class until the next result, so it must be self-contained. The last one remains
     after the lab is reset, so it should be in the past tense.
 
-    The text can contain markup. '<node-3>', '<server 2>' and '</election>' refer to a node, a server and a znode.
-    '[process_killed node-3]' refers to an event by its tag and its process or path, and is shown as a numeral.
-    '[watch_fired /election/c_1]' matches all watches on that znode, and '[client_suspended *]' matches all clients.
+    The text can contain markup:
+
+    - '<node-3>', '<server 2>' and '</election>' link to a node, a server and a znode.
+    - '[process_killed node-3]' is shown as a numbered mark that links to an event. It consists of the event's tag and
+      its process or path. '[watch_fired /election/c_1]' matches all watches on that znode, and '[client_suspended *]'
+      matches all clients.
     """
 
     def __init__(self, at: Ms) -> None:

@@ -16,7 +16,7 @@ from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.scenarios import Check, ResultSpan, ScenarioQuestion, ScenarioRun, Step, Table, Write
 
-# In slow mode, this gives the audience time to follow.
+# The pause between steps in slow mode, which gives the audience time to follow.
 STEP_PAUSE_SECONDS = 2.0
 
 
@@ -85,8 +85,8 @@ class Script:
     async def pause(self) -> None:
         """Give the audience time to read the previous step.
 
-        If that step revealed an answer, the lecturer decides when to continue. There is no pause right after a
-        question, because there was one before it.
+        If that step revealed an answer, the lecturer decides when to continue. A step that directly follows a
+        question is not delayed, because `ask` has already paused.
         """
         index = len(self.run.steps)
         if not index or any(question.step == index for question in self.run.questions):

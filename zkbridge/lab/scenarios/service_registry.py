@@ -1,4 +1,4 @@
-"""Scenario: a dead worker's address stays in the registry until its session expires, next to its replacement's."""
+"""Scenario: until a dead worker's session expires, the registry lists both that worker and its replacement."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ EVENT_LABELS = {"created": "created", "deleted": "deleted", "data": "changed", "
 
 CHANGES: tuple[str, ...] = ("create", "set", "create child", "set child", "delete child", "delete")
 
-# The event for each of CHANGES, according to ZooKeeper's documentation.
+# For each kind of watch, the event that each operation in `CHANGES` triggers according to ZooKeeper's documentation.
 EXPECTED: dict[WatchKind, tuple[str, ...]] = {
     "exists": ("created", "changed", NO_EVENT, NO_EVENT, NO_EVENT, "deleted"),
     "getData": (IMPOSSIBLE, "changed", NO_EVENT, NO_EVENT, NO_EVENT, "deleted"),

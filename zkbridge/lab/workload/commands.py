@@ -59,7 +59,7 @@ MAX_PENDING_TASKS = 500
 BATCH_SIZE = 100
 STEP_INTERVAL_SECONDS = 0.05
 RETRY_DELAY_SECONDS = 1.0
-# This is shorter than the timeout of a call, so that the user learns how far the clearing got.
+# Clearing a workload gives up after this long. That is before the call times out, so the error can report the progress.
 CLEAR_TIMEOUT_SECONDS = 6.0
 
 logger = logging.getLogger(__name__)
@@ -200,7 +200,7 @@ class WorkloadCommands:
             return None
         count = min(BATCH_SIZE, MAX_PENDING_TASKS - root.num_children, spec.tasks - created_count)
         if spec.rate:
-            # The spec's mtime is the only record of when the workload started.
+            # The workload started when its spec was written to /tasks.
             elapsed_seconds = time.time() - root.mtime / 1000
             count = min(count, round(elapsed_seconds * spec.rate) - created_count)
         if count > 0:

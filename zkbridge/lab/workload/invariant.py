@@ -1,16 +1,23 @@
 """Check the workload's invariant: each task is in exactly one location.
 
-A task is waiting, assigned to a worker, stored as a result, or listed in the ledger. The ledger is the data of /status,
-into which the master compacts old results.
+A task passes through four locations:
 
-The mirror may see the deletion and the creation that move a task at different times, so only a persistent anomaly
-counts as a violation.
+1. Waiting: a znode under /tasks.
+2. Assigned: a znode under /assign/<worker>.
+3. Finished: a result znode under /status.
+4. The ledger: a JSON summary of finished tasks, stored as the data of /status. The leader deletes old result znodes
+   and adds their task numbers to the ledger.
+
+Moving a task deletes one znode and creates another. The mirror may see these two changes at different times, so a task
+can briefly appear to be in no location or in two. Such a task is a suspect. It becomes a violation only if it is still
+a suspect after a grace period.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Mapping
+from typing import Literal, NamedTuple
 
 import msgspec
 
@@ -18,18 +25,40 @@ from zkbridge.model.workload import CompletedTasks, Span, decode_json, parse_tas
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.workload import Violation
 
-# How long a task may appear lost or duplicated. The mirror needs less time than this to read a move.
+# How long a task may appear lost or duplicated. This must exceed the time that the mirror takes to see both the
+# deletion and the creation.
 GRACE_PERIOD_MS = 5_000
 
 MAX_LISTED_VIOLATIONS = 20
 
-_DONE = re.compile(rb'"done":(\d+)')
-_TWICE = re.compile(rb'"twice":(\d+)')
-_SPAN = re.compile(rb"\[(\d+),(\d+)\]")
+# These extract the fields of `CompletedTasks` from truncated JSON, such as {"done":7,"twice":0,"spans":[[0,4],[6,
+_COMPLETED_COUNT_PATTERN = re.compile(rb'"done":(\d+)')
+_REPEATED_COUNT_PATTERN = re.compile(rb'"twice":(\d+)')
+_SPAN_PATTERN = re.compile(rb"\[(\d+),(\d+)\]")
+
+
+class Anomaly(NamedTuple):
+    """A task that appears to break the invariant.
+
+    Attributes:
+        kind: 'lost' if the task is in no location, 'double' if it is in two locations at once, or 'twice' if a result
+            was written for it more than once.
+    """
+
+    task_number: int
+    kind: Literal["lost", "double", "twice"]
 
 
 class TaskLocations(msgspec.Struct):
-    """The task numbers in each location at one point in time. Tasks in ``range(first, next_number)`` exist."""
+    """The task numbers in each location at one point in time.
+
+    Attributes:
+        first: The number of the workload's first task.
+        next_number: The number that the next task will get. All tasks in ``range(first, next_number)`` were created.
+        assigned: Maps each worker to its tasks.
+        ledger_complete_below: The ledger is reliable only for task numbers below this, because its data may be
+            truncated.
+    """
 
     first: int
     next_number: int
@@ -37,7 +66,6 @@ class TaskLocations(msgspec.Struct):
     assigned: Mapping[str, Collection[int]]
     results: Collection[int]
     ledger: CompletedTasks
-    # The ledger's data may be truncated, so it is only reliable for numbers below this.
     ledger_complete_below: int
 
 
@@ -53,58 +81,66 @@ def read_ledger(data: bytes, is_complete: bool, next_number: int) -> tuple[Compl
     """
     if is_complete:
         return decode_json(data, CompletedTasks), next_number
-    done = _DONE.search(data)
-    twice = _TWICE.search(data)
-    spans: list[Span] = [(int(low), int(high)) for low, high in _SPAN.findall(data)]
-    ledger = CompletedTasks(int(done.group(1)) if done else 0, int(twice.group(1)) if twice else 0, spans)
+    spans: list[Span] = [(int(low), int(high)) for low, high in _SPAN_PATTERN.findall(data)]
+    ledger = CompletedTasks(
+        done=_extract_count(_COMPLETED_COUNT_PATTERN, data),
+        twice=_extract_count(_REPEATED_COUNT_PATTERN, data),
+        spans=spans,
+    )
     complete_below = spans[-1][1] + 1 if spans else 0
     return ledger, complete_below
 
 
-def find_suspects(locations: TaskLocations) -> dict[tuple[int, str], None]:
-    """Return the tasks that appear lost or duplicated as (number, problem) keys, lowest number first."""
+def _extract_count(pattern: re.Pattern[bytes], data: bytes) -> int:
+    match = pattern.search(data)
+    return int(match[1]) if match else 0
+
+
+def find_suspects(locations: TaskLocations) -> list[Anomaly]:
+    """Return the tasks that are in no location or in several, ordered by task number."""
     seen: set[int] = set()
     duplicated: set[int] = set()
     for task_numbers in (locations.waiting, *locations.assigned.values(), locations.results):
         duplicated.update(seen.intersection(task_numbers))
         seen.update(task_numbers)
     duplicated.update(number for number in seen if locations.ledger.contains(number))
-    lost = [
-        number for low, high in _iter_ledger_gaps(locations) for number in range(low, high + 1) if number not in seen
-    ]
-    suspects = [(number, "double") for number in duplicated] + [(number, "lost") for number in lost]
-    return dict.fromkeys(sorted(suspects))
+    lost = [number for gap in _iter_ledger_gaps(locations) for number in gap if number not in seen]
+    return sorted([Anomaly(number, "double") for number in duplicated] + [Anomaly(number, "lost") for number in lost])
 
 
-def _iter_ledger_gaps(locations: TaskLocations) -> Iterable[Span]:
-    """Yield the ranges of created tasks that are known to be absent from the ledger."""
+def _iter_ledger_gaps(locations: TaskLocations) -> Iterable[range]:
+    """Yield the ranges of task numbers that were created but are known to be absent from the ledger."""
     position = locations.first
     end = min(locations.next_number, locations.ledger_complete_below)
     for low, high in locations.ledger.spans:
-        if position < min(low, end):
-            yield position, min(low, end) - 1
+        yield range(position, min(low, end))
         position = max(position, high + 1)
-    if position < end:
-        yield position, end - 1
+    yield range(position, end)
 
 
 class InvariantChecker:
-    """Track suspect tasks, and report those that stay suspect beyond the grace period."""
+    """Track suspect tasks, and report those that stay suspect beyond the grace period.
+
+    Attributes:
+        verified_count: The number of tasks that were in exactly one location at the last check.
+    """
 
     def __init__(self) -> None:
-        self._suspect_since: dict[tuple[int, str], Ms] = {}
-        self._violations: dict[tuple[int, str], Ms] = {}
-        self.checked = 0
+        # Maps each suspect to the time when it was first noticed.
+        self._suspect_since: dict[Anomaly, Ms] = {}
+        # Maps each violation to the time when it was confirmed.
+        self._violations: dict[Anomaly, Ms] = {}
+        self.verified_count = 0
 
     def clear_suspects(self) -> None:
-        """Restart the grace periods after a gap in the observations."""
+        """Restart the grace periods. Call this when the mirror may have missed changes."""
         self._suspect_since.clear()
 
     def clear(self) -> None:
         """Reset for a new workload."""
         self.clear_suspects()
         self._violations.clear()
-        self.checked = 0
+        self.verified_count = 0
 
     def check(self, locations: TaskLocations, now: Ms) -> None:
         """Check all tasks. Call this about once a second while the mirror is live."""
@@ -113,11 +149,13 @@ class InvariantChecker:
         for suspect, since in self._suspect_since.items():
             if now - since >= GRACE_PERIOD_MS:
                 self._violations.setdefault(suspect, now)
-        unverifiable_count = max(0, locations.next_number - max(locations.first, locations.ledger_complete_below))
-        self.checked = max(0, locations.next_number - locations.first - unverifiable_count - len(suspects))
+        # A task cannot be verified if its part of the ledger was truncated.
+        verifiable_count = min(locations.next_number, locations.ledger_complete_below) - locations.first
+        self.verified_count = max(0, verifiable_count - len(suspects))
 
     def record_duplicate_result(self, number: int, now: Ms) -> None:
-        self._violations.setdefault((number, "twice"), now)
+        """Record that a task's result was written more than once. This is a violation without a grace period."""
+        self._violations.setdefault(Anomaly(number, "twice"), now)
 
     @property
     def violation_count(self) -> int:
@@ -125,5 +163,6 @@ class InvariantChecker:
 
     @property
     def violations(self) -> list[Violation]:
+        """The oldest violations, at most `MAX_LISTED_VIOLATIONS`."""
         oldest = sorted(self._violations.items(), key=lambda item: item[1])[:MAX_LISTED_VIOLATIONS]
-        return [Violation(task, kind, found_at) for (task, kind), found_at in oldest]  # type: ignore[arg-type]
+        return [Violation(anomaly.task_number, anomaly.kind, confirmed_at) for anomaly, confirmed_at in oldest]

@@ -92,7 +92,7 @@ class WorkloadView:
         self._finished_run = ""
         self._started_at: Ms | None = None
         self._last_result_at: Ms | None = None
-        # Changes of /tasks that a report already covers.
+        # The zxids of the changes to /tasks that a report already covers.
         self._reported_zxids: deque[str] = deque(maxlen=20)
         self._next_refresh_at = 0.0
         self._next_check_at = 0.0
@@ -117,7 +117,7 @@ class WorkloadView:
     def owns(self, change: Change) -> bool:
         """Return whether ``change`` belongs to the workload.
 
-        Such changes are too many to list, so reports summarize them.
+        The summary omits such changes, because there are too many. It shows workload reports instead.
         """
         if not self._registry or not is_workload_path(change.path):
             return False
@@ -270,7 +270,7 @@ class WorkloadView:
             rate=self._results.rate(now),
             rates=self._results.history(now),
             workers=self._build_workers(now),
-            checked=checker.checked,
+            checked=checker.verified_count,
             violations=checker.violations,
             violation_count=checker.violation_count + ledger.twice,
         )

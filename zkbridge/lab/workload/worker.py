@@ -43,7 +43,7 @@ Operation = tuple[Any, ...]
 # Tasks per transaction.
 MAX_BATCH_SIZE = 100
 
-# This is longer than the session timeout, so that kazoo reports a lost connection first.
+# How long to wait for a response. This exceeds the session timeout, so that kazoo reports a lost connection first.
 RESPONSE_TIMEOUT_SECONDS = 10.0
 
 
@@ -104,7 +104,7 @@ class LeadershipLostError(Exception):
 class Master:
     """The leader's role: assign tasks, reassign those of dead workers, and compact old results into the ledger.
 
-    Call `step` repeatedly.
+    The ledger is a summary of finished tasks (see `zkbridge.lab.workload.invariant`). Call `step` repeatedly.
 
     Args:
         candidate: The path of the node's candidate znode.
@@ -251,7 +251,7 @@ ROLE_CHECK_INTERVAL_SECONDS = 0.1
 
 
 class Journal(Protocol):
-    """A log of a worker's results: 'sent', followed by 'done', 'refused' or 'unknown'."""
+    """A log of a worker's commits. Each is recorded as 'sent', and later as 'done', 'refused' or 'unknown'."""
 
     def record(self, outcome: str, entry: str, tasks: list[str]) -> None: ...
 
@@ -283,7 +283,9 @@ class Worker:
         self._is_current = is_current
         self._journal = journal
         self._assign_path = join(ASSIGN_PATH, name_of(entry))
+        # Tasks that are finished, but whose results have not been sent yet.
         self._finished: list[str] = []
+        # The tasks whose results are in `_transaction`.
         self._sent: list[str] = []
         self._transaction: PendingTransaction | None = None
         self._rejected_tasks: set[str] = set()
