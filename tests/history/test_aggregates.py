@@ -38,11 +38,10 @@ def row(zxid: int, kind: str, path: str, session: int = 0, **fields: object) -> 
 def test_write_stats_report_busiest_subtrees_and_their_writers(store: ChangeStore) -> None:
     heartbeats = [row(number, "data", "/app/beat", 7, author="node-7") for number in range(100, 300)]
     jobs = [row(number, "created", f"/jobs/{number}", 8) for number in range(300, 400)]
-    queue = [
-        row(400 + index, kind, f"/queue/{index // 2}", 9)
-        for index in range(100)
-        for kind in [("created", "deleted")[index % 2]]
-    ]
+    queue = []
+    for item in range(50):
+        queue.append(row(400 + 2 * item, "created", f"/queue/{item}", session=9))
+        queue.append(row(401 + 2 * item, "deleted", f"/queue/{item}", session=9))
     store.append([*heartbeats, *jobs, *queue], NOW)
     result = store.read_write_stats(ReadWriteStats(paths=["/app"]))
     subtrees = {subtree.path: subtree for subtree in result.subtrees}
@@ -52,16 +51,13 @@ def test_write_stats_report_busiest_subtrees_and_their_writers(store: ChangeStor
     queue_stats = subtrees["/queue"]
     assert (heartbeat.writes, heartbeat.created, heartbeat.writers) == (200, 0, [SessionWrites(7, "node-7", 200)])
     assert (jobs_stats.created, jobs_stats.deleted) == (100, 0)
-    assert (queue_stats.created, queue_stats.deleted) == (
-        50,
-        50,
-    )
+    assert (queue_stats.created, queue_stats.deleted) == (50, 50)
     assert result.total.writes == 400 and result.total.writers[0].session == 7
     later = store.read_write_stats(ReadWriteStats(first_ms=NOW + 350))
     assert {subtree.path: subtree.writes for subtree in later.subtrees} == {"/jobs": 50, "/queue": 100}
 
 
-def test_write_stats_exclude_the_baseline(store: ChangeStore) -> None:
+def test_write_stats_exclude_rows_from_before_the_history_began(store: ChangeStore) -> None:
     gap = Row(50, GAP_NUMBER, NOW + 50, "gap")
     store.append([row(10, "created", "/old"), gap, row(60, "created", "/new")], NOW)
     result = store.read_write_stats(ReadWriteStats())
@@ -148,7 +144,7 @@ def test_diff_reports_net_changes_between_two_times(store: ChangeStore) -> None:
     assert read_diff("/a", 20, 20) == []
 
 
-def test_diff_reports_a_gap_that_contains_an_endpoint(store: ChangeStore) -> None:
+def test_diff_reports_a_gap_only_if_it_contains_the_start_or_end_time(store: ChangeStore) -> None:
     start = Row(0, GAP_NUMBER, NOW, "gap")
     gap = Row(5, GAP_NUMBER, NOW + 50, "gap", since_ms=NOW + 5)
     store.append([start, row(1, "created", "/a"), gap, row(60, "data", "/a")], NOW)

@@ -1,4 +1,4 @@
-"""The history's baseline: which values it stores, and why others are missing."""
+"""Backfilling the initial tree (the baseline): which values are stored, and why others are missing."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class FakeServer:
         store.reconcile(Reconcile(len(self.znodes), NOW))
 
     async def backfill(self, store: ChangeStore) -> None:
-        while rows := store.read_pending().rows:
+        while rows := store.read_rows_to_backfill().rows:
             store.fill_values(await fetch_values(rows, Tree(), self, NO_FILTER))
 
 
@@ -52,7 +52,7 @@ def read_reasons(store: ChangeStore) -> dict[str, str]:
     return {row.name: row.missing for row in store.read(ReadChanges("/", recursive=True, include_data=False)).rows}
 
 
-async def test_baseline_takes_the_smallest_values_and_is_stored_once(tmp_path: Path) -> None:
+async def test_baseline_stores_the_smallest_values_and_is_not_refetched_after_a_restart(tmp_path: Path) -> None:
     server = FakeServer({"/huge": 90_000, "/large": 50_000, "/medium": 42_000, "/small": 500, "/tiny": 5})
     for _ in range(2):
         store = open_store(tmp_path, int(100_000 / BASELINE_RATIO))
@@ -64,7 +64,7 @@ async def test_baseline_takes_the_smallest_values_and_is_stored_once(tmp_path: P
     assert sorted(server.fetched) == ["/large", "/medium", "/small"]
 
 
-async def test_missing_values_have_their_reason(tmp_path: Path) -> None:
+async def test_backfill_records_why_each_value_is_missing(tmp_path: Path) -> None:
     server = FakeServer(dict.fromkeys(["/unreadable", "/redacted", "/changed", "/deleted", "/protected"], 2_000))
     store = open_store(tmp_path)
     server.reconcile(store, unreadable=["/unreadable"], redacted=["/redacted"])

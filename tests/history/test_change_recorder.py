@@ -32,7 +32,7 @@ from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.directory import StorageError
 
 
-async def until(predicate: Callable[[], object]) -> None:
+async def wait_until(predicate: Callable[[], object]) -> None:
     async with asyncio.timeout(30 * TIMEOUT_SCALE):
         while not predicate():  # noqa: ASYNC110
             await asyncio.sleep(0.02)
@@ -100,7 +100,7 @@ class Harness:
 
 async def test_buffered_changes_are_written_at_shutdown(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
-    await until(harness.is_complete)
+    await wait_until(harness.is_complete)
     harness.create("/b", 2, b"new", "0x7")
     harness.create("/secret", 3, b"sesame")
     harness.recorder.attribute_to_user("ann", 2, 8)
@@ -141,12 +141,12 @@ async def test_recording_resumes_after_a_corrupt_file_is_removed(
     monkeypatch.setattr(change_recorder, "RETRY_DELAY_SECONDS", 0.1)
     (tmp_path / CHANGES_FILE).write_bytes(b"broken" * 5_000)
     harness = Harness(tmp_path)
-    await until(lambda: harness.problems)
+    await wait_until(lambda: harness.problems)
     assert harness.problems[0] is not None
     assert f"Changes are not being recorded: the file {CHANGES_FILE}" in harness.problems[0].message
     harness.create("/b", 2, b"new")
     (tmp_path / CHANGES_FILE).unlink()
-    await until(lambda: harness.problems[-1] is None and harness.is_complete())
+    await wait_until(lambda: harness.problems[-1] is None and harness.is_complete())
     assert [name for name, _, _ in await harness.read_changes()] == ["", "a", "b"]
     await harness.stop()
 
@@ -158,18 +158,18 @@ async def test_recording_resumes_after_the_disk_was_full(tmp_path: Path, monkeyp
     resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, original_limit[1]))
     try:
         harness = Harness(tmp_path)
-        await until(harness.is_complete)
+        await wait_until(harness.is_complete)
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, original_limit)
     harness.create("/b", 2, random.Random(1).randbytes(1 << 20))
-    await until(lambda: harness.problems)
+    await wait_until(lambda: harness.problems)
     assert harness.problems[0] is not None
     assert (
         harness.problems[0].message
         == "Changes are not being recorded: the file values.sqlite cannot be used (disk I/O error)."
     )
     harness.create("/c", 3, b"new")
-    await until(lambda: harness.problems[-1] is None and harness.is_complete())
+    await wait_until(lambda: harness.problems[-1] is None and harness.is_complete())
     await harness.wait_for_backfill()
     assert [(name, len(data or b"")) for name, data, _ in await harness.read_changes()] == [
         ("", 0),
@@ -180,10 +180,10 @@ async def test_recording_resumes_after_the_disk_was_full(tmp_path: Path, monkeyp
     await harness.stop()
 
 
-async def test_overwritten_write_does_not_get_the_value_of_the_next(tmp_path: Path) -> None:
+async def test_overwritten_write_is_not_recorded_with_the_value_of_the_next_write(tmp_path: Path) -> None:
     """Before ZooKeeper 3.9, an overwritten write has only an upper bound for its zxid, often the next write's zxid."""
     harness = Harness(tmp_path)
-    await until(harness.is_complete)
+    await wait_until(harness.is_complete)
     harness.tree.apply({"/a": Znode(1, 3, version=2, data_length=1, data=b"2")})
     harness.recorder.on_changes([Change(1, 5.0, "data", "/a", "0x3", certain=False, version=1)])
     harness.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x3", version=2)])
@@ -199,7 +199,7 @@ async def test_stream_replaces_rows_from_watches(tmp_path: Path) -> None:
         return Transaction(zxid, 5.0, 7, (Write("data", "/zoo/a", version, data),))
 
     harness = Harness(tmp_path)
-    await until(harness.is_complete)
+    await wait_until(harness.is_complete)
     deliver = harness.recorder.on_transactions
     harness.create("/b", 2, b"b")
     harness.tree.apply({"/a": Znode(1, 4, version=2, data_length=1, data=b"2")})
@@ -232,19 +232,19 @@ async def test_stream_replay_removes_a_gap(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
     harness.is_streaming = True
     harness.recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
-    await until(harness.is_complete)
+    await wait_until(harness.is_complete)
     harness.now += 1_000
     write = Write("data", "/a", 1, b"new")
     harness.recorder.on_transactions([Transaction(2, 5.0, 7, (write,))], "", lambda acl: True)
     assert await count_gaps() == 1, "the history starts with a gap"
     disconnect_stream()
-    await until(harness.is_complete)
+    await wait_until(harness.is_complete)
     assert await count_gaps() == 2
     harness.is_streaming = True
     harness.recorder.on_transactions([], "", lambda acl: True)
     assert await count_gaps() == 1
     disconnect_stream()
-    await until(harness.is_complete)
+    await wait_until(harness.is_complete)
     await harness.read_changes()
     await harness.stop()
 
@@ -262,7 +262,7 @@ async def test_leader_snapshot_fills_in_acls_and_ttls(tmp_path: Path) -> None:
     acl = (AclEntry("ip", "127.0.0.1", "r"),)
     gap = TransactionGap(0, 2, custom_acls={"/zoo/a": AclState(acl, 0)}, owners={"/zoo/a": TTL_OWNER | 5_000})
     harness.recorder.on_transactions([gap], "/zoo", lambda acl: True)
-    await until(lambda: harness.is_complete() and harness.recorder._pending_metadata is None)
+    await wait_until(lambda: harness.is_complete() and harness.recorder._pending_metadata is None)
     _, znode = (await harness.recorder.read_subtree(ReadSubtree("/", (9, 0)))).znodes
     assert (znode.kind, znode.ttl_ms, msgspec.json.decode(znode.acl, type=tuple[AclEntry, ...])) == ("ttl", 5_000, acl)
     await harness.stop()
@@ -279,12 +279,12 @@ def test_process_exits_if_bridge_dies_with_unread_responses(tmp_path: Path) -> N
     assert process.wait(30 * TIMEOUT_SCALE) == 0
 
 
-async def test_values_dropped_under_load_keep_their_rows_and_the_last_is_refetched(
+async def test_rows_are_stored_and_latest_value_is_refetched_if_values_are_dropped_under_load(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(change_recorder, "MAX_PENDING_VALUE_BYTES", 1_500)
     harness = Harness(tmp_path)
-    await until(harness.is_complete)
+    await wait_until(harness.is_complete)
     for zxid in (2, 3, 4):
         harness.create("/b", zxid, bytes([zxid]) * 1_000)
     await harness.wait_for_backfill()

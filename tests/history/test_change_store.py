@@ -13,11 +13,11 @@ from zkbridge.history import change_store
 from zkbridge.history.change_store import DAY_MS, ChangeStore
 from zkbridge.history.messages import (
     FillMetadata,
-    Opened,
     PastSubtree,
     ReadChanges,
     ReadSubtree,
     Reconcile,
+    ResumeInfo,
     Row,
     SnapshotChunk,
     ZnodeMetadata,
@@ -127,7 +127,7 @@ def test_deletions_can_be_filtered_by_path_text(store: ChangeStore) -> None:
     assert [(change.zxid, change.kind) for change in result] == [(2, "deleted")]
 
 
-def test_append_overwrites_rows_from_a_zxid(store: ChangeStore) -> None:
+def test_append_replaces_rows_starting_at_the_given_zxid(store: ChangeStore) -> None:
     store.append([row(1, "created", "/a"), row(5, "data", "/a", b"5", writes=4)], NOW)
     exact = [row(zxid, "data", "/a", str(zxid).encode()) for zxid in range(2, 6)]
     store.append(exact, NOW, overwrite_from_zxid=2)
@@ -334,9 +334,9 @@ def test_resume_info_lists_existing_containers_and_ttl_znodes(store: ChangeStore
         row(7, "created", "/again", znode_kind="persistent"),
     ]
     store.append(rows, NOW)
-    assert store.resume_info == Opened(end=(7, NOW)), "there is no position to resume from"
+    assert store.resume_info == ResumeInfo(end=(7, NOW)), "there is no position to resume from"
     store.append([], NOW, resume_state=b"7")
-    assert store.resume_info == Opened(b"7", {"/c": CONTAINER_OWNER, "/t": TTL_OWNER | 500}, end=(7, NOW))
+    assert store.resume_info == ResumeInfo(b"7", {"/c": CONTAINER_OWNER, "/t": TTL_OWNER | 500}, end=(7, NOW))
 
 
 def test_fill_metadata_sets_only_unknown_acls_and_kinds(store: ChangeStore) -> None:
@@ -380,7 +380,7 @@ def test_builtin_znodes_are_not_listed_as_changes_in_1970(store: ChangeStore) ->
     ]
 
 
-def test_past_subtree_has_the_sequence_counter_of_a_drained_queue(store: ChangeStore) -> None:
+def test_past_subtree_keeps_the_sequence_counter_after_children_are_deleted(store: ChangeStore) -> None:
     child = "/q/e-0000000049"
     rows = [row(1, "created", "/q"), row(2, "created", child), row(3, "deleted", child)]
     store.append([*rows, row(4, "created", "/q/config"), row(9, "created", "/q/e-0000000050")], NOW)

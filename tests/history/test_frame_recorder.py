@@ -215,7 +215,7 @@ async def test_unusable_directory_is_reported_and_retried(tmp_path: Path, monkey
     await asyncio.wait([task])
 
 
-async def test_event_from_before_the_recording_is_withheld_once_its_parent_is_protected(tmp_path: Path) -> None:
+async def test_earlier_event_is_withheld_after_its_parent_becomes_unreadable(tmp_path: Path) -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/private")
     cluster.advance(10_000)
@@ -232,7 +232,7 @@ async def test_event_from_before_the_recording_is_withheld_once_its_parent_is_pr
     assert "secret-name" not in repr(await harness.frames(before))
 
 
-async def test_findings_are_recorded_and_withheld_once_their_parent_is_protected(tmp_path: Path) -> None:
+async def test_recorded_findings_are_withheld_after_their_parent_becomes_unreadable(tmp_path: Path) -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.put("/private/secret-name", notify=False)
     open_acl = OPEN_ACL.build_finding("warning", "/", "It is open.")
@@ -281,7 +281,7 @@ async def test_playback_and_live_topics_drop_names_from_a_protected_subtree(tmp_
     assert "lock-0" not in repr(frames)
 
 
-async def test_restart_keeps_the_recording_of_a_member_that_was_never_readable(tmp_path: Path) -> None:
+async def test_restart_withholds_no_frames_if_a_member_was_always_unreadable(tmp_path: Path) -> None:
     cluster = SimulatedCluster(lab=False)
     harness = Harness(tmp_path, cluster)
     cluster.put("/locks")

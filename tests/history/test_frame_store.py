@@ -105,7 +105,9 @@ def test_expired_segments_are_deleted(store: FrameStore) -> None:
     assert read_segment(store, 0)["begin"] == NOW + 20 * DAY_MS
 
 
-def test_replaced_database_needs_a_new_segment(store: FrameStore, database: Database) -> None:
+def test_append_fails_until_a_new_segment_starts_if_database_was_replaced(
+    store: FrameStore, database: Database
+) -> None:
     store.append([Chunk(10, 20, frame(10), is_first=True)])
     with database.transaction() as connection:
         connection.executescript("DELETE FROM segments; DELETE FROM chunks")

@@ -26,8 +26,8 @@ from zkbridge.history.messages import (
     ReadDirectory,
     ReadLog,
     ReadSessions,
-    ReadSpan,
     ReadSubtree,
+    ReadTreeAndChanges,
     ReadWriteStats,
 )
 from zkbridge.history.values import ValueStore
@@ -79,7 +79,7 @@ def test_every_query_loads_a_bounded_amount_of_data(store: ChangeStore, count: i
     directory = store.read_directory(ReadDirectory("/a", end_ms, "size", limit=500, include_data=True))
     assert unpack(directory.znodes[0].packed).data == make_value(last_zxid)
     assert {unpack(znode.packed).data_length for znode in directory.znodes} == {VALUE_BYTES}
-    span = store.read_span(ReadSpan(NOW + 2, end_ms, 1_000, 1_000, VALUE_BYTES, 2 * VALUE_BYTES))
+    span = store.read_tree_and_changes(ReadTreeAndChanges(NOW + 2, end_ms, 1_000, 1_000, VALUE_BYTES, 2 * VALUE_BYTES))
     assert [len(change.data) for change in (*span.tree, *span.rows) if change.data] == [VALUE_BYTES] * 2
     assert store.read_write_stats(ReadWriteStats(znode_overhead_bytes=1)).total.growth_bytes > count * VALUE_BYTES
 
@@ -177,7 +177,7 @@ def fail_with_out_of_memory(*args: object) -> Any:
     raise StorageError("out of memory") from duckdb.OutOfMemoryException()
 
 
-def test_failed_query_fails_only_that_query(store: ChangeStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_query_does_not_affect_later_requests(store: ChangeStore, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(store, "read_log", fail_with_out_of_memory)
     monkeypatch.setattr(store, "read_sessions", lambda request: 1 / 0)
     change = row(1, "created", "/a", b"value")

@@ -11,7 +11,7 @@ def collect_markers(cluster: SimulatedCluster) -> list[tuple[str, str]]:
     return [(marker.kind, marker.message) for marker in cluster.features.history.markers.collect(cluster.now)]
 
 
-def test_failover_marks_the_kill_the_expiry_and_the_new_leader() -> None:
+def test_failover_creates_markers_for_kill_expiry_and_new_leader() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     assert collect_markers(cluster) == [("leader", "node-1 leads /election")]
     kill(cluster, "node-1")

@@ -19,9 +19,11 @@ UNRESTRICTED = "open4c7d20e8b6a19f"
 
 
 @pytest.mark.parametrize(
-    ("rule", "remaining"), [("hidden", {UNRESTRICTED}), ("redacted", {UNRESTRICTED, NAME})], ids=["hidden", "redacted"]
+    ("rule", "expected_markers"),
+    [("hidden", {UNRESTRICTED}), ("redacted", {UNRESTRICTED, NAME})],
+    ids=["hidden", "redacted"],
 )
-def test_restricting_a_path_later_removes_its_bytes(tmp_path: Path, rule: str, remaining: set[str]) -> None:
+def test_restricting_a_path_later_removes_its_bytes(tmp_path: Path, rule: str, expected_markers: set[str]) -> None:
     markers = {NAME, SMALL_VALUE, LARGE_VALUE, LABEL, UNRESTRICTED}
     store = ChangeStore(tmp_path, 1 << 30, 30)
     store.open()
@@ -37,6 +39,6 @@ def test_restricting_a_path_later_removes_its_bytes(tmp_path: Path, rule: str, r
     assert find_markers(markers, raw_files).keys() == markers, "compression must not hide a marker from the search"
 
     store.open(**{rule: ["/secret"]})
-    assert find_markers(markers, read_files(tmp_path)).keys() == remaining
+    assert find_markers(markers, read_files(tmp_path)).keys() == expected_markers
     assert [change.author for change in store.read(ReadChanges("/secretary")).rows] == ["", "ann"]
     store.close()

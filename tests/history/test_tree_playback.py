@@ -1,4 +1,4 @@
-"""``recording.tree``: exported frames match the server's past topics, and contain only public data."""
+"""The command ``recording.tree``: its frames match those of ``history.topic``, and contain only public data."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import pytest
 
 from tests.history.past_topics import PastTopics, row
 from zkbridge.applications.detector import OrderedGroupDetector
-from zkbridge.history.messages import GAP_NUMBER, PastSpan, ReadSpan, Row
+from zkbridge.history.messages import GAP_NUMBER, ReadTreeAndChanges, Row, TreeAndChanges
 from zkbridge.history.tree_playback import CHANGES_TOPIC, TreePlaybackCommands
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode, join, pack
@@ -44,13 +44,17 @@ class Exporter(PastTopics):
         store = self.store
 
         def stat(path: str) -> bytes:
-            rows = store.read_span(ReadSpan(6, 10**9, 100, 100, 0, 0)).rows
+            rows = store.read_tree_and_changes(
+                ReadTreeAndChanges(
+                    first_ms=6, last_ms=10**9, max_znodes=100, max_changes=100, max_value_bytes=0, max_total_bytes=0
+                )
+            ).rows
             created = [row.zxid for row in rows if row.kind == "created" and join(row.parent or "/", row.name) == path]
             return pack(Znode(czxid=max(created, default=0), aversion=self.acl_versions.get(path, 0)))
 
         class FakeRecorder:
-            async def read_span(_, request: ReadSpan) -> PastSpan:  # noqa: N805
-                return store.read_span(request)
+            async def read_tree_and_changes(_, request: ReadTreeAndChanges) -> TreeAndChanges:  # noqa: N805
+                return store.read_tree_and_changes(request)
 
             def is_own_session(_, session: int) -> bool:  # noqa: N805
                 return False

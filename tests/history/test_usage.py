@@ -54,15 +54,15 @@ async def test_usage_reports_size_and_writes_per_subtree(monkeypatch: pytest.Mon
     znode_bytes = ZNODE_OVERHEAD_BYTES + len("/chroot/jobs/0000") + 10
     assert subtrees["/jobs"] == SubtreeUsage(
         "/jobs",
-        True,
-        3_000 * znode_bytes + ZNODE_OVERHEAD_BYTES + len("/chroot/jobs"),
-        3_001,
-        3_000,
-        3_000,
-        5,
-        5,
-        0,
-        700,
+        exists=True,
+        bytes=3_000 * znode_bytes + ZNODE_OVERHEAD_BYTES + len("/chroot/jobs"),
+        znodes=3_001,
+        children=3_000,
+        children_created=3_000,
+        writes=5,
+        created=5,
+        deleted=0,
+        growth_bytes=700,
     )
     assert (subtrees["/big"].bytes, subtrees["/big"].znodes) == (
         1_000_000 + ZNODE_OVERHEAD_BYTES + len("/chroot/big"),
@@ -96,7 +96,7 @@ async def test_results_are_cached_per_time_range() -> None:
         await commands.read(ReadUsage(hours=-1))
 
 
-async def test_hidden_znodes_leave_no_trace() -> None:
+async def test_usage_omits_hidden_znodes() -> None:
     usage = await make_commands(
         FakeRecorder(SubtreeWrites("/hidden/a", 9, 9, 0, [])), PathFilter(["/hidden", "/jobs/x"])
     ).read(ReadUsage())

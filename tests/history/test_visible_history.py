@@ -76,7 +76,9 @@ def history(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
         ("read_sessions", messages.ReadSessions()),
     ],
 )
-async def test_answers_omit_unlistable_names_acls_and_labels(history: VisibleHistory, method: str, query: Any) -> None:
+async def test_responses_omit_protected_names_acls_and_session_labels(
+    history: VisibleHistory, method: str, query: Any
+) -> None:
     unfiltered = await getattr(history._recorder, method)(query)
     assert "secret-name" in repr(unfiltered) or "secret-label" in repr(unfiltered)
     answer = repr(await getattr(history, method)(query))

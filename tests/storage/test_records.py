@@ -22,7 +22,7 @@ from zkbridge.storage.records import RESET_NOTICE_MS, Collection, Record, Record
 NOW_MS = 1_800_000_000_000.0
 
 
-class Run:
+class BridgeRun:
     """One run of a bridge that has a single collection of strings, and a manual clock."""
 
     def __init__(
@@ -50,7 +50,7 @@ class Run:
         problem = self.problems[-1] if self.problems else None
         return problem.message if problem is not None else ""
 
-    async def start(self) -> Run:
+    async def start(self) -> BridgeRun:
         await self.store.synchronize()
         return self
 
@@ -63,13 +63,13 @@ class Run:
         self.database.close().result()
 
 
-async def restart(run: Run, hidden: PathFilter = NO_FILTER) -> Run:
+async def restart(run: BridgeRun, hidden: PathFilter = NO_FILTER) -> BridgeRun:
     run.stop()
-    return await Run(Path(run.database.config.directory), hidden, run.now_ms).start()
+    return await BridgeRun(Path(run.database.config.directory), hidden, run.now_ms).start()
 
 
 async def test_changes_and_deletions_survive_a_restart(tmp_path: Path) -> None:
-    run = await Run(tmp_path).start()
+    run = await BridgeRun(tmp_path).start()
     assert run.previous_run_end_ms is None
     await run.save(kept="1", changed="2", deleted="sesame")
     await run.save(changed="3")
@@ -82,7 +82,7 @@ async def test_changes_and_deletions_survive_a_restart(tmp_path: Path) -> None:
 
 
 async def test_records_expire_while_running_unless_they_are_ongoing(tmp_path: Path) -> None:
-    run = await Run(tmp_path).start()
+    run = await BridgeRun(tmp_path).start()
     run.records["ongoing"] = Record(None, "1")
     await run.save(old="2")
     run.now_ms += 31 * DAY_MS
@@ -91,15 +91,15 @@ async def test_records_expire_while_running_unless_they_are_ongoing(tmp_path: Pa
 
 
 async def test_records_expire_while_stopped(tmp_path: Path) -> None:
-    run = await Run(tmp_path).start()
+    run = await BridgeRun(tmp_path).start()
     run.records["ongoing"] = Record(None, "1")
     await run.save(old="2")
     run.stop()
-    assert (await Run(tmp_path, now_ms=NOW_MS + 31 * DAY_MS).start()).values == {}
+    assert (await BridgeRun(tmp_path, now_ms=NOW_MS + 31 * DAY_MS).start()).values == {}
 
 
 async def test_nothing_is_written_if_the_history_is_disabled(tmp_path: Path) -> None:
-    run = await Run(tmp_path, max_bytes=0).start()
+    run = await BridgeRun(tmp_path, max_bytes=0).start()
     await run.save(note="sesame")
     run.stop()
     assert read_files(tmp_path) == b""
@@ -107,7 +107,7 @@ async def test_nothing_is_written_if_the_history_is_disabled(tmp_path: Path) -> 
 
 @pytest.mark.parametrize("hidden", [PathFilter(["/secret"]), PathFilter([], ["/secret"])], ids=["hidden", "redacted"])
 async def test_changed_visibility_rules_erase_the_records(tmp_path: Path, hidden: PathFilter) -> None:
-    run = await Run(tmp_path).start()
+    run = await BridgeRun(tmp_path).start()
     await run.save(note="sesame")
     run = await restart(run, hidden)
     assert run.values == {}
@@ -115,9 +115,9 @@ async def test_changed_visibility_rules_erase_the_records(tmp_path: Path, hidden
 
 
 async def test_records_are_restored_once_the_previous_bridge_releases_the_lock(tmp_path: Path) -> None:
-    first = await Run(tmp_path).start()
+    first = await BridgeRun(tmp_path).start()
     await first.save(first="1")
-    second = await Run(tmp_path).start()
+    second = await BridgeRun(tmp_path).start()
     await second.save(second="2")
     assert "another Zooscope" in second.problem_message
     first.stop()
@@ -128,7 +128,7 @@ async def test_records_are_restored_once_the_previous_bridge_releases_the_lock(t
 
 async def test_unwritable_directory_is_reported_once_and_retried(tmp_path: Path) -> None:
     (tmp_path / "history").write_text("a file")
-    run = await Run(tmp_path / "history" / "cluster").start()
+    run = await BridgeRun(tmp_path / "history" / "cluster").start()
     for _ in range(3):
         await run.save(note="1")
     assert len(run.problems) == 1
@@ -141,7 +141,7 @@ async def test_unwritable_directory_is_reported_once_and_retried(tmp_path: Path)
 
 
 async def test_records_are_saved_after_a_full_disk(tmp_path: Path) -> None:
-    run = await Run(tmp_path).start()
+    run = await BridgeRun(tmp_path).start()
     await run.save(small="1")
     with run.database.transaction() as connection:
         # SQLite rounds the limit up to the current size, so the database cannot grow.
@@ -154,10 +154,10 @@ async def test_records_are_saved_after_a_full_disk(tmp_path: Path) -> None:
     assert (await restart(run)).values.keys() == {"small", "large"}
 
 
-async def test_stalled_disk_is_reported_and_delays_only_one_call(
+async def test_stalled_disk_is_reported_and_later_saves_fail_fast(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    run = await Run(tmp_path).start()
+    run = await BridgeRun(tmp_path).start()
     release = threading.Event()
     run.database.call_in_background(release.wait)
     try:
@@ -177,7 +177,7 @@ async def test_stalled_disk_is_reported_and_delays_only_one_call(
 
 async def test_corrupt_database_is_replaced_and_reported(tmp_path: Path) -> None:
     (tmp_path / DATABASE_FILE).write_bytes(b"garbage" * 1_000)
-    run = await Run(tmp_path).start()
+    run = await BridgeRun(tmp_path).start()
     await run.save(note="1")
     assert "was corrupt" in run.problem_message
     assert (tmp_path / CORRUPT_DATABASE_FILE).exists()
@@ -188,7 +188,7 @@ async def test_corrupt_database_is_replaced_and_reported(tmp_path: Path) -> None
 
 
 async def test_records_are_written_again_after_corruption_at_runtime(tmp_path: Path) -> None:
-    run = await Run(tmp_path).start()
+    run = await BridgeRun(tmp_path).start()
     await run.save(first="1")
     with run.database.transaction() as connection:
         connection.executescript("PRAGMA wal_checkpoint(TRUNCATE); PRAGMA shrink_memory")
@@ -201,7 +201,7 @@ async def test_records_are_written_again_after_corruption_at_runtime(tmp_path: P
 
 
 async def test_invalid_record_is_skipped(tmp_path: Path) -> None:
-    run = await Run(tmp_path).start()
+    run = await BridgeRun(tmp_path).start()
     await run.save(valid="1", invalid="2")
     with run.database.transaction() as connection:
         connection.execute("UPDATE records SET value = ? WHERE key = 'invalid'", [b"{\xff"])
@@ -210,10 +210,10 @@ async def test_invalid_record_is_skipped(tmp_path: Path) -> None:
 
 WRITER = """
 import asyncio, itertools, pathlib, sys
-from tests.storage.test_records import Run
+from tests.storage.test_records import BridgeRun
 
 async def main():
-    run = await Run(pathlib.Path(sys.argv[1])).start()
+    run = await BridgeRun(pathlib.Path(sys.argv[1])).start()
     for number in itertools.count():
         await run.save(**{str(number): "x"})
         if number == 50:
@@ -228,7 +228,7 @@ def test_records_survive_sigkill(tmp_path: Path) -> None:
     with subprocess.Popen(command, stdout=subprocess.PIPE, cwd=Path(__file__).parents[2]) as process:
         assert process.stdout is not None and process.stdout.readline() == b"ready\n"
         process.send_signal(signal.SIGKILL)
-    run = asyncio.run(Run(tmp_path).start())
+    run = asyncio.run(BridgeRun(tmp_path).start())
     numbers = sorted(map(int, run.values))
     assert len(numbers) > 50 and numbers == list(range(len(numbers)))
     assert not run.problems

@@ -13,7 +13,7 @@ import pytest
 from tests.ensemble.external_cluster import UP, ExternalCluster
 from tests.history.support import NOW, row
 from zkbridge.history.change_store import ChangeStore
-from zkbridge.history.messages import ReadLatest
+from zkbridge.history.messages import ReadLatestStates
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import SessionStatus
@@ -70,7 +70,7 @@ def last_known(tree: Tree, tmp_path: Path) -> Iterator[LastKnownState]:
     store.append([*rows, row(7, "acl", "/recorded", version=1, acl=msgspec.json.encode(READ_ONLY_ACL).decode())], NOW)
 
     async def read_recorded(paths: Collection[str], value_paths: Collection[str]) -> dict[str, RecordedState]:
-        return store.read_latest(ReadLatest(list(paths), frozenset(value_paths))).states
+        return store.read_latest(ReadLatestStates(list(paths), frozenset(value_paths))).states
 
     state = LastKnownState(tree, HIDDEN, lambda: STALE_SINCE)
     state.read_recorded = read_recorded

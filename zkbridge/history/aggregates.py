@@ -22,7 +22,7 @@ from zkbridge.model.znode import parent_of
 
 MAX_WRITERS_PER_SUBTREE = 5
 
-# Rows with earlier timestamps only describe the baseline.
+# The time at which the history begins. Rows with earlier timestamps describe the tree as it was then, not writes.
 _SELECT_HISTORY_START = """
 SELECT coalesce(max(time_ms), 0) FROM changes
 WHERE parent_hash = hash_path('') AND path_hash = hash_path('/') AND kind = 'gap' AND since_ms = 0
@@ -32,7 +32,8 @@ _IN_RANGE = "kind <> 'gap' AND time_ms BETWEEN $first AND $last"
 
 _IN_SUBTREE = "(path(parent, name) = $path OR parent = $path OR starts_with(parent, $path || '/'))"
 
-# NULL unless all named rows have the same author. Several users can share Zooscope's session.
+# The author of a group of rows, or NULL if they have different authors. That happens in Zooscope's own session, which
+# all users share.
 _UNIQUE_AUTHOR = """if(min(author) FILTER (author <> '') = max(author) FILTER (author <> ''),
     min(author) FILTER (author <> ''), NULL)"""
 
@@ -43,17 +44,18 @@ _SUMS = f"""{_UNIQUE_AUTHOR} AS author, coalesce(sum(writes) FILTER (NOT is_sess
     count(*) FILTER (kind = 'created') AS created, count(*) FILTER (kind = 'deleted') AS deleted"""
 
 _CREATE_CHILD_WRITES = f"""CREATE OR REPLACE TEMP TABLE child_writes AS
-    SELECT parent, session, {_SUMS} FROM (SELECT *, {_IS_SESSION_CLOSE} AS is_session_close FROM changes WHERE {{span}})
+    SELECT parent, session, {_SUMS}
+    FROM (SELECT *, {_IS_SESSION_CLOSE} AS is_session_close FROM changes WHERE {{in_range}})
     GROUP BY parent, session"""
 
 _CREATE_ZNODE_WRITES = f"""CREATE OR REPLACE TEMP TABLE znode_writes AS
     SELECT path(parent, name) AS path, session, {_SUMS}
     FROM (SELECT *, {_IS_SESSION_CLOSE} AS is_session_close FROM changes
-        WHERE {{span}} AND path_hash IN (SELECT hash_path(unnest($paths))))
+        WHERE {{in_range}} AND path_hash IN (SELECT hash_path(unnest($paths))))
     GROUP BY parent, name, session"""
 
 
-# Growth in bytes. Only two rows per znode are read: the last one in the range, and the last one before it.
+# Computes growth in bytes: each znode's last size in the time range, minus its last size before the range.
 _SELECT_GROWTH = f"""
 SELECT {{by}}, sum(
     if(kind = 'deleted', 0, $overhead + strlen(path(parent, name)) + {DATA_LENGTH})
@@ -75,7 +77,7 @@ def read_write_stats(database: duckdb.DuckDBPyConnection, request: ReadWriteStat
     since_ms = max(request.first_ms, _query_int(database, _SELECT_HISTORY_START))
     values: dict[str, Any] = {"first": since_ms, "last": request.last_ms}
     in_range = f"{_IN_RANGE} AND session = {request.session:d}" if request.session else _IN_RANGE
-    database.execute(_CREATE_CHILD_WRITES.format(span=in_range), values)
+    database.execute(_CREATE_CHILD_WRITES.format(in_range=in_range), values)
     writes = SubtreeSizes()
     znode_growth = SubtreeSizes()
     byte_growth = SubtreeSizes()
@@ -95,12 +97,14 @@ def read_write_stats(database: duckdb.DuckDBPyConnection, request: ReadWriteStat
         query = _SELECT_GROWTH.format(by="parent", where="true")
         for parent, delta in database.execute(query, growth_values).fetchall():
             byte_growth.add(parent, delta)
+    # `aggregate` is a generator that does its work in steps. Nothing else runs on this thread, so run all steps at
+    # once.
     for weights in (writes, znode_growth, byte_growth):
         for _ in weights.aggregate():
             pass
     reported_paths = {*writes.heavy_paths, *znode_growth.heavy_paths, *byte_growth.heavy_paths, *request.paths}
     paths = {"paths": list(reported_paths)}
-    database.execute(_CREATE_ZNODE_WRITES.format(span=in_range), values | paths)
+    database.execute(_CREATE_ZNODE_WRITES.format(in_range=in_range), values | paths)
     growth_by_path = dict[str, int]()
     if request.znode_overhead_bytes:
         query = _SELECT_GROWTH.format(by="path(parent, name)", where="path_hash IN (SELECT hash_path(unnest($paths)))")
@@ -145,7 +149,7 @@ WITH session_events AS (
     FROM session_events GROUP BY session
 ), activity AS (
     SELECT session, {sums}, min(time_ms) AS first, max(time_ms) AS last
-    FROM (SELECT *, {ends} AS is_session_close FROM changes WHERE {span} AND session <> 0 AND {where})
+    FROM (SELECT *, {is_session_close} AS is_session_close FROM changes WHERE {in_range} AND session <> 0 AND {where})
     WHERE NOT is_session_close GROUP BY session
 )
 SELECT session, coalesce(nullif(name, ''), author, '') AS display_name, coalesce(writes, 0) AS writes,
@@ -177,8 +181,8 @@ def read_sessions(database: duckdb.DuckDBPyConnection, request: ReadSessions) ->
         values = values | {"text": request.text}
     query = _SELECT_SESSIONS.format(
         sums=_SUMS,
-        ends=_IS_SESSION_CLOSE,
-        span=_IN_RANGE,
+        is_session_close=_IS_SESSION_CLOSE,
+        in_range=_IN_RANGE,
         where=where,
         join="FULL" if is_whole_tree else "LEFT",
         text=text,

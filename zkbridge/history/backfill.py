@@ -1,8 +1,9 @@
 """Fetch the values that the history lacks, while ZooKeeper still has them.
 
-The mirror retains only a preview of each value, so that its memory use does not depend on the size of the data. Rows
-that are derived from it (the baseline, and changes found after a reconnect or a restart) are therefore stored as
-'pending' and completed here, one page at a time. A restart resumes with the rows that are still pending.
+The mirror keeps only a preview of each value, so that its memory use does not depend on the size of the data. Some rows
+are built from the mirror: those for the initial tree, and those for changes found after a reconnect or a restart. They
+are stored with their values marked 'pending', and this module fetches the values one page at a time. After a restart,
+it continues with the rows that are still pending.
 """
 
 from __future__ import annotations
@@ -27,19 +28,20 @@ class ValueSource(Protocol):
 
 
 def with_value(row: Row, znode: Znode | None, hidden: PathFilter) -> Row:
-    """Return a write with its value, or with the reason why the value is missing.
+    """Return a copy of the row with its value filled in, or with the reason why the value is missing.
 
     Args:
         row: A 'created' or 'data' row.
         znode: The state of its znode at or after the row's zxid. None if the znode no longer exists.
-        hidden: The redacted paths.
+        hidden: Determines which paths are redacted.
     """
     replace = msgspec.structs.replace
     if hidden.redacts(join(row.parent, row.name)):
         return replace(row, missing="was-redacted")
     if znode is not None and znode.is_unreadable:
         return replace(row, missing="was-unreadable")
-    # A row that is not exact has an upper bound as its zxid, so a lower mzxid does not mean that it was overwritten.
+    # Only a higher mzxid proves that the value was overwritten. A lower one is possible if the row's zxid is an upper
+    # bound.
     if znode is None or znode.mzxid > row.zxid:
         return replace(row, missing="overwritten")
     if len(znode.data) < znode.data_length:

@@ -27,27 +27,27 @@ from zkbridge.history.messages import (
     Failed,
     FillMetadata,
     FillValues,
-    Opened,
     PastDirectory,
     PastLog,
-    PastSpan,
     PastSubtree,
     QueryFailed,
     ReadChanges,
     ReadDifferences,
     ReadDirectory,
     ReadLog,
-    ReadPending,
+    ReadRowsToBackfill,
     ReadSessions,
-    ReadSpan,
     ReadSubtree,
+    ReadTreeAndChanges,
     ReadWriteStats,
     Reconcile,
+    ResumeInfo,
     Row,
     SessionEvent,
     SessionList,
     Setup,
     SnapshotChunk,
+    TreeAndChanges,
     WriteStats,
 )
 from zkbridge.history.rows import build_change_row, build_metadata, build_transaction_rows
@@ -75,7 +75,8 @@ SHUTDOWN_TIMEOUT_SECONDS = 0.5
 
 QUERY_TIMEOUT_SECONDS = 8.0
 
-# Applies twice at startup: to opening the history, and then to the learner's replay of missed transactions.
+# At startup, the recorder waits this long for the history to open, and as long again for the learner to replay missed
+# transactions.
 RESUME_TIMEOUT_SECONDS = 20.0
 
 SLOW_QUERY_TIMEOUT_SECONDS = 60.0
@@ -121,7 +122,7 @@ class RowSource(Enum):
 
 
 class RecordedMirror(ValueSource, Protocol):
-    """What the recorder needs from `zkbridge.mirror.mirror.Mirror`."""
+    """The part of `zkbridge.mirror.mirror.Mirror` that the recorder uses."""
 
     @property
     def current_as_of(self) -> Ms: ...
@@ -156,11 +157,11 @@ class ChangeRecorder:
     the history with a snapshot of the tree.
 
     Args:
-        stream: The producer whose items are passed to `on_transactions`, or None if there are only watches.
+        stream: The transaction stream that feeds `on_transactions`, or None if only watches are used.
         session_name: Returns the name of a session, or ''.
         report_problem: Called with the problem when recording fails, and with None when it recovers.
         describe_client: Returns a session's client address and the user who ended it. Either can be ''.
-        resume_state: Returns the stream's position, which `wait_for_resume_info` returns after a restart.
+        resume_state: Returns the stream's current position. It is stored, so that the next run can resume from it.
 
     Attributes:
         reconciled: Set once the history includes everything that existed at startup.
@@ -196,13 +197,14 @@ class ChangeRecorder:
         self._row_source = RowSource.WATCHES
         self._coverage = _StreamCoverage()
         self._complete_until_ms = 0
-        # The stream cannot replay dropped rows, so only a reconciliation resets this flag.
+        # Whether rows were dropped because the backlog was full. The stream cannot replay them, so only a
+        # reconciliation resets this flag.
         self._has_dropped_rows = False
         self._backfill_due = asyncio.Event()
 
         # Resuming after a restart.
         self._opened = asyncio.Event()
-        self._resume_info = Opened()
+        self._resume_info = ResumeInfo()
         # Reconciliation waits until this event loop time, because the stream may replay all missed changes.
         self._resume_deadline = 0.0
 
@@ -219,7 +221,7 @@ class ChangeRecorder:
 
         # The history process.
         self._writer: asyncio.StreamWriter | None = None
-        # Requests that await a response, each with the size of its rows.
+        # The futures of the requests that await a response, each paired with the size of the request's rows in bytes.
         self._in_flight: deque[tuple[asyncio.Future[messages.Response | None], int]] = deque()
         self._in_flight_slow: deque[tuple[asyncio.Future[messages.Response | None], int]] = deque()
         self._buffered_bytes = 0
@@ -232,7 +234,7 @@ class ChangeRecorder:
         """Attribute a transaction of Zooscope's own session to the user who requested it."""
         if self._config and session not in self._own_sessions:
             self._own_sessions.add(session)
-            # The session's rows carry user names, so its own name must be recorded separately.
+            # The author of this session's rows is the user, so the name of the session is recorded in a separate event.
             self._session_events.append(SessionEvent(session, zxid, time_ms=0, closed=False, name=OWN_SESSION_NAME))
         self._user_changes[zxid] = user, session
         if len(self._user_changes) > MAX_USER_CHANGES:
@@ -251,7 +253,7 @@ class ChangeRecorder:
         """Record transactions from the stream.
 
         Args:
-            transactions: Their paths include the chroot.
+            transactions: The transactions and gaps, in order. Their paths include the chroot.
             chroot: The prefix to remove from the paths.
             can_read: Returns whether an ACL gives Zooscope read access.
         """
@@ -289,7 +291,10 @@ class ChangeRecorder:
         return "was-unreadable" if path in self._tree.unreadable else "pending"
 
     def _switch_to_stream(self) -> None:
-        """Discard what watches reported since the stream's last transaction, because the stream replays it."""
+        """Make the stream the source of rows.
+
+        Rows that watches reported after the stream's last transaction are discarded, because the stream replays them.
+        """
         if self._row_source is RowSource.STREAM:
             return
         first_zxid = self._coverage.last_zxid + 1
@@ -310,7 +315,7 @@ class ChangeRecorder:
             if was_restored_from_backup:
                 self._rewind(parse_hex(gap.until))
             elif not is_streaming:
-                # The mirror's change log is too small to hold all the differences.
+                # Reconcile with the tree, because the mirror's change log may be too small to hold every missed change.
                 self._state = RecordingState.HAS_GAP
         if self._state is RecordingState.HAS_GAP:  # Reconciliation will find these changes.
             return
@@ -384,8 +389,11 @@ class ChangeRecorder:
         await self._opened.wait()
         return self._resume_info.end
 
-    async def wait_for_resume_info(self) -> Opened:
-        """Return the stream position up to which earlier runs recorded. ``resume_state`` is empty if unknown."""
+    async def wait_for_resume_info(self) -> ResumeInfo:
+        """Wait until the history is open, and return the stream position at which the previous run stopped.
+
+        The result has an empty ``resume_state`` if that position is unknown or the history does not open in time.
+        """
         if self._config:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(RESUME_TIMEOUT_SECONDS):
@@ -394,13 +402,13 @@ class ChangeRecorder:
             self._resume_deadline = asyncio.get_running_loop().time() + RESUME_TIMEOUT_SECONDS
         return self._resume_info
 
-    # Queries. All of them raise `CommandError` if the history is disabled or unavailable.
+    # Queries. Each raises `CommandError` if the history is disabled or unavailable.
 
     async def read(self, request: ReadChanges) -> ChangePage:
         """Read a page of changes, including those that are still buffered."""
         response = await self._query(request, QUERY_TIMEOUT_SECONDS)
         assert isinstance(response, ChangePage)
-        # A change can be attributed to its author after it was stored.
+        # Look up the authors again, because an author may have become known after the row was stored.
         rows = [self._with_author(row) for row in response.rows]
         # The store has a client's address only after its session has closed.
         live_clients = {
@@ -418,7 +426,9 @@ class ChangeRecorder:
 
     async def read_latest(self, paths: Collection[Path], value_paths: Collection[Path]) -> dict[Path, RecordedState]:
         """Read the last recorded state of znodes. Only those in ``value_paths`` include their value."""
-        response = await self._query(messages.ReadLatest(list(paths), frozenset(value_paths)), QUERY_TIMEOUT_SECONDS)
+        response = await self._query(
+            messages.ReadLatestStates(list(paths), frozenset(value_paths)), QUERY_TIMEOUT_SECONDS
+        )
         assert isinstance(response, messages.LatestStates)
         return response.states
 
@@ -453,16 +463,16 @@ class ChangeRecorder:
         assert isinstance(response, SessionList)
         return response
 
-    async def read_protection(self, request: messages.ReadProtection) -> messages.Protection:
+    async def read_unreadable_znodes(self, request: messages.ReadUnreadableZnodes) -> messages.UnreadableZnodes:
         """Return which recorded znodes were unreadable."""
-        protection = await self._query(request, QUERY_TIMEOUT_SECONDS)
-        assert isinstance(protection, messages.Protection)
-        return protection
+        unreadable_znodes = await self._query(request, QUERY_TIMEOUT_SECONDS)
+        assert isinstance(unreadable_znodes, messages.UnreadableZnodes)
+        return unreadable_znodes
 
-    async def read_span(self, request: ReadSpan) -> PastSpan:
+    async def read_tree_and_changes(self, request: ReadTreeAndChanges) -> TreeAndChanges:
         """Read the whole tree at a point in time, and the changes after it."""
         response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, PastSpan)
+        assert isinstance(response, TreeAndChanges)
         tree = [self._with_author(row) for row in response.tree]
         rows = [self._with_author(row) for row in response.rows]
         return msgspec.structs.replace(response, tree=tree, rows=rows)
@@ -520,7 +530,7 @@ class ChangeRecorder:
         )
         tasks = [
             asyncio.create_task(coroutine)
-            for coroutine in (self._receive_responses(reader), *self._list_producers(opened))
+            for coroutine in (self._receive_responses(reader), *self._create_producers(opened))
         ]
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
@@ -532,13 +542,13 @@ class ChangeRecorder:
             await asyncio.gather(*tasks, return_exceptions=True)
             await self._stop_process(reader, writer)
 
-    def _list_producers(self, opened: asyncio.Future[messages.Response | None]) -> list[Coroutine[Any, Any, None]]:
-        """Return the tasks that feed the history process. It is stopped when one of them ends."""
+    def _create_producers(self, opened: asyncio.Future[messages.Response | None]) -> list[Coroutine[Any, Any, None]]:
+        """Return the coroutines that feed the history process. The process is stopped when any of them ends."""
         return [self._flush_periodically(opened), self._backfill()]
 
     async def _flush_periodically(self, opened: asyncio.Future[messages.Response | None]) -> None:
         response = await opened
-        if isinstance(response, Opened) and not self._opened.is_set():
+        if isinstance(response, ResumeInfo) and not self._opened.is_set():
             self._resume_info = response
             self._opened.set()
         reconciler = asyncio.create_task(self._reconcile_when_needed())
@@ -560,7 +570,8 @@ class ChangeRecorder:
         is_complete = self._state is RecordingState.COMPLETE
         complete_until_ms = self._observed_until_ms if is_complete else 0
         resume_state = self._resume_state() if is_complete else None
-        # If the bridge restarted now, resuming would lose data. An empty state makes the leader send a snapshot.
+        # Dropped rows and unsent metadata would be lost if the next run resumed from this position. With an empty
+        # state, the leader sends a snapshot instead.
         if self._has_dropped_rows or self._pending_metadata is not None:
             resume_state = b""
         self._complete_until_ms = complete_until_ms or self._complete_until_ms
@@ -581,7 +592,8 @@ class ChangeRecorder:
 
     async def _backfill(self) -> None:
         """Complete rows that lack their values; see `zkbridge.history.backfill`."""
-        self._backfill_due.set()  # An earlier process may have left pending rows.
+        # A previous history process may have left pending rows.
+        self._backfill_due.set()
         while True:
             await self._backfill_due.wait()
             self._backfill_due.clear()
@@ -594,11 +606,12 @@ class ChangeRecorder:
 
     async def _backfill_page(self) -> bool:
         """Fetch and store one page of missing values. Return whether any rows were processed."""
-        if self._state is RecordingState.HAS_GAP:  # The tree may be empty, or from a restored ensemble.
+        # Wait for reconciliation: the tree may be empty, or come from an ensemble that was restored from a backup.
+        if self._state is RecordingState.HAS_GAP:
             self._backfill_due.set()
             return False
         self._flush()
-        pending = await self._request(ReadPending())
+        pending = await self._request(ReadRowsToBackfill())
         if not isinstance(pending, ChangePage):
             self._backfill_due.set()
             return False
@@ -620,7 +633,7 @@ class ChangeRecorder:
                 metadata = self._pending_metadata
                 self._pending_metadata = None
                 await self._request(metadata)
-            # Recovery is reported only after reconciliation, which could itself have filled the disk.
+            # Report recovery only after reconciliation, because reconciliation can fill the disk again.
             if self._problem is not None:
                 logger.info("history recording resumed")
                 self._problem = None
@@ -642,9 +655,9 @@ class ChangeRecorder:
         if self._state is RecordingState.COMPLETE:  # The stream has reconnected, and replays what was missing.
             return
         response = self._send(request)
-        # Later rows are processed after the reconciliation, so mark the history complete now. Otherwise, if the bridge
-        # were killed before the response, those rows would appear to belong to the next gap.
-        if self._state is RecordingState.RECONCILING:  # Otherwise there is a new gap already.
+        # Mark the history complete without waiting for the response, because the process handles later rows after the
+        # reconciliation. If the bridge were killed during that wait, those rows would appear to belong to the next gap.
+        if self._state is RecordingState.RECONCILING:  # No new gap has begun in the meantime.
             self._state = RecordingState.COMPLETE
             self._has_dropped_rows = False
         if await response is None:

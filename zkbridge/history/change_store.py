@@ -1,8 +1,8 @@
 """DuckDB storage for the change history.
 
-New rows are appended to the table ``recent``. `ChangeStore.run_maintenance` moves them to the table ``sorted``, in runs
-that are ordered by path. The rows of one path are therefore clustered, and a lookup among many millions takes
-milliseconds. Large values are stored separately; see `zkbridge.history.values`.
+New rows are appended to the table ``recent``. `ChangeStore.run_maintenance` moves them in batches to the table
+``sorted``, ordering each batch by path. The rows of one path are therefore stored close together, and a lookup among
+many millions of rows takes milliseconds. Large values are stored separately; see `zkbridge.history.values`.
 """
 
 from __future__ import annotations
@@ -29,29 +29,29 @@ from zkbridge.history.messages import (
     Differences,
     FillMetadata,
     LatestStates,
-    Opened,
     PastDirectory,
     PastLog,
-    PastSpan,
     PastSubtree,
     PastZnode,
     Position,
-    Protection,
     ReadChanges,
     ReadDifferences,
     ReadDirectory,
-    ReadLatest,
+    ReadLatestStates,
     ReadLog,
-    ReadProtection,
     ReadSessions,
-    ReadSpan,
     ReadSubtree,
+    ReadTreeAndChanges,
+    ReadUnreadableZnodes,
     ReadWriteStats,
     Reconcile,
+    ResumeInfo,
     Row,
     SessionEvent,
     SessionList,
     SnapshotChunk,
+    TreeAndChanges,
+    UnreadableZnodes,
     WriteStats,
 )
 from zkbridge.history.purge import open_purged
@@ -82,7 +82,7 @@ VALUES_FILL_RATIO = 0.8
 # The fraction of the rows, or of the large values, that is removed at once when the disk budget is used up.
 EVICTION_RATIO = 0.2
 
-# Each run scans all rows, so age-based retention does not run on every call of `ChangeStore.run_maintenance`.
+# How often expired rows are deleted. Finding them requires a full scan, which is too slow for every maintenance run.
 RETENTION_INTERVAL_MS = 3_600_000
 
 # The fraction of the disk budget for the values that one reconciliation adds. The first reconciliation records the
@@ -102,7 +102,8 @@ LOAD_BATCH_ZNODES = 50
 # A query for the latest N rows first searches only the latest N * EXPECTED_ZXIDS_PER_ROW transactions.
 EXPECTED_ZXIDS_PER_ROW = 10
 
-# A page ends with the value that reaches this size. Clients use that to detect truncation (docs/reference/api.md).
+# A page ends as soon as its values add up to this size. Clients rely on this rule to detect that a page was cut short
+# (docs/reference/api.md).
 PAGE_DATA_BYTES = 4_000_000
 
 _ROW_COLUMNS = {
@@ -170,7 +171,7 @@ _SESSION_EVENT_COLUMNS = {
 }
 assert tuple(_SESSION_EVENT_COLUMNS) == SessionEvent.__struct_fields__
 
-# DuckDB filters on integers faster than on strings.
+# Computes the two hash columns. Queries filter on them, because DuckDB compares integers faster than strings.
 _HASHES = "parent_hash: hash_path(parent), path_hash: hash_path(path(parent, name))"
 
 
@@ -186,7 +187,8 @@ def _select_from_json(columns: dict[str, str]) -> str:
     return f"SELECT {values} FROM (SELECT unnest(from_json(?::JSON, '[{{{structure}}}]')) AS r)"
 
 
-# Nonzero Stat counters seen during reconciliation. They cannot be derived from the recorded changes.
+# The table `counters` holds the nonzero Stat counters seen during reconciliation, because they cannot be derived from
+# the recorded changes.
 _COUNTER_COLUMNS = {
     "parent_hash": "UINTEGER",
     "path_hash": "UINTEGER",
@@ -201,8 +203,10 @@ _COUNTER_COLUMNS = {
 
 _CHANGE_COLUMNS = {"parent_hash": "UINTEGER DEFAULT 0", "path_hash": "UINTEGER DEFAULT 0", **_ROW_COLUMNS}
 
-# Three tables have a single row. `watermark`: how far the history is complete. `pruned`: how far retention has removed
-# rows. `stream`: where the learner can resume.
+# Three tables have a single row:
+# - `watermark` holds the zxid and the time up to which the history is complete.
+# - `pruned` holds the zxid up to which retention has removed rows.
+# - `stream` holds the position from which the learner can resume.
 _SCHEMA = f"""
 CREATE TABLE IF NOT EXISTS {_format_table("sorted", _CHANGE_COLUMNS)};
 CREATE TABLE IF NOT EXISTS {_format_table("recent", _CHANGE_COLUMNS)};
@@ -230,9 +234,9 @@ _INSERT_SESSION_EVENTS = f"INSERT INTO session_events {_select_from_json(_SESSIO
 
 _INSERT_SNAPSHOT = f"INSERT INTO snapshot {_select_from_json(_SNAPSHOT_COLUMNS)}"
 
-# Compares each path's last recorded state before the gap (`last`) with the snapshot. Changes observed after the gap do
-# not belong to the gap. For a znode with such changes, the comparison uses its state just before the first of them
-# (`next`), as far as that state is known.
+# Compares each path's last recorded state before the gap (`last`) with the snapshot. A znode may have changed again
+# between the end of the gap and the snapshot. Those changes are already recorded, so the comparison then uses the
+# znode's state just before the first of them (`next`), as far as that state is known.
 _CREATE_COMPARISON = """
 CREATE TEMP TABLE comparison AS
 WITH last AS (
@@ -273,6 +277,7 @@ FROM snapshot FULL JOIN last USING (parent, name) LEFT JOIN next USING (parent, 
 WHERE next.kind IS NULL OR next.kind = 'created' OR (next.kind = 'data' AND czxid < next.zxid)
 """
 
+# Keeps the smallest new values that fit into the budget, and marks the others as 'over-budget'.
 _APPLY_BASELINE_BUDGET = """
 UPDATE comparison SET data = NULL, missing = 'over-budget' WHERE row_index IN (
     SELECT row_index FROM comparison
@@ -282,8 +287,8 @@ UPDATE comparison SET data = NULL, missing = 'over-budget' WHERE row_index IN (
 )
 """
 
-# A value that was dropped under load can still be fetched if it is the last one written.
-_SELECT_PENDING = f"""
+# Selects the pending rows, and the rows whose value was dropped under load but has not been overwritten since.
+_SELECT_ROWS_TO_BACKFILL = f"""
 SELECT * FROM (
     SELECT {", ".join(_ROW_COLUMNS)} FROM (
         FROM changes WHERE missing = 'pending'
@@ -299,27 +304,31 @@ SELECT * FROM (
 
 _FILL_COLUMNS = {name: _ROW_COLUMNS[name] for name in ("zxid", "number", "parent", "name", "data", "missing", "size")}
 
-# Each query uses its own range of the column `number`, which orders the rows that share a zxid.
+# Queries that turn the table `comparison` into rows. Each kind of row has its own range of `number`, which orders the
+# rows that share a zxid.
 _SELECT_RECONCILED_ROWS = (
     # Znodes that were deleted, including those that were then created again.
     f"""SELECT kind: 'deleted', zxid: if(is_present, czxid - 1, snapshot_zxid),
         number: {MIN_RECONCILED_NUMBER} + row_index, time_ms: if(is_present, ctime, snapshot_ms),
         since_ms: gap_start_ms, is_exact: false, parent, name
         FROM comparison WHERE existed AND (is_new OR NOT is_present)""",
+    # Znodes that were created.
     f"""SELECT kind: 'created', zxid: czxid, number: {2 * MIN_RECONCILED_NUMBER} + row_index, time_ms: ctime,
         version: 0, session, znode_kind, parent, name, readable, data: if(mzxid = czxid, data, NULL),
         size: if(mzxid = czxid, size, -1), missing: if(mzxid = czxid OR NOT readable, missing, 'overwritten')
         FROM comparison WHERE is_present AND is_new""",
+    # Znodes that were written.
     f"""SELECT kind: 'data', zxid: mzxid, number: {3 * MIN_RECONCILED_NUMBER} + row_index, time_ms: mtime, version,
         parent, name, readable, data, missing, size, is_exact: is_current,
         writes: greatest(1, version::BIGINT - if(is_new, 0, coalesce(old_version, 0)))
         FROM comparison WHERE is_present AND mzxid <> czxid AND mzxid > coalesce(old_zxid, -1)
         AND (is_current OR version > if(is_new, 0, coalesce(old_version, 0)))""",
-    # An ensemble that was restored from a backup has an older version.
+    # Znodes that went back to an older version, because the ensemble was restored from a backup.
     f"""SELECT kind: 'data', zxid: snapshot_zxid, number: {3 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms,
         since_ms: gap_start_ms, version, parent, name, readable, data, missing, size, is_exact: false
         FROM comparison WHERE is_present AND existed AND NOT is_new AND is_current
         AND mzxid <= old_zxid AND greatest(version, 0) <> old_version""",
+    # Znodes whose ACL changed.
     f"""SELECT kind: 'acl', zxid: snapshot_zxid, number: {4 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms,
         since_ms: gap_start_ms, is_exact: false, parent, name, readable
         FROM comparison WHERE is_present AND existed AND NOT is_new AND acl_changed""",
@@ -349,7 +358,7 @@ FROM (
 WHERE kind <> 'deleted' AND creation.acl = ''
 """
 
-# The last state of each znode stays, because later rows build on it.
+# Deletes the rows up to a zxid. The last state of each existing znode is kept, because later rows build on it.
 _DELETE_SUPERSEDED = """
 DELETE FROM sorted WHERE zxid <= $zxid AND rowid NOT IN (
     SELECT unnest([state, creation, acl]) FROM (
@@ -363,8 +372,9 @@ DELETE FROM sorted WHERE zxid <= $zxid AND rowid NOT IN (
 )
 """
 
-# Values expire in the order in which they were overwritten or deleted, not written: the value of an old znode that was
-# deleted a minute ago is the one that a user will restore. Current values expire last, largest first.
+# Expires a fraction of the large values, starting with those that were overwritten or deleted longest ago. The time of
+# writing does not matter: users are most likely to restore a value that was just lost, however old it is. Current
+# values expire last, largest first.
 _EXPIRE_VALUES = f"""
 UPDATE sorted SET data = NULL, missing = 'expired' WHERE {HAS_DIGEST} AND data IN (
     SELECT digest FROM (
@@ -424,7 +434,7 @@ coalesce(arg_max(acl, sort_key) FILTER (kind IN ('created', 'acl') AND zxid <= {
 coalesce(arg_max(ttl_ms, sort_key) FILTER (kind = 'created' AND zxid <= {zxid:d}), 0) AS {side}_ttl_ms
 """
 
-# The last change before a run of deletions.
+# Selects the sort key of the last change before the final series of consecutive deletions.
 _SELECT_BEFORE_DELETIONS = """
 SELECT coalesce(max(sort_key), -1) FROM (
     SELECT kind, sort_key(zxid, number) AS sort_key, lead(time_ms) OVER (ORDER BY zxid, number) - time_ms AS pause
@@ -432,7 +442,7 @@ SELECT coalesce(max(sort_key), -1) FROM (
 ) WHERE kind <> 'deleted' OR pause > {pause:d}
 """
 
-# See `ChangePage.protected_until`.
+# Finds the znodes that were unreadable when last seen. See `ChangePage.protected_until`.
 _SELECT_PROTECTED_UNTIL = """
 SELECT path(parent, name), max(until) FROM (
     SELECT parent, name, kind, last_value(readable IGNORE NULLS) OVER by_path AS readable,
@@ -442,7 +452,8 @@ SELECT path(parent, name), max(until) FROM (
 ) WHERE NOT readable AND (kind = 'deleted' OR coalesce(next, 'created') = 'created') GROUP BY parent, name
 """
 
-# See `Protection`. Zooscope's own session is excluded, because its rows carry user names, which no znode reveals.
+# Selects `UnreadableZnodes.ephemerals`. Zooscope's own session is excluded, because the authors of its rows are user
+# names, which are not derived from any znode.
 _SELECT_EPHEMERALS = """
 SELECT session, arg_min(path(parent, name), zxid), min(zxid) FROM changes
 WHERE session IN ({sessions}) AND znode_kind = 'ephemeral'
@@ -465,7 +476,7 @@ _SELECT_USED_BYTES = (
 )
 
 _IS_PATH = "parent_hash = hash_path($parent) AND path_hash = hash_path($path) AND parent = $parent AND name = $name"
-# Not valid for '/'.
+# Matches a znode and its descendants. It does not work for the root.
 _IN_SUBTREE = f"({_IS_PATH} OR parent = $path OR starts_with(parent, $path || '/'))"
 
 _IS_GAP = "parent_hash = hash_path('') AND path_hash = hash_path('/') AND kind = 'gap'"
@@ -479,9 +490,9 @@ def _bind_path(path: str) -> dict[str, Any]:
 class ChangeStore:
     """Store and query the change history of one cluster.
 
-    Methods raise `StorageError` if a file is unusable. Only one thread may call them at a time, except that
-    `run_maintenance`, `read_span`, `read_write_stats` and `read_sessions` use their own cursors and can run
-    concurrently.
+    Methods raise `StorageError` if a file is unusable. Only one thread may call them at a time. The exceptions are
+    `run_maintenance`, `read_tree_and_changes`, `read_write_stats` and `read_sessions`, which use their own cursors and
+    can run concurrently with the others.
     """
 
     def __init__(
@@ -557,14 +568,14 @@ class ChangeStore:
         return msgspec.structs.replace(row, data=value, missing="expired" if value is None else "")
 
     @property
-    def resume_info(self) -> Opened:
+    def resume_info(self) -> ResumeInfo:
         """The stream position from the last `append`, from which the learner can resume."""
         with _translate_errors():
             ((resume_state, since_ms),) = self._database.execute("SELECT resume_state, since_ms FROM stream").fetchall()
             records = self._database.execute(_SELECT_CONTAINERS_AND_TTLS).fetchall() if resume_state else []
             owners = {path: owner_of(kind, 0, ttl) for path, kind, ttl in records}
             ((zxid, until_ms),) = self._database.execute("FROM watermark").fetchall()
-            return Opened(resume_state, owners, since_ms, (zxid, until_ms) if until_ms else None)
+            return ResumeInfo(resume_state, owners, since_ms, (zxid, until_ms) if until_ms else None)
 
     def append(
         self,
@@ -616,7 +627,7 @@ class ChangeStore:
                 or len(znode.data) > MAX_INLINE_BYTES
                 or (znode.data and self._snapshot_bytes > self._max_bytes * BASELINE_RATIO)
             ):
-                # Most of these are already recorded. The backfill fetches those that are not.
+                # Leave the value to the backfill, which fetches it only if the history does not have it yet.
                 missing = "pending"
             else:
                 self._snapshot_bytes += len(znode.data)
@@ -680,13 +691,15 @@ class ChangeStore:
         with _translate_errors(), self._write_transaction():
             self._database.execute(query, [msgspec.json.encode(records).decode()])
 
-    def read_pending(self) -> ChangePage:
+    def read_rows_to_backfill(self) -> ChangePage:
         """Read a page of the rows whose values may still be in ZooKeeper, smallest first."""
         with _translate_errors():
-            return ChangePage([Row(*columns) for columns in self._database.execute(_SELECT_PENDING).fetchall()])
+            return ChangePage(
+                [Row(*columns) for columns in self._database.execute(_SELECT_ROWS_TO_BACKFILL).fetchall()]
+            )
 
     def fill_values(self, rows: Sequence[Row]) -> None:
-        """Store the values of rows from `read_pending`, or the reasons why they are missing."""
+        """Store the values of rows from `read_rows_to_backfill`, or the reasons why they are missing."""
         self._past_trees.invalidate()
         zxids = [row.zxid for row in rows]
         with _translate_errors(), self._rewrite_lock, self._write_transaction():
@@ -744,7 +757,8 @@ class ChangeStore:
 
     def read(self, request: ReadChanges) -> ChangePage:
         """Read a page of the rows that match the request."""
-        # Rows at time 0 are state, not changes: znodes that ZooKeeper creates itself, or whose Stat is unreadable.
+        # Exclude rows with the timestamp 0, which are not changes. They describe znodes that ZooKeeper creates itself,
+        # or whose Stat is unreadable.
         range_values: dict[str, Any] = {"first": max(request.first_ms, 1), "last": request.last_ms}
         in_range = "time_ms >= $first"
         for bound, operator in ((request.after, ">"), (request.before, "<")):
@@ -833,8 +847,9 @@ class ChangeStore:
         """Read a page of the znodes that existed just before a change.
 
         A recursive delete removes the leaves first, so the subtree is empty just before its root is deleted. If the
-        change deleted the root, the position therefore moves back to the start of that run of deletions. A run has no
-        other change to the subtree in between, and no pause longer than `MAX_DELETION_PAUSE_MS`.
+        requested change deleted the root, the subtree is therefore read as it was before the whole recursive delete.
+        Deletions belong to one recursive delete if there is no other change to the subtree between them, and no pause
+        longer than `MAX_DELETION_PAUSE_MS`.
         """
         path = request.path
         before = request.before
@@ -867,7 +882,7 @@ class ChangeStore:
             protected_until = self._find_protected_until(set(paths))
             return PastSubtree(znodes, before, has_more or len(znodes) < len(records), protected_until)
 
-    def read_latest(self, request: ReadLatest) -> LatestStates:
+    def read_latest(self, request: ReadLatestStates) -> LatestStates:
         """Read the last recorded state of znodes."""
         with _translate_errors():
             return self._past_trees.read_latest(request)
@@ -895,14 +910,14 @@ class ChangeStore:
         with _translate_errors():
             return PastLog(self._past_trees.build_log(rows), *self._past_trees.count_changes(request.at_ms))
 
-    def read_span(self, request: ReadSpan) -> PastSpan:
+    def read_tree_and_changes(self, request: ReadTreeAndChanges) -> TreeAndChanges:
         """Read the whole tree at a point in time, and the changes after it.
 
         Values beyond the size limits of the request are left out, largest first.
         """
         with _translate_errors(), contextlib.closing(self._database.cursor()) as database:
-            span = PastTreeReader(database, self._values, _ROW_COLUMNS).read_span(request)
-            rows = [*span.tree, *span.rows]
+            result = PastTreeReader(database, self._values, _ROW_COLUMNS).read_tree_and_changes(request)
+            rows = [*result.tree, *result.rows]
             total_bytes = 0
             for index, row in sorted(enumerate(rows), key=lambda entry: entry[1].size):
                 if row.data is None:
@@ -912,7 +927,7 @@ class ChangeStore:
                     rows[index] = self._load_value(row)
                 else:
                     rows[index] = msgspec.structs.replace(row, data=None, missing="not-in-file")
-            return msgspec.structs.replace(span, tree=rows[: len(span.tree)], rows=rows[len(span.tree) :])
+            return msgspec.structs.replace(result, tree=rows[: len(result.tree)], rows=rows[len(result.tree) :])
 
     def _load_znodes(self, states: Sequence[tuple[Any, ...]]) -> Iterator[PastZnode]:
         """Yield a znode for each row of the table ``past_subtree``, loading one value at a time."""
@@ -987,7 +1002,7 @@ class ChangeStore:
             return Differences(pairs, has_more or len(pairs) < len(records), since_ms, gaps, protected_until)
 
     def _rewind_past_deletions(self, path: str, before: Position) -> Position:
-        """Return the start of the run of deletions that removed ``path``, if any; see `read_subtree`."""
+        """If the change at ``before`` deleted ``path``, return where the recursive delete began, else ``before``."""
         zxid, number = before
         root_deletion = f"SELECT min(number) FROM changes WHERE {_IS_PATH} AND kind = 'deleted' AND zxid = {zxid:d}"
         ((root_number,),) = self._database.execute(
@@ -1018,7 +1033,7 @@ class ChangeStore:
         with _translate_errors(), contextlib.closing(self._database.cursor()) as database:
             return aggregates.read_sessions(database, request)
 
-    def read_protection(self, request: ReadProtection) -> Protection:
+    def read_unreadable_znodes(self, request: ReadUnreadableZnodes) -> UnreadableZnodes:
         """Return which recorded znodes were unreadable."""
         with _translate_errors():
             ephemerals = []
@@ -1028,10 +1043,10 @@ class ChangeStore:
                 )
                 ephemerals = self._database.execute(statement, {"own_name": OWN_SESSION_NAME}).fetchall()
             lineage = with_ancestors(path for _, path, _ in ephemerals)
-            return Protection(self._find_protected_until({*request.paths, *lineage}), ephemerals)
+            return UnreadableZnodes(self._find_protected_until({*request.paths, *lineage}), ephemerals)
 
     def _find_protected_until(self, paths: set[str]) -> dict[str, int]:
-        """Return `zkbridge.history.messages.ChangePage.protected_until` for the paths."""
+        """Find those of the paths that were unreadable when last seen. See `ChangePage.protected_until`."""
         candidates = (
             "SELECT path_hash FROM changes WHERE NOT readable AND path_hash IN (SELECT hash_path(unnest($paths)))"
         )
@@ -1089,7 +1104,7 @@ class ChangeStore:
         eviction_zxid = _query_int(database, f"SELECT approx_quantile(zxid, {EVICTION_RATIO}) FROM {_UNPRUNED_ROWS}")
         if self._prune(database, eviction_zxid):
             return True
-        # Only the last state of each znode is left.
+        # No more rows can be deleted, because only the last state of each znode is left. Expire the small values.
         database.execute(f"UPDATE sorted SET data = NULL, missing = 'expired' WHERE data <> '' AND NOT {HAS_DIGEST}")
         self._checkpoint(database)
         return False
@@ -1103,7 +1118,7 @@ class ChangeStore:
         result.fetchall()  # An unfinished result would keep its transaction open.
 
     def _prune(self, database: duckdb.DuckDBPyConnection, zxid: int) -> bool:
-        """Delete the rows that were superseded by ``zxid``, and record a gap there. Return False if ``zxid`` is 0."""
+        """Delete the superseded rows up to ``zxid``, and record a gap there. Do nothing and return False for zxid 0."""
         if not zxid:
             return False
         with _transaction(database):

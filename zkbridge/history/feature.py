@@ -1,4 +1,4 @@
-"""Wire the change recorder, the frame recorder, and the commands that query them."""
+"""Set up the history: the change recorder, the time travel recorder, and the commands that query them."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ class HistoryFeature:
         context.inputs.revocation.connect(self._on_revocation)
 
     def attach(self, services: Services, database: Database, values: TopicCache) -> None:
-        """Record changes, and the topic ``values`` that subscribers receive."""
+        """Start recording znode changes and the topic values in ``values``, and register the history commands."""
         self._attach_change_recorder(services, database.config)
         access = ValueAccess(self._context.tree, self._context.hidden, partial(self._recheck_acls, services.connection))
         if not self._context.profile.is_data_directory:
@@ -67,10 +67,11 @@ class HistoryFeature:
         self._register_commands(services, access)
 
     def list_sources(self) -> set[Path]:
-        """Return the znodes whose data or child names the groups and the sessions currently show."""
+        """Return the znodes from which the ``groups`` and ``sessions`` topics currently show data or child names."""
         detector = self._events.detector
         paths = {*detector.data_sources, *detector.member_parents, *(group.path for group in detector.groups())}
-        # The topics show nothing from an unreadable znode. Listing it would withhold frames after every restart.
+        # Omit unreadable znodes, because the topics show nothing from them. If they were listed as sources, every
+        # restart would withhold recorded frames unnecessarily.
         return {path for path in paths if path not in self._context.tree.unreadable}
 
     def _attach_change_recorder(self, services: Services, config: HistoryConfig) -> None:
@@ -92,7 +93,7 @@ class HistoryFeature:
             ),
         )
         inputs = self._context.inputs
-        # The recorder stores the names that sessions had before the change.
+        # Run before other listeners, so that the recorder stores the name that a session had before the change.
         inputs.changes.connect(lambda changes, now_ms: recorder.on_changes(changes), Phase.EARLY)
         inputs.transactions.connect(
             lambda transactions, chroot, now_ms: recorder.on_transactions(transactions, chroot, mirror.may_read),
@@ -103,7 +104,7 @@ class HistoryFeature:
         )
         connection.before_streaming.append(partial(self._resume_stream, connection))
         self._znodes.last_known.read_recorded = recorder.read_latest
-        services.tasks += [recorder.run, self._report_previous_end, self._date_earlier_deletions]
+        services.tasks += [recorder.run, self._report_end_of_previous_run, self._look_up_deletion_times]
 
     def _attach_frame_recorder(
         self, services: Services, database: Database, values: TopicCache, access: ValueAccess
@@ -161,7 +162,7 @@ class HistoryFeature:
     async def _recheck_acls(self, connection: Connection, paths: Collection[Path]) -> bool:
         return await connection.mirror.recheck(paths) or self._znodes.last_known.is_in_use
 
-    async def _report_previous_end(self) -> None:
+    async def _report_end_of_previous_run(self) -> None:
         if end := await self.change_recorder.wait_for_previous_end():
             self._ensemble.set_history_end(*end)
 
@@ -190,8 +191,8 @@ class HistoryFeature:
             to_absolute = connection.session.hosts.to_absolute
             learner.resume(previous.resume_state, {to_absolute(path): owner for path, owner in previous.owners.items()})
 
-    async def _date_earlier_deletions(self) -> None:
-        """Look up when the znodes that disappeared before this bridge started were deleted."""
+    async def _look_up_deletion_times(self) -> None:
+        """For znodes that were deleted before this bridge started, look up the time of deletion in the history."""
         await self.change_recorder.reconciled.wait()
         for path in self._events.correlator.undated_deletions:
             with log_exceptions("Cannot look up an earlier deletion"), contextlib.suppress(CommandError):

@@ -1,7 +1,7 @@
 """Record topic values as frames, for time travel.
 
-In the lab, every published value is recorded. Otherwise each topic gets at most one frame per second. Metrics change
-constantly, so they are recorded only together with another change, or after `METRICS_INTERVAL_MS`.
+In the lab, every published value is recorded. Outside the lab, each topic gets at most one frame per second. Metrics
+change constantly, so they are recorded only together with another change, or after `METRICS_INTERVAL_MS`.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ RECORDED_TOPICS: tuple[str, ...] = (
 # The topics that display session names. One of them changes whenever a name is derived from a different znode.
 NAMING_TOPICS = frozenset({"groups", "sessions"})
 
-# The field that holds the events or findings, for each topic that lists them.
+# Maps each topic that lists events or findings to the field that holds them.
 EVENT_FIELDS = {"summary": "entries", "activity": "bursts", "timeline": "events", "health": "findings"}
 
 # If there are more groups than this besides the main group, only the main diagram is recorded. The limit must be less
@@ -50,7 +50,8 @@ SECOND_MS = 1_000
 
 METRICS_INTERVAL_MS = 10_000
 
-# Changes to these fields, in any topic, do not trigger a frame. The lab uses the first set, and other modes the second.
+# Metric fields, whose changes do not trigger a frame. The lab uses DETAILED_METRIC_FIELDS, and other modes use
+# METRIC_FIELDS.
 DETAILED_METRIC_FIELDS = frozenset(
     ("cpu", "memory", "free", "open_files", "received_bytes", "checked", "requests", "recent_latency", "outstanding")
     + ("latency", "latency_min", "latency_max")
@@ -60,14 +61,15 @@ METRIC_FIELDS = DETAILED_METRIC_FIELDS | frozenset(
     ("zxid", "lag", "rate", "rates", "znodes", "watches", "ephemerals", "data_size", "connections")
 )
 
-# Fields that are stale within a second, and are recorded only in the lab. Maps a topic name to the key of a collection
-# in the topic's value, and to the fields to omit from each item of that collection.
+# Fields that are stale within a second, and are therefore recorded only in the lab. Maps a topic name to a pair: the
+# key of a collection in the topic's value, and the fields to omit from each item of that collection.
 TRANSIENT_FIELDS = {
     "diagram": ("nodes", {"last_seen_at"}),
     "sessions": ("sessions", {"last_seen_at", "expires_at", "expiry"}),
 }
 
-# In the lab, these fields change every second. Frames that change nothing else wait for the next heartbeat or query.
+# In the lab, these fields change every second. A frame that changes only these fields is not written to disk until the
+# next heartbeat or query.
 DEFERRABLE_FIELDS = DETAILED_METRIC_FIELDS | {"last_seen_at", "expires_at", "watches_counted_at", "rate", "rates"}
 
 FLUSH_INTERVAL_SECONDS = 0.5
@@ -80,10 +82,10 @@ HEARTBEAT_INTERVAL_MS = 10_000
 
 RETRY_DELAY_SECONDS = 10.0
 
-# If the initial values of a segment are large, its limit is three times their size instead.
+# The size at which a new segment starts. If three times the segment's initial values is more, that is the limit.
 MAX_SEGMENT_BYTES = 500_000
 
-# Recording waits this long for the first connection. Earlier frames would show an empty ensemble.
+# Recording waits this long for the first connection, because frames from before it would show an empty ensemble.
 CONNECT_GRACE_MS = 10_000
 
 # A longer pause between polls is recorded as a gap: the process was suspended, or the machine slept.
@@ -131,7 +133,7 @@ class FrameRecorder:
         # The znodes whose data or child names the open segment shows.
         self._sources: set[str] = set()
         self._new_sources: set[str] = set()
-        # Znodes that have become unreadable, and that the store has not withheld yet.
+        # Znodes that have become unreadable, and whose frames have not been withheld yet.
         self._protected: set[str] = set()
         self._withhold_lock = asyncio.Lock()
         self._poll_interval_ms = FRAME_INTERVAL_MS if is_detailed else SECOND_MS
@@ -142,7 +144,7 @@ class FrameRecorder:
         # The last recorded value of each topic.
         self._latest: dict[str, Json] = {}
         self._recorded_at_ms: dict[str, Ms] = {}
-        # 0 while the recorder is not running.
+        # The time up to which topics have been recorded; 0 while the recorder is not running.
         self._recorded_until_ms = 0
         self._segment_start_ms = 0
         # Whether the first chunk of the open segment has yet to be written.
@@ -161,11 +163,11 @@ class FrameRecorder:
             values.on_computed = self._on_topic_computed
 
     def wake(self) -> None:
-        """Check for changed topics."""
+        """Wake the recorder, because a topic may have changed."""
         self._has_changes.set()
 
     def on_changes(self, changes: Sequence[Change]) -> None:
-        """Count changes for the activity histogram."""
+        """Count changes for the activity histogram, and note their parents as sources of the open segment."""
         if self._config:
             self._new_sources.update(parent_of(change.path) for change in changes)
         for change in changes:
@@ -174,7 +176,7 @@ class FrameRecorder:
                 self._change_counts[second_ms] = self._change_counts.get(second_ms, 0) + change.writes
 
     def on_protected(self, paths: Collection[str]) -> None:
-        """Schedule the frames derived from these newly unreadable znodes to be withheld."""
+        """Note that these znodes have become unreadable, so that the frames derived from them will be withheld."""
         if self._config:
             self._protected.update(paths)
 
@@ -188,7 +190,8 @@ class FrameRecorder:
             was_recorded = await self._database.call(self._store.withhold, paths)
             self._protected -= paths
             if was_recorded and self._segment_start_ms:
-                # The next segment must not start from the last recorded values.
+                # Force a new segment with freshly computed values, because the last recorded ones may show protected
+                # data.
                 self._latest.clear()
                 self._stamps.clear()
                 self._segment_limit_bytes = -1
@@ -210,7 +213,10 @@ class FrameRecorder:
         return segment
 
     async def overview(self, request: ReadOverview) -> Overview:
-        """Summarize the recording for the time bar. Every page requests this, so it works with recording disabled."""
+        """Summarize the recording for the time bar.
+
+        If recording is disabled, the result is empty instead of an error, because every page requests it.
+        """
         now = self._clock()
         if not self._config:
             return Overview(now, now, [0] * request.parts, gaps=[], marks=[], enabled=False)
@@ -326,7 +332,10 @@ class FrameRecorder:
             await pause_after_work(time.thread_time() - cpu_start)
 
     def _update_group_topics(self) -> None:
-        """Record a diagram for each extra group, and in the lab a timeline too. The main group needs no parameter."""
+        """Update the set of recorded topics to match the current groups.
+
+        Each group other than the main one gets its own ``diagram`` topic, and in the lab its own ``timeline`` topic.
+        """
         if "groups" not in self._latest or "diagram" not in self._latest:
             return
         extra_groups = self._latest["groups"]["groups"].keys() - {self._latest["diagram"].get("group")}
@@ -444,9 +453,10 @@ class FrameRecorder:
 
 
 def _list_event_sources(topic_key: str, value: Json) -> Iterator[str]:
-    """Yield the znodes whose data or child names a topic's events or findings show.
+    """Yield the znodes from which the events or findings in a topic's value are derived.
 
-    An event can outlive the segment in which it happened, in particular if it was restored after a restart.
+    They must be listed for every segment, because an event is still shown after the segment in which it happened has
+    ended, and even after a restart.
     """
     if topic_key not in EVENT_FIELDS:
         return

@@ -29,7 +29,7 @@ from zkbridge.protocol.recording_export import TopicExporter, export_frames
 from zkbridge.storage.database import Database
 from zkbridge.storage.directory import StorageError
 
-# Changes are counted in buckets of each size. An overview uses the largest that fits its resolution.
+# Changes are counted at each of these resolutions. An overview uses the largest bucket that fits into one of its parts.
 BUCKET_SIZES_MS = (1_000, 30_000, 900_000)
 
 # Retention shrinks the recording to this fraction of its disk budget.
@@ -37,10 +37,11 @@ RETENTION_FILL_RATIO = 0.95
 
 MARKER_KINDS_BY_SEVERITY = get_args(MarkerKind)
 
-# The character '0' follows '/'.
+# Matches a path and its descendants. '0' follows '/' in ASCII, so the range covers every path that starts with the
+# prefix and a slash.
 _IN_SUBTREE = "path = :path OR (path >= rtrim(:path, '/') || '/' AND path < rtrim(:path, '/') || '0')"
 
-# The open segment is assumed to compress to a tenth of its size.
+# Estimates the compressed size of a time range. The open segment is assumed to compress to a tenth of its size.
 _ESTIMATE_SIZE = """
 SELECT sum(
     coalesce(length(body), (SELECT sum(length(frames)) / 10 FROM chunks), 0)
@@ -55,12 +56,13 @@ class Chunk(msgspec.Struct, frozen=True):
     segment_start_ms: int
     # The recording is complete up to this time.
     until_ms: int
-    # JSON objects, separated by commas.
+    # The frames as JSON objects, separated by commas.
     frames: bytes
+    # Whether this chunk starts a new segment.
     is_first: bool = False
     # Whether the segment follows the previous one without a gap.
     is_contiguous: bool = False
-    # The number of znode changes in each second, keyed by its start in milliseconds.
+    # Maps the start of each second, in milliseconds, to the number of znode changes in that second.
     change_counts: dict[int, int] = {}
     markers: Sequence[RecordedMark] = ()
     # Znodes whose data or child names the frames may show.
@@ -170,7 +172,7 @@ class FrameStore:
                     body = body or _compress_chunks(database, begin, until, gap=gap is not None, complete=complete)
                     query = "SELECT path FROM protected WHERE since <= ? AND last_number >= ?"
                     if protected := [path for (path,) in database.execute(query, [begin, number])]:
-                        body = _without_znodes(body, protected)
+                        body = _remove_protected_znodes(body, protected)
                     return EncodedSegment(begin, until, complete, body)
         return None
 
@@ -201,7 +203,7 @@ class FrameStore:
 
     @staticmethod
     def _close_segments(database: sqlite3.Connection, until: int | None) -> None:
-        """Compress the open segment. It ends at ``until``, or at its last recorded time if that is None."""
+        """Close and compress the open segment. It ends at ``until``, or at its last recorded time if that is None."""
         query = "SELECT number, begin, until, gap FROM segments WHERE body IS NULL"
         for number, begin, recorded_until, gap in database.execute(query).fetchall():
             end = recorded_until if until is None else until
@@ -259,7 +261,7 @@ class _PlaybackScope:
         return path in self._ancestors
 
 
-def _without_znodes(body: bytes, protected: Iterable[str]) -> bytes:
+def _remove_protected_znodes(body: bytes, protected: Iterable[str]) -> bytes:
     segment = msgspec.json.decode(gzip.decompress(body))
     exporter = TopicExporter(_PlaybackScope(protected), keep_sources=True)
     segment["frames"] = list(export_frames(segment["frames"], segment["begin"], segment["end"], exporter))

@@ -16,10 +16,13 @@ Store = Callable[[messages.WriteRequest], Awaitable[object]]
 
 
 class ChangeImporter(ChangeRecorder):
-    """Answer queries once an import has completed. A partial history would give wrong answers.
+    """A recorder that imports the history instead of observing changes.
+
+    It rejects queries until the import has completed, because a partial history would give wrong answers.
 
     Attributes:
-        import_history: Passes the whole history to its argument. It runs again if the history process restarts.
+        import_history: Performs the import. It receives a function that sends a write request to the history process.
+            It is called again if that process restarts.
     """
 
     import_history: Callable[[Store], Awaitable[None]]
@@ -37,7 +40,7 @@ class ChangeImporter(ChangeRecorder):
         self.require_history()
         return await super()._query(request, timeout_seconds)
 
-    def _list_producers(self, opened: asyncio.Future[messages.Response | None]) -> list[Coroutine[Any, Any, None]]:
+    def _create_producers(self, opened: asyncio.Future[messages.Response | None]) -> list[Coroutine[Any, Any, None]]:
         return [self._import(opened)]
 
     def _flush(self) -> None:
@@ -46,9 +49,10 @@ class ChangeImporter(ChangeRecorder):
     async def _import(self, opened: asyncio.Future[messages.Response | None]) -> None:
         self.reconciled.clear()
         await opened
-        await self._request(messages.Append([], 0, overwrite_from_zxid=-1))  # An earlier import may have left rows.
+        # Delete all rows, because an earlier import may have left some.
+        await self._request(messages.Append([], 0, overwrite_from_zxid=-1))
         await self.import_history(self._request)
         self._problem = None
         self._report_problem(None)
         self.reconciled.set()
-        await asyncio.Future()  # Returning would stop the history process.
+        await asyncio.Future()  # Wait forever, because returning would stop the history process.

@@ -14,7 +14,7 @@ from zkbridge.protocol.base import Ms, Sources
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
 from zkbridge.protocol.recording import MarkerKind, RecordedMark
 
-# After this delay, an event's cause and the names of the sessions involved are known.
+# An event becomes a marker only after this delay, when its cause and the names of the sessions involved are known.
 SETTLE_DELAY_MS = 2_000
 
 MAX_PENDING_EVENTS = 1_000
@@ -88,7 +88,7 @@ class MarkerCollector:
         self._leader_markers.clear()
         while self._alerts:
             alert = self._alerts.popleft()
-            # The text of an alert about a znode can depend on any of its descendants, so it declares no sources.
+            # The text of an alert about a znode can depend on any descendant, so its sources are unknown (None).
             sources = None if alert.subject.startswith("/") else alert.sources
             markers.append(RecordedMark(alert.at, "alert", alert.message, "", sources))
         unsettled = [event for event in self._events if 0 <= now - event.at < SETTLE_DELAY_MS]

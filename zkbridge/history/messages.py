@@ -1,7 +1,8 @@
 """The protocol between the bridge and its history process.
 
-Messages are sent with `zkbridge.ipc`. The process responds to every request, in order. Each `SlowRequest` goes
-to a separate queue, so that it delays no other request. Timestamps are Unix time in milliseconds.
+Messages are sent with `zkbridge.ipc`. The process responds to every request, in order. The exception is a
+`SlowRequest`, which goes to a separate queue so that it does not delay other requests. Timestamps are Unix time in
+milliseconds.
 """
 
 from __future__ import annotations
@@ -28,40 +29,45 @@ Position = tuple[int, int]
 class Row(msgspec.Struct, frozen=True, gc=False):
     """One change to one znode, or a gap: an interval in which changes were not observed."""
 
-    # For a gap, the last transaction before it.
+    # The transaction that made the change, or the last transaction before the gap.
     zxid: int
     # Orders the rows that share a zxid.
     number: int
-    # For a gap, its end.
+    # When the change happened or the gap ended.
     time_ms: int
     kind: Literal["created", "data", "deleted", "acl", "gap"]
+    # The path of the znode's parent. It is empty for a gap.
     parent: Path = ""
-    # Together with `parent`, the path. Both are empty for a gap.
+    # The name of the znode. It is empty for the root and for a gap.
     name: str = ""
     # The data version, or the ACL version for an 'acl' row; -1 if unknown.
     version: int = -1
     # The number of writes coalesced into this row. Only the value of the last one is known.
     writes: int = 1
+    # The ID of the session that made the change; 0 if unknown.
     session: int = 0
+    # The name of that session, or the user who made the change through Zooscope; '' if unknown.
     author: str = ""
-    # If False, `zxid` is only an upper bound.
+    # Whether `zxid` is the exact transaction of the change. If False, `zxid` is an upper bound.
     is_exact: bool = True
     # Whether Zooscope can read the znode after this change; None if the change does not reveal that.
     readable: bool | None = None
+    # The value that was written; None if the value is null or missing, or if the change is not a write.
     data: bytes | None = None
     # Why the value of a write is missing; '' if `data` is the value.
     missing: MissingValue = ""
-    # A JSON list of ACL entries; '' if unknown.
+    # The ACL that the change set, as a JSON list of entries; '' if unknown.
     acl: str = ""
-    # The start of a gap; 0 if nothing was recorded before it.
+    # When the gap began; 0 if nothing was recorded before the gap. A change that happened at an unknown time during a
+    # gap also has the start of that gap here.
     since_ms: int = 0
-    # Set on 'created' rows; '' if unknown.
+    # The kind of znode that a 'created' row created; '' if unknown.
     znode_kind: ZnodeKind | Literal[""] = ""
-    # The length of the value in bytes; -1 if it is unknown, or optionally if `data` holds the value itself.
+    # The length of the value in bytes; -1 if unknown. It can also be -1 if `data` holds the value.
     size: int = -1
     # The time of the change on the leader's clock; 0 if it is unknown or equal to `time_ms`.
     leader_time_ms: int = 0
-    # Set on the 'created' row of a TTL znode.
+    # The TTL of the znode that a 'created' row created; 0 if it has none or the TTL is unknown.
     ttl_ms: int = 0
 
 
@@ -71,12 +77,14 @@ class SessionEvent(msgspec.Struct, frozen=True, gc=False):
     session: int
     zxid: int
     time_ms: int
+    # True if the session closed, False if it opened.
     closed: bool
     # Whether the session closed without a request from its client.
     expired: bool = False
-    # Set when the session opens.
+    # The session timeout. Only the opening event has it.
     timeout_ms: int = 0
-    # Set when the session closes, if known: its name, its client's address, and the user who ended it.
+    # The session's name, its client's address, and the user who ended it. Only the closing event has these three
+    # fields, and each is '' if unknown.
     name: str = ""
     client: str = ""
     ended_by: str = ""
@@ -85,7 +93,8 @@ class SessionEvent(msgspec.Struct, frozen=True, gc=False):
 class Setup(msgspec.Struct, frozen=True, tag=True):
     """Open the store. This must be the first request.
 
-    ``hidden`` and ``redacted`` are as in `zkbridge.model.hidden`. Anything recorded earlier for these paths is purged.
+    ``hidden`` lists the subtrees that must not be recorded, and ``redacted`` those whose values must not be recorded.
+    If an earlier run recorded such data, it is purged.
     """
 
     directory: str
@@ -119,7 +128,7 @@ class SnapshotChunk(msgspec.Struct, frozen=True, tag=True):
 
     znodes: dict[Path, PackedZnode]
     unreadable: frozenset[Path] = frozenset()
-    # As in `zkbridge.mirror.tree.Tree`.
+    # The kind of a non-ephemeral znode is known only if the znode was created at or before this zxid.
     kinds_known_zxid: int = 0
     # Whether this chunk starts a new snapshot, discarding any unfinished one.
     is_first: bool = False
@@ -137,24 +146,31 @@ class Reconcile(msgspec.Struct, frozen=True, tag=True):
 
 
 class AddCounters(msgspec.Struct, frozen=True, tag=True):
-    """Store the czxid, cversion, aversion and pzxid that znodes had at ``time_ms``, as `Reconcile` does."""
+    """Store the Stat counters that znodes had at ``time_ms``, which cannot be derived from the recorded changes."""
 
     time_ms: int
+    # Maps each path to (czxid, cversion, aversion, pzxid).
     counters: dict[Path, tuple[int, int, int, int]]
 
 
-class ReadPending(msgspec.Struct, frozen=True, tag=True):
-    """Read a `ChangePage` of the rows whose values may still be in ZooKeeper, smallest first."""
+class ReadRowsToBackfill(msgspec.Struct, frozen=True, tag=True):
+    """Read a page of the rows whose missing values may still be in ZooKeeper, smallest value first.
+
+    The response is a `ChangePage`. See `zkbridge.history.backfill`.
+    """
 
 
 class FillValues(msgspec.Struct, frozen=True, tag=True):
-    """Set ``data`` and ``missing`` of rows from `ReadPending`."""
+    """Store the fetched values of rows that `ReadRowsToBackfill` returned, or the reasons why they are missing."""
 
     rows: list[Row]
 
 
 class ZnodeMetadata(msgspec.Struct, frozen=True, gc=False):
-    """Attributes that watches do not report. ``znode_kind`` is '' for persistent and ephemeral znodes."""
+    """The attributes of a znode that watches do not report.
+
+    ``acl`` is a JSON list of ACL entries. ``znode_kind`` is '' for persistent and ephemeral znodes.
+    """
 
     acl: str
     aversion: int
@@ -179,11 +195,11 @@ class ReadChanges(msgspec.Struct, frozen=True, tag=True):
     Attributes:
         kind: If not empty, only changes of this kind.
         text: Only paths that contain this text, ignoring case.
-        after: Exclusive lower bound.
-        before: Exclusive upper bound.
+        after: Only changes after this position.
+        before: Only changes before this position.
         latest: Return the last ``limit`` matches instead of the first.
         session: If not 0, only changes made by this session.
-        include_data: Load the values, which can end the page before ``limit``.
+        include_data: Whether to load the values. If they are large, the page can have fewer than ``limit`` rows.
     """
 
     path: Path
@@ -199,7 +215,7 @@ class ReadChanges(msgspec.Struct, frozen=True, tag=True):
     include_gaps: bool = False
     session: int = 0
     include_data: bool = True
-    # Omit the descendants of these znodes, each up to the given zxid.
+    # Maps a path to a zxid. Changes to the descendants of that path are omitted, up to and including that zxid.
     excluded: dict[Path, int] = {}
 
 
@@ -215,7 +231,7 @@ class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
     limit: int = 500
 
 
-class ReadLatest(msgspec.Struct, frozen=True, tag=True):
+class ReadLatestStates(msgspec.Struct, frozen=True, tag=True):
     """Read the last recorded state of znodes. Only those in ``value_paths`` include their value."""
 
     paths: list[Path]
@@ -239,7 +255,7 @@ class ReadDirectory(msgspec.Struct, frozen=True, tag=True):
 
 
 class ReadLog(msgspec.Struct, frozen=True, tag=True):
-    """Read the latest changes in the subtree at ``path``, as of a point in time."""
+    """Read the change log of a subtree: the last ``limit`` changes up to ``at_ms``, without their values."""
 
     path: Path
     at_ms: int
@@ -247,7 +263,10 @@ class ReadLog(msgspec.Struct, frozen=True, tag=True):
 
 
 class ReadDifferences(msgspec.Struct, frozen=True, tag=True):
-    """Read a page of the diff of a subtree between two points in time. ``after`` is as in `ReadSubtree`."""
+    """Read a page of the diff of a subtree between two points in time.
+
+    ``after`` is the last path of the previous page.
+    """
 
     path: Path
     first_ms: int
@@ -262,7 +281,7 @@ class ReadWriteStats(msgspec.Struct, frozen=True, tag=True):
     Attributes:
         session: If not 0, count only the writes of this session.
         paths: Subtrees to report in addition to the busiest ones.
-        znode_overhead_bytes: The size of a znode excluding its path and data; 0 skips the growth calculation.
+        znode_overhead_bytes: The size of a znode excluding its path and data. If 0, growth is not calculated.
     """
 
     first_ms: int = 0
@@ -288,15 +307,28 @@ class ReadSessions(msgspec.Struct, frozen=True, tag=True):
     limit: int = 100
 
 
-class ReadProtection(msgspec.Struct, frozen=True, tag=True):
-    """Read what `zkbridge.model.visibility` needs to decide on recorded ``paths`` and on the names of ``sessions``."""
+class ReadUnreadableZnodes(msgspec.Struct, frozen=True, tag=True):
+    """Read which of some recorded znodes were unreadable, so that viewers are not shown their contents.
+
+    Attributes:
+        paths: The znodes to check.
+        sessions: The sessions whose ephemeral znodes to check as well. A session's name is derived from its ephemerals,
+            so the name must be withheld if one of them is unreadable.
+    """
 
     paths: list[Path]
     sessions: list[int]
 
 
-class ReadSpan(msgspec.Struct, frozen=True, tag=True):
-    """Read the whole tree at ``first_ms``, and the changes from then until ``last_ms``."""
+class ReadTreeAndChanges(msgspec.Struct, frozen=True, tag=True):
+    """Read the whole tree as it was at ``first_ms``, and all later changes up to ``last_ms``.
+
+    Attributes:
+        max_znodes: If the tree has more znodes than this, the response contains only the counts.
+        max_changes: If there are more changes than this, the response contains only the counts.
+        max_value_bytes: Larger values are omitted.
+        max_total_bytes: The limit for all values together. The largest ones are omitted first.
+    """
 
     first_ms: int
     last_ms: int
@@ -314,35 +346,38 @@ Request = (
     | AddCounters
     | FillMetadata
     | FillValues
-    | ReadPending
+    | ReadRowsToBackfill
     | ReadChanges
     | ReadSubtree
-    | ReadLatest
+    | ReadLatestStates
     | ReadDirectory
     | ReadLog
     | ReadDifferences
     | ReadWriteStats
     | ReadSessions
-    | ReadSpan
-    | ReadProtection
+    | ReadTreeAndChanges
+    | ReadUnreadableZnodes
 )
 
 WriteRequest = Append | SnapshotChunk | Reconcile | AddCounters | FillMetadata | FillValues
 
-# These scan all rows in a time range, which can take seconds.
-SlowRequest = ReadWriteStats | ReadSessions | ReadSpan
+# Requests that scan all rows in a time range, which can take seconds.
+SlowRequest = ReadWriteStats | ReadSessions | ReadTreeAndChanges
 
 
 class Done(msgspec.Struct, frozen=True, tag=True):
     """The response to a `WriteRequest`."""
 
 
-class Opened(msgspec.Struct, frozen=True, tag=True):
+class ResumeInfo(msgspec.Struct, frozen=True, tag=True):
     """The response to `Setup`: what the learner needs to resume where an earlier run stopped.
 
-    ``resume_state`` and ``since_ms`` come from the last `Append`, and the history is complete up to that state.
-    ``owners`` maps the container and TTL znodes that existed then to their ephemeralOwner values. ``end`` is
-    the zxid and the time up to which the history is complete, or None if it is empty.
+    Attributes:
+        resume_state: The learner's last stored position in the transaction stream; empty if there is none. The history
+            is complete up to this position.
+        owners: Maps the path of each existing container or TTL znode to its ephemeralOwner value.
+        since_ms: The transaction stream supplied every change after this time.
+        end: The (zxid, time) up to which the history is complete; None if the history is empty.
     """
 
     resume_state: bytes = b""
@@ -355,21 +390,28 @@ class ChangePage(msgspec.Struct, frozen=True, tag=True):
     """The response to `ReadChanges`, oldest first."""
 
     rows: list[Row]
-    # For each path whose znode ended up unreadable, the last zxid before another znode replaced it. Anyone could have
-    # created the replacement, so its ACL must not expose the values of its predecessor.
+    # Lists the paths whose znode was unreadable when it was last seen. If the znode was deleted and recreated, its path
+    # maps to the last zxid before the recreation, and otherwise to a number above every zxid. Values up to that zxid
+    # stay withheld: anyone could have recreated the znode, so the new ACL must not expose the old values.
     protected_until: dict[Path, int] = {}
-    # Client addresses by session, where known.
+    # Maps session IDs to client addresses, where known.
     clients: dict[int, str] = {}
 
 
 class Failed(msgspec.Struct, frozen=True, tag=True):
-    """The history is unusable. ``reason`` is shown to users, and is in lower case without a period."""
+    """The last message of a process that cannot use the history and is about to exit.
+
+    ``reason`` is shown to users as part of a sentence, so it starts in lower case and has no period.
+    """
 
     reason: str
 
 
 class QueryFailed(msgspec.Struct, frozen=True, tag=True):
-    """The response to a read that failed. The process continues. ``is_slow`` identifies the request's queue."""
+    """The response to a read that failed. The process keeps running.
+
+    ``is_slow`` is True if the read was a `SlowRequest`. The bridge needs this to match the response to its request.
+    """
 
     reason: str
     is_slow: bool
@@ -379,19 +421,20 @@ class PastZnode(msgspec.Struct, frozen=True, gc=False):
     """A znode at a point in time. ``zxid``, ``version``, ``data`` and ``missing`` describe its last write."""
 
     path: Path
-    # '' if unknown.
+    # The kind of znode; '' if unknown.
     kind: ZnodeKind | Literal[""]
-    # The session that created it.
+    # The session that created the znode; 0 if unknown.
     owner: int
-    # As in `Row`.
+    # The ACL as a JSON list of entries; '' if unknown.
     acl: str
-    # 0 if there is no TTL or it is unknown.
+    # The TTL; 0 if the znode has none or the TTL is unknown.
     ttl_ms: int
     zxid: int
     version: int
     data: bytes | None
     missing: MissingValue
-    # One more than the highest number of a recorded sequential child. Only set by `ReadSubtree`.
+    # A lower bound for the number of the znode's next sequential child: the highest recorded number plus one. Only the
+    # response to `ReadSubtree` sets it.
     sequence_counter: int = 0
 
 
@@ -399,21 +442,25 @@ class PastSubtree(msgspec.Struct, frozen=True, tag=True):
     """The response to `ReadSubtree`, sorted by path segments, so that parents come first."""
 
     znodes: list[PastZnode]
-    # The position that the store chose. Pass it when requesting the next page.
+    # The position at which the subtree was read. After a recursive delete, it is earlier than the requested position.
+    # Pass it when requesting the next page.
     before: Position
     has_more: bool
-    # As in `ChangePage`.
+    # The znodes that were unreadable when last seen. See `ChangePage.protected_until`.
     protected_until: dict[Path, int] = {}
 
 
 class LatestStates(msgspec.Struct, frozen=True, tag=True):
-    """The response to `ReadLatest`. It omits the paths that have no recorded creation."""
+    """The response to `ReadLatestStates`. It omits the paths that have no recorded creation."""
 
     states: dict[Path, RecordedState]
 
 
 class LogEntry(msgspec.Struct, frozen=True, gc=False):
-    """A row without its value. ``owner`` and ``owner_name`` identify the session of an ephemeral znode."""
+    """An entry of a change log: a row without its value.
+
+    If the znode is ephemeral, ``owner`` and ``owner_name`` are the ID and the name of the session that owns it.
+    """
 
     row: Row
     owner: int = 0
@@ -421,7 +468,10 @@ class LogEntry(msgspec.Struct, frozen=True, gc=False):
 
 
 class DirectoryEntry(msgspec.Struct, frozen=True, gc=False):
-    """A znode at a point in time, in the mirror's packed form. ``missing`` is as in `Row`."""
+    """A znode at a point in time, in the mirror's packed form.
+
+    ``missing`` is the reason why its value is not available, or '' if it is.
+    """
 
     path: Path
     packed: PackedZnode
@@ -435,20 +485,21 @@ class PastDirectory(msgspec.Struct, frozen=True, tag=True):
     znodes: list[DirectoryEntry]
     # The number of children that match the filter.
     total: int
-    # Oldest first: the last change to each of these znodes and to its list of children, plus recent deletions.
+    # The changes needed to highlight recent activity, oldest first: the last write to each listed znode, the last
+    # creation or deletion under each child, and the recent deletions of children.
     log: list[LogEntry]
     # When the history begins.
     since_ms: int = 0
-    # As in `zkbridge.mirror.tree.Tree`.
+    # The kind of a non-ephemeral znode is known only if the znode was created at or before this zxid.
     kinds_known_zxid: int = 0
-    # As in `ChangePage`.
+    # The znodes that were unreadable when last seen. See `ChangePage.protected_until`.
     protected_until: dict[Path, int] = {}
 
 
 class Differences(msgspec.Struct, frozen=True, tag=True):
     """The response to `ReadDifferences`, sorted like `PastSubtree`.
 
-    Each pair has a znode at both points in time, or None where it did not exist.
+    Each pair is (before, after). An element is None if the znode did not exist at that time.
     """
 
     pairs: list[tuple[PastZnode | None, PastZnode | None]]
@@ -457,17 +508,17 @@ class Differences(msgspec.Struct, frozen=True, tag=True):
     since_ms: int
     # The start and end of each gap that contains one of the two points in time.
     gaps: list[tuple[int, int]]
-    # As in `ChangePage`.
+    # The znodes that were unreadable when last seen. See `ChangePage.protected_until`.
     protected_until: dict[Path, int] = {}
 
 
-class Protection(msgspec.Struct, frozen=True, tag=True):
-    """The response to `ReadProtection`."""
+class UnreadableZnodes(msgspec.Struct, frozen=True, tag=True):
+    """The response to `ReadUnreadableZnodes`."""
 
-    # As in `ChangePage`. It also covers the ephemerals and their ancestors.
+    # Covers the requested paths, and the znodes in `ephemerals` with their ancestors. See `ChangePage.protected_until`.
     protected_until: dict[Path, int]
-    # The session, path and czxid of each ephemeral that was ever unreadable. Of the other ephemerals, one is listed for
-    # each session and parent.
+    # The ephemerals of the requested sessions, as (session, path, czxid). Every ephemeral that was ever unreadable is
+    # listed. Readable siblings of one session are equally visible, so only one of them is listed.
     ephemerals: list[tuple[int, Path, int]]
 
 
@@ -486,7 +537,7 @@ class SessionWrites(msgspec.Struct, frozen=True, gc=False):
 
     # 0 for writes whose session is unknown.
     session: int
-    # The name recorded with the writes; '' if there was none, or more than one.
+    # The session's recorded name; '' if it has none, or if its writes have different authors.
     name: str
     writes: int
 
@@ -500,12 +551,15 @@ class SubtreeWrites(msgspec.Struct, frozen=True):
     deleted: int
     # The most active sessions.
     writers: list[SessionWrites]
-    # Negative if the subtree shrank.
+    # The change in the subtree's size. It is negative if the subtree shrank.
     growth_bytes: int = 0
 
 
 class WriteStats(msgspec.Struct, frozen=True, tag=True):
-    """The response to `ReadWriteStats`. ``since_ms`` is the start of the range that the history covers."""
+    """The response to `ReadWriteStats`.
+
+    ``since_ms`` is the requested start time, or the beginning of the history if that is later.
+    """
 
     since_ms: int
     total: SubtreeWrites
@@ -518,11 +572,11 @@ class PastSession(msgspec.Struct, frozen=True):
 
     session: int
     name: str
-    # Excludes the deletion of its ephemerals when it closed.
+    # The number of writes. The automatic deletion of ephemerals when the session closed is not counted.
     writes: int
     created: int
     deleted: int
-    # The first and last write in the requested range.
+    # The times of the first and the last write in the requested range.
     first_ms: int
     last_ms: int
     opened_ms: int = 0
@@ -537,11 +591,15 @@ class PastSession(msgspec.Struct, frozen=True):
 
 
 class SessionList(msgspec.Struct, frozen=True, tag=True):
-    """The response to `ReadSessions`. ``since_ms`` is as in `WriteStats`."""
+    """The response to `ReadSessions`.
+
+    ``since_ms`` is the requested start time, or the beginning of the history if that is later.
+    """
 
     since_ms: int
-    # The total for all sessions in this time range and subtree.
+    # The number of writes by all sessions in this time range and subtree.
     writes: int
+    # The number of those writes whose session is unknown.
     unattributed_writes: int
     sessions: list[PastSession]
 
@@ -550,25 +608,32 @@ class SessionList(msgspec.Struct, frozen=True, tag=True):
 Counters = tuple[int, int, int]
 
 
-class PastSpan(msgspec.Struct, frozen=True, tag=True):
-    """The response to `ReadSpan`. If either count exceeds its limit, all other fields are empty."""
+class TreeAndChanges(msgspec.Struct, frozen=True, tag=True):
+    """The response to `ReadTreeAndChanges`.
+
+    If ``znode_count`` or ``change_count`` exceeds the limit in the request, all other fields are empty.
+    """
 
     znode_count: int
     change_count: int
-    # The last row of each kind for every znode that existed at the start. `size` is always set.
+    # The tree at the start time: the last 'created', 'data' and 'acl' row of every znode. These rows always have a
+    # `size`.
     tree: list[Row] = []
+    # Maps each path to its Stat counters at the start time.
     counters: dict[Path, Counters] = {}
-    # The last creation or deletion under each parent, and the deletions shortly before the start.
+    # Changes from before the start time, which are needed to highlight recent activity: the last creation or deletion
+    # under each parent, and all recent deletions.
     preceding_log: list[LogEntry] = []
     # The changes and gaps after the start.
     rows: list[Row] = []
-    # Znodes that had no `world` ACL entry during the preceding day. Other topics may still mention them.
+    # Znodes that were given an ACL without a `world` entry in the 24 hours before the start time. Other topics may
+    # still mention these znodes, even if they have been deleted.
     restricted_paths: list[Path] = []
 
 
 Response = (
     Done
-    | Opened
+    | ResumeInfo
     | ChangePage
     | PastSubtree
     | LatestStates
@@ -577,13 +642,13 @@ Response = (
     | Differences
     | WriteStats
     | SessionList
-    | PastSpan
-    | Protection
+    | TreeAndChanges
+    | UnreadableZnodes
     | Failed
     | QueryFailed
 )
 
-SlowResponse = WriteStats | SessionList | PastSpan
+SlowResponse = WriteStats | SessionList | TreeAndChanges
 
 request_decoder: msgspec.msgpack.Decoder[Request] = msgspec.msgpack.Decoder(Request)
 response_decoder: msgspec.msgpack.Decoder[Response] = msgspec.msgpack.Decoder(Response)

@@ -12,7 +12,12 @@ from zkbridge.runtime.dispatcher import Dispatcher
 
 
 class PlaybackCommands:
-    """Serve recorded frames. ``recheck_acls`` detects newly protected znodes, so that their frames are withheld."""
+    """Serve recorded frames.
+
+    Args:
+        recheck_acls: Called before a segment is read. It detects znodes that have become unreadable, so that the frames
+            derived from them are withheld.
+    """
 
     def __init__(self, recorder: FrameRecorder, recheck_acls: Callable[[], Awaitable[object]]) -> None:
         self._recheck_acls = recheck_acls

@@ -116,6 +116,7 @@ class PointInTimeCommands:
         )
         result = await self._history.read_log(request)
         past_log = [entry for entry in result.log if entry.row.kind != "gap" or entry.row.since_ms]
+        # Reconciled rows at the start of the log describe the initial tree. The rows after them are changes.
         start = next((index for index, entry in enumerate(past_log) if not _is_reconciled(entry.row)), len(past_log))
         baseline_rows = [entry.row for entry in past_log[:start]]
         tree = build_partial_tree({join(row.parent, row.name): _znode_from_write(row) for row in baseline_rows})
@@ -149,7 +150,7 @@ class PointInTimeCommands:
         return tree
 
     def _detect_groups(self, tree: Tree, at_ms: int, *, is_complete: bool) -> OrderedGroupDetector:
-        """Detect the groups in a partial tree. An incomplete listing yields none, since members could be missing."""
+        """Detect the groups in a partial tree. If not all children were loaded, detect none: members may be missing."""
         detector = self._create_detector(tree if is_complete else Tree())
         detector.rescan()
         detector.refresh(at_ms)

@@ -33,13 +33,13 @@ from zkbridge.history.messages import (
     ReadChanges,
     ReadDifferences,
     ReadDirectory,
-    ReadLatest,
+    ReadLatestStates,
     ReadLog,
-    ReadPending,
-    ReadProtection,
+    ReadRowsToBackfill,
     ReadSessions,
-    ReadSpan,
     ReadSubtree,
+    ReadTreeAndChanges,
+    ReadUnreadableZnodes,
     ReadWriteStats,
     Reconcile,
     Setup,
@@ -47,7 +47,7 @@ from zkbridge.history.messages import (
 )
 from zkbridge.storage.directory import StorageError
 
-# The previous bridge's history process may still be writing.
+# How long to wait for the directory lock. The previous bridge's history process may still be writing.
 LOCK_TIMEOUT_SECONDS = 10.0
 
 MAINTENANCE_INTERVAL_SECONDS = 5.0
@@ -74,14 +74,14 @@ def main() -> None:
         Worker(store).run(requests)
     except StorageError as error:
         _exit_with(error)
-    os._exit(0)  # A normal exit would flush stdout, which the bridge has closed.
+    os._exit(0)  # Skip the normal shutdown, which would flush stdout after the bridge has closed it.
 
 
 class Worker:
     """Run requests, slow reads and maintenance, each in its own thread.
 
-    A failed read fails only that read. A failed write ends the process: the bridge then reports the problem, starts a
-    new process, and records the lost interval as a gap.
+    If a read fails, the process responds with an error and continues. If a write fails, the process exits. The bridge
+    then reports the problem, starts a new process, and records the lost interval as a gap.
     """
 
     def __init__(self, store: ChangeStore) -> None:
@@ -194,7 +194,8 @@ def _receive_requests(source: BinaryIO, requests: RequestQueue) -> None:
     except ConnectionResetError:  # The bridge was killed before it had read all responses.
         pass
     finally:
-        requests.put(None)  # Otherwise this process would never exit and release the directory lock.
+        # Signal the end of the input, so that this process exits and releases the directory lock.
+        requests.put(None)
 
 
 def _handle(store: ChangeStore, request: messages.Request) -> messages.Response:
@@ -211,13 +212,13 @@ def _handle(store: ChangeStore, request: messages.Request) -> messages.Response:
             store.fill_metadata(request)
         case FillValues(rows):
             store.fill_values(rows)
-        case ReadPending():
-            return store.read_pending()
+        case ReadRowsToBackfill():
+            return store.read_rows_to_backfill()
         case ReadChanges():
             return store.read(request)
         case ReadSubtree():
             return store.read_subtree(request)
-        case ReadLatest():
+        case ReadLatestStates():
             return store.read_latest(request)
         case ReadDirectory():
             return store.read_directory(request)
@@ -229,10 +230,10 @@ def _handle(store: ChangeStore, request: messages.Request) -> messages.Response:
             return store.read_write_stats(request)
         case ReadSessions():
             return store.read_sessions(request)
-        case ReadSpan():
-            return store.read_span(request)
-        case ReadProtection():
-            return store.read_protection(request)
+        case ReadTreeAndChanges():
+            return store.read_tree_and_changes(request)
+        case ReadUnreadableZnodes():
+            return store.read_unreadable_znodes(request)
         case Setup():
             raise ValueError("the store is already set up")
     return Done()

@@ -1,4 +1,4 @@
-"""Remove what the configuration now hides or redacts from the history's DuckDB file.
+"""Purge newly hidden or redacted paths from the history's DuckDB file.
 
 DELETE and UPDATE leave the old bytes in row groups, free blocks and the write-ahead log. The remaining rows are
 therefore copied to a new file, which replaces the old one.
@@ -18,7 +18,8 @@ _CHANGE_TABLES = ("sorted", "recent")
 
 _IN_SUBTREE = "starts_with(path(parent, name) || '/', rtrim($path, '/') || '/')"
 
-# Sessions are named after their ephemerals. Rows of Zooscope's own session carry the names of users instead.
+# Selects the sessions that own an ephemeral in the subtree, because their names are derived from those ephemerals.
+# Zooscope's own session is excluded, because the authors of its rows are user names.
 _OWNERS = f"""
 SELECT session FROM changes WHERE znode_kind = 'ephemeral' AND session <> 0 AND {_IN_SUBTREE}
 EXCEPT SELECT session FROM session_events WHERE name = $own_name
@@ -28,7 +29,7 @@ EXCEPT SELECT session FROM session_events WHERE name = $own_name
 def open_purged(
     file: Path, connect: Callable[[], duckdb.DuckDBPyConnection], hidden: Sequence[str], redacted: Sequence[str]
 ) -> duckdb.DuckDBPyConnection:
-    """Connect to ``file``, after purging the paths that were not hidden or redacted when it was last opened.
+    """Connect to ``file``, after purging the paths that have been hidden or redacted since it was last opened.
 
     The applied rules are stored only once the file is clean, so an interrupted purge is repeated.
 

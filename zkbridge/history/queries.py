@@ -38,7 +38,8 @@ ACL_CHECK_TIMEOUT_SECONDS = 1.5
 
 SUBTREE_ACL_CHECK_TIMEOUT_SECONDS = 20.0
 
-# Matches a zxid or a change ID.
+# Matches a zxid such as "0x1f" (group 1), or a change ID such as "1f-0", which is a zxid and a row number (groups 2 and
+# 3).
 _CHANGE_ID_PATTERN = re.compile(r"0x([0-9a-f]{1,16})|([0-9a-f]{1,16})-([0-9a-f]{1,8})")
 
 
@@ -73,7 +74,10 @@ class ValueAccess:
     def get_missing_reason(
         self, path: Path, zxid: int, protected_until: Mapping[Path, int], *, missing: MissingValue, is_live: bool
     ) -> MissingDataReason:
-        """Return why a value is withheld, or '' if it may be shown. ``is_live`` is the result of `refresh`."""
+        """Return why a value is withheld, or '' if it may be shown.
+
+        ``is_live`` is the result of `refresh`: whether read access could be checked just now.
+        """
         if self.hidden.redacts(path):
             return "redacted"
         if self.is_unreadable(path, zxid, protected_until):
@@ -121,7 +125,7 @@ class HistoryCommands:
         paths_with_data = {join(row.parent, row.name) for row in result.rows if row.data is not None}
         is_live = await self._access.refresh(paths_with_data, ACL_CHECK_TIMEOUT_SECONDS)
         changes: list[PastChange] = []
-        # Hidden paths are never recorded. They are still queried, so that they look like paths that do not exist.
+        # Hidden paths are filtered out after the query, so that they behave exactly like paths that do not exist.
         rows = [row for row in result.rows if row.kind == "gap" or not self._hidden.hides(join(row.parent, row.name))]
         for row in rows:
             change = self._build_change(row, result.protected_until, is_live=is_live)
@@ -186,8 +190,8 @@ class HistoryCommands:
             path,
             "persistent" if znode.kind == "" or is_ttl_unknown else znode.kind,
             znode.version,
-            -1,
-            "",
+            -1,  # The ACL version is not known.
+            "",  # The czxid is not known.
             format_hex(znode.zxid),
             owner=format_hex(znode.owner) if is_ephemeral else "",
             ttl=znode.ttl_ms,
@@ -236,7 +240,10 @@ def _format_change_id(zxid: int, number: int) -> str:
 
 
 def _parse_position(change_id: str, default_number: int) -> Position | None:
-    """Parse a change ID, or a zxid, which gets ``default_number``. Return None for ''."""
+    """Convert a change ID or a zxid to a position. Return None for an empty string.
+
+    A zxid has no row number, so ``default_number`` is used for it.
+    """
     if not change_id:
         return None
     match = _CHANGE_ID_PATTERN.fullmatch(change_id)

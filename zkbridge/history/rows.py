@@ -20,7 +20,10 @@ _DEFAULT_ACL = AclState(OPEN_ACL, 0)
 
 
 def build_change_row(change: Change, number: int, znode: Znode | None, hidden: PathFilter) -> Row:
-    """Build the row for a change that a watch reported. ``znode`` was read afterward, so it can be newer."""
+    """Build the row for a change that a watch reported.
+
+    ``znode`` was read after the watch fired, so it may already reflect a later change.
+    """
     zxid = parse_hex(change.zxid)
     kind = change.kind
     assert kind != "children" and kind != "gap"
@@ -98,7 +101,7 @@ def build_transaction_rows(
 
 
 def build_metadata(gap: TransactionGap, chroot: Path) -> dict[Path, ZnodeMetadata]:
-    """Return the ACLs and kinds from the leader's snapshot at the end of a gap, except for the default ones."""
+    """Return the non-default ACLs and znode kinds from the snapshot that the leader sent at the end of a gap."""
     acls = gap.custom_acls or {}
     owners = gap.owners or {}
     return {

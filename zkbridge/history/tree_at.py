@@ -17,11 +17,11 @@ from zkbridge.history.messages import (
     LatestStates,
     LogEntry,
     PastDirectory,
-    PastSpan,
     ReadDirectory,
-    ReadLatest,
-    ReadSpan,
+    ReadLatestStates,
+    ReadTreeAndChanges,
     Row,
+    TreeAndChanges,
 )
 from zkbridge.history.values import DATA_LENGTH, ValueStore
 from zkbridge.model.znode import RecordedState, Znode, join, owner_of, pack, parent_of, unpack
@@ -45,7 +45,7 @@ _CREATES_OR_DELETES = "kind IN ('created', 'deleted')"
 
 _EXISTS = f"arg_max(kind, {_SORT_KEY}) FILTER ({_CREATES_OR_DELETES}) = 'created'"
 
-# Implements `zkbridge.znodes.children_topic.ORDERS`. The 'number' order is applied in Python.
+# Maps each of `zkbridge.znodes.children_topic.ORDERS` to an ORDER BY clause. Python sorts for the 'number' order.
 _ORDER_BY = {
     "name": "name",
     "number": "name",
@@ -75,6 +75,7 @@ SELECT unnest([creation, written, acl]) FROM (
 )
 """
 
+# The sort keys of the rows for `TreeAndChanges.preceding_log`.
 _SELECT_PRECEDING_KEYS = f"""
 SELECT max({_SORT_KEY}) {_FROM_CHANGES_UNTIL} AND kind IN ('created', 'deleted')
     AND number < {MIN_RECONCILED_NUMBER} GROUP BY parent
@@ -114,6 +115,7 @@ SELECT target.zxid, target.number, session, author FROM (
 WHERE znode_kind = 'ephemeral'
 """
 
+# For each znode: its czxid, its last write as (zxid, data, size), and its last ACL as (version, acl).
 _SELECT_LATEST = f"""
 SELECT path(parent, name), max(zxid) FILTER (kind = 'created') AS czxid,
     arg_max((zxid, if(missing = '', data, NULL), size), {_SORT_KEY}) FILTER (kind IN ('created', 'data')),
@@ -138,7 +140,7 @@ class PastTreeReader:
         overrides = {"data": "NULL", "size": DATA_LENGTH}
         self._column_names = tuple(columns)
         self._columns_without_data = ", ".join(overrides.get(column, column) for column in columns)
-        # Each value has the total number of children, and the names that match the filter.
+        # An LRU cache. Each value is (total number of children, names that match the filter).
         self._listings: OrderedDict[_ListingKey, tuple[int, list[str]]] = OrderedDict()
 
     def invalidate(self, since_ms: int = 0) -> None:
@@ -185,7 +187,7 @@ class PastTreeReader:
         kinds_known_zxid = get_kinds_known_zxid(state["created"] for state in states.values() if "created" in state)
         return PastDirectory(znodes, len(names), self.build_log(log), since_ms or 0, kinds_known_zxid)
 
-    def read_latest(self, request: ReadLatest) -> LatestStates:
+    def read_latest(self, request: ReadLatestStates) -> LatestStates:
         """Read the last recorded state of znodes, including deleted ones."""
         paths = set(request.paths)
         states: dict[Path, RecordedState] = {}
@@ -197,8 +199,8 @@ class PastTreeReader:
                 states[path] = RecordedState(czxid, mzxid, data, aversion, entries)
         return LatestStates(states)
 
-    def read_span(self, request: ReadSpan) -> PastSpan:
-        """Read a span. Rows with large values have their digests as ``data``."""
+    def read_tree_and_changes(self, request: ReadTreeAndChanges) -> TreeAndChanges:
+        """Read the tree and the later changes. For a large value, ``data`` holds its digest instead of the value."""
         at_ms = request.first_ms
         from_range = "FROM changes WHERE time_ms > $at AND if(kind = 'gap', since_ms, time_ms) <= $last"
         ((znode_count,),) = self._query(
@@ -206,7 +208,7 @@ class PastTreeReader:
         )
         ((change_count,),) = self._query(f"SELECT count(*) {from_range}", at=at_ms, last=request.last_ms)
         if znode_count > request.max_znodes or change_count > request.max_changes:
-            return PastSpan(znode_count, change_count)
+            return TreeAndChanges(znode_count, change_count)
         sized_columns = ", ".join(DATA_LENGTH if column == "size" else column for column in self._column_names)
         tree, preceding = (
             self._query_rows(f"SELECT {sized_columns} {_FROM_CHANGES_UNTIL} AND {_SORT_KEY} IN ({sort_keys})", at=at_ms)
@@ -220,7 +222,9 @@ class PastTreeReader:
         rows = self._query_rows(f"SELECT {sized_columns} {from_range}", at=at_ms, last=request.last_ms)
         query = f"SELECT DISTINCT path(parent, name) {_FROM_CHANGES_UNTIL} AND time_ms > $at - {DAY_MS} AND acl <> ''"
         restricted_paths = [path for (path,) in self._query(f"{query} AND NOT contains(acl, '\"world\"')", at=at_ms)]
-        return PastSpan(znode_count, change_count, tree, counters, self.build_log(preceding), rows, restricted_paths)
+        return TreeAndChanges(
+            znode_count, change_count, tree, counters, self.build_log(preceding), rows, restricted_paths
+        )
 
     def _query_rows(self, query: str, **values: Any) -> list[Row]:
         return sorted((Row(*row) for row in self._query(query, **values)), key=_position_of)

@@ -18,7 +18,7 @@ import msgspec
 
 from zkbridge.applications.detector import OrderedGroupDetector
 from zkbridge.history.change_recorder import ChangeRecorder
-from zkbridge.history.messages import Counters, LogEntry, PastSpan, ReadSpan, Row
+from zkbridge.history.messages import Counters, LogEntry, ReadTreeAndChanges, Row, TreeAndChanges
 from zkbridge.history.point_in_time import build_partial_tree, to_change_entry, to_transaction
 from zkbridge.history.queries import to_past_change
 from zkbridge.history.tree_at import build_znode, get_kinds_known_zxid, get_last_write
@@ -51,6 +51,7 @@ MAX_CHANGES = 20_000
 
 MAX_DATA_BYTES = 20_000_000
 
+# Whether a znode has always been world-readable.
 Verdict = Literal["public", "restricted", "unknown"]
 PUBLIC: Verdict = "public"
 RESTRICTED: Verdict = "restricted"
@@ -96,32 +97,35 @@ class TreePlaybackCommands:
 
     async def read(self, request: ReadTree) -> RecordedTree:
         first_ms, last_ms = (int(min(max(time_ms, 0.0), END_OF_TIME_MS)) for time_ms in (request.since, request.until))
-        span = await self._recorder.read_span(
-            ReadSpan(first_ms, last_ms, MAX_ZNODES, MAX_CHANGES, znode_topic.MAX_PREVIEW_BYTES, MAX_DATA_BYTES)
+        recording = await self._recorder.read_tree_and_changes(
+            ReadTreeAndChanges(
+                first_ms, last_ms, MAX_ZNODES, MAX_CHANGES, znode_topic.MAX_PREVIEW_BYTES, MAX_DATA_BYTES
+            )
         )
         for noun, count, limit in (
-            ("znodes", span.znode_count, MAX_ZNODES),
-            ("changes", span.change_count, MAX_CHANGES),
+            ("znodes", recording.znode_count, MAX_ZNODES),
+            ("changes", recording.change_count, MAX_CHANGES),
         ):
             if count > limit:
-                # The tree cannot be omitted: it determines which parts of the other topics are public.
+                # The file cannot be exported without the tree, which determines what is public in the other topics.
                 message = f"This time range has {count:,} {noun}. The limit for a recording file is {limit:,}."
                 raise CommandError("too-large", message, "Choose a shorter time range." if noun != "znodes" else "")
-        verdicts = await self._classify_paths(span, last_ms)
-        sessions = {row.session: format_hex(row.session) for row in (*span.tree, *span.rows) if row.session}
+        verdicts = await self._classify_paths(recording, last_ms)
+        sessions = {row.session: format_hex(row.session) for row in (*recording.tree, *recording.rows) if row.session}
         names = {session: (self._session_name(key), self._name_sources(key)) for session, key in sessions.items()}
         # Replaying is CPU-bound, and would block the event loop.
-        return await asyncio.to_thread(self._replay, span, verdicts, names, first_ms)
+        return await asyncio.to_thread(self._replay, recording, verdicts, names, first_ms)
 
-    async def _classify_paths(self, span: PastSpan, until_ms: int) -> dict[Path, Verdict]:
-        """Decide for each znode whether it has been world-readable from the start of the span until now."""
-        # A znode may have been protected after the span and then deleted. If there are too many later changes to read,
-        # the result is empty, and the ACL of every znode that was deleted since then counts as unknown.
-        later = await self._recorder.read_span(
-            ReadSpan(until_ms, END_OF_TIME_MS, MAX_ZNODES, MAX_CHANGES, max_value_bytes=0, max_total_bytes=0)
+    async def _classify_paths(self, recording: TreeAndChanges, until_ms: int) -> dict[Path, Verdict]:
+        """Decide for each znode whether it has been world-readable from the start of the time range until now."""
+        # Read the changes after the time range too, because a znode may have been protected and deleted since. If there
+        # are too many of them, the result is empty, and the ACL of every znode that was deleted since counts as
+        # unknown.
+        later = await self._recorder.read_tree_and_changes(
+            ReadTreeAndChanges(until_ms, END_OF_TIME_MS, MAX_ZNODES, MAX_CHANGES, max_value_bytes=0, max_total_bytes=0)
         )
-        histories = _collect_acl_histories(span.tree, (*span.rows, *later.rows))
-        paths = list({_path_of(row) for row in (*span.tree, *span.rows) if row.kind != "gap"})
+        histories = _collect_acl_histories(recording.tree, (*recording.rows, *later.rows))
+        paths = list({_path_of(row) for row in (*recording.tree, *recording.rows) if row.kind != "gap"})
         verdicts: dict[Path, Verdict] = {}
         for start in range(0, len(paths), ACL_BATCH_SIZE):
             batch = paths[start : start + ACL_BATCH_SIZE]
@@ -133,18 +137,22 @@ class TreePlaybackCommands:
         return verdicts
 
     def _replay(
-        self, span: PastSpan, verdicts: Mapping[Path, Verdict], names: Mapping[int, tuple[str, Sources]], at_ms: int
+        self,
+        recording: TreeAndChanges,
+        verdicts: Mapping[Path, Verdict],
+        names: Mapping[int, tuple[str, Sources]],
+        at_ms: int,
     ) -> RecordedTree:
-        excluded = _find_excluded_paths(span, verdicts, self._create_detector)
+        excluded = _find_excluded_paths(recording, verdicts, self._create_detector)
 
         def is_included(row: Row) -> bool:
             return row.kind == "gap" or excluded.isdisjoint((_path_of(row), *ancestors(_path_of(row))))
 
-        tree = list(filter(is_included, span.tree))
-        rows = list(filter(is_included, span.rows))
+        tree = list(filter(is_included, recording.tree))
+        rows = list(filter(is_included, recording.rows))
         preceding_log = [
             entry
-            for entry in span.preceding_log
+            for entry in recording.preceding_log
             if is_included(entry.row) and verdicts.get(entry.row.parent or "/") == PUBLIC
         ]
         readable = [row for row in (*tree, *rows) if row.kind != "gap" and verdicts[_path_of(row)] == PUBLIC]
@@ -168,7 +176,7 @@ class TreePlaybackCommands:
 
         tree = list(map(export, tree))
         rows = list(map(export, rows))
-        replayer = _TreeReplayer(self._create_detector, public_names, span.counters)
+        replayer = _TreeReplayer(self._create_detector, public_names, recording.counters)
         replayer.start(tree, preceding_log, at_ms)
         for time_ms, batch in groupby(rows, lambda row: row.time_ms):
             replayer.apply_changes(list(batch), time_ms)
@@ -189,7 +197,7 @@ class _AclHistory:
 
 
 def _collect_acl_histories(initial_rows: Iterable[Row], changes: Iterable[Row]) -> dict[Path, list[_AclHistory]]:
-    """Group the ACLs that applied at the start of a span, and all later ones, by znode."""
+    """Group the ACLs that applied at the start of a time range, and all later ones, by znode."""
     histories: dict[Path, list[_AclHistory]] = defaultdict(list)
     for is_initial, rows in ((True, initial_rows), (False, changes)):
         for row in rows:
@@ -228,11 +236,15 @@ def _classify_path(histories: Sequence[_AclHistory], reply: Reply | ZooKeeperErr
 
 
 def _is_complete(history: _AclHistory, current: Znode | None) -> bool:
-    """Return whether every ACL that the znode has had is known. No watch reports an ACL change."""
+    """Return whether every ACL that the znode has ever had is known.
+
+    ACL changes can be missed, because watches do not report them.
+    """
     creation = history.creation
     known_versions = {version for version, acl in history.acls.items() if acl}
     if history.deletion is not None:
-        # Only the learner knows who deleted a znode. Servers delete containers and TTL znodes without a session.
+        # If the deletion has a session, the learner recorded it, and so it also saw every ACL change. Containers and
+        # TTL znodes are an exception, because servers delete them without a session.
         is_server_deletable = creation is not None and creation.znode_kind in ("container", "ttl")
         if not history.deletion.session and not is_server_deletable:
             return False
@@ -250,16 +262,21 @@ def _path_of(row: Row) -> Path:
 
 
 def _find_excluded_paths(
-    span: PastSpan, verdicts: Mapping[Path, Verdict], create_detector: Callable[[TreeReader], OrderedGroupDetector]
+    recording: TreeAndChanges,
+    verdicts: Mapping[Path, Verdict],
+    create_detector: Callable[[TreeReader], OrderedGroupDetector],
 ) -> frozenset[Path]:
-    """Return the roots of the subtrees to omit. Listing children requires read access to the parent.
+    """Return the roots of the subtrees to omit from the file.
 
-    The ACL of a deleted znode is often unknown. Its name is public if its parent is, so it is included without its
-    value, unless it had children or a restricted sibling.
+    A restricted znode is omitted with all its descendants, because listing children requires read access to the parent.
 
-    An application's state is derived from the values of its znodes, so it is omitted entirely if any of them is.
+    The ACL of a deleted znode is often unknown. Such a znode is included without its value, because a public parent
+    makes its name public. It is omitted if it had children or a restricted sibling.
+
+    An application's state is derived from the values of its znodes, so the whole application is omitted if any of those
+    znodes is omitted.
     """
-    excluded = {path for path, verdict in verdicts.items() if verdict == RESTRICTED} | set(span.restricted_paths)
+    excluded = {path for path, verdict in verdicts.items() if verdict == RESTRICTED} | set(recording.restricted_paths)
     parents_of_excluded = set(map(parent_of, excluded))
     parents = set(map(parent_of, verdicts))
     excluded |= {
@@ -267,7 +284,7 @@ def _find_excluded_paths(
         for path, verdict in verdicts.items()
         if verdict == UNKNOWN and (path in parents or parent_of(path) in parents_of_excluded)
     }
-    groups = _detect_groups((*span.tree, *span.rows), create_detector)
+    groups = _detect_groups((*recording.tree, *recording.rows), create_detector)
     return frozenset(excluded | {group.path for group, sources in groups if not excluded.isdisjoint(sources)})
 
 
@@ -307,10 +324,11 @@ class _TreeReplayer:
         self._names = names
         self._counters = dict(counters)
         self._tree = Tree()
-        # Includes changes before the span, which the `children` topic needs to highlight znodes.
+        # The source of the `children` topic. It includes changes before the time range, which are needed to highlight
+        # znodes.
         self._full_log = ChangeLog()
         # The source of the `changes` topic.
-        self._span_log = ChangeLog()
+        self._range_log = ChangeLog()
         self._authors = changes.ChangeAuthors()
         self._detector = create_detector(self._tree)
         self._children = ChildrenTopic(self._tree, self._full_log, self._detector, self._owner_name)
@@ -319,7 +337,7 @@ class _TreeReplayer:
         self._child_rows: dict[Path, Json] = {}
         # The last emitted value of each topic.
         self._latest: dict[str, Json] = {}
-        # One entry for each deleted child that is still displayed.
+        # The deletion time of each deleted child that is still displayed.
         self._deletion_times_ms: deque[int] = deque()
         self._now_ms = 0
 
@@ -348,7 +366,7 @@ class _TreeReplayer:
             self._emit_znode(path)
             self._emit_children(path, self._tree.names(path))
         value = changes.build_changes(
-            parse_topic(CHANGES_TOPIC), self._span_log, self._tree, self._authors, self._owner_name
+            parse_topic(CHANGES_TOPIC), self._range_log, self._tree, self._authors, self._owner_name
         )
         self._emit(CHANGES_TOPIC, {"changes": {}} | msgspec.to_builtins(value))
 
@@ -364,7 +382,7 @@ class _TreeReplayer:
                 self._apply(row)
                 touched |= {_path_of(row), row.parent}
             self._detector.on_changes([self._log_entry(entry)])
-            self._span_log.append(entry)
+            self._range_log.append(entry)
         for path, groups in self._detector.refresh(time_ms).items():
             touched |= {path, *(member.path for group in groups if group is not None for member in group.members)}
         changed_children = dict[Path, set[str]]()
@@ -377,7 +395,7 @@ class _TreeReplayer:
             self._emit_children(path, names)
         self._authors.add_transactions([to_transaction(row) for row in rows if row.session], "")
         topic = parse_topic(format_topic("changes", limit=min(len(rows), CHANGES_TOPIC_LIMIT)))
-        self._emit_changes(changes.build_changes(topic, self._span_log, self._tree, self._authors, self._owner_name))
+        self._emit_changes(changes.build_changes(topic, self._range_log, self._tree, self._authors, self._owner_name))
 
     def expire_deleted(self, until_ms: int) -> None:
         """Emit frames that remove deleted children once they have faded out."""
@@ -464,7 +482,10 @@ class _TreeReplayer:
         self._emit(CHANGES_TOPIC, {**previous, "changes": merged, "last": new.last, "writes": new.writes})
 
     def _emit(self, key: str, value: Json, field_patches: Json | None = None) -> None:
-        """Emit a frame if anything changed. ``field_patches`` covers large fields that ``value`` omits."""
+        """Emit a frame if the topic's value has changed.
+
+        ``field_patches`` maps the names of large fields, which ``value`` omits, to their precomputed patches.
+        """
         previous = self._latest.get(key)
         patch = value if previous is None else create_patch(previous, value)
         for name, changed in (field_patches or {}).items():

@@ -68,7 +68,7 @@ class UsageCommands:
         self._chroot_bytes = len(chroot.encode())
         self._lock = asyncio.Lock()
         self._access_version = (0, 0)
-        # Maps a number of hours to the expiry time and the result.
+        # Maps the requested number of hours to (expiry time, result).
         self._cache: dict[int, tuple[float, Usage]] = {}
 
     def register(self, dispatcher: Dispatcher) -> None:
@@ -178,7 +178,7 @@ class TreeSizes:
         self._chroot_bytes = chroot_bytes
         self._bytes = SubtreeSizes()
         self._znodes = SubtreeSizes()
-        # The totals of these paths include the znode itself. All other totals cover only descendants.
+        # The largest znodes. Their totals include the znode itself, whereas all other totals cover only descendants.
         self._large_paths: set[Path] = set()
         self.notable_paths: set[Path] = set()
 
@@ -197,7 +197,7 @@ class TreeSizes:
         tree = self._tree
         largest = list[tuple[int, Path, str]]()
         widest = list[tuple[int, Path]]()
-        scanned = 0
+        scanned_count = 0
         for parent in tree.parents():
             children = tree.children(parent)
             names = list(children)
@@ -209,9 +209,9 @@ class TreeSizes:
                 self._bytes.add(parent, sum(lengths) + len("".join(batch).encode()) + len(batch) * overhead_bytes)
                 if len(largest) < MAX_LARGE_ZNODES or max(lengths) > largest[-1][0]:
                     largest = nlargest(MAX_LARGE_ZNODES, [*largest, *zip(lengths, repeat(parent), batch, strict=False)])
-                scanned += len(batch)
-                if scanned >= PATHS_PER_STEP:
-                    scanned = 0
+                scanned_count += len(batch)
+                if scanned_count >= PATHS_PER_STEP:
+                    scanned_count = 0
                     await asyncio.sleep(0)
             self._znodes.add(parent, len(names))
             min_children = MIN_WIDE_PARENT_CHILDREN if len(widest) < MAX_WIDE_PARENTS else widest[-1][0]

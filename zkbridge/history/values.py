@@ -1,8 +1,9 @@
 """Storage for the znode values that are too large for the history's DuckDB tables.
 
 DuckDB scans, sorts and checkpoints thousands of rows at a time, so a few hundred 1 MB values in a column exhaust its
-memory limit. Larger values are therefore stored in SQLite, which reads one at a time, and the ``data`` column holds
-their SHA-256 digest. Equal values are stored once.
+memory limit. Values above `MAX_INLINE_BYTES` are therefore stored in SQLite, which reads one at a time, and the
+``data`` column holds their SHA-256 digest. Equal values are stored once. A sweep deletes the values that no row refers
+to.
 """
 
 from __future__ import annotations
@@ -73,7 +74,7 @@ class ValueStore:
         return matches[0][0] if matches else None
 
     def begin_sweep(self) -> None:
-        """Protect values added from now on, whose rows the caller of `sweep` may not see yet."""
+        """Protect the values added from now on against the next `sweep`, whose caller may not see their rows yet."""
         with self._lock:
             self._added_during_sweep = set()
 

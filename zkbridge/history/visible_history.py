@@ -1,8 +1,9 @@
 """The history, filtered by what viewers are allowed to see now.
 
-Rows were recorded under the ACLs of their time, and the learner records changes regardless of ACLs. Commands read
-through `VisibleHistory`, which drops unlistable names, the ACLs of unreadable znodes, and the names of sessions that
-were derived from either. Values are withheld by `zkbridge.history.queries.ValueAccess`, which also reports the reason.
+An ACL may have changed since a row was recorded, and the learner records changes regardless of ACLs. Commands therefore
+read through `VisibleHistory`, which removes three things: the znodes under an unreadable ancestor, the ACLs of
+unreadable znodes, and session names that were derived from such znodes. Values are withheld separately by
+`zkbridge.history.queries.ValueAccess`, which also reports the reason.
 """
 
 from __future__ import annotations
@@ -27,7 +28,8 @@ from zkbridge.protocol.base import Hex, Path
 # If rereading the ACLs takes longer than this, the ACLs that the mirror saw last are used.
 RECHECK_TIMEOUT_SECONDS = 1.5
 
-# The limit applies per session. A session can own thousands of ephemerals, but its name is derived from only a few.
+# How many ephemerals of each session are rechecked. A session can own thousands, but its name is derived from only a
+# few.
 MAX_RECHECKED_EPHEMERALS = 20
 
 MAX_QUERIES_PER_PAGE = 8
@@ -39,14 +41,16 @@ class _Filter:
 
     visibility: Visibility
     protected_until: Mapping[Path, int]
-    # Replaces the recorded name of each session that has owned an unreadable ephemeral.
+    # Maps each session that has owned an unreadable ephemeral to its current name, which is shown instead of the
+    # recorded one.
     current_names: Mapping[int, str]
 
     def access(self, path: Path, zxid: int) -> Access:
         return self.visibility.access(path, zxid, self.protected_until)
 
     def shows(self, row: Row) -> bool:
-        # A reconciled deletion has the zxid of the reconciliation, which can be long after its znode was concealed.
+        # Ignore the zxid of a reconciled deletion. It is the zxid of the reconciliation, which can be long after the
+        # znode became unlistable.
         zxid = ANY_ZXID if row.kind == "deleted" and row.number >= messages.MIN_RECONCILED_NUMBER else row.zxid
         return row.kind == "gap" or self.access(_path_of(row), zxid).shows_name
 
@@ -94,10 +98,11 @@ class VisibleHistory:
         self._current_name = current_name
 
     async def read(self, query: messages.ReadChanges) -> messages.ChangePage:
-        # Unlistable subtrees are excluded in the next query, or a busy one would fill every page with dropped rows.
+        # If a page has rows from an unlistable subtree, repeat the query without that subtree. A busy subtree could
+        # otherwise fill every page with rows that must be dropped.
         for _ in range(MAX_QUERIES_PER_PAGE):
             result = await self._recorder.read(query)
-            policy = await self._filter_for(
+            policy = await self._build_filter(
                 map(_path_of, result.rows), (row.session for row in result.rows if row.author)
             )
             unlistable_paths = {
@@ -117,9 +122,10 @@ class VisibleHistory:
     async def read_subtree(self, query: messages.ReadSubtree) -> messages.PastSubtree:
         while True:
             result = await self._recorder.read_subtree(query)
-            policy = await self._filter_for(znode.path for znode in result.znodes)
+            policy = await self._build_filter(znode.path for znode in result.znodes)
             znodes = [znode for znode in result.znodes if policy.access(znode.path, znode.zxid).shows_name]
-            if znodes or not result.has_more:  # The last znode is the cursor for the next page.
+            # Skip empty pages, because the caller uses the last znode as the cursor for the next page.
+            if znodes or not result.has_more:
                 return replace(result, znodes=znodes)
             query = replace(query, before=result.before, after=result.znodes[-1].path)
 
@@ -127,7 +133,7 @@ class VisibleHistory:
         while True:
             result = await self._recorder.read_differences(query)
             existing_by_pair = [[znode for znode in pair if znode is not None] for pair in result.pairs]
-            policy = await self._filter_for(znodes[0].path for znodes in existing_by_pair)
+            policy = await self._build_filter(znodes[0].path for znodes in existing_by_pair)
             pairs = [
                 pair
                 for pair, znodes in zip(result.pairs, existing_by_pair, strict=True)
@@ -142,16 +148,17 @@ class VisibleHistory:
         if not result.znodes:
             return replace(result, total=0, log=[])
         paths = [*(znode.path for znode in result.znodes), *(_path_of(entry.row) for entry in result.log)]
-        policy = await self._filter_for(paths, _named_sessions(result.log))
+        policy = await self._build_filter(paths, _named_sessions(result.log))
         znodes = [znode for znode in result.znodes if policy.access(znode.path, czxid_of(znode.packed)).shows_name]
-        # The number of matches for a filter would reveal the names.
+        # Withhold the total if the children cannot be listed, because the number of matches for a filter would reveal
+        # names.
         is_listable = policy.access(query.path, czxid_of(result.znodes[0].packed)).shows_acl
         total = result.total if is_listable else len(znodes[1:])
         return replace(result, znodes=znodes, total=total, log=policy.filter_log(result.log))
 
     async def read_log(self, query: messages.ReadLog) -> messages.PastLog:
         result = await self._recorder.read_log(query)
-        policy = await self._filter_for((_path_of(entry.row) for entry in result.log), _named_sessions(result.log))
+        policy = await self._build_filter((_path_of(entry.row) for entry in result.log), _named_sessions(result.log))
         return replace(result, log=policy.filter_log(result.log))
 
     async def read_write_stats(self, query: messages.ReadWriteStats) -> messages.WriteStats:
@@ -159,7 +166,7 @@ class VisibleHistory:
         writers = (
             writer.session for subtree in (result.total, *result.subtrees) for writer in subtree.writers if writer.name
         )
-        policy = await self._filter_for((subtree.path for subtree in result.subtrees), writers)
+        policy = await self._build_filter((subtree.path for subtree in result.subtrees), writers)
         subtrees = [
             policy.filter_writers(subtree)
             for subtree in result.subtrees
@@ -169,15 +176,15 @@ class VisibleHistory:
 
     async def read_sessions(self, query: messages.ReadSessions) -> messages.SessionList:
         result = await self._recorder.read_sessions(query)
-        policy = await self._filter_for([query.path], (past.session for past in result.sessions if past.name))
+        policy = await self._build_filter([query.path], (past.session for past in result.sessions if past.name))
         if not policy.access(query.path, ANY_ZXID).shows_name:
             return replace(result, writes=0, unattributed_writes=0, sessions=[])
         sessions = [replace(past, name=policy.get_name(past.session, past.name)) for past in result.sessions]
-        # A match on a withheld name would confirm a guess.
+        # Apply the text filter again to the visible names. A match on a withheld name would let a user guess that name.
         text = query.text.lower()
         return replace(result, sessions=[past for past in sessions if text in f"{past.name} {past.client}".lower()])
 
-    async def _filter_for(self, paths: Iterable[Path], sessions: Iterable[int] = ()) -> _Filter:
+    async def _build_filter(self, paths: Iterable[Path], sessions: Iterable[int] = ()) -> _Filter:
         """Recheck the relevant ACLs, and return the filter for a response with these paths and named sessions."""
         lineage = with_ancestors(paths)
         named_sessions = set(sessions) - {0}
@@ -189,14 +196,16 @@ class VisibleHistory:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(RECHECK_TIMEOUT_SECONDS):
                 await self._recheck(parents | ephemerals)
-        protection = await self._recorder.read_protection(messages.ReadProtection(list(lineage), list(named_sessions)))
-        withheld = {
+        unreadable_znodes = await self._recorder.read_unreadable_znodes(
+            messages.ReadUnreadableZnodes(list(lineage), list(named_sessions))
+        )
+        withheld_sessions = {
             session
-            for session, path, zxid in protection.ephemerals
-            if not self._visibility.access(path, zxid, protection.protected_until).shows_acl
+            for session, path, zxid in unreadable_znodes.ephemerals
+            if not self._visibility.access(path, zxid, unreadable_znodes.protected_until).shows_acl
         }
-        current_names = {session: self._current_name(format_hex(session)) for session in withheld}
-        return _Filter(self._visibility, protection.protected_until, current_names)
+        current_names = {session: self._current_name(format_hex(session)) for session in withheld_sessions}
+        return _Filter(self._visibility, unreadable_znodes.protected_until, current_names)
 
 
 def _path_of(row: Row) -> Path:

@@ -1,4 +1,4 @@
-"""The location and the retention policy of a cluster's two stores."""
+"""The location, the disk budget and the retention period of a cluster's history."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ DAY_MS = 86_400_000
 
 
 class HistoryConfig(msgspec.Struct, frozen=True):
-    """Where a cluster's history is stored, and for how long. False if the history is disabled.
+    """Where a cluster's history is stored, and for how long. An instance is falsy if the history is disabled.
 
     Attributes:
         directory: The cluster's own directory, or '' to store nothing.
-        max_bytes: The disk budget of both stores together. With 0, only the alert state is stored.
+        max_bytes: The disk budget for all of the cluster's files. If it is 0, only the alert state is stored.
     """
 
     directory: str = ""

@@ -25,10 +25,10 @@ from zkbridge.storage.directory import StorageDirectory, StorageError, format_os
 DATABASE_FILE = "state.sqlite"
 CORRUPT_DATABASE_FILE = f"{DATABASE_FILE}.corrupt"
 
-# Covers the schema and the frames. If it changes, everything except the alert state is deleted.
+# The version of the schema and of the frame format. If it changes, everything except the alert state is deleted.
 FORMAT_VERSION = 6
 
-# A call that takes longer counts as a stalled disk.
+# If a call takes longer than this, the disk is considered stalled.
 STALL_TIMEOUT_SECONDS = 10.0
 
 # With exclusive locking, the write-ahead log needs no shared memory. secure_delete overwrites deleted rows, which can
@@ -48,7 +48,7 @@ CREATE TABLE IF NOT EXISTS state (name TEXT PRIMARY KEY, value BLOB);
 -- Chart rows, events and leader terms (zkbridge.storage.records).
 CREATE TABLE IF NOT EXISTS records (collection TEXT, key TEXT, at REAL, value BLOB, PRIMARY KEY (collection, key));
 
--- Playback frames (zkbridge.history.frame_store). `gap` is the end of the previous segment, if a gap follows it.
+-- Playback frames (zkbridge.history.frame_store). After a gap, `gap` is the end of the previous segment.
 CREATE TABLE IF NOT EXISTS segments (number INTEGER PRIMARY KEY, begin INTEGER, until INTEGER, gap INTEGER, body BLOB);
 CREATE INDEX IF NOT EXISTS segments_by_time ON segments (begin, until);
 CREATE INDEX IF NOT EXISTS gaps ON segments (begin, gap) WHERE gap IS NOT NULL;
@@ -56,7 +56,7 @@ CREATE TABLE IF NOT EXISTS chunks (number INTEGER PRIMARY KEY, frames BLOB);
 CREATE TABLE IF NOT EXISTS counts (step INTEGER, at INTEGER, changes INTEGER, PRIMARY KEY (step, at)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS marks (at REAL, severity INTEGER, mark TEXT);
 CREATE INDEX IF NOT EXISTS marks_by_severity ON marks (severity, at);
--- When frames were derived from the data or the child names of a znode.
+-- The znodes whose data or child names appear in frames, with the times of their first and last appearance.
 CREATE TABLE IF NOT EXISTS sources (path TEXT PRIMARY KEY, first INTEGER, last INTEGER) WITHOUT ROWID;
 -- Znodes that have become unreadable, and the segments that may show them.
 CREATE TABLE IF NOT EXISTS protected (path TEXT, since INTEGER, last_number INTEGER);
@@ -72,8 +72,8 @@ logger = logging.getLogger(__name__)
 class Database:
     """Run functions on the database's thread, where they can use `transaction`.
 
-    The file is opened on first use, and again after a failure. If it was written with other ``hidden`` or redacted
-    paths, its history is deleted. A corrupt file is moved aside and replaced by an empty one.
+    The file is opened on first use, and again after a failure. If the hidden or redacted paths have changed since the
+    file was written, its history is deleted. A corrupt file is moved aside and replaced by an empty one.
 
     Attributes:
         reset_count: How often a corrupt file has been replaced. When it rises, everything must be written again.
@@ -86,7 +86,8 @@ class Database:
         settings = msgspec.json.encode([FORMAT_VERSION, sorted(hidden.hidden), sorted(hidden.redacted)])
         self._fingerprint = hashlib.sha256(settings).digest()
         self._connection: sqlite3.Connection | None = None
-        # The default executor also runs DNS lookups, each of which can block a thread for many seconds.
+        # Use a dedicated thread. The default executor also runs DNS lookups, each of which can block it for many
+        # seconds.
         self._executor = ThreadPoolExecutor(1, "database")
         # Completes once the thread has finished the call that timed out.
         self._stall_probe: Future[None] | None = None
@@ -151,9 +152,9 @@ class Database:
         return connection
 
     def _delete_history(self, connection: sqlite3.Connection) -> None:
-        """Erase everything except the alert state, because it may contain paths that are hidden now."""
+        """Erase the history, because it may contain paths that are hidden now. The alert state is kept."""
         (self._directory.path / CORRUPT_DATABASE_FILE).unlink(missing_ok=True)
-        # VACUUM erases the pages. Overwriting them first would need as much free space as the whole file.
+        # Disable secure_delete, which would need as much free space as the whole file. VACUUM erases the pages anyway.
         connection.execute("PRAGMA secure_delete = OFF").fetchall()
         query = "SELECT name FROM sqlite_master WHERE type = 'table' AND name != 'state'"
         for (table,) in connection.execute(query).fetchall():

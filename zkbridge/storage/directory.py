@@ -16,7 +16,7 @@ class StorageError(Exception):
 
 
 class StorageDirectory:
-    """A directory in which one process at a time holds the lock ``lock_name``."""
+    """A directory that only one process can use at a time, enforced by the lock file ``lock_name``."""
 
     def __init__(self, path: Path, lock_name: str = "lock") -> None:
         self.path = path

@@ -1,7 +1,8 @@
 """Keep small in-memory collections, such as chart rows and leader terms, across restarts.
 
-Memory is authoritative. Stored records are handed to their feature once. From then on, each save makes the database
-match the feature's current records, so records that could not be written are saved as soon as the disk works again.
+Each feature receives its stored records once, at startup. From then on, its in-memory records are authoritative, and
+each save updates the database to match them. Records that could not be written are therefore saved as soon as the disk
+works again.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from zkbridge.runtime.signals import Signal
 from zkbridge.storage.database import CORRUPT_DATABASE_FILE, Database, read_state, write_state
 from zkbridge.storage.directory import StorageError
 
-# A crash loses at most this much.
+# How often records are saved. A crash loses at most the changes of this interval.
 SAVE_INTERVAL_SECONDS = 2.0
 
 # How long the status reports that a corrupt database was replaced.
@@ -69,7 +70,7 @@ class Collection(Generic[T]):
     get_version: Callable[[], object]
 
 
-# By collection name, then by key.
+# Maps each collection name to the collection's records by key.
 _Records = dict[str, Mapping[str, Record[Any]]]
 
 

@@ -1,4 +1,4 @@
-"""Conditions on what the history has recorded."""
+"""Predicates that tests use to wait until the history has recorded something."""
 
 from __future__ import annotations
 

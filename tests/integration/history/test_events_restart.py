@@ -31,7 +31,7 @@ from zkbridge.storage.records import SAVE_INTERVAL_SECONDS
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(300 * TIMEOUT_SCALE)]
 
-# Patroni's layout.
+# The application uses the same znodes as Patroni.
 GROUP = "/service/orders"
 LOCK = f"{GROUP}/leader"
 
@@ -41,7 +41,7 @@ TOPICS = ("status", "summary", "timeline", "groups", "servers", CHARTS_TOPIC)
 
 @dataclass
 class View:
-    """What a browser shows."""
+    """The events, leader terms and chart data that a browser currently shows."""
 
     is_live: bool
     sentences: list[str]
@@ -76,8 +76,8 @@ class View:
         return self.is_live and has_leader and downtimes == restart_count
 
 
-class Serve:
-    """``zooscope serve``, always with the same home directory and port."""
+class ServeProcess:
+    """A restartable ``zooscope serve`` that keeps its home directory and port."""
 
     def __init__(self, home: Path, ensemble: RunningEnsemble) -> None:
         self._home = home
@@ -106,14 +106,14 @@ class Serve:
 
 
 @pytest.fixture
-def own_ensemble(make_ensemble: Factory) -> RunningEnsemble:
+def dedicated_ensemble(make_ensemble: Factory) -> RunningEnsemble:
     return make_ensemble(3)
 
 
 @pytest.fixture
-def members(own_ensemble: RunningEnsemble) -> Iterator[dict[str, KazooClient]]:
-    """Two members of an application, of which pg1 leads."""
-    with own_ensemble.client(20) as first, own_ensemble.client(20) as second:
+def members(dedicated_ensemble: RunningEnsemble) -> Iterator[dict[str, KazooClient]]:
+    """Return the clients of two members of an application, by name. The leader is pg1."""
+    with dedicated_ensemble.client(20) as first, dedicated_ensemble.client(20) as second:
         first.create(f"{GROUP}/initialize", b"7", makepath=True)
         clients = {"pg1": first, "pg2": second}
         for name, client in clients.items():
@@ -123,8 +123,8 @@ def members(own_ensemble: RunningEnsemble) -> Iterator[dict[str, KazooClient]]:
 
 
 @pytest.fixture
-def serve(own_ensemble: RunningEnsemble, members: object, tmp_path: Path) -> Iterator[Serve]:
-    serve = Serve(tmp_path, own_ensemble)
+def serve(dedicated_ensemble: RunningEnsemble, members: object, tmp_path: Path) -> Iterator[ServeProcess]:
+    serve = ServeProcess(tmp_path, dedicated_ensemble)
     yield serve
     serve.command.destroy()
 
@@ -159,15 +159,15 @@ def assert_restored(before: View, after: View) -> None:
 
 
 def test_history_survives_sigterm_and_sigkill(
-    own_ensemble: RunningEnsemble, members: dict[str, KazooClient], serve: Serve
+    dedicated_ensemble: RunningEnsemble, members: dict[str, KazooClient], serve: ServeProcess
 ) -> None:
     serve.sign_in()
     serve.wait_for_view("pg1 leads", lambda view: view.leader == "pg1" and len(view.chart_rows) > 5)
     fail_over(members, "pg2")
     view = serve.wait_for_view("the failover is listed", lambda view: view.leader == "pg2" and len(view.sentences) > 1)
     assert view.group_terms[-1].failover is not None
-    old_leader = own_ensemble.leader()
-    own_ensemble.kill(old_leader)
+    old_leader = dedicated_ensemble.leader()
+    dedicated_ensemble.kill(old_leader)
     first = serve.wait_for_view(
         "another server leads",
         lambda view: (
@@ -191,7 +191,8 @@ def test_history_survives_sigterm_and_sigkill(
     assert second.group_terms[-1].failover is None
 
     # A crash, after which the supervisor starts another bridge.
-    time.sleep(3 * SAVE_INTERVAL_SECONDS * TIMEOUT_SCALE)  # A crash loses what has not been saved yet.
+    # Wait for the periodic save, because a crash loses unsaved records.
+    time.sleep(3 * SAVE_INTERVAL_SECONDS * TIMEOUT_SCALE)
     os.kill(serve.command.running()["bridge"], signal.SIGKILL)
     third = serve.wait_for_view("the history resumes again", lambda view: view.has_resumed(2) and view.leader == "pg1")
     assert_restored(second, third)
@@ -199,7 +200,7 @@ def test_history_survives_sigterm_and_sigkill(
     applications: Any = serve.user.get("/api/applications")
     assert applications[0]["since"] == members["pg1"].exists(LOCK).ctime
 
-    # An ACL that is set during the downtime applies to what was stored.
+    # If an ACL is restricted while Zooscope is stopped, the stored events of that subtree must be withheld.
     serve.stop()
     members["pg1"].set_acls("/service", [make_digest_acl("owner", "secret", all=True)])
     serve.start()

@@ -93,7 +93,7 @@ def test_history_records_author_time_and_value(stack: Stack, ensemble: RunningEn
 
 @pytest.fixture(scope="module")
 def learner_stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
-    """A stack that follows the transaction stream. Several tests share it, and the last deletes its history."""
+    """A stack that follows the transaction stream. Several tests share it, and the last of them deletes its history."""
     stack = Stack(shared_ensemble.hosts)
     stack.environment |= {"ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history"), "ZOOSCOPE_LEARNER": "plain"}
     with stack:
@@ -157,14 +157,14 @@ def test_deleted_subtree_is_restored_with_data_and_acls(
         (deletion,) = read_history(user, "/", recursive="true", kind="deleted", q="orders/1")
         assert deletion["session"] == f"0x{client.client_id[0]:x}"
         request = {"path": "/app", "before": read_history(user, "/app")[-1]["id"]}
-        dry = api.wait_for_job(api.post("/api/jobs/restore", {**request, "dry_run": True}))
-        assert dry["report"]["counts"]["create"] == 3 and client.exists("/app") is None, dry
+        dry_run_job = api.wait_for_job(api.post("/api/jobs/restore", {**request, "dry_run": True}))
+        assert dry_run_job["report"]["counts"]["create"] == 3 and client.exists("/app") is None, dry_run_job
         job = api.wait_for_job(api.post("/api/jobs/restore", request))
         assert job["message"] == "Restored 3 of 3 znodes to /app.", job
         assert {path: (client.get(path)[0], client.get_acls(path)[0]) for path in PATHS} == before
 
 
-def test_recreating_a_path_does_not_expose_its_protected_predecessor(
+def test_recreating_a_path_does_not_expose_values_of_the_deleted_protected_znode(
     learner_stack: Stack, api: ApiClient, ensemble: RunningEnsemble
 ) -> None:
     """The znode was readable at first, then protected, and then deleted."""
@@ -220,7 +220,7 @@ def test_baseline_znodes_are_restored_with_acl_and_ttl(
         assert [client.get_acls(path)[0] for path in ("/app", "/app/orders")] == [CUSTOM_ACL, CUSTOM_ACL]
 
 
-def write(client: KazooClient, writes: list[tuple[int, int]], stop: threading.Event) -> None:
+def write_until_stopped(client: KazooClient, writes: list[tuple[int, int]], stop: threading.Event) -> None:
     """Write to five znodes in rotation, and record the zxid and version of each write."""
     number = 0
     while not stop.is_set():
@@ -242,7 +242,7 @@ def test_killing_the_bridge_under_load_leaves_a_gap_and_counts_every_write(
             client.create(f"/app/{number}", b"")
         writes: list[tuple[int, int]] = []
         stop = threading.Event()
-        writer = threading.Thread(target=write, args=(client, writes, stop))
+        writer = threading.Thread(target=write_until_stopped, args=(client, writes, stop))
         writer.start()
         for _ in range(2):
             time.sleep(2)  # Let the load run.
@@ -285,7 +285,7 @@ def make_stack(ensemble: RunningEnsemble, learner: str) -> Stack:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("learner", ["", "plain"])
+@pytest.mark.parametrize("learner", ["", "plain"], ids=["watches", "learner"])
 def test_every_version_of_a_large_znode_is_recorded_and_readable(tmp_path: Path, learner: str) -> None:
     # The servers need a large heap, because each keeps its last 500 transactions in memory.
     with (
@@ -306,7 +306,7 @@ def test_every_version_of_a_large_znode_is_recorded_and_readable(tmp_path: Path,
         client.create("/large")
         for version in range(1, 351):
             client.set("/large", random.Random(version).randbytes(900_000))
-            time.sleep(0.1)  # The write rate, not a wait for a result.
+            time.sleep(0.1)  # Limit the write rate.
         latest = "/api/history?path=/large&latest=true&limit=1000"
         wait_for("the last write is recorded", lambda: viewer.get(latest)[-1]["version"] == 350, 20)
         changes = read_history(viewer, "/large")[1:]
@@ -334,8 +334,10 @@ def wait_for_values(viewer: SignedInUser, path: str, count: int) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("learner", ["", "plain"])
-def test_files_older_than_the_history_can_be_reverted_and_restored(ensemble: RunningEnsemble, learner: str) -> None:
+@pytest.mark.parametrize("learner", ["", "plain"], ids=["watches", "learner"])
+def test_znodes_created_before_the_history_can_be_reverted_and_restored(
+    ensemble: RunningEnsemble, learner: str
+) -> None:
     sizes = (10, 300, 1_025, 42_000, 900_000)
     files = {f"/configs/file-{size}": random.Random(size).randbytes(size) for size in sizes}
     with ensemble.client() as client:
@@ -364,7 +366,7 @@ def test_files_older_than_the_history_can_be_reverted_and_restored(ensemble: Run
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("learner", ["", "plain"])
+@pytest.mark.parametrize("learner", ["", "plain"], ids=["watches", "learner"])
 def test_restart_records_only_the_values_that_changed(ensemble: RunningEnsemble, learner: str) -> None:
     with ensemble.client() as client:
         client.create("/configs/changed", b"a" * 42_000, makepath=True)

@@ -66,7 +66,10 @@ clear_for = 0
 async def test_charts_and_alerts_survive_a_restart(
     shared_ensemble: RunningEnsemble, start: Start, receiver: Receiver, tmp_path: Path
 ) -> None:
-    """One cluster stores charts. The other has no history, but its alert must fire once and resolve once."""
+    """The reachable cluster stores charts. The unreachable one has no history, but its alert state must persist.
+
+    Across the restart, that alert must fire exactly once and resolve exactly once.
+    """
     (port,) = free_ports(1)
     config = tmp_path / "zooscope.toml"
     config.write_text(CLUSTERS.format(hosts=shared_ensemble.hosts, port=port, url=receiver.url))
@@ -83,13 +86,13 @@ async def test_charts_and_alerts_survive_a_restart(
 
     restarted = start("--config", str(config))
     await asyncio.to_thread(restarted.wait_until_ready)
-    visitor = await asyncio.to_thread(Viewer, restarted)
-    snapshot = await visitor.wait_for_frame(
+    viewer = await asyncio.to_thread(Viewer, restarted)
+    snapshot = await viewer.wait_for_frame(
         "here", lambda frame: frame.get("data", {}).get("rows"), topic="charts?span=10m"
     )
     assert snapshot["data"]["persistent"] and "problem" not in snapshot["data"]
     assert {str(number) for number in before} <= snapshot["data"]["rows"].keys()
-    snapshot = await visitor.wait_for_frame("away", lambda frame: frame.get("data", {}).get("firing"), topic="alerts")
+    snapshot = await viewer.wait_for_frame("away", lambda frame: frame.get("data", {}).get("firing"), topic="alerts")
     (alert,) = snapshot["data"]["firing"].values()
     assert alert["since"] == receiver.find("gone", "firing")[0]["since"]
 

@@ -78,7 +78,8 @@ def test_usage_session_activity_and_diff_match_the_writes(
     if learner:
         assert subtrees["/beat"]["writers"][0]["session"] == session
 
-    # The total size must match that of a snapshot. A server that has lost its data gets one from the leader.
+    # The total size must match the size of a snapshot file. To obtain a current one, wipe a follower, which then
+    # receives a snapshot from the leader.
     server = next(server for server in ensemble.processes if server != ensemble.leader())
     ensemble.kill(server)
     (ensemble.home(server) / "data/version-2").rename(tmp_path / "old")
