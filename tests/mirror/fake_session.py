@@ -99,7 +99,7 @@ class FakeSession(Session):
         return WatchEvent(kind, path, 1_000.0)
 
     def toggle(self, path: str) -> None:
-        """Change a znode in the way that its state allows, and deliver the event.
+        """Make one valid change to a znode, and deliver the event.
 
         A missing znode is created, a znode with children is written to, and a leaf is deleted. Nothing happens if the
         parent is missing.

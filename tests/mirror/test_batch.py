@@ -43,7 +43,7 @@ def test_znode_above_target_size_is_read_alone() -> None:
     ]
 
 
-def test_unknown_znodes_use_assumed_size() -> None:
+def test_requests_assume_a_default_size_for_unknown_znodes() -> None:
     requests = collect_requests(Batch([], [f"/new/{n}" for n in range(1_000)], []), {})
     assert all(len(data) <= TARGET_REPLY_BYTES / ASSUMED_DATA_BYTES for data, _ in requests)
 

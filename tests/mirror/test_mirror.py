@@ -13,7 +13,12 @@ from hypothesis import strategies as st
 from tests.mirror.fake_session import FakeSession, wait_for_requests, wait_until
 from zkbridge.mirror.change_log import MAX_LOG_ENTRIES, ChangeLog
 from zkbridge.mirror.mirror import MAX_LIVE_LAG_MS, Mirror
-from zkbridge.mirror.reader import MAX_WINDOW, MIN_WINDOW, ROUND_TRIP_SECONDS_PER_REQUEST, window_size
+from zkbridge.mirror.reader import (
+    MAX_REQUESTS_IN_FLIGHT,
+    MIN_REQUESTS_IN_FLIGHT,
+    ROUND_TRIP_SECONDS_PER_REQUEST,
+    get_in_flight_limit,
+)
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
@@ -87,8 +92,8 @@ async def test_walk_does_not_undo_concurrent_deletion() -> None:
     assert log.last_id == 0
 
 
-async def test_read_ahead_of_stream_waits_for_stream() -> None:
-    """A server picks a reply's zxid before it reads the data, so a pause in between makes the data newer."""
+async def test_read_is_not_applied_until_stream_has_caught_up() -> None:
+    """The data in a reply can be newer than the reply's zxid, because the server picks the zxid first."""
     session = FakeSession()
     tree = Tree()
     log = ChangeLog()
@@ -250,14 +255,15 @@ async def test_large_backlog_triggers_new_walk() -> None:
     assert [(change.kind, change.path, change.inferred) for change in log.latest(1)] == [("created", "/old", False)]
 
 
-# A path toggles that znode. "late answer" builds a reply now, and delivers it at the next answer step.
+# The steps of a random scenario. A path changes that znode (see `FakeSession.toggle`). "answer" answers one request.
+# "late answer" builds the reply now, but delivers it only at the next answer step.
 STEPS = ("/a", "/a/b", "/a/b/c", "/a/d", "/e", "answer", "answer", "late answer", "self-check")
 
 
 @settings(max_examples=300, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(steps=st.lists(st.sampled_from(STEPS), max_size=60))
 def test_tree_converges_under_any_interleaving(monkeypatch: pytest.MonkeyPatch, steps: list[str]) -> None:
-    """The self-check must also not count a change whose event arrives late as a mismatch."""
+    """In addition, the self-check must not report a mismatch for a change whose event arrives late."""
     monkeypatch.setattr("zkbridge.mirror.mirror.MAX_LOG_ENTRIES", 2)  # A tiny backlog limit forces frequent walks.
     monkeypatch.setattr("zkbridge.mirror.mirror.MIN_BATCH_INTERVAL_SECONDS", 0)
 
@@ -307,16 +313,16 @@ async def test_lagging_tree_is_reported_as_catching_up() -> None:
     assert statuses[-1].state == "live" and "/a" in tree
 
 
-def test_window_grows_with_round_trip_time() -> None:
-    assert window_size(0.0) == MIN_WINDOW
-    assert window_size(0.001) == MIN_WINDOW
-    assert window_size(ROUND_TRIP_SECONDS_PER_REQUEST) == MIN_WINDOW + 1
-    assert window_size(5 * ROUND_TRIP_SECONDS_PER_REQUEST) == MIN_WINDOW + 5
-    assert window_size(1.0) == MAX_WINDOW
+def test_in_flight_limit_grows_with_round_trip_time() -> None:
+    assert get_in_flight_limit(0.0) == MIN_REQUESTS_IN_FLIGHT
+    assert get_in_flight_limit(0.001) == MIN_REQUESTS_IN_FLIGHT
+    assert get_in_flight_limit(ROUND_TRIP_SECONDS_PER_REQUEST) == MIN_REQUESTS_IN_FLIGHT + 1
+    assert get_in_flight_limit(5 * ROUND_TRIP_SECONDS_PER_REQUEST) == MIN_REQUESTS_IN_FLIGHT + 5
+    assert get_in_flight_limit(1.0) == MAX_REQUESTS_IN_FLIGHT
 
 
 @pytest.mark.parametrize("round_trip_seconds", [0.0, 0.1])
-async def test_requests_in_flight_are_limited_to_window(round_trip_seconds: float) -> None:
+async def test_requests_in_flight_do_not_exceed_limit(round_trip_seconds: float) -> None:
     session, tree, _, _ = create_mirror()
     session.round_trip_seconds = round_trip_seconds
     large = Znode(czxid=2, mzxid=2, data_length=900_000)
@@ -332,7 +338,7 @@ async def test_requests_in_flight_are_limited_to_window(round_trip_seconds: floa
         max_in_flight = max(max_in_flight, len(session.sent))
         request, callback = session.sent.pop(0)
         callback(session.build_reply(request), 0)
-    assert max_in_flight == window_size(round_trip_seconds)
+    assert max_in_flight == get_in_flight_limit(round_trip_seconds)
     assert [(tree.get(f"/{n:02}") or Znode()).mzxid for n in range(30)] == [3 + n for n in range(30)]
 
 
@@ -365,7 +371,7 @@ def summarize(log: ChangeLog) -> list[tuple[str, str, str, int, bool]]:
     ]
 
 
-async def test_change_read_before_its_event_after_gap_is_logged_once() -> None:
+async def test_change_after_gap_is_logged_once_if_read_before_its_event() -> None:
     session, tree, log, _ = create_mirror()
     for path in ("/a", "/b", "/z"):
         session.put(path, Znode(czxid=2, mzxid=2))
@@ -411,7 +417,7 @@ async def test_changes_during_gap_are_logged_before_later_events() -> None:
     assert observed == [("data", "/c", "0xa", 1, False), ("created", "/b", "0x9", 1, False)]
 
 
-async def test_older_state_is_not_published() -> None:
+async def test_tree_is_not_replaced_if_server_zxid_moved_backwards() -> None:
     session, tree, _, statuses = create_mirror()
     session.server_zxid = 9
     session.connect()
@@ -426,7 +432,7 @@ async def test_older_state_is_not_published() -> None:
     assert "accept the current state" in problem.hint
 
 
-async def test_older_state_is_published_after_accepting_data_loss() -> None:
+async def test_tree_is_replaced_with_older_state_after_data_loss_is_accepted() -> None:
     session = FakeSession()
     tree = Tree()
     log = ChangeLog()

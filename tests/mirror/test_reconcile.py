@@ -15,7 +15,7 @@ from zkbridge.model.znode import Znode, join, parent_of
 PATHS = ("/a", "/a/x", "/a/y", "/b", "/b/x")
 
 
-class Model:
+class FakeZooKeeper:
     """A minimal ZooKeeper that records its watch events and the true history."""
 
     def __init__(self) -> None:
@@ -24,7 +24,7 @@ class Model:
         self.history: list[tuple[str, str, int, int | None]] = []
         self.events: list[WatchEvent] = []
 
-    def act(self, kind: str, path: str) -> None:
+    def perform(self, kind: str, path: str) -> None:
         """Perform the operation as one transaction, if ZooKeeper would accept it."""
         exists = path in self.states
         parent = self.states.get(parent_of(path))
@@ -73,26 +73,26 @@ def test_log_matches_true_history(
     rounds: list[tuple[list[tuple[str, str]], list[tuple[str, str]]]],
 ) -> None:
     """The initial tree includes the operations in ``already_read``, although their events are still pending."""
-    model = Model()
+    model = FakeZooKeeper()
     tree = Tree()
     reconciler = Reconciler()
     for operation in unwatched:
-        model.act(*operation)
+        model.perform(*operation)
     model.history = []
     model.events = []
     for operation in already_read:
-        model.act(*operation)
+        model.perform(*operation)
     tree.apply(dict(model.states))
     reconciler.begin(tree, model.events)
     log: list[ChangeEntry] = []
     pending: list[WatchEvent] = []
     for before_send, before_reply in [*rounds, ([], [])]:
         for operation in before_send:
-            model.act(*operation)
+            model.perform(*operation)
         batch = pending + model.events
         model.events = []
         for operation in before_reply:
-            model.act(*operation)
+            model.perform(*operation)
         pending = model.events
         model.events = []
         reads = {path: model.states.get(path) for path in affected_paths(batch)}
@@ -127,12 +127,12 @@ def assert_log_matches(log: list[ChangeEntry], history: list[tuple[str, str, int
 
 
 def test_single_event_has_certain_zxid() -> None:
-    model = Model()
+    model = FakeZooKeeper()
     tree = Tree()
     reconciler = Reconciler()
     tree.apply(dict(model.states))
     for kind, path in (("created", "/a"), ("created", "/a/x"), ("data", "/a/x"), ("deleted", "/a/x")):
-        model.act(kind, path)
+        model.perform(kind, path)
         batch = model.events
         model.events = []
         differences = tree.apply({p: model.states.get(p) for p in affected_paths(batch)}, model.zxid)

@@ -33,7 +33,7 @@ def valid_write(states: States, path: str, data_length: int) -> Write | None:
 
 
 def build_history(operation_batches: Sequence[Sequence[tuple[str, int]]]) -> tuple[list[Transaction], list[States]]:
-    """Return one transaction per batch of operations, and the tree's initial state and its state after each."""
+    """Return one transaction per batch of operations, and the tree's states: initially, and after each transaction."""
     tree = Tree()
     tree.apply({"/": Znode()})
     transactions: list[Transaction] = []
@@ -58,7 +58,7 @@ def build_history(operation_batches: Sequence[Sequence[tuple[str, int]]]) -> tup
     st.lists(st.lists(st.tuples(st.sampled_from(PATHS), st.integers(0, 2)), max_size=3), min_size=1, max_size=12),
     st.data(),
 )
-def test_tree_read_after_stream_start_converges(
+def test_tree_converges_if_it_already_has_some_streamed_changes(
     operation_batches: list[list[tuple[str, int]]], data: st.DataObject
 ) -> None:
     transactions, states = build_history(operation_batches)
@@ -78,15 +78,28 @@ def test_transactions_produce_complete_stat() -> None:
     tree.apply({"/": Znode()})
     create = Write("created", "/c", 0, b"12345", acl=OPEN_ACL, znode_kind="container")
     update = apply(tree, Transaction(5, 50, 7, (create, Write("created", "/c/e", 0, None, znode_kind="ephemeral"))))
-    assert tree.get("/c") == Znode(5, 5, 5, 50, 50, 0, 1, 0, CONTAINER_OWNER, 5, 1, b"1234")
-    assert tree.get("/c/e") == Znode(5, 5, 5, 50, 50, owner=7, is_null=True)
+    assert tree.get("/c") == Znode(
+        czxid=5,
+        mzxid=5,
+        pzxid=5,
+        ctime=50,
+        mtime=50,
+        cversion=1,
+        owner=CONTAINER_OWNER,
+        data_length=5,
+        num_children=1,
+        data=b"1234",
+    )
+    assert tree.get("/c/e") == Znode(czxid=5, mzxid=5, pzxid=5, ctime=50, mtime=50, owner=7, is_null=True)
     assert tree.get("/") == Znode(pzxid=5, cversion=1, num_children=1)
     apply(
         tree,
         Transaction(6, 60, 7, (Write("deleted", "/c/e"),), closes_session=True),
         Transaction(7, 70, 8, (Write("data", "/c", 1),)),
     )
-    assert tree.get("/c") == Znode(5, 7, 6, 50, 70, 1, 2, 0, CONTAINER_OWNER, is_null=True)
+    assert tree.get("/c") == Znode(
+        czxid=5, mzxid=7, pzxid=6, ctime=50, mtime=70, version=1, cversion=2, owner=CONTAINER_OWNER, is_null=True
+    )
     assert [(entry.kind, entry.path, entry.zxid, entry.owner) for entry in update.entries] == [
         ("created", "/c", 5, 0),
         ("created", "/c/e", 5, 7),
@@ -106,7 +119,7 @@ def test_znode_stays_unreadable_until_server_confirms_access() -> None:
     assert (tree.get("/a") or Znode()).is_unreadable and update.paths_to_verify == ["/a"]
 
 
-def test_kinds_are_known_until_a_gap() -> None:
+def test_znode_kinds_are_known_only_up_to_a_stream_gap() -> None:
     buffer = TransactionBuffer()
 
     def create_container(zxid: int) -> Transaction:

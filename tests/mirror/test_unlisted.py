@@ -53,7 +53,7 @@ def test_only_requested_children_of_a_protected_znode_are_added(harness: Harness
         assert harness.read({"/app/known": Znode(3), "/app/other": Znode(4)}) == ["/app/known"]
 
 
-def test_transactions_below_a_protected_znode_are_only_counted(harness: Harness) -> None:
+def test_writes_under_a_protected_znode_update_only_its_child_count(harness: Harness) -> None:
     writes = [
         Write("created", "/vault", 0, is_data_unknown=True, acl=PRIVATE_ACL),
         Write("created", "/vault/a", 0, acl=OPEN_ACL),
@@ -63,7 +63,7 @@ def test_transactions_below_a_protected_znode_are_only_counted(harness: Harness)
     assert harness.commit(6, *(Write("deleted", path) for path in ("/vault/a/b", "/vault/a", "/vault"))) == ["/vault"]
 
 
-def test_restrictive_acl_is_marked_readable_after_a_successful_read(harness: Harness) -> None:
+def test_znode_with_restrictive_acl_is_marked_readable_after_a_successful_read(harness: Harness) -> None:
     harness.commit(5, Write("acl", "/app", 1, acl=PRIVATE_ACL))
     harness.read({"/app": Znode(1, aversion=1)})
     assert "/app/child" in harness.tree
@@ -73,4 +73,7 @@ def test_restrictive_acl_is_marked_readable_after_a_successful_read(harness: Har
 
 def test_events_with_an_unknown_ancestor_are_dropped(harness: Harness) -> None:
     entries = [ChangeEntry("created", path, 0) for path in ("/unseen/child/open", "/brief", "/brief/child")]
-    assert [entry.path for entry in harness.names.reportable(entries, [], EventQueue())] == ["/brief", "/brief/child"]
+    assert [entry.path for entry in harness.names.filter_entries(entries, [], EventQueue())] == [
+        "/brief",
+        "/brief/child",
+    ]

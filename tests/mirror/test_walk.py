@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from zkbridge.mirror.reader import MAX_WINDOW
+from zkbridge.mirror.reader import MAX_REQUESTS_IN_FLIGHT
 from zkbridge.mirror.tree import Tree
 from zkbridge.mirror.walk import MAX_PATH_CHARACTERS, MAX_PATHS_PER_REQUEST, TARGET_REPLY_BYTES, ReadPlan, Walk
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
@@ -39,7 +39,7 @@ def build_model(sizes: dict[str, int]) -> Model:
 
 
 def run_walk(walk: Walk, states: Model) -> list[int]:
-    """Answer every request with a full window in flight, and return the size of each reply that has znodes."""
+    """Run the walk with the maximum number of requests in flight. Return the size of each reply that has znodes."""
     reply_sizes = []
     children: dict[str, list[str]] = {}
     for path in states:
@@ -47,7 +47,7 @@ def run_walk(walk: Walk, states: Model) -> list[int]:
             children.setdefault(parent_of(path), []).append(name_of(path))
     in_flight = deque[ReadPlan]()
     while True:
-        while len(in_flight) < MAX_WINDOW and (plan := walk.plan()) is not None:
+        while len(in_flight) < MAX_REQUESTS_IN_FLIGHT and (plan := walk.plan()) is not None:
             in_flight.append(plan)
         if not in_flight:
             break
@@ -76,9 +76,9 @@ def test_every_znode_is_read_once(sizes: dict[str, int]) -> None:
 
 
 LARGE_ZNODE_TREES = {
-    "2,000 of 100 KB": {f"/heavy/{n:04}": 100_000 for n in range(2_000)},
-    "50 of 1 MB": {f"/heavy/{n:04}": 1_000_000 for n in range(50)},
-    "one of 1 MB in each of 300": {f"/d{n:03}/blob": 1_000_000 for n in range(300)},
+    "2,000 znodes of 100 KB": {f"/heavy/{n:04}": 100_000 for n in range(2_000)},
+    "50 znodes of 1 MB": {f"/heavy/{n:04}": 1_000_000 for n in range(50)},
+    "300 directories with one 1 MB znode each": {f"/d{n:03}/blob": 1_000_000 for n in range(300)},
 }
 
 
@@ -104,7 +104,7 @@ def test_scattered_large_znodes_cause_few_large_replies(directories: int, seed: 
     assert reply_sizes[len(reply_sizes) * 9 // 10] <= 4 * TARGET_REPLY_BYTES
 
 
-def test_small_first_znodes_do_not_cause_unbounded_reply() -> None:
+def test_reply_size_is_bounded_if_small_znodes_precede_large_ones() -> None:
     states = build_model({f"/d/{n:05}": 10 if n < 20 else 1_000_000 for n in range(400)})
     assert max(run_walk(Walk(), states)) <= 20 * 8 * TARGET_REPLY_BYTES
 

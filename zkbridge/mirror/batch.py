@@ -15,9 +15,10 @@ from zkbridge.model.observations import WatchEvent
 from zkbridge.model.znode import STAT, PackedZnode, Znode, parent_of, unpack
 from zkbridge.zookeeper.errors import NO_AUTH
 
-ASSUMED_DATA_BYTES = 10_000  # For a znode that is not in the tree yet.
+# The assumed data size of a znode that is not in the tree yet.
+ASSUMED_DATA_BYTES = 10_000
 
-# Limits the complete values that a batch retains for the history, which fetches the others again.
+# How many bytes of untruncated values a batch keeps for the history. The history fetches the remaining values again.
 MAX_COMPLETE_BYTES = 32_000_000
 
 
@@ -32,8 +33,10 @@ class Batch:
         callbacks: Called once the results have been applied to the tree.
 
     Attributes:
-        states: The znodes that were read, or None for those that do not exist.
-        complete: The complete form of the znodes whose data is truncated in ``states``.
+        states: Maps each path that was read to its znode, or to None if it does not exist.
+        complete: The untruncated version of each znode whose data is truncated in ``states``.
+        unreadable: The paths that Zooscope is not allowed to read.
+        names: Maps each listed path to the names of its children.
     """
 
     def __init__(
@@ -63,7 +66,7 @@ class Batch:
     ) -> tuple[list[str], list[str]] | None:
         """Return the paths to read and the paths to list in the next request, or None if all have been requested.
 
-        ``get`` looks up a znode in the tree, to keep the reply near `TARGET_REPLY_BYTES`.
+        ``get`` looks up a znode in the tree. Its last known size is used to keep the reply near `TARGET_REPLY_BYTES`.
         """
         data: list[str] = []
         children: list[str] = []
@@ -115,7 +118,7 @@ class Batch:
         return list(denied)
 
     def truncate(self, paths: Sequence[str], preview_bytes: int) -> None:
-        """Truncate the data that was read for ``paths`` to the preview size, and retain the complete form."""
+        """Truncate the data of ``paths`` to the preview size, and keep the untruncated znodes in ``complete``."""
         for path in paths:
             packed = self.states.get(path)
             if packed is None or len(packed) <= preview_bytes + STAT.size:

@@ -21,7 +21,7 @@ ChangeKind = Literal["created", "data", "deleted", "children", "acl", "gap"]
 
 MAX_LOG_ENTRIES = 5_000
 MAX_TRACKED_PATHS = 50_000
-# A znode's last change remains 'created' if a child is created or deleted within this time.
+# If a child is created or deleted this soon after its parent was created, the parent still counts as just created.
 CREATION_GRACE_MS = 1_000
 
 
@@ -43,9 +43,9 @@ class ChangeEntry(msgspec.Struct):
 
 
 class ChangeLog:
-    """Keep the latest changes, and the time and kind of the last change of recently changed paths.
+    """Keep the latest changes. For each recently changed path, also keep the time and kind of its last change.
 
-    ``last_id`` and ``writes`` continue the counters of an earlier log.
+    ``last_id`` and ``writes`` are the initial values of the counters, for a log that continues an earlier one.
     """
 
     def __init__(
@@ -107,7 +107,7 @@ class ChangeLog:
         return list(islice(matching, limit))[::-1]
 
     def retain(self, is_visible: Callable[[str], bool]) -> None:
-        """Drop the entries of paths that may no longer be shown."""
+        """Keep only the entries whose paths are still visible."""
         self._entries = deque((change for change in self._entries if is_visible(change.path)), self._entries.maxlen)
 
     def get_last_change(self, path: str) -> tuple[Ms, str] | None:

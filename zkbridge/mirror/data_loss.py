@@ -10,7 +10,7 @@ from zkbridge.model.znode import Znode, parent_of
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.status import ACCEPT_HINT
 
-# Each server writes this subtree on its own, outside of transactions.
+# This subtree is ignored, because each server writes it independently, outside of transactions.
 SYSTEM_PATH = "/zookeeper"
 
 DATA_LOSS_HINT = (
@@ -28,15 +28,15 @@ def detect_data_loss(differences: Sequence[Difference], get: Callable[[str], Zno
     Args:
         get: Looks up a znode in the new tree.
     """
-    lost = [
+    lost_changes = [
         difference for difference in differences if not _is_system_path(difference.path) and _is_lost(difference, get)
     ]
-    if not lost:
+    if not lost_changes:
         return None
-    first = min(lost, key=lambda difference: (difference.path.count("/"), difference.path))
+    first = min(lost_changes, key=lambda difference: (difference.path.count("/"), difference.path))
     old, new = first.old, first.new
     assert old is not None
-    others = f" ({len(lost) - 1:,} more affected)" if len(lost) > 1 else ""
+    others = f" ({len(lost_changes) - 1:,} more affected)" if len(lost_changes) > 1 else ""
     old_state = f"written at zxid {format_hex(old.mzxid)}"
     if new is None:
         new_state = "missing, with no evidence of a deletion"
@@ -54,6 +54,7 @@ def _is_system_path(path: str) -> bool:
 
 
 def _is_lost(difference: Difference, get: Callable[[str], Znode | None]) -> bool:
+    """Return whether no client operation could have caused the difference."""
     old, new = difference.old, difference.new
     if old is None:
         return False

@@ -10,10 +10,10 @@ After that, each event causes a reread of the affected znodes. The first read is
 are batched, with at most one batch per `MIN_BATCH_INTERVAL_SECONDS`. If the backlog is so long that a walk is faster,
 the mirror starts a new walk.
 
-**Stream mode.** The leader sends every transaction, so nothing is reread, and a reconnect needs no walk. The stream can
-continue exactly where the watches stop, because a server applies no transaction while it answers a read: all events
-before a reply belong to transactions up to its zxid, and all events after it belong to later ones. The way back to
-watch mode is always a walk.
+**Stream mode.** The leader sends every transaction, so nothing is reread, and a reconnect needs no walk. The mirror can
+switch to the stream without missing or repeating a change, because a read reply divides the watch events exactly: those
+before the reply belong to transactions up to its zxid, and those after it belong to later ones. Switching back to watch
+mode always requires a walk.
 """
 
 from __future__ import annotations
@@ -62,12 +62,12 @@ MIN_BATCH_INTERVAL_SECONDS = 0.02
 # A walk reads about this many znodes in the time it takes to handle one event.
 WALK_ZNODES_PER_EVENT = 8
 
-# If the tree lags further behind the server, the status is "catching-up" rather than "live".
+# If the tree lags behind the server by more than this, the status is "catching-up" rather than "live".
 MAX_LIVE_LAG_MS: Ms = 500.0
 
 PROGRESS_INTERVAL_MS: Ms = 100.0
 
-# A recheck of many paths is split, so that events are handled in between.
+# A recheck reads at most this many paths at a time, so that watch events can be handled in between.
 RECHECK_CHUNK_SIZE = 1_000
 
 # Limits concurrent reads of complete values, so that watch events do not queue behind many large replies.
@@ -136,13 +136,15 @@ class Mirror:
         self._data_loss: Problem | None = None
         self._is_data_loss_accepted = False  # If true, the next walk may publish an older tree.
 
-        # The reads in progress. A walk runs a batch for its dirty paths.
+        # The reads in progress. Both are set while a walk rereads its dirty paths, which it does with a batch.
         self._walk: Walk | None = None
         self._batch: Batch | None = None
         # The number of events that arrived during the walk's latest pass over dirty paths.
         self._backlog_after_last_pass = 0
         self._is_self_check_due = False
-        self._complete_values: Mapping[str, PackedZnode] = {}  # Set only during on_changes; see get_complete.
+        # The untruncated znodes of the latest batch. They are available only while `on_changes` runs; see
+        # `get_complete`.
+        self._complete_values: Mapping[str, PackedZnode] = {}
         session.listener = self
 
     @property
@@ -197,12 +199,16 @@ class Mirror:
         return await self._reader.read(path)
 
     def get_complete(self, path: str) -> Znode | None:
-        """Return a znode from the tree. During ``on_changes``, it has its complete value if that was just read."""
+        """Return a znode, with its complete value if that is available.
+
+        The complete value is available during ``on_changes`` for the znodes that were just read. At other times, the
+        result is the znode from the tree, whose value may be truncated.
+        """
         packed = self._complete_values.get(path)
         return self._tree.get(path) if packed is None else unpack(packed)
 
     async def fetch_complete(self, paths: Sequence[str]) -> dict[str, Znode | None]:
-        """Read znodes with their complete values, after a sync. Raises like `Session.request`."""
+        """Sync with the leader, then read znodes with their complete values. Errors are those of `Session.request`."""
         await self.catch_up()
         znodes: dict[str, Znode | None] = {}
         for start in range(0, len(paths), MAX_CONCURRENT_FETCHES):
@@ -214,7 +220,7 @@ class Mirror:
     async def catch_up(self, *paths: str) -> None:
         """Wait until the tree has every write that was acknowledged to any client before this call.
 
-        ``paths`` are also checked for changes that trigger no event (see `check_requested`). Raises like
+        ``paths`` are also checked for changes that trigger no event (see `check_requested`). Errors are those of
         `Session.request`.
         """
         # Before a server answers a sync, it sends the events for all transactions that it has applied.
@@ -231,15 +237,17 @@ class Mirror:
         await applied.wait()
 
     async def check_requested(self, paths: Collection[str]) -> bool:
-        """Reread znodes that a user requested by path, like `recheck`, even if their parent cannot be listed."""
+        """Recheck znodes that a user requested by path, and add them to the tree even if their parent is unreadable."""
         with self._unlisted.requesting(paths):
             return await self.recheck(paths)
 
     async def recheck(self, paths: Collection[str]) -> bool:
-        """Reread znodes and their ancestors, because no event reports a changed ACL. Also reread changed child lists.
+        """Reread znodes, their ancestors and any changed child lists, to find changes that trigger no event.
+
+        ACL changes are the main example.
 
         Returns:
-            False if the mirror was not live throughout.
+            Whether the mirror stayed live during the whole check.
         """
         epoch = self._session.epoch
         remaining = iter(paths)
@@ -358,9 +366,11 @@ class Mirror:
             self._go_live_without_walk()
 
     def _try_switch_to_stream(self) -> None:
-        """Switch to the stream if it is caught up. Call this only if nothing has arrived since the last reply.
+        """Switch to the stream if it has caught up.
 
-        The events up to that reply's zxid are still handled in watch mode, so the switch may need several calls.
+        Call this only if no event has arrived since the last reply.
+
+        The events up to that reply's zxid must still be handled in watch mode, so the switch may take several calls.
         """
         self._watches.pause()
         if not self._stream.can_continue_from(self._watches.pause_zxid):
@@ -369,7 +379,7 @@ class Mirror:
             self._switch_to_stream(self._watches.pause_zxid)
 
     def _switch_to_stream(self, zxid: int) -> None:
-        """Continue with the transactions after ``zxid``, up to which the watches have brought the tree."""
+        """Make the stream the active source. The tree must already have every change up to ``zxid``."""
         stream = self._stream
         self._source = stream
         stream.buffer.discard_through(zxid)
@@ -386,7 +396,7 @@ class Mirror:
         """Mark a new connection as live, now that the stream has caught up with its server."""
         self._state = TreeState.LIVE
         self._tree.epoch = self._session.epoch
-        self._update_chroot_problem(always=True)
+        self._update_chroot_problem(clear_others=True)
         self._report_status()
         self._start_self_check()
 
@@ -413,7 +423,10 @@ class Mirror:
 
     @property
     def _must_wait_for_read(self) -> bool:
-        """Whether queued changes must wait. Transactions never do, because a batch may be waiting for them."""
+        """Whether queued changes must wait for the current read to finish.
+
+        Only watch events wait. Transactions never do, because the read may itself be waiting for them.
+        """
         return self._source is self._watches and self._is_reading
 
     def _flush(self) -> None:
@@ -466,7 +479,7 @@ class Mirror:
     # Walks
 
     def _start_walk(self) -> None:
-        """Reread the whole tree. Without a connection, `on_connected` does it later."""
+        """Start rereading the whole tree. If there is no connection, do nothing: `on_connected` will start the walk."""
         if self._session.connected:
             self._prepare_walk()
             self._report_status()
@@ -505,7 +518,11 @@ class Mirror:
         self._continue_walk(partial(self._finish_walk, walk))
 
     def _finish_walk(self, walk: Walk) -> None:
-        """Publish the new tree, or make another pass if the backlog is still long but has at least halved."""
+        """Publish the new tree, unless more work is needed first.
+
+        If many events have arrived in the meantime, the dirty paths are reread in another pass, as long as each pass at
+        least halves the backlog. If the server is behind the old tree, the connection is dropped.
+        """
         session = self._session
         previous_backlog = self._backlog_after_last_pass
         self._backlog_after_last_pass = self._watches.queue_length
@@ -528,7 +545,8 @@ class Mirror:
         zxid = max(0 if self._is_data_loss_accepted else tree.zxid, self._watches.reflected_zxid)
         if self._state is TreeState.EMPTY:
             tree.adopt(fresh_tree, self._session.epoch, zxid)
-            self._unlisted.prune(tree.unreadable)  # Events during the walk may have named their children.
+            # Events during the walk may have added children of unreadable znodes, which must not be shown.
+            self._unlisted.prune(tree.unreadable)
             self._reconciler.begin(tree, self._watches.concurrent_events.events)
             entries = []
         else:
@@ -539,7 +557,7 @@ class Mirror:
         self._watches.gap_since = None
         self.self_check.restart()
         self._update_min_zxid()
-        self._update_chroot_problem(always=True)
+        self._update_chroot_problem(clear_others=True)
         self._report_changes(self._append_to_log(entries))
         self._start_self_check()
         self._schedule_flush()
@@ -571,7 +589,7 @@ class Mirror:
     # Batches
 
     def _start_self_check(self) -> None:
-        """Start a due or requested self-check batch. If another batch is running, this is called again after it."""
+        """Start a self-check batch if one is due or requested. If a read is running, the batch starts after it."""
         if not self.is_live or self._is_reading:
             return
         self._source.before_read()
@@ -623,10 +641,10 @@ class Mirror:
         self._update_min_zxid()
         self._update_chroot_problem()
         entries = self._reconciler.build_entries(batch.events, concurrent, differences, tree, zxid, now)
-        entries = self._unlisted.reportable(entries, differences, concurrent)
-        # A znode whose ACL does not name Zooscope counts as unreadable until a read succeeds. A read can succeed
-        # because of skipACL, an ip entry or superuser access. The ACL has not changed in that case, so observers are
-        # notified to refresh the znode, but nothing is logged.
+        entries = self._unlisted.filter_entries(entries, differences, concurrent)
+        # A znode whose ACL does not name Zooscope counts as unreadable until a read succeeds, which can happen because
+        # of skipACL, an ip entry or superuser access. Its ACL has not changed in that case, so nothing is logged.
+        # Observers are still notified, so that they refresh the znode.
         readable = {difference.path for difference in differences if _is_readable_with_same_acl(difference)}
         changes = self._append_to_log([entry for entry in entries if entry.kind != "acl" or entry.path not in readable])
         changes += [Change(self._log.last_id, now, "acl", path, format_hex(zxid), inferred=True) for path in readable]
@@ -684,12 +702,15 @@ class Mirror:
         if self._tree.zxid & 0xFFFFFFFF:
             self._session.min_zxid = self._tree.zxid
 
-    def _update_chroot_problem(self, *, always: bool = False) -> None:
-        """Report a missing chroot, or clear that problem. With ``always``, clear any problem except a data loss."""
+    def _update_chroot_problem(self, *, clear_others: bool = False) -> None:
+        """Report a problem if the chroot is missing, and clear that problem once the chroot exists.
+
+        With ``clear_others``, other session problems are cleared too. A data loss is never cleared.
+        """
         problem = self._session.problem
         chroot = self._session.hosts.chroot
         if "/" in self._tree:
-            if always or (problem is not None and problem.code == "no-chroot"):
+            if clear_others or (problem is not None and problem.code == "no-chroot"):
                 self._session.set_problem(self._data_loss)
         elif chroot:
             text = f"The chroot {chroot} does not exist."

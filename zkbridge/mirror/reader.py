@@ -19,17 +19,20 @@ from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE
 from zkbridge.zookeeper.requests import ExistsRequest, GetDataRequest, MultiRead
 from zkbridge.zookeeper.session import Session, ZooKeeperError
 
-MIN_WINDOW = 2
-MAX_WINDOW = 8
+MIN_REQUESTS_IN_FLIGHT = 2
+MAX_REQUESTS_IN_FLIGHT = 8
+# Each multiple of this in the round-trip time allows one more request in flight.
 ROUND_TRIP_SECONDS_PER_REQUEST = 0.004
 
 
-def window_size(round_trip_seconds: float) -> int:
+def get_in_flight_limit(round_trip_seconds: float) -> int:
     """Return how many requests to keep in flight.
 
-    Other clients' requests queue behind them, so the window is only as large as needed to keep the server busy.
+    The limit is just high enough to keep the server busy, because other clients' requests queue behind the mirror's.
     """
-    return min(MAX_WINDOW, MIN_WINDOW + int(round_trip_seconds / ROUND_TRIP_SECONDS_PER_REQUEST))
+    return min(
+        MAX_REQUESTS_IN_FLIGHT, MIN_REQUESTS_IN_FLIGHT + int(round_trip_seconds / ROUND_TRIP_SECONDS_PER_REQUEST)
+    )
 
 
 class PipelinedReader:
@@ -86,14 +89,14 @@ class PipelinedReader:
             return unpack(self._last_known_stat(path), is_unreadable=True), b""
 
     def _last_known_stat(self, path: str) -> PackedZnode:
-        """Return the last known Stat of an unreadable znode. Since 3.8.4, servers reveal only that it exists."""
+        """Return the last known Stat of an unreadable znode. Since 3.8.4, servers no longer return its current Stat."""
         return pack(msgspec.structs.replace(self._get(path) or Znode(), data=b"", is_null=False))
 
     def run_walk(self, walk: Walk, on_progress: Callable[[], None], on_done: Callable[[], None]) -> None:
         """Send the walk's remaining requests. ``on_done`` may be called before this returns."""
         self._current = walk
         while (
-            self._in_flight < window_size(self._session.round_trip_seconds)
+            self._in_flight < get_in_flight_limit(self._session.round_trip_seconds)
             and (plan := walk.plan(self._chroot_length)) is not None
         ):
             self._in_flight += 1
@@ -127,7 +130,7 @@ class PipelinedReader:
         """Send the batch's remaining requests. ``on_done`` may be called before this returns."""
         self._current = batch
         while (
-            batch.pending_replies < window_size(self._session.round_trip_seconds)
+            batch.pending_replies < get_in_flight_limit(self._session.round_trip_seconds)
             and (request := batch.next_request(self._get, self._chroot_length)) is not None
         ):
             self._send_batch_request(batch, *request, partial(self.run_batch, batch, on_done))

@@ -1,12 +1,12 @@
 """Build change log entries from watch events and from the znodes that were read after them.
 
-Events are complete and ordered, but say only that something happened. A later read shows the resulting state, but not
-the states in between. So each event gets an entry, whose zxid, version and owner come from the read if it is certain to
-reflect that event.
+Watch events are complete and ordered, but say only that something happened. A later read shows the resulting state, but
+not the states in between. Each event therefore gets an entry. The entry takes its zxid, version and owner from the read
+only if the read is certain to reflect that event.
 
-Before 3.9, ZooKeeper sends no zxid with an event. The zxid is then the znode's czxid for a create, its mzxid for a
-write, and its parent's pzxid for a delete. If a later change has overwritten that field, the entry is marked as
-uncertain and gets the highest possible zxid, which is that of the next entry whose zxid is known.
+Before 3.9, ZooKeeper sends no zxid with an event. The zxid is then taken from a Stat: the znode's czxid for a create,
+its mzxid for a write, and its parent's pzxid for a delete. If a later change has overwritten that field, the entry is
+marked as uncertain and gets an upper bound instead: the zxid of the next entry whose zxid is known.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ def _decrement(counts: Counter[str], path: str) -> None:
 
 
 class _LoggedState(NamedTuple):
-    """The state of a znode according to the log. It is not exact if a gap may have hidden writes."""
+    """The state of a znode after its last log entry. ``is_exact`` is False if writes may have been lost in a gap."""
 
     znode: Znode | None
     is_exact: bool
@@ -82,7 +82,8 @@ class _LoggedState(NamedTuple):
 class Reconciler:
     """Turn watch events into log entries.
 
-    A read can put the tree ahead of the log. For such znodes, the reconciler remembers the last logged state.
+    A read can return changes whose events have not been handled yet, which puts the tree ahead of the log. For each
+    such znode, the reconciler remembers its state after its last log entry.
     """
 
     def __init__(self, hidden_parents: Container[str] = ()) -> None:
@@ -98,7 +99,7 @@ class Reconciler:
         zxid: int,
         now: Ms,
     ) -> list[ChangeEntry]:
-        """Return the entries for ``events``, whose paths and parents must have been read.
+        """Return the log entries for ``events``. Their znodes and the parents must already have been reread.
 
         Args:
             pending: The events that arrived before the last read, but are not in ``events``.
@@ -135,7 +136,7 @@ class Reconciler:
         return result
 
     def resume(self, differences: Sequence[Difference], pending: Iterable[WatchEvent]) -> list[Difference]:
-        """Return the ``differences`` after a gap that must be logged now.
+        """Resume after a gap, and return those of the ``differences`` that must be logged now.
 
         A difference that one of the ``pending`` events may have caused is omitted, and is logged with that event
         instead.
@@ -239,7 +240,7 @@ def _write_entry(
     """Return the entry for ``write_count`` consecutive writes, and the resulting state.
 
     Args:
-        is_exact: If false, ``state`` may already include some of the writes, or lack writes that a gap hid.
+        is_exact: If false, ``state`` may already include some of the writes, or lack writes from a gap.
         final: The znode that was read, if it reflects exactly the last of these writes.
     """
     entry = ChangeEntry("data", event.path, event.at, event.zxid, is_zxid_certain=event.zxid != 0, writes=write_count)
@@ -277,7 +278,14 @@ def _create_entry(event: WatchEvent, final: Znode | None) -> tuple[ChangeEntry, 
 def _delete_entry(
     event: WatchEvent, state: Znode | None, parent: Znode | None, final: Znode | None, has_later_events: bool
 ) -> ChangeEntry:
-    """Return the entry for a delete. ``parent`` is the parent that was read, if this delete set its pzxid."""
+    """Return the entry for a delete.
+
+    Args:
+        state: The znode before the delete, if known.
+        parent: The parent as it was read, or None unless this delete is what set its pzxid.
+        final: The znode that was read at the same path afterward, if it has been recreated.
+        has_later_events: Whether more events for this path follow.
+    """
     entry = ChangeEntry("deleted", event.path, event.at, event.zxid, is_zxid_certain=event.zxid != 0)
     is_later_incarnation = has_later_events and state is not None and final is not None and state.czxid == final.czxid
     if state is not None and not is_later_incarnation:
@@ -292,7 +300,7 @@ def _delete_entry(
 def infer_gap_entries(gap: ChangeEntry, differences: Sequence[Difference]) -> list[ChangeEntry]:
     """Return ``gap``, followed by entries for the differences in zxid order.
 
-    ``gap.until_zxid`` is raised if a difference is newer.
+    If a difference has a higher zxid than ``gap.until_zxid``, the gap is extended to include it.
     """
     result: list[ChangeEntry] = []
     changed_parents = {
@@ -363,7 +371,7 @@ def _entry_for_difference(difference: Difference, now: Ms, *, include_children: 
 
 
 def _fill_unknown_zxids(entries: Sequence[ChangeEntry], zxid: int) -> None:
-    """Give each entry without a zxid the highest one that is possible."""
+    """Give each entry without a zxid an upper bound: the next known zxid, or ``zxid`` if none follows."""
     highest = zxid
     for entry in reversed(entries):
         if entry.is_zxid_certain and entry.zxid:

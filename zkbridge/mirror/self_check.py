@@ -29,7 +29,7 @@ class SelfCheck:
 
     Attributes:
         checked: The number of znodes compared.
-        mismatches: How many of them were wrong in the tree. The cause is either a bug, or a znode that became
+        mismatches: How many of them were out of date. The cause is either a bug, or a znode that became
             unreadable and was then deleted.
     """
 
@@ -45,7 +45,10 @@ class SelfCheck:
         self._callbacks: list[Callable[[], None]] = []
 
     def request(self, paths: Iterable[str], callback: Callable[[], None]) -> None:
-        """Include ``paths`` and the previous batch's follow-ups in the next batch, then call ``callback``."""
+        """Add ``paths`` to the next batch, and call ``callback`` when that batch has been applied.
+
+        The batch also includes the suspect parents and the new children that earlier batches have found.
+        """
         self._requested.update(dict.fromkeys(paths))
         self._callbacks.append(callback)
 
@@ -75,7 +78,8 @@ class SelfCheck:
                 paths_to_list.append(path)
             else:
                 paths.append(path)
-        # The ACL of any ancestor can conceal a name, and an ancestor may be missing from the tree for that reason.
+        # Also read all ancestors, because the ACL of any of them can conceal a name. This includes the ancestors that
+        # are missing from the tree, which may be unreadable.
         paths += sorted(with_ancestors(self._requested) - self._requested.keys())
         if is_due:
             step = list(islice(self._scan, ZNODES_PER_STEP))
@@ -88,7 +92,10 @@ class SelfCheck:
         return batch
 
     def _is_listing_cheaper(self, path: str) -> bool:
-        """Return whether listing the children transfers less than reading the data. Both test the same permission."""
+        """Return whether listing the children transfers fewer bytes than reading the data.
+
+        Either request tests read access, because both require the same permission.
+        """
         znode = self._tree.get(path)
         return znode is not None and ASSUMED_NAME_BYTES * znode.num_children < znode.data_length
 
@@ -99,7 +106,9 @@ class SelfCheck:
         return new_children
 
     def find_missing_children(self, batch: Batch, pending: Container[str]) -> dict[str, None]:
-        """Return the children that are in the tree but not in the batch's listings, and note the new ones.
+        """Return the children that are in the tree but not in the batch's listings.
+
+        Children that are listed but not in the tree are saved for `take_new_children`.
 
         Paths in ``pending`` are skipped because they will be reread anyway.
         """
@@ -120,8 +129,8 @@ class SelfCheck:
     ) -> None:
         """Schedule a listing of each znode whose children in the tree may be wrong.
 
-        That is the case if its Stat has a different child count, or if ``unreported`` has a change to its children that
-        triggered no event.
+        The children may be wrong if the znode's Stat has a different child count than the tree. They may also be wrong
+        if its pzxid changed in ``unreported``, which holds the differences that triggered no event.
         """
         changed_parents = {
             difference.path

@@ -12,9 +12,9 @@ from zkbridge.protocol.base import Ms
 class ChangeSource(Protocol):
     """Queue the changes that the tree lacks, and order them relative to the mirror's reads.
 
-    `zkbridge.mirror.watch_source.WatchSource` and `zkbridge.mirror.stream_source.StreamSource` implement it. Exactly
-    one is active at a time. The mirror reads znodes with either, at least for the self-check, and a read must neither
-    undo a newer change nor log a change twice.
+    `zkbridge.mirror.watch_source.WatchSource` and `zkbridge.mirror.stream_source.StreamSource` implement this
+    interface, and exactly one of them is active at a time. The mirror reads znodes in both modes, at least for the
+    self-check. The source ensures that such a read neither undoes a newer change nor logs a change twice.
     """
 
     @property
@@ -41,7 +41,7 @@ class ChangeSource(Protocol):
         """The zxid that the tree is certain to have reached once the results of the current read are applied."""
 
     def before_read(self) -> None:
-        """Prepare for a read of the self-check."""
+        """Prepare for a read that the self-check is about to send."""
 
     def after_read(self, apply_results: Callable[[], None]) -> None:
-        """Call ``apply_results`` as soon as the read that has just completed is not ahead of this source."""
+        """Call ``apply_results`` once this source has received every change that the completed read reflects."""

@@ -1,7 +1,8 @@
 """The transaction stream as a source of changes.
 
-A transaction has the new state of its znodes, so nothing is reread (see `zkbridge.mirror.transactions`). The stream
-and the replies to the mirror's reads arrive on different connections, so either can be ahead. Zxids order them.
+A transaction contains the new state of its znodes, so nothing is reread (see `zkbridge.mirror.transactions`). The
+stream and the replies to the mirror's reads arrive on different connections, so either can be ahead of the other. They
+are put in order by comparing zxids.
 """
 
 from __future__ import annotations
@@ -26,8 +27,8 @@ STREAM_GRACE_SECONDS = 1.0
 
 
 class StreamLag(Enum):
-    NONE = auto()  # At the last check, the stream had reached the server's zxid from the check before.
-    TOLERABLE = auto()
+    NONE = auto()  # The stream has reached the zxid that the server had at the previous check.
+    TOLERABLE = auto()  # The stream is unavailable or behind, but still within the grace period.
     EXCESSIVE = auto()  # The stream has been unavailable or behind for longer than the grace period.
 
 
@@ -84,8 +85,8 @@ class StreamSource:
             events.pop()
 
     def after_read(self, apply_results: Callable[[], None]) -> None:
-        # The server picks a reply's zxid before it reads the data, so only the zxid of the next reply is certain to
-        # cover the results.
+        # The results can be newer than their reply's zxid, because the server picks that zxid before it reads the data.
+        # Send another request, and wait until the stream has reached the zxid of its reply.
         request = ExistsRequest(self._session.hosts.to_absolute("/"))
         self._session.send(request, lambda stat, error: self.call_when_applied(apply_results))
 
@@ -154,7 +155,7 @@ class StreamSource:
         return [path[len(chroot) :] or "/" for path in self.buffer.container_and_ttl_owners]
 
     def with_true_kind(self, path: Path, znode: Znode) -> Znode:
-        """Return a znode that was read, with the kind that the stream has reported for it."""
+        """Return the znode with the kind that the stream has reported for it, if it is a container or TTL znode."""
         return self.buffer.with_true_kind(self._session.hosts.to_absolute(path), znode)
 
     def with_true_kinds(self, states: Mapping[Path, Znode | None]) -> Mapping[Path, Znode | None]:

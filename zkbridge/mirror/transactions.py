@@ -31,11 +31,12 @@ MAX_BUFFERED_BYTES = 64_000_000
 class TransactionBuffer:
     """The transactions that the tree does not have yet.
 
-    The tree can switch to the stream from any state between ``after_zxid`` and ``complete_zxid``.
+    The buffer holds every transaction after ``after_zxid``, up to and including ``complete_zxid``. The mirror can
+    switch to the stream if its tree is anywhere in that range.
 
     Attributes:
-        container_and_ttl_owners: Maps the absolute path of each container and TTL znode to a zxid at which it existed,
-            and to its ephemeralOwner. Clients cannot distinguish these kinds from persistent znodes.
+        container_and_ttl_owners: Maps the absolute path of each container and TTL znode to a pair: a zxid at which it
+            existed, and its ephemeralOwner. This is needed because reads report such znodes as persistent.
         kinds_known_zxid: ``container_and_ttl_owners`` is complete for the znodes created up to this zxid.
     """
 
@@ -120,7 +121,8 @@ class TreeUpdate:
         may_read: Returns whether an ACL is certain to let Zooscope read.
 
     Attributes:
-        states: The argument for `zkbridge.mirror.tree.Tree.apply`.
+        states: Maps each changed path to its new znode, or to None if it was deleted.
+        entries: The entries for the change log.
         events: The equivalent watch events, plus events for ACL changes.
         paths_to_verify: Znodes to read, because only the server can decide whether Zooscope has read access.
         acl_writes: The last write of each znode whose new ACL may deny Zooscope read access.
@@ -181,7 +183,8 @@ class TreeUpdate:
     def _skip_unlisted(self, path: Path, write: Write, zxid: int, changed_parents: set[Path]) -> bool:
         """Return whether to skip a write because its znode is under an unreadable ancestor.
 
-        The znode must not be in the tree. The parent's child count is updated even if the write is skipped.
+        Call this only for a znode that is not in the tree. The parent's child count is updated even if the write is
+        skipped.
         """
         ancestor = next((ancestor for ancestor in ancestors(path) if self._lookup(ancestor) is not None), "/")
         znode = self._lookup(ancestor)
@@ -215,7 +218,10 @@ class TreeUpdate:
         )
 
     def _set_acl(self, path: Path, znode: Znode, write: Write) -> None:
-        """Store a znode with the ACL of ``write``. It counts as unreadable until the server confirms otherwise."""
+        """Store a znode with the ACL of ``write``.
+
+        If the ACL may change Zooscope's access, the znode counts as unreadable until a read succeeds.
+        """
         if version_distance(write.version, znode.aversion) <= 0:
             return
         is_unreadable = znode.is_unreadable

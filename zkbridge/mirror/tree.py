@@ -20,6 +20,7 @@ from zkbridge.protocol.znodes import Change
 _OWNER_START = 44 - STAT.size
 _OWNER_END = 52 - STAT.size
 _NO_OWNER = bytes(8)
+# Used to recognize the JSON of a service instance; see `Tree.services`.
 _OPENING_BRACE = ord("{")
 _ADDRESS_KEY = b'"address"'
 _SERVICE_KEYS = (_ADDRESS_KEY, b'"name"', b'"id"')
@@ -47,7 +48,7 @@ class Tree:
     """The last known state of all znodes.
 
     Attributes:
-        epoch: The connection on which the tree was last complete.
+        epoch: The number of the connection on which the tree was last complete.
         generation: Increases when the tree is replaced or pruned, which invalidates everything derived from it.
         zxid: The highest transaction that the tree includes.
         kinds_known_zxid: A non-ephemeral znode created after this zxid has an unknown kind, because clients cannot
@@ -84,7 +85,7 @@ class Tree:
         return self._directories.get(path, _NO_CHILDREN).keys()
 
     def children(self, path: str) -> Mapping[str, PackedZnode]:
-        """Return the packed children by name, for callers that process very many."""
+        """Return the packed children by name. This avoids the cost of unpacking if there are very many."""
         return self._directories.get(path, _NO_CHILDREN)
 
     def count_children(self, path: str) -> int:
@@ -92,12 +93,12 @@ class Tree:
 
     @property
     def owners(self) -> Mapping[int, Collection[str]]:
-        """The paths of ephemeral znodes by session id. Containers and TTL znodes are not included."""
+        """Maps each session ID to the paths of its ephemeral znodes. Containers and TTL znodes are not included."""
         return self._owners
 
     @property
     def services(self) -> Collection[str]:
-        """The persistent znodes whose data resembles a service instance of Curator's ServiceDiscovery, up to 20,000."""
+        """The paths of up to 20,000 persistent znodes that look like instances of Curator's ServiceDiscovery."""
         return self._services
 
     @property

@@ -1,7 +1,8 @@
-"""Keep names that Zooscope's credentials cannot list out of the mirror.
+"""Prevent the mirror from revealing the children of znodes that Zooscope is not allowed to read.
 
-The learner receives every transaction, and servers before 3.8.4 send watch events for unreadable znodes
-(CVE-2024-23944). The tree therefore holds a child of an unreadable znode only if a user opened it by its full path.
+The mirror can learn such names, because the learner receives every transaction, and servers before 3.8.4 send watch
+events for unreadable znodes (CVE-2024-23944). This module removes them. The tree holds a child of an unreadable znode
+only if a user opened that child by its full path.
 """
 
 from __future__ import annotations
@@ -28,16 +29,16 @@ Acl = tuple[AclEntry, ...]
 
 
 class Revocation(NamedTuple):
-    """Zooscope has lost read access to some znodes."""
+    """A notification that Zooscope has lost read access to some znodes."""
 
-    # The znodes whose ACL changed. Some may have been deleted since.
+    # The znodes that have become unreadable. Some may have been deleted since.
     protected: Collection[Path]
     # Their descendants, which were removed from the tree without entries in the change log.
     pruned: Collection[Path]
 
     @property
     def protected_until(self) -> dict[Path, int]:
-        """The revocation as an argument for `Visibility.access`."""
+        """The unreadable znodes, in the form that `Visibility.access` expects for its ``protected_until`` argument."""
         return dict.fromkeys(self.protected, CURRENT_ZXID)
 
 
@@ -45,7 +46,8 @@ class UnlistedNames:
     """Remove unlistable names from the tree, from watch events and from the change log.
 
     Args:
-        may_read: Whether an ACL is certain to let Zooscope read. The server may allow more, such as to a superuser.
+        may_read: Returns whether an ACL is certain to let Zooscope read. The server may also allow reads in other
+            cases, for example if Zooscope is a superuser.
         on_protected: Called when znodes have become unreadable.
     """
 
@@ -55,7 +57,8 @@ class UnlistedNames:
         self._may_read = may_read
         self._on_protected = on_protected
         self._requested = Counter[Path]()
-        # Znodes that the tree treats as unreadable because of a transaction, until the server has answered.
+        # Maps a path to the write that gave it a restrictive ACL. The znode counts as unreadable until a read shows
+        # whether Zooscope has access.
         self._unconfirmed: dict[Path, Write] = {}
         self._confirmed_acls: set[Acl] = set()
 
@@ -65,7 +68,7 @@ class UnlistedNames:
 
     @contextmanager
     def requesting(self, paths: Iterable[Path]) -> Iterator[None]:
-        """Admit znodes that a user asked for by path, even if their parent is unreadable."""
+        """Allow these znodes into the tree within this context, even if their parent is unreadable."""
         missing = Counter(with_ancestors(path for path in paths if path not in self._tree))
         self._requested += missing
         try:
@@ -81,13 +84,15 @@ class UnlistedNames:
     def after_transactions(self, acl_writes: dict[Path, Write], changed: Iterable[Path]) -> None:
         """Record which of the ``acl_writes`` still need a read to show whether Zooscope has access."""
         self._unconfirmed |= acl_writes
-        settled = {
+        resolved_writes = {
             path: self._unconfirmed.pop(path)
             for path in changed
             if path in self._unconfirmed and path not in self._tree.unreadable
         }
         # A znode whose ACL changed just before it was deleted can no longer be read, so assume that access was revoked.
-        self._revoke([path for path, write in settled.items() if write.kind == "acl" and path not in self._tree])
+        self._revoke(
+            [path for path, write in resolved_writes.items() if write.kind == "acl" and path not in self._tree]
+        )
 
     def after_read(self, read: Iterable[Path], differences: Sequence[Difference]) -> list[Difference]:
         """Prune the tree after the server has answered for the paths in ``read``.
@@ -114,7 +119,7 @@ class UnlistedNames:
         ]
 
     def after_walk(self, differences: Sequence[Difference]) -> list[Difference]:
-        """Like `after_read`, but after the whole tree was read."""
+        """Prune the tree after a walk, and return the ``differences`` that may be reported."""
         return self.after_read(list(self._unconfirmed), differences)
 
     def prune(self, paths: Iterable[Path]) -> list[Path]:
@@ -124,13 +129,14 @@ class UnlistedNames:
             self._tree.generation += 1
         return [difference.path for difference in removed]
 
-    def reportable(
+    def filter_entries(
         self, entries: Sequence[ChangeEntry], differences: Iterable[Difference], pending: EventQueue
     ) -> list[ChangeEntry]:
-        """Drop entries from watch events whose names are not known to be listable.
+        """Return the entries whose paths are known to be listable.
 
-        An event can be queued before its ancestor turns out to be unreadable. In addition, newer servers send events
-        for a readable znode but not for its unreadable ancestor, which is then missing from the tree.
+        Masking events on arrival is not enough, for two reasons. An event can be queued before its ancestor turns out
+        to be unreadable. Also, newer servers send events for a readable znode but not for its unreadable ancestor,
+        which is then missing from the tree.
         """
         reported = {difference.path for difference in differences}
         logged = {entry.path for entry in entries}
@@ -149,7 +155,8 @@ class UnlistedNames:
         znode = self._tree.get(path)
         if znode is None or znode.is_unreadable:
             return write.kind == "acl"
-        # Remember that this ACL allows reading, or a superuser would miss the first children of every znode with it.
+        # Remember that this ACL allows reading. If Zooscope is a superuser, it would otherwise treat every new znode
+        # with this ACL as unreadable at first, and miss its first children.
         if write.acl is not None and znode.aversion == write.version and len(self._confirmed_acls) < MAX_CONFIRMED_ACLS:
             self._confirmed_acls.add(write.acl)
         return False

@@ -1,7 +1,8 @@
 """Plan the requests that read the whole tree, and collect their results.
 
-ZooKeeper builds each reply in memory, so requests aim for `TARGET_REPLY_BYTES` regardless of the size of the znodes.
-Each directory starts with a single znode, and later requests are sized from the znodes seen so far.
+ZooKeeper builds each reply in memory, so requests are sized to produce replies of about `TARGET_REPLY_BYTES`. The sizes
+of znodes are not known in advance. The first request for a directory therefore reads a single child, and later requests
+are sized from the znodes seen so far.
 """
 
 from __future__ import annotations
@@ -20,23 +21,26 @@ from zkbridge.zookeeper.errors import NO_AUTH
 
 TARGET_REPLY_BYTES = 1_000_000
 
-# A server needs one or two milliseconds to read this many znodes, and other clients wait meanwhile.
+# Limits how long one request delays other clients. A server reads this many znodes in one or two milliseconds.
 MAX_PATHS_PER_REQUEST = 500
 # The total length of the paths in one request. A server sends nothing while it receives a request, so a long request
 # over a slow link could make the connection time out. The limit also keeps requests below jute.maxbuffer.
 MAX_PATH_CHARACTERS = 16_000
 
-# Longer than any path, because each path once had to fit into jute.maxbuffer.
+# A limit that no path can exceed, because the request that created it had to fit into jute.maxbuffer.
 UNLIMITED_CHARACTERS = 1 << 20
 
 # How many znodes of a directory can be in flight for each one that has been read.
 GROWTH_FACTOR = 8
 
-# In a directory's size estimate, the average at its depth counts as much as this many of its own znodes.
+# The znode size in a directory is estimated as a weighted average of its own znodes and of all znodes at the same
+# depth. The average at that depth has the weight of this many znodes.
 DEPTH_AVERAGE_WEIGHT = 4
 
-ZNODE_OVERHEAD_BYTES = 85  # In a reply, in addition to the data.
-ASSUMED_NAME_BYTES = 40  # In a listing.
+# The size of a znode in a reply, excluding its data.
+ZNODE_OVERHEAD_BYTES = 85
+# The assumed size of one child name in a reply.
+ASSUMED_NAME_BYTES = 40
 
 # A packed znode ends with its data length, its child count and its pzxid.
 _LENGTH_AND_CHILD_COUNT = struct.Struct("!ii")
@@ -60,7 +64,10 @@ class ReadPlan(msgspec.Struct):
 
 
 class _DepthStats:
-    """The sizes of the znodes at one depth. It starts pessimistically, with one znode of `TARGET_REPLY_BYTES`."""
+    """The count and total size of the znodes that have been read at one depth.
+
+    To keep the first requests small, it starts with one imaginary znode of `TARGET_REPLY_BYTES`.
+    """
 
     __slots__ = ("read_count", "total_bytes")
 

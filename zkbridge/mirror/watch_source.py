@@ -20,7 +20,7 @@ MAX_EVENTS_PER_BATCH = 2_000
 class WatchSource:
     """The `zkbridge.mirror.source.ChangeSource` that queues watch events.
 
-    Events are counted as they arrive. A *position* is a value of that count.
+    Events are numbered in order of arrival. An event's number is its *position*.
 
     Attributes:
         gap_since: The time from which events may have been missed. None if the last walk has closed the gap.
@@ -37,7 +37,8 @@ class WatchSource:
         self._received_position = 0
         self._applied_position = 0
         self._pause_position: int | None = None
-        self._oldest_taken_at: Ms | None = None  # The first event of the batch that is being read.
+        # When the first event of the batch that is being read arrived.
+        self._oldest_taken_at: Ms | None = None
         self._waiters: list[tuple[int, Callable[[], None]]] = []
 
     # The ChangeSource interface
@@ -116,7 +117,8 @@ class WatchSource:
         self._queue = EventQueue()
         self._oldest_taken_at = None
         self._pause_position = None
-        self._received_position += 1  # New waiters must wait for whatever replaces the events.
+        # Advance the position, so that later calls of `call_when_applied` wait for the walk or the stream.
+        self._received_position += 1
 
     @property
     def _taken_position(self) -> int:
@@ -125,7 +127,7 @@ class WatchSource:
     # Handing over to the stream
 
     def pause(self) -> None:
-        """Hold back all future events. Call this only if nothing has arrived since the last reply."""
+        """Hold back all future events. Call this only if no event has arrived since the last reply."""
         if self._pause_position is None:
             self._pause_position = self._received_position
             self.pause_zxid = self._session.zxid

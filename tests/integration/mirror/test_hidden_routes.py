@@ -24,7 +24,7 @@ from zkbridge.protocol.calls import PERMISSIONS
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(240 * TIMEOUT_SCALE)]
 
-# Both have the same length, which some messages reveal.
+# The two paths have the same length, because some error messages include the length of the path.
 HIDDEN_PATH = "/app/hush"
 MISSING_PATH = "/app/miss"
 
@@ -232,7 +232,7 @@ def test_hidden_and_missing_znodes_get_identical_responses(
             context = f"{method} {url}: {hidden_status} {hidden_text}"
             assert hidden_status == missing_status, context
             assert normalize(hidden_text, HIDDEN_PATH) == normalize(missing_text, MISSING_PATH), context
-    # The audit log has the requests for both paths, but does not reveal the hidden one even to an admin.
+    # The audit log records the requests for both paths, but must not reveal the hidden path, even to an admin.
     for method, url, _ in requests_for(HIDDEN_PATH):
         if "audit" in url:
             status, text = admin.send(method, url)

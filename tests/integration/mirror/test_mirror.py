@@ -33,7 +33,7 @@ class RandomWriter:
         client.create("/w")
         self.committed.append(("created", "/w"))
 
-    def act(self) -> None:
+    def perform_random_operation(self) -> None:
         kind = self.random.choice(["create", "create", "ephemeral", "sequence", "set", "set", "set", "delete", "multi"])
         path = self.random.choice(self.paths)
         if kind in ("create", "ephemeral", "sequence"):
@@ -65,7 +65,7 @@ class RandomWriter:
     def run(self, count: int) -> None:
         for _ in range(count):
             try:
-                self.act()
+                self.perform_random_operation()
             except KazooException:
                 continue
 
@@ -277,13 +277,13 @@ async def test_write_reaches_tree_quickly(ensemble: RunningEnsemble) -> None:
             )
 
 
-async def test_unlistable_znode_can_be_opened_by_path(ensemble: RunningEnsemble) -> None:
+async def test_child_of_unreadable_znode_can_be_opened_by_path(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.add_auth("digest", BOB_CREDENTIALS)
         client.create("/mid")
         client.create("/mid/open", b"for all")
         client.create("/mid/open/deep", b"for all")
-        client.create("/mid/hers", b"x", acl=BOB_ONLY_ACL)
+        client.create("/mid/private", b"x", acl=BOB_ONLY_ACL)
         client.set_acls("/mid", BOB_ONLY_ACL)
         async with running_mirror(ensemble.hosts) as harness:
             await harness.wait_until_live()
@@ -300,26 +300,28 @@ async def test_unlistable_znode_can_be_opened_by_path(ensemble: RunningEnsemble)
             assert "/mid/open/deep" in harness.tree, "opened znodes survive a reconnect"
             client.set_acls("/mid", OPEN_ACL_UNSAFE)
             await harness.mirror.catch_up("/mid")
-            assert set(harness.tree.names("/mid")) == {"open", "hers"} and set(harness.tree.unreadable) == {"/mid/hers"}
+            assert set(harness.tree.names("/mid")) == {"open", "private"} and set(harness.tree.unreadable) == {
+                "/mid/private"
+            }
             assert harness.mirror.self_check.mismatches == 0
 
 
-async def test_catch_up_finds_znode_created_unreadable(ensemble: RunningEnsemble) -> None:
+async def test_catch_up_finds_znode_that_was_created_unreadable(ensemble: RunningEnsemble) -> None:
     """The server sends no watch event for such a znode, since the fix for CVE-2024-23944."""
     with ensemble.client() as client:
         client.create("/app")
         async with running_mirror(ensemble.hosts) as harness:
             await harness.wait_until_live()
-            client.create("/app/hers", b"x", acl=BOB_ONLY_ACL)
+            client.create("/app/private", b"x", acl=BOB_ONLY_ACL)
             await harness.mirror.catch_up("/app")
-            private = harness.tree.get("/app/hers")
+            private = harness.tree.get("/app/private")
             assert private is not None and private.is_unreadable
-            client.delete("/app/hers")
+            client.delete("/app/private")
             await harness.mirror.catch_up("/app")
-            assert "/app/hers" not in harness.tree and harness.mirror.self_check.mismatches == 0
+            assert "/app/private" not in harness.tree and harness.mirror.self_check.mismatches == 0
 
 
-async def test_hidden_znodes_reach_neither_tree_nor_log(ensemble: RunningEnsemble) -> None:
+async def test_hidden_znodes_are_excluded_from_tree_and_log(ensemble: RunningEnsemble) -> None:
     """This covers live changes, changes during a gap, and the self-check's rereads of parents."""
     with ensemble.client() as client:
         client.create("/app/hush/a", b"hush", makepath=True)
@@ -352,12 +354,12 @@ async def test_hidden_znodes_reach_neither_tree_nor_log(ensemble: RunningEnsembl
             await assert_filtered()
             assert harness.changes == []
             harness.session.drop_connection("a gap")
-            await asyncio.to_thread(change_again, client)
+            await asyncio.to_thread(delete_hidden_znodes, client)
             await harness.wait_until_live(2)
             await assert_filtered()
             assert [change.kind for change in harness.changes] == ["gap"]
 
 
-def change_again(client: KazooClient) -> None:
+def delete_hidden_znodes(client: KazooClient) -> None:
     client.delete("/gone")
     client.delete("/app/hush/a")

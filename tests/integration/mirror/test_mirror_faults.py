@@ -52,7 +52,7 @@ async def test_paused_server_is_detected_within_session_timeout(make_ensemble: F
 
 
 async def keep_reading(harness: MirrorHarness) -> None:
-    """Keep sending requests, which must not mask the missing replies."""
+    """Send requests continuously. Outgoing traffic must not prevent the session from noticing a silent server."""
     while True:
         with contextlib.suppress(Exception):
             async with asyncio.timeout(0.05):
@@ -90,29 +90,30 @@ async def test_mirror_recovers_from_session_expiry(ensemble: RunningEnsemble) ->
     async with running_mirror(ensemble.hosts) as harness:
         await harness.wait_until_live()
         before = harness.session.id
-        with ensemble.client() as killer:
-            stolen = KazooClient(ensemble.hosts, client_id=(harness.session.id, harness.session._password))
-            await asyncio.to_thread(stolen.start)
-            await asyncio.to_thread(stolen.stop)
-            stolen.close()
-            killer.create("/after-the-end")
+        with ensemble.client() as client:
+            # Attach a second client to the mirror's session. Stopping that client closes the session.
+            same_session_client = KazooClient(ensemble.hosts, client_id=(harness.session.id, harness.session._password))
+            await asyncio.to_thread(same_session_client.start)
+            await asyncio.to_thread(same_session_client.stop)
+            same_session_client.close()
+            client.create("/after-the-end")
             await harness.wait_until(
                 "the mirror has a new session", lambda: harness.mirror.is_live and harness.session.id != before
             )
-            await harness.wait_until_equal(killer)
+            await harness.wait_until_equal(client)
 
 
 @pytest.mark.thorough
-async def test_restored_ensemble_is_reported_and_shown_once_accepted(
+async def test_restored_ensemble_is_not_mirrored_until_data_loss_is_accepted(
     make_ensemble: Factory,
 ) -> None:
     ensemble = make_ensemble(1)
     data = ensemble.home("1") / "data/version-2"
-    fill(ensemble)
+    create_sequential_znodes(ensemble)
     ensemble.kill("1")
     shutil.copytree(data, data.with_name("backup"))
     await restart_server(ensemble, "1")
-    fill(ensemble)
+    create_sequential_znodes(ensemble)
     async with proxied(ensemble.plan.ports[0].client) as proxy, running_mirror(f"127.0.0.1:{proxy.port}") as harness:
         await harness.wait_until_live()
         size = len(harness.tree)
@@ -129,7 +130,7 @@ async def test_restored_ensemble_is_reported_and_shown_once_accepted(
         started_at = time.monotonic()
         await harness.wait_until("the connection is retried", lambda: proxy.connection_count >= connection_count + 2)
         await asyncio.sleep(max(0.0, started_at + 3 - time.monotonic()))
-        # There is at most one round per half second, with one connection for the session and one for the diagnosis.
+        # The session retries at most twice a second. Each retry opens one connection, and the diagnosis opens another.
         assert proxy.connection_count - connection_count <= 2 * (1 + (time.monotonic() - started_at) / 0.5)
         assert {status.problem.code for status in harness.statuses[status_count - 1 :] if status.problem} == {
             "moved-backwards"
@@ -139,7 +140,7 @@ async def test_restored_ensemble_is_reported_and_shown_once_accepted(
         assert harness.mirror.status.state == "stale" and len(harness.tree) == size and harness.session.epoch == 1
         assert harness.mirror.accept_data_loss()
         await harness.wait_until_live(2)
-        assert len(harness.tree) == size - FILL_COUNT and harness.mirror.status.problem is None
+        assert len(harness.tree) == size - ZNODE_COUNT and harness.mirror.status.problem is None
         ensemble.kill("1")
         shutil.rmtree(data)
         await restart_server(ensemble, "1")
@@ -154,22 +155,22 @@ async def test_restored_ensemble_is_reported_and_shown_once_accepted(
 
 
 @pytest.mark.thorough
-async def test_restored_ensemble_that_passes_old_zxid_is_reported(make_ensemble: Factory) -> None:
-    """A restored ensemble can pass the last shown zxid with different transactions, or through an election."""
+async def test_restore_from_backup_is_reported_even_if_zxid_has_caught_up(make_ensemble: Factory) -> None:
+    """A restored ensemble can exceed the last zxid that was seen, through new transactions or an election."""
     ensemble = make_ensemble(1)
     data = ensemble.home("1") / "data/version-2"
-    fill(ensemble)
+    create_sequential_znodes(ensemble)
     ensemble.kill("1")
     shutil.copytree(data, data.with_name("backup"))
     await restart_server(ensemble, "1")
-    fill(ensemble)
+    create_sequential_znodes(ensemble)
     async with running_mirror(ensemble.hosts) as harness:
         await harness.wait_until_live()
         ensemble.kill("1")
         shutil.rmtree(data)
         data.with_name("backup").rename(data)
         await restart_server(ensemble, "1")
-        fill(ensemble, FILL_COUNT + 5)  # The same names at the same zxids, and a few more.
+        create_sequential_znodes(ensemble, ZNODE_COUNT + 5)  # The same names at the same zxids, and a few more.
         await harness.wait_until_live(2)
         problem = harness.mirror.status.problem
         assert problem is not None and problem.code == "restored" and "/n" in problem.message, problem
@@ -228,7 +229,7 @@ def reconfigure(
     client.close()
 
 
-async def test_clock_jump_during_gap_is_harmless(ensemble: RunningEnsemble) -> None:
+async def test_log_stays_intact_if_clock_jumps_during_gap(ensemble: RunningEnsemble) -> None:
     """The clock jumps one hour ahead, two hours back, and one hour ahead again."""
     offset = 0.0
     with ensemble.client() as client:
@@ -272,10 +273,10 @@ async def test_read_only_server_is_reported(make_ensemble: Factory, monkeypatch:
         await harness.wait_until("the mirror is live again", lambda: harness.mirror.status.state == "live", 60)
 
 
-FILL_COUNT = 50
+ZNODE_COUNT = 50
 
 
-def fill(ensemble: RunningEnsemble, count: int = FILL_COUNT) -> None:
+def create_sequential_znodes(ensemble: RunningEnsemble, count: int = ZNODE_COUNT) -> None:
     with ensemble.client() as client:
         for _ in range(count):
             client.create("/n", sequence=True)

@@ -21,7 +21,7 @@ from zkbridge.zookeeper import session as session_module
 
 pytestmark = pytest.mark.ensemble
 
-RESETS = 100
+RESET_COUNT = 100
 SLOW_BYTES_PER_SECOND = 64_000
 
 
@@ -65,7 +65,7 @@ def zxid_never_decreased(harness: MirrorHarness) -> bool:
 
 
 @pytest.mark.thorough
-async def test_each_connection_reset_is_one_gap_and_tree_recovers(
+async def test_each_connection_reset_logs_one_gap_and_tree_recovers(
     ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(session_module, "STABLE_CONNECTION_SECONDS", 0.0)  # Keep the backoff from growing.
@@ -78,7 +78,7 @@ async def test_each_connection_reset_is_one_gap_and_tree_recovers(
             await harness.wait_until_live()
             stop = asyncio.Event()
             writer_task = asyncio.create_task(write_until_stopped(first, stop))
-            for _ in range(RESETS):
+            for _ in range(RESET_COUNT):
                 await asyncio.sleep(random.uniform(0.0, 0.05))  # noqa: S311
                 epoch = harness.session.epoch
                 proxy.reset()
@@ -86,7 +86,7 @@ async def test_each_connection_reset_is_one_gap_and_tree_recovers(
             stop.set()
             assert await writer_task > 100
             await harness.wait_until_equal(second)
-            assert len(gaps(harness)) == harness.session.epoch - 1 >= RESETS
+            assert len(gaps(harness)) == harness.session.epoch - 1 >= RESET_COUNT
             # Consecutive gaps can overlap: a walk may read a znode that is newer than the zxid of the whole tree.
             starts, ends = map(list, zip(*gaps(harness), strict=True))
             assert starts == sorted(starts) and ends == sorted(ends)
@@ -184,7 +184,7 @@ async def test_mirror_recovers_from_partition_longer_than_session_timeout(ensemb
 
 @pytest.mark.thorough
 async def test_walk_finishes_over_slow_link(ensemble: RunningEnsemble) -> None:
-    """Transferring the names, and the requests for them, each takes longer than the session timeout."""
+    """The link is so slow that both the child listing and the read requests take longer than the session timeout."""
     with ensemble.client() as client:
         create_wide_directory(client, 1_000)
         async with proxied(ensemble.plan.ports[0].client) as proxy:

@@ -62,8 +62,8 @@ async def test_every_change_is_applied_and_logged_once(ensemble: RunningEnsemble
             assert changes[count:] == streamed[streamed.index(changes[count]) : streamed.index(changes[-1]) + 1]
             assert len(set(changes)) == len(changes)
             assert [(harness.tree.get(path) or Znode()).kind for path in ("/container", "/ttl")] == ["container", "ttl"]
-            async with streaming_mirror(ensemble) as (later, _):
-                assert (later.tree.get("/ttl") or Znode()).owner & 0xFFFFFFFF == 600_000
+            async with streaming_mirror(ensemble) as (later_harness, _):
+                assert (later_harness.tree.get("/ttl") or Znode()).owner & 0xFFFFFFFF == 600_000
         with ensemble.client() as client:
             client.add_auth("digest", BOB_CREDENTIALS)
             await harness.wait_until_equal(client)
@@ -71,7 +71,7 @@ async def test_every_change_is_applied_and_logged_once(ensemble: RunningEnsemble
 
 
 @pytest.mark.thorough
-async def test_no_change_is_lost_across_leader_changes(make_ensemble: Factory) -> None:
+async def test_every_change_is_logged_across_leader_changes(make_ensemble: Factory) -> None:
     """The leader is killed, and then all servers. The mirror must not need another walk."""
     ensemble = make_ensemble(3)
     async with streaming_mirror(ensemble) as (harness, learner_harness):
@@ -122,7 +122,7 @@ async def test_mirror_falls_back_to_watches_without_stream(ensemble: RunningEnse
             ]
 
 
-async def test_learner_reveals_no_unlistable_names(ensemble: RunningEnsemble) -> None:
+async def test_children_of_unreadable_znodes_are_excluded_from_tree_and_log(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client:
         client.add_auth("digest", BOB_CREDENTIALS)
         client.create("/later/secret-old", makepath=True)
