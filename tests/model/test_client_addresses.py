@@ -37,7 +37,7 @@ def test_discovered_servers_get_the_address_where_they_answered() -> None:
     ]
 
 
-def test_last_address_is_assigned_to_last_server() -> None:
+def test_only_remaining_address_is_assigned_to_only_remaining_server() -> None:
     members = resolve_members(STATIC, LOCAL, discovered={LOCAL[0]: 1, LOCAL[2]: 3})
     assert addresses(members)[1] == ("127.0.0.1", 23182, "known")
 
@@ -60,7 +60,7 @@ def test_server_alone_on_its_host_gets_that_address() -> None:
     ]
 
 
-def test_shared_port_of_connect_string_is_a_guess_for_other_hosts() -> None:
+def test_port_of_connect_string_is_guessed_for_hosts_that_it_does_not_list() -> None:
     config = "server.1=a:1:2\nserver.2=b:1:2"
     assert addresses(resolve_members(config, [("a", 2181)])) == [("a", 2181, "known"), ("b", 2181, "guess")]
     assert addresses(resolve_members(config, [("a", 2181)], discovered={("b", 2181): 2}))[1] == ("b", 2181, "known")
@@ -116,5 +116,5 @@ def test_ids_are_temporary_until_configuration_is_read() -> None:
 
 
 def test_server_without_address_gets_no_admin_port() -> None:
-    (members,) = with_admin_port((Member("1", "zoo1", 0, address_certainty="nowhere"),), 8080)
-    assert members.admin_port is None
+    (member,) = with_admin_port((Member("1", "zoo1", 0, address_certainty="nowhere"),), 8080)
+    assert member.admin_port is None

@@ -16,6 +16,7 @@ from zkbridge.model.observations import Member
     ("text", "hosts"),
     [
         ("a", ConnectString((("a", 2181),))),
+        ("a:", ConnectString((("a", 2181),))),
         ("a:1,b:2/x/y", ConnectString((("a", 1), ("b", 2)), "/x/y")),
         ("[::1]:7,[fe80::1]", ConnectString((("::1", 7), ("fe80::1", 2181)))),
         ("a:1/", ConnectString((("a", 1),))),
@@ -49,11 +50,8 @@ def test_parse_error_explains_the_mistake(text: str, message: str) -> None:
         parse_connect_string(text)
 
 
-@pytest.mark.parametrize("text", ["", ",", "a:", "a:0x", "a:70000", "a:0", ":1", "::1", "a:1//x", "a:1/../x", "a b:1"])
+@pytest.mark.parametrize("text", ["", ",", "a:0x", "a:70000", "a:0", ":1", "::1", "a:1//x", "a:1/../x", "a b:1"])
 def test_parse_rejects_invalid_connect_string(text: str) -> None:
-    if text == "a:":
-        assert parse_connect_string(text) == ConnectString((("a", 2181),))
-        return
     with pytest.raises(ConnectStringError) as caught:
         parse_connect_string(text)
     assert caught.value.problem.code == "bad-connect-string"
@@ -101,11 +99,7 @@ def test_tls_members_use_ports_of_connect_string() -> None:
     config = "server.1=a:1:2;2181\nserver.2=b:1:2;0.0.0.0:2181\nserver.3=c:1:2;2181"
     assert [
         member.port for member in resolve_members(config, [("a", 2281), ("b", 2282), ("c", 2283)], secure=True)
-    ] == [
-        2281,
-        2282,
-        2283,
-    ]
+    ] == [2281, 2282, 2283]
     assert [member.port for member in resolve_members(config, [("proxy", 2281)], secure=True)] == [2281] * 3
     members = resolve_members(config, [("a", 2281), ("b", 2282)], secure=True)
     assert members == (Member("1", "a", 2281), Member("2", "b", 2282), Member("3", "c", 0, address_certainty="nowhere"))

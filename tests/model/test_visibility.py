@@ -37,7 +37,7 @@ def test_access_combines_configuration_and_acls(visibility: Visibility, path: st
     assert visibility.access(path) is expected
 
 
-def test_protection_outlives_the_znode(visibility: Visibility) -> None:
+def test_deleted_znode_stays_protected_after_its_path_is_reused(visibility: Visibility) -> None:
     protected_until = {"/reused": 19}
     assert visibility.access("/reused", 10, protected_until) is Access.PROTECTED
     assert visibility.access("/reused/child", 10, protected_until) is Access.UNLISTED

@@ -16,7 +16,7 @@ from zkbridge.model.observations import AddressCertainty
 Address = tuple[str, int]
 AddressAssignments = dict[str, tuple[Address, AddressCertainty]]
 
-# Used in place of an id byte if an address does not lead to exactly one server of this ensemble.
+# Special values in ``discovered``: several servers answered at the address, or a server of another ensemble did.
 MULTIPLE_SERVERS = -1
 FOREIGN_SERVER = -2
 
@@ -45,13 +45,13 @@ class Endpoint(msgspec.Struct, frozen=True):
 def assign_addresses(
     servers: Sequence[Endpoint], connect_addresses: Sequence[Address], discovered: Mapping[Address, int]
 ) -> AddressAssignments:
-    """Return the address of each server and how certain it is, by server id.
+    """Return a mapping from each server id to the server's address and the certainty of that address.
 
     An address that appears only in the configuration is a guess until the server answers there.
 
     Args:
-        discovered: The `Endpoint.id_byte` of the server that answered at each address, or `MULTIPLE_SERVERS` or
-            `FOREIGN_SERVER`.
+        discovered: Maps each address to the `Endpoint.id_byte` of the server that answered there, or to
+            `MULTIPLE_SERVERS` or `FOREIGN_SERVER`.
     """
     assignments: AddressAssignments = {}
     available = dict.fromkeys(address for address in connect_addresses if address not in discovered)
@@ -60,6 +60,7 @@ def assign_addresses(
         assignments[server.id] = (address, certainty)
         available.pop(address, None)
 
+    # First, assign the addresses at which servers have identified themselves.
     id_byte_counts = Counter(server.id_byte for server in servers)
     for server in servers:
         matches = [address for address, id_byte in discovered.items() if id_byte == server.id_byte]
@@ -71,12 +72,14 @@ def assign_addresses(
         for server in servers
     )
     for server in _unassigned(servers, assignments):
+        # Next, assign the addresses that are both advertised by a server and in the connect string.
         if matches := [address for address in available if server.advertises(address)]:
             assign(server, matches[0])
     for server in _unassigned(servers, assignments):
         sole_address = _sole_address_on_host(server, servers, connect_addresses) if server.port is None else None
         if sole_address is not None and sole_address in available:
             assign(server, sole_address)
+    # If exactly one server and one address are left, they belong together.
     remaining = _unassigned(servers, assignments)
     is_last_pair = len(remaining) == len(available) == 1 and len(servers) == len(connect_addresses)
     if is_last_pair and (remaining[0].port is None or uses_address_translation):
@@ -107,10 +110,11 @@ def _sole_address_on_host(
 def _guess_address(
     server: Endpoint, servers: Sequence[Endpoint], connect_addresses: Sequence[Address]
 ) -> Address | None:
-    """Return the configured client address, which may work only from another network.
+    """Guess a server's client address, or return None if there is no basis for a guess.
 
-    Without one, combine the host with the port of the connect string, if all its addresses use the same port and no
-    other server shares the host.
+    The first choice is the configured client address, although it may work only from another network. The second is the
+    server's host with the port of the connect string. That requires all addresses in the connect string to use the same
+    port, and no other server to share the host.
     """
     if server.port is not None:
         return server.host, server.port

@@ -24,6 +24,7 @@ class DynamicConfig(msgspec.Struct, frozen=True):
     specs: dict[str, ServerSpec]
     # The raw text after "server.N=". It can list several addresses, whereas the spec has only the first.
     texts: dict[str, str]
+    # The group and the weight of each server in a hierarchical quorum.
     groups: dict[str, str] = {}
     weights: dict[str, int] = {}
 

@@ -1,7 +1,8 @@
 """The size limits of a cluster's servers, as far as Zooscope's configuration states them.
 
-The limits are not read from the servers. AdminServer reports them only among all Java system properties, which can
-include passwords, and a probe (`zkbridge.zookeeper.limits`) makes the server log an error.
+The limits are not read from the servers, because both ways to do so have side effects. AdminServer reports them only
+together with all Java system properties, which can include passwords. Probing for them (`zkbridge.zookeeper.limits`)
+makes the server log an error.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import NamedTuple
 from zkbridge.protocol.clusters import DEFAULT_JUTE_MAXBUFFER_BYTES, Cluster
 from zkbridge.protocol.health import LimitSource
 
-# ZooKeeper's BinaryInputArchive raises a smaller extra size to this.
+# The minimum for jute.maxbuffer.extrasize. ZooKeeper's BinaryInputArchive uses this if the setting is lower.
 MIN_EXTRA_SIZE_BYTES = 1_024
 
 
@@ -23,7 +24,7 @@ class Limit(NamedTuple):
 
 @dataclass(frozen=True)
 class ServerLimits:
-    """The settings of the same names in `zkbridge.protocol.clusters.Cluster`. 0 means not configured."""
+    """The size limits from a cluster's configuration (`zkbridge.protocol.clusters.Cluster`). 0 means not set."""
 
     jute_maxbuffer: int = 0
     jute_maxbuffer_extrasize: int = 0

@@ -63,8 +63,8 @@ def lists_every_server(config: str, connect_addresses: Sequence[Address]) -> boo
 def with_admin_port(members: Sequence[Member], port: int | None) -> tuple[Member, ...]:
     """Set the AdminServer port, which is configured once for all servers.
 
-    If several servers share a host, only one of them can own the port and there is no way to know which, so they are
-    skipped. So are servers without an address.
+    Servers without an address are skipped. Servers that share a host are skipped too, because only one of them can own
+    the port, and there is no way to know which.
     """
     hosts = Counter(member.host for member in members)
 
@@ -95,7 +95,10 @@ class MembershipChange(msgspec.Struct, frozen=True):
 
 
 def diff_membership(before: Mapping[str, bool], after: Mapping[str, bool]) -> MembershipChange | None:
-    """Compare two results of `voter_flags`. Return None if they are equal, or if their ids are still addresses."""
+    """Compare two results of `voter_flags`.
+
+    Return None if they are equal, or if the servers still have temporary ids because the configuration was not read.
+    """
     if before == after or not before or not all(server_id.isdigit() for server_id in (*before, *after)):
         return None
     common = before.keys() & after.keys()
@@ -111,6 +114,7 @@ def diff_membership(before: Mapping[str, bool], after: Mapping[str, bool]) -> Me
 
 
 def voter_flags(members: Iterable[Member]) -> dict[str, bool]:
+    """Return a mapping from each server id to whether that server is a voter."""
     return {member.id: member.voter for member in members}
 
 

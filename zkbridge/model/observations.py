@@ -1,4 +1,6 @@
-"""Value types that carry observations from the packages that do I/O to those that do not.
+"""Value types for what the bridge observes: its session, server probes, metrics and watch events.
+
+Packages that do I/O create these values, and pass them to the packages that interpret them.
 
 Session ids and zxids are signed 64-bit integers here, as in ZooKeeper. Only wire messages have them as text
 (`format_hex`).
@@ -73,11 +75,11 @@ class SessionStatus(msgspec.Struct, frozen=True):
 class MirrorOverhead(msgspec.Struct, frozen=True):
     """The load that the bridge's session has put on the ensemble, and the results of the self-check."""
 
-    watches: int = 0  # Currently set.
-    requests: int = 0  # Including pings.
+    watches: int = 0  # The number of watches that are currently set.
+    requests: int = 0  # The number of requests sent, including pings.
     received_bytes: int = 0
-    checked: int = 0  # Znodes that the self-check has compared.
-    mismatches: int = 0  # Each one was repaired immediately.
+    checked: int = 0  # The number of znodes that the self-check has compared.
+    mismatches: int = 0  # How many of those znodes were out of date. Each was repaired immediately.
     last_mismatch: Ms | None = None
 
 
@@ -99,7 +101,7 @@ class Member(msgspec.Struct, frozen=True):
     group: str = ""
     weight: int = 1
     address_certainty: AddressCertainty = "known"
-    # Until the configuration has been read, the address serves as a temporary id.
+    # False until the configuration has been read. In the meantime, the address serves as a temporary id.
     has_final_id: bool = True
 
     @property
@@ -114,7 +116,7 @@ class ClientConnection(msgspec.Struct, frozen=True):
     client: str
     timeout_ms: int = 0
     last_seen: Ms | None = None
-    requests: int | None = None  # On this connection, including pings.
+    requests: int | None = None  # The number of requests on this connection, including pings.
 
 
 class Probe(msgspec.Struct, frozen=True):
@@ -187,26 +189,26 @@ class SessionCounters(msgspec.Struct, frozen=True):
 
 
 class FaultCounters(msgspec.Struct, frozen=True):
-    """The signs of trouble on one server since its process started. None means that it does not report the metric."""
+    """A server's error and stall counters since its process started. None means that a metric is not reported."""
 
     fsyncs: MetricSummary | None = None
     longest_fsync_ms: float | None = None
-    # The pause monitor sleeps twice a second and records by how much it overslept. The count is 0 if it is disabled.
+    # JVM pauses, as measured by the server's pause monitor. The count is 0 if the monitor is disabled.
     pauses: MetricSummary | None = None
     longest_pause_ms: float | None = None
     digest_mismatches: int | None = None
     unrecoverable_errors: int | None = None
     rejected_connections: int | None = None
-    expired_sessions: int | None = None  # Counted by the leader, except for local sessions.
+    expired_sessions: int | None = None  # Only the leader counts global sessions. Each server counts its local ones.
 
 
 class ServerSettings(msgspec.Struct, frozen=True):
     """The result of one query for a server's settings. It is empty if the server does not allow the query."""
 
     at: Ms
-    values: dict[str, int] = {}  # By their names in zoo.cfg.
-    directory_bytes: int | None = None  # The larger of dataDir and dataLogDir.
-    configuration: dict[str, str] = {}  # All reported settings as text, by their names in ``conf``.
+    values: dict[str, int] = {}  # The numeric settings, keyed by their names in zoo.cfg.
+    directory_bytes: int | None = None  # The size of dataDir or dataLogDir, whichever is larger.
+    configuration: dict[str, str] = {}  # All reported settings as text, keyed by their names in ``conf``.
     missing: tuple[MissingMetrics, ...] = ()
 
 
@@ -224,31 +226,33 @@ class ServerMetricsReport(msgspec.Struct, frozen=True):
     watches: int | None = None
     ephemerals: int | None = None
     data_size: int | None = None  # Approximate bytes of data and paths.
-    serving_since: Ms | None = None  # In its current role.
+    serving_since: Ms | None = None  # When the server began serving in its current role.
     open_files: int | None = None
     max_files: int | None = None
-    followers: int | None = None  # Synced followers. Leader only.
+    followers: int | None = None  # The number of synced followers. Only the leader reports it.
     observers: int | None = None
-    leading_since: Ms | None = None  # Leader only.
+    leading_since: Ms | None = None  # When the server became the leader.
     elections: MetricSummary | None = None  # Elections that this server took part in.
     outages: MetricSummary | None = None  # Leaderless periods that ended with this server as the leader.
     requests: MetricSummary | None = None  # Request latencies. Resetting the server's statistics clears them.
     snapshot_zxid: int | None = None
-    snapshot_at: Ms | None = None  # On the server's clock.
+    snapshot_at: Ms | None = None  # When the last snapshot was taken, on the server's clock.
     missing_metrics: tuple[MissingMetrics, ...] = ()
     session_counters: SessionCounters | None = None
     faults: FaultCounters = FaultCounters()
-    connection_requests: int | None = None  # For new and resumed sessions, since the process started.
+    # The number of requests for a new or resumed session since the process started.
+    connection_requests: int | None = None
     # How many of Zooscope's own probes the server has rejected since the bridge started.
     rejected_probes: int = 0
-    settings: ServerSettings | None = None  # Polled less often than the rest.
-    certificate: CertificateValidity | None = None  # Of the client port, if Zooscope connects with TLS.
+    settings: ServerSettings | None = None  # The settings are polled less often than the metrics.
+    # The validity period of the client port's certificate, if Zooscope connects with TLS.
+    certificate: CertificateValidity | None = None
 
 
 class ResourceUsage(msgspec.Struct, frozen=True):
     """The memory and CPU usage of the lab's processes, and the capacity of the machine."""
 
-    # By process name: bytes of memory, and fraction of a core.
+    # Maps each process name to (memory in bytes, CPU usage as a fraction of one core).
     processes: dict[str, tuple[int, float]]
     total_bytes: int
     free_bytes: int

@@ -44,7 +44,7 @@ RecordKind = Literal[
     # Written by the bridge when a scenario starts, and after the lab has been restored.
     "scenario-started",
     "scenario-ended",
-    # Written by the workload's leader: unfinished tasks that it took over, and tasks of a dead worker.
+    # Written by the workload's leader when it takes over unfinished tasks, and when it reassigns a dead worker's tasks.
     "inherited",
     "reassigned",
 ]
@@ -57,9 +57,10 @@ class LabState(msgspec.Struct, frozen=True, omit_defaults=True):
     """The state of a lab before a scenario, which is restored afterward."""
 
     servers: list[str] = []  # Server ids.
-    nodes: int = 0  # Running nodes.
-    herd: int = 0  # Running nodes of the election in which every candidate watches the leader.
-    existing_paths: list[Path] = []  # Among the znodes that scenarios create and delete.
+    nodes: int = 0  # The number of running nodes.
+    # The number of running nodes in the herd effect demo, an election in which every candidate watches the leader.
+    herd: int = 0
+    existing_paths: list[Path] = []  # Which of the znodes that scenarios create and delete existed.
 
 
 class ProcessRecord(msgspec.Struct, frozen=True, omit_defaults=True):

@@ -21,7 +21,7 @@ ServerPair = frozenset[str]  # Two server ids.
 
 
 class Voter(Protocol):
-    """The attributes that quorum arithmetic needs, shared by members and by servers in the ensemble topic."""
+    """The attributes of a server that quorum arithmetic needs."""
 
     @property
     def id(self) -> str: ...
@@ -105,7 +105,7 @@ class QuorumRule:
 
     @property
     def unit(self) -> Unit:
-        """The unit that the quorum is counted in. With a single group, that is its weighted votes."""
+        """The unit that the quorum is counted in. A hierarchy with a single group is counted in weighted votes."""
         if not self.groups:
             return "servers"
         return "votes" if len(self._counted_groups) == 1 else "groups"
@@ -133,8 +133,8 @@ class QuorumRule:
     ) -> frozenset[str]:
         """Return the servers in ``up`` that can keep working together despite ``partitions``.
 
-        These are the servers that reach the leader, if they form a quorum. Otherwise they are the largest fully
-        connected set, which may be able to elect a new leader.
+        If the servers that can reach the leader form a quorum, the result is those servers. If they do not, the result
+        is the largest set of servers that can all reach each other, which may be able to elect a new leader.
         """
         alive = frozenset(up)
 

@@ -20,23 +20,23 @@ class QueueActivity(msgspec.Struct, omit_defaults=True):
 
     # The sequential children that the client has created and not deleted, oldest first.
     own_znodes: dict[Path, ZnodeKind] = {}
-    last_create_at: Ms = 0  # Including failed attempts.
-    last_activity_at: Ms = 0  # Any request, reply or watch event.
-    # Like last_activity_at, but ignoring listings that set a watch and the events of those watches.
+    last_create_at: Ms = 0  # The time of the last attempt to create a child, even if it failed.
+    last_activity_at: Ms = 0  # The time of the last request, reply or watch event.
+    # The time of the last activity, ignoring listings that set a watch and the events of those watches.
     last_direct_activity_at: Ms = 0
     pending_requests: int = 0
     # The sibling whose deletion the client last learned of. The next read clears it.
     deleted_sibling: Path = ""
-    # The time of the client's latest create, watch event or connection, and the number of reads since.
+    # `read_count` is the number of reads since `reads_since`, the time of the latest create, watch event or connection.
     reads_since: Ms = 0
     read_count: int = 0
     last_read_at: Ms = 0  # 0 if there has been no read since the last create.
     max_read_interval_ms: Ms = 0
-    # The predecessors that the client has listed, minus those that it knows to be deleted. -1 if unknown.
+    # The number of predecessors that the client has listed, minus those that it knows to be deleted; -1 if unknown.
     predecessor_count: int = -1
     # Whether the client has set a watch on a sibling since its last listing.
     watches_sibling: bool = False
-    # If the client also lists without a watch, its child watch serves some purpose other than the queue.
+    # Whether the client has also listed the children without a watch. If so, its child watch is not part of the queue.
     listed_without_watch: bool = False
     # Whether the client created a second child after a connection loss.
     created_after_reconnect: bool = False
@@ -58,12 +58,12 @@ class ClientTrace(msgspec.Struct, omit_defaults=True):
     # Why the client's requests cannot be traced. The text completes a sentence that begins with "It".
     untraceable_reason: str = ""
     data_watches: set[Path] = set()
-    exists_watches: set[Path] = set()  # On znodes that did not exist when the watch was set.
+    exists_watches: set[Path] = set()  # Watches on znodes that did not exist when the watch was set.
     child_watches: set[Path] = set()
     persistent_watches: set[Path] = set()
     recursive_watches: set[Path] = set()
-    queues: dict[Path, QueueActivity] = {}  # By parent path.
-    steps: list[ClientStep] = []  # The most recent ones, oldest first.
+    queues: dict[Path, QueueActivity] = {}  # Maps each parent path to the client's activity under it.
+    steps: list[ClientStep] = []  # The client's most recent steps, oldest first.
 
     def map_paths(self, translate: Callable[[Path], Path | None]) -> ClientTrace:
         """Return a copy with every path translated. Paths for which ``translate`` returns None are dropped."""

@@ -18,7 +18,7 @@ from zkbridge.model.observations import Probe
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, Contact, Role
 
-# Covers two rounds of mntr queries and their timeout.
+# A leader's report is ignored after this time, which covers two rounds of mntr queries and their timeout.
 MAX_REPORT_AGE_MS = 12_000.0
 
 # How long a leader may keep counting a follower that has closed its connections.
@@ -27,7 +27,8 @@ CRASH_DETECTION_MS = 1_000.0
 # ZooKeeper's sample configuration.
 HANG_DETECTION_MS = 15_000.0
 
-# During an election, a looking server and outdated followers briefly resemble leaderServes=no.
+# How long server modes must be unchanged before leaderServes=no is assumed. An election briefly looks the same: one
+# server is looking while the others still report that they are following.
 ELECTION_SETTLE_MS = 5_000.0
 
 _REPORTED_ROLES: dict[str, Role] = {
@@ -70,14 +71,15 @@ class ServerEvidence:
         # Whether the latest known leader answered srvr, which makes leaderServes=no unlikely.
         self._leaders_serve = False
         self._modes_changed_at: Ms = 0
-        # Servers that answered srvr as the leader and have not restarted since, so they lack leaderServes=no.
+        # Servers that answered srvr as the leader and have not restarted since. They cannot have leaderServes=no.
         self._serving_leaders: set[str] = set()
 
     def add_round(self, probes: Mapping[str, Probe], now: Ms) -> None:
         if [probe.mode for probe in probes.values()] != [probe.mode for probe in self._probes.values()]:
             self._modes_changed_at = now
         self._probes = probes
-        # Keyed by address: ids change when the configuration is first read, and a new address has no history.
+        # Track reachability by address, because ids change when the configuration is first read. A server with a new
+        # address counts as never reached.
         self._reached &= {probe.member.address for probe in probes.values()}
         self._reached |= {probe.member.address for probe in probes.values() if probe.mode}
         self._unresponsive_since = {
@@ -104,8 +106,10 @@ class ServerEvidence:
         elif missing >= len(unresponsive):
             self._report = LeaderReport(leader, at, is_complete=False, outside=unresponsive)
         else:
-            down = sum(self._probes[server].member.address in self._reached for server in unresponsive)
-            self._report = LeaderReport(leader, at, is_complete=False, unidentified_outside=max(0, missing - down))
+            down_count = sum(self._probes[server].member.address in self._reached for server in unresponsive)
+            self._report = LeaderReport(
+                leader, at, is_complete=False, unidentified_outside=max(0, missing - down_count)
+            )
 
     def current_report(self, now: Ms) -> LeaderReport | None:
         report = self._report
@@ -151,10 +155,11 @@ class ServerEvidence:
         return True if server in report.inside and silence_ms >= detection_ms else None
 
     def leader_candidates(self, roles: Mapping[str, Role], excluded: Collection[str], now: Ms) -> list[str]:
-        """Return the voters that may be leading the followers, or [] unless one of them reports that it is looking.
+        """Return the voters that may be the leader, if there are followers but no server reports that it leads.
 
         With ``leaderServes=no``, a healthy leader gives the same reply to every four-letter word as a server that is
-        looking for a leader (Leader.lead does not call setZooKeeperServer).
+        looking for a leader (Leader.lead does not call setZooKeeperServer). The result is empty unless at least one
+        candidate gives that reply.
 
         Args:
             roles: The roles of the voters.

@@ -14,7 +14,7 @@ PATHS_PER_STEP = 5_000
 
 
 class SubtreeSizes:
-    """Sum sizes up the tree.
+    """Compute the total size of each subtree from the sizes of its znodes.
 
     Call `add` with the size of each znode, then exhaust `aggregate` once.
 

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 MAX_NAME_LENGTH = 80
 
+# Matches Curator's "_c_<UUID>-" prefix, or kazoo's 32 hexadecimal digits followed by more text.
 _RANDOM_PREFIX = re.compile(r"^(_c_[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}-|[0-9a-f]{32}(?=.))")
 
 # Control characters, bidi marks, surrogates, private-use and unassigned code points, and line separators.

@@ -1,16 +1,17 @@
 """Sizes of the transactions that a server builds itself, which can be larger than the request that causes them.
 
-A server checks requests against ``jute.maxbuffer``, but not the transactions it writes. It does check them when it
-reads them back from the leader or from its log, against ``jute.maxbuffer`` plus ``zookeeper.jute.maxbuffer.extrasize``
-(BinaryInputArchive.checkLength). An oversized transaction therefore drops the followers and prevents restarts.
+A server checks the size of requests against ``jute.maxbuffer``, but does not check the transactions that it writes.
+Transactions are checked only when they are read back, from the leader or from the log. That limit is ``jute.maxbuffer``
+plus ``zookeeper.jute.maxbuffer.extrasize`` (BinaryInputArchive.checkLength). An oversized transaction therefore
+disconnects the followers and prevents restarts.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
-# The default jute.maxbuffer. Servers read twice as much by default, but the extra size can be as low as 1,024 bytes,
-# and clients cannot query it.
+# A safe limit for a closeSession transaction: the default jute.maxbuffer. By default, servers accept twice as much, but
+# the extra size can be configured as low as 1,024 bytes, and clients cannot query it.
 MAX_CLOSE_SESSION_BYTES = 1_048_575
 
 _LENGTH_PREFIX_BYTES = 4
@@ -38,7 +39,7 @@ def expanded_auth_bytes(identities: Iterable[tuple[str, str]]) -> int:
     The server replaces the entry with one entry per identity of the session (PrepRequestProcessor.fixupACL).
 
     Args:
-        identities: Scheme and name, as the whoAmI request returns them: digests without their hash.
+        identities: The (scheme, name) pairs that the whoAmI request returns. Digest names do not include the hash.
     """
     return sum(
         _ACL_ENTRY_BYTES + len(scheme) + len(name.encode()) + (_DIGEST_SUFFIX_BYTES if scheme == "digest" else 0)

@@ -19,16 +19,17 @@ class Write(msgspec.Struct, frozen=True, gc=False):
     """One change to one znode."""
 
     kind: Literal["created", "data", "deleted", "acl"]
-    path: Path  # Absolute, including Zooscope's chroot.
+    path: Path  # The absolute path, including Zooscope's chroot.
     # The data version (created, data) or ACL version (acl) after the change, or -1 if unknown.
     version: int = -1
     data: bytes | None = None  # None if the data is null or unknown.
     is_data_unknown: bool = False
-    length: int = 0  # The size of data that Zooscope is not allowed to read, or -1 if that data is null.
-    acl: tuple[AclEntry, ...] | None = None  # For created and acl. None if unknown.
-    znode_kind: ZnodeKind | Literal[""] = ""  # For created. Empty if unknown.
-    ttl_ms: int = 0  # For a created TTL znode.
-    parent_counter: int = -1  # For created: the parent's sequence counter after the change, or -1 if unknown.
+    # If the data is withheld because Zooscope is not allowed to read it, its size in bytes, or -1 if it is null.
+    length: int = 0
+    acl: tuple[AclEntry, ...] | None = None  # The ACL that a 'created' or 'acl' write sets; None if unknown.
+    znode_kind: ZnodeKind | Literal[""] = ""  # The kind of a created znode; '' if unknown.
+    ttl_ms: int = 0  # The TTL of a created TTL znode.
+    parent_counter: int = -1  # The parent's sequence counter after a creation; -1 if unknown.
 
 
 class AclState(msgspec.Struct, frozen=True, gc=False):
@@ -42,12 +43,12 @@ class Transaction(msgspec.Struct, frozen=True, gc=False):
     """The effects of one zxid. Zxids and session ids are signed 64-bit integers."""
 
     zxid: int
-    at: Ms  # On the leader's clock, or on the bridge's clock in watch mode.
+    at: Ms  # The commit time on the leader's clock, or on the bridge's clock in watch mode.
     session: int = 0  # The session that sent the request, or 0 if unknown.
-    writes: tuple[Write, ...] = ()  # In order. A multi has several.
-    opened_timeout_ms: int | None = None  # Set if the transaction creates the session.
-    closes_session: bool = False  # If so, ``writes`` deletes the session's ephemeral znodes.
-    is_expiry: bool = False  # The server closed the session, not the client.
+    writes: tuple[Write, ...] = ()  # The writes in order. A multi request has several.
+    opened_timeout_ms: int | None = None  # The session timeout, if the transaction creates the session.
+    closes_session: bool = False  # If True, ``writes`` deletes the session's ephemeral znodes.
+    is_expiry: bool = False  # Whether the session was closed by the server rather than by its client.
 
 
 class TransactionGap(msgspec.Struct, frozen=True):
@@ -58,7 +59,8 @@ class TransactionGap(msgspec.Struct, frozen=True):
         until_zxid: The last zxid in the gap. If it equals ``after_zxid``, nothing is missing since Zooscope last ran.
         is_restore: The ensemble has lost transactions that were received earlier, for example because it was restored
             from a backup. ``until_zxid`` can then be lower than ``after_zxid``.
-        custom_acls: Every znode at ``until_zxid`` whose ACL is not open or has ever been changed. None if unknown.
+        custom_acls: Maps paths to their ACLs as of ``until_zxid``. Znodes that have always had the open ACL are
+            omitted. None if unknown.
         owners: The ephemeralOwner of every container and TTL znode at ``until_zxid``, which clients cannot
             distinguish from persistent znodes. None if unknown.
     """
@@ -71,9 +73,10 @@ class TransactionGap(msgspec.Struct, frozen=True):
 
 
 class TransactionStream(Protocol):
-    """The state of a producer that delivers every `Transaction` in zxid order, or a `TransactionGap` in its place.
+    """The status of a source that delivers every `Transaction` in zxid order, with a `TransactionGap` for any loss.
 
-    The mirror and the history depend only on this and on the items. `zkbridge.zookeeper.learner.Learner` implements it.
+    `zkbridge.zookeeper.learner.Learner` implements this interface. The mirror and the history use it, so that they do
+    not depend on the learner itself.
     """
 
     @property

@@ -18,10 +18,11 @@ from zkbridge.model.znode import Znode, parent_of
 from zkbridge.protocol.base import Path, Sources
 from zkbridge.protocol.editing import AclEntry
 
-# Higher than any zxid: refers to the znode that is at a path now.
+# Pass this as the zxid to ask about the znode that is at a path now. It is higher than any real zxid.
 CURRENT_ZXID = 1 << 63
 
-# Lower than any zxid: a path counts as protected if any znode that was ever there ended up protected.
+# Pass this if the zxid is unknown. The path then counts as protected if any znode that was ever there ended up
+# protected.
 ANY_ZXID = 0
 
 _NO_PATHS: Mapping[Path, int] = MappingProxyType({})
@@ -30,13 +31,13 @@ _NO_PATHS: Mapping[Path, int] = MappingProxyType({})
 class Access(Enum):
     """How much of a znode may be shown."""
 
-    # Nothing: the configuration hides it.
+    # Nothing may be shown, because the configuration hides the znode.
     HIDDEN = auto()
-    # Nothing: Zooscope's credentials cannot list one of its ancestors.
+    # Nothing may be shown, because Zooscope's credentials cannot list one of the znode's ancestors.
     UNLISTED = auto()
-    # Its name and Stat, but neither its data nor its ACL: Zooscope's credentials cannot read it.
+    # Only the name and the Stat may be shown, because Zooscope's credentials cannot read the znode.
     PROTECTED = auto()
-    # Everything except its data: the configuration redacts it.
+    # Everything except the data may be shown, because the configuration redacts the znode.
     REDACTED = auto()
     READABLE = auto()
 
@@ -75,8 +76,8 @@ class Visibility:
 
         Args:
             zxid: For a recorded change, its zxid. A different znode may be at the path by now.
-            protected_until: For a recorded change, the paths whose znode was unreadable when it was last seen, each
-                with the last zxid before the path was reused. Deleting a znode must not lift its protection.
+            protected_until: Used for recorded changes, which must stay protected after their znode is deleted. Maps
+                each path whose znode was unreadable when last seen to the last zxid before the path was reused.
         """
         if self.configured.hides(path):
             return Access.HIDDEN
@@ -95,8 +96,8 @@ class Visibility:
     def shows_observed(self, path: Path) -> bool:
         """Return whether to show a path that another client has used, as seen by the proxy or in a watch list.
 
-        Servers send no event when an unreadable znode is created, so a missing ancestor may be one. The path is shown
-        only if the mirror knows that its parent can be listed.
+        The path is shown only if the mirror knows that its parent can be listed. An ancestor that is missing from the
+        tree may be unreadable, because servers send no event when an unreadable znode is created.
         """
         return self.access(path).shows_name and (path == "/" or self._tree.get(parent_of(path)) is not None)
 
@@ -124,7 +125,7 @@ class Visibility:
 
 
 def is_world_readable(acl: Iterable[AclEntry]) -> bool:
-    """Return whether any client may read a znode with this ACL. Files that leave Zooscope require this."""
+    """Return whether any client may read a znode with this ACL. Shared recording files include only such znodes."""
     return any((ace.scheme, ace.id) == ("world", "anyone") and "r" in ace.perms for ace in acl)
 
 

@@ -22,8 +22,8 @@ TASK_PREFIX = "task-"
 
 MAX_TASKS = 100_000
 MAX_TASKS_PER_SECOND = 2_000
-MAX_DURATION_SECONDS = 600  # For creating all tasks.
-MAX_WORK_MS = 60_000  # Per task.
+MAX_DURATION_SECONDS = 600  # The longest time that creating all tasks may take.
+MAX_WORK_MS = 60_000  # The longest time that one task may take.
 MAX_TASKS_PER_WORKER = 24
 MAX_RESULT_ZNODES = 500  # Older results are recorded only in `CompletedTasks`.
 
@@ -43,7 +43,8 @@ class WorkloadSpec(msgspec.Struct, frozen=True, omit_defaults=True):
     tasks: int = 0
     rate: int = 0  # Tasks created per second, or 0 for no limit.
     work: int = 0  # Milliseconds per task.
-    # Once stopped, no tasks are created but existing ones are finished. Empty after the workload is cleared.
+    # 'stopped' means that no more tasks are created, but existing ones are finished. '' means that the workload was
+    # cleared.
     state: Literal["", "creating", "stopped"] = ""
 
 
@@ -62,7 +63,7 @@ class Reassignments(msgspec.Struct, frozen=True):
 class CompletedTasks(msgspec.Struct, frozen=True):
     """The finished tasks whose result znodes have been deleted, stored as JSON in /status."""
 
-    done: int = 0  # Serialized first, so that it can be read from truncated data.
+    done: int = 0  # The number of finished tasks. It is serialized first, so that it can be read from truncated data.
     twice: int = 0  # The number of duplicate completions, which must be 0.
     spans: list[Span] = []
 

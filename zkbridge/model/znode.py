@@ -21,7 +21,7 @@ TTL_OWNER = -(1 << 56)
 
 QUOTA_ROOT = "/zookeeper/quota"
 
-# A prefix of the data, followed by STAT.
+# A znode as bytes: a prefix of its data, followed by its Stat in the format of STAT.
 PackedZnode = bytes
 
 # In ZooKeeper's order: czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, length, children, pzxid.
