@@ -41,14 +41,14 @@ from zkbridge.datadir.server import ServerSettings
 from zkbridge.datadir.snapshot_file import read_snapshot
 
 SNAPPY_HEADER = b"\x82SNAPPY\x00" + struct.pack("!ii", 1, 1)
-HUGE = struct.pack("!i", 2**31 - 1)
+MAX_INT_BYTES = struct.pack("!i", 2**31 - 1)
 EMPTY_SNAPSHOT = encode_snapshot(end_zxid=0)
 NEXT_EPOCH = 1 << 32
 
 
 class Result(NamedTuple):
     status: int
-    output: str  # Joined into one line.
+    output: str  # Standard output, joined into one line.
     error: str
 
     @property
@@ -108,9 +108,17 @@ def test_intact_directory_passes(suffix: str, compress: Callable[[bytes], bytes]
         ({"log.1": encode_log(1), "snapshot.1": encode_snapshot(end_zxid=2)}, 1, ["gap"]),
         ({}, 0, ["no-logs"]),
     ],
-    ids=["torn", "missing log", "missing end", "zeroed block", "old gap", "uncovered fuzzy snapshot", "no logs"],
+    ids=[
+        "torn record",
+        "missing log",
+        "missing end of log",
+        "zeroed block",
+        "old gap",
+        "uncovered fuzzy snapshot",
+        "no logs",
+    ],
 )
-def test_silent_damage_is_reported(
+def test_check_reports_damage_that_does_not_prevent_startup(
     files: dict[str, bytes], status: int, codes: list[str], run: Run, tmp_path: Path
 ) -> None:
     result = run("check", write_data_dir(tmp_path, {"snapshot.0": EMPTY_SNAPSHOT, **files}), "--format", "json")
@@ -118,12 +126,12 @@ def test_silent_damage_is_reported(
     assert json.loads(result.output)["servers"][0]["will_start"]
 
 
-def test_empty_directory_is_not_a_good_backup(run: Run, tmp_path: Path) -> None:
+def test_check_fails_for_an_empty_directory(run: Run, tmp_path: Path) -> None:
     result = run("check", write_data_dir(tmp_path, {}), "--format", "json")
     assert (result.status, result.codes, json.loads(result.output)["best"]) == (1, ["no-data"], None)
 
 
-def test_unrelated_paths_cannot_be_checked(run: Run, tmp_path: Path) -> None:
+def test_check_rejects_paths_that_are_not_data_directories(run: Run, tmp_path: Path) -> None:
     (tmp_path / "notes.txt").touch()
     os.mkfifo(write_data_dir(tmp_path / "pipe", {}) / "version-2/log.1")
     for name, message in (
@@ -139,17 +147,20 @@ def test_unrelated_paths_cannot_be_checked(run: Run, tmp_path: Path) -> None:
 
 HOSTILE_FILES = {
     "text": lambda: ("snapshot.1", b"not a snapshot" + encode_buffer(b"/")),
-    "session count": lambda: ("snapshot.1.gz", gzip.compress(SNAPSHOT_HEADER + HUGE + bytes(3_000_000))),
-    "ACL length": lambda: ("snapshot.1.gz", gzip.compress(SNAPSHOT_HEADER + struct.pack("!iiq", 0, 1, 1) + HUGE * 99)),
-    "path length": lambda: ("snapshot.1", SNAPSHOT_HEADER + bytes(8) + HUGE + encode_buffer(b"/")),
+    "session count": lambda: ("snapshot.1.gz", gzip.compress(SNAPSHOT_HEADER + MAX_INT_BYTES + bytes(3_000_000))),
+    "ACL length": lambda: (
+        "snapshot.1.gz",
+        gzip.compress(SNAPSHOT_HEADER + struct.pack("!iiq", 0, 1, 1) + MAX_INT_BYTES * 99),
+    ),
+    "path length": lambda: ("snapshot.1", SNAPSHOT_HEADER + bytes(8) + MAX_INT_BYTES + encode_buffer(b"/")),
     "missing parent": lambda: ("snapshot.1", encode_snapshot(encode_znode("/a/b"))),
     "invalid gzip": lambda: ("snapshot.1.gz", b"\x1f\x8b\x08" + b"\xff" * 99),
     "snappy length": lambda: ("snapshot.1.snappy", SNAPPY_HEADER + encode_buffer(b"\xff\xff\xff\xff\x0f")),
     "invalid snappy": lambda: ("snapshot.1.snappy", SNAPPY_HEADER + encode_buffer(b"\xff" * 9)),
-    "record length": lambda: ("log.2", LOG_HEADER + bytes(8) + HUGE),
+    "record length": lambda: ("log.2", LOG_HEADER + bytes(8) + MAX_INT_BYTES),
     "false record boundaries": lambda: ("log.2", LOG_HEADER + b"B\0\0\0\0\0\0\0\1\0\x10\0\0" * 100_000),
     "nested multi": lambda: ("log.2", LOG_HEADER + encode_record(2, 14, struct.pack("!iii", 1, 14, 0))),
-    "operation count": lambda: ("log.2", LOG_HEADER + encode_record(2, 14, HUGE)),
+    "operation count": lambda: ("log.2", LOG_HEADER + encode_record(2, 14, MAX_INT_BYTES)),
     "invalid path": lambda: ("log.2", LOG_HEADER + encode_create(2, "relative")),
     "unknown type": lambda: ("log.2", LOG_HEADER + encode_record(2, 99, b"")),
     "control characters": lambda: ("log.2.\x1b[2J\udcff", b"text"),
@@ -157,7 +168,7 @@ HOSTILE_FILES = {
 
 
 @pytest.mark.parametrize("kind", HOSTILE_FILES)
-def test_hostile_file_is_reported_and_recovered_around(kind: str, run: Run, tmp_path: Path) -> None:
+def test_malformed_file_is_reported_by_check_and_skipped_by_recover(kind: str, run: Run, tmp_path: Path) -> None:
     name, content = HOSTILE_FILES[kind]()
     data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1), name: content})
     output = run("check", data_dir).output
@@ -166,7 +177,7 @@ def test_hostile_file_is_reported_and_recovered_around(kind: str, run: Run, tmp_
     assert list_recovered(tmp_path / "new") == ["/n1"]
 
 
-def test_random_bytes_never_cause_an_internal_error(run: Run, tmp_path: Path) -> None:
+def test_check_handles_random_corruption(run: Run, tmp_path: Path) -> None:
     files = {"snapshot.0": encode_snapshot(encode_znode("/a"), end_zxid=0), "log.1": encode_log(1, 2, 3)}
     generator = random.Random(1)
     for number in range(40):
@@ -204,7 +215,9 @@ def test_recovery_stops_at_a_gap_and_lists_what_follows(run: Run, tmp_path: Path
 
 
 @pytest.mark.parametrize("end_zxid", [4, None], ids=["trailer", "no trailer"])
-def test_point_within_a_fuzzy_snapshot_needs_an_older_one(end_zxid: int | None, run: Run, tmp_path: Path) -> None:
+def test_recovery_to_a_point_within_a_fuzzy_snapshot_requires_an_older_snapshot(
+    end_zxid: int | None, run: Run, tmp_path: Path
+) -> None:
     """The snapshot lacks /n2, as if a later transaction had deleted it without leaving a zxid."""
     files = {"snapshot.2": encode_snapshot(end_zxid=end_zxid), "log.2": encode_log(2, 3, 4, 5, 6)}
     data_dir = write_data_dir(tmp_path / "data", files)
@@ -217,7 +230,7 @@ def test_point_within_a_fuzzy_snapshot_needs_an_older_one(end_zxid: int | None, 
     assert list_recovered(tmp_path / "early") == ["/n2", "/n3"]
 
 
-def test_oversized_close_is_applied_but_oversized_data_is_not(run: Run, tmp_path: Path) -> None:
+def test_recovery_applies_oversized_session_close_but_stops_at_oversized_data(run: Run, tmp_path: Path) -> None:
     paths = [f"/{number}{'e' * 900}" for number in range(3)]
     records = [encode_create(zxid, path, is_ephemeral=True) for zxid, path in enumerate(paths, 1)]
     records += [
@@ -243,7 +256,7 @@ def test_oversized_close_is_applied_but_oversized_data_is_not(run: Run, tmp_path
     assert list_recovered(tmp_path / "end") == []
 
 
-def test_output_starts_in_a_new_epoch_and_replaces_nothing(run: Run, tmp_path: Path) -> None:
+def test_output_starts_in_a_new_epoch_and_is_not_overwritten(run: Run, tmp_path: Path) -> None:
     files = {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1), "acceptedEpoch": b"6"}
     data_dir = write_data_dir(tmp_path / "data", files)
     for name, options, epoch in (("next", (), 7), ("chosen", ("--min-epoch", "9"), 9)):
@@ -269,11 +282,11 @@ def test_missing_end_of_an_epoch_is_found_within_one_log(run: Run, tmp_path: Pat
 
 
 @pytest.mark.parametrize(("highest_zxid", "status"), [(1, 0), (2, 2)], ids=["complete logs", "incomplete logs"])
-def test_time_after_the_logs_respects_a_snapshot_from_the_leader(
+def test_recovery_to_a_time_after_the_logs_fails_if_a_leader_snapshot_has_later_changes(
     highest_zxid: int, status: int, run: Run, tmp_path: Path
 ) -> None:
-    synced = encode_snapshot(encode_znode("/n1", zxid=highest_zxid), end_zxid=0)
-    files = {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1), f"snapshot.{NEXT_EPOCH:x}": synced}
+    leader_snapshot = encode_snapshot(encode_znode("/n1", zxid=highest_zxid), end_zxid=0)
+    files = {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1), f"snapshot.{NEXT_EPOCH:x}": leader_snapshot}
     data_dir = write_data_dir(tmp_path / "data", files)
     result = run("recover", data_dir, "--output", tmp_path / "new", "--time", format_time(START_TIME_MS + 9_000))
     assert (result.status, "are missing after 0x1" in result.error) == (status, bool(status))
@@ -310,7 +323,7 @@ def test_damage_that_the_snapshot_covers_does_not_stop_recovery(is_same_epoch: b
     assert f"at zxid {zxid:#x} " in output and "Left out Nothing" in output
 
 
-def test_diverged_copy_is_not_the_best(run: Run, tmp_path: Path) -> None:
+def test_best_copy_is_not_one_with_a_digest_mismatch(run: Run, tmp_path: Path) -> None:
     logs = {"diverged": encode_log(1) + encode_session(2, digest=123), "good": encode_log(1)}
     paths = [write_data_dir(tmp_path / name, {"snapshot.0": EMPTY_SNAPSHOT, "log.1": logs[name]}) for name in logs]
     result = run("check", *paths, "--format", "json")

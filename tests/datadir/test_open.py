@@ -1,4 +1,4 @@
-"""What ``zooscope datadir open`` refuses to do. tests/integration/offline runs the command."""
+"""Safety checks of ``zooscope datadir open``. The tests in tests/integration/offline run the whole command."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def prepare(data_dir: Path) -> None:
 
 
 @pytest.mark.parametrize("variable", ["DATABASE_URL", "ZOOSCOPE_OIDC_ISSUER", "ZOOSCOPE_AUTH_PROXY_USER_HEADER"])
-def test_users_of_an_installation_are_not_admitted(
+def test_open_is_rejected_if_shared_authentication_is_configured(
     variable: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(variable, "set")
@@ -34,7 +34,7 @@ def test_run_directory_is_not_created_inside_the_input(tmp_path: Path) -> None:
         prepare(tmp_path)
 
 
-def test_problem_with_an_undecodable_file_name_can_be_sent(tmp_path: Path) -> None:
+def test_problem_is_json_encodable_if_file_name_is_not_utf8(tmp_path: Path) -> None:
     write_data_dir(tmp_path, {"snapshot.0": encode_snapshot(), "log.1.\udcff": b"text"})
     loader = Loader(locate(tmp_path), max_memory_mb=1_000_000)
     loader.load_tree(preview_bytes=100)

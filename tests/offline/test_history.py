@@ -1,4 +1,4 @@
-"""The history of a data directory, for snapshots and gaps that a real server produces only by chance."""
+"""Building a history from handmade snapshots and gaps, which are hard to produce with a real server."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def test_fuzzy_snapshot_does_not_backdate_later_changes() -> None:
     assert history.timeline.exact_ranges == [(get_time(13), get_time(14))]
 
 
-def test_lost_end_of_an_epoch_is_found_by_the_next_snapshot() -> None:
+def test_missing_end_of_an_epoch_is_detected_from_the_next_snapshot() -> None:
     first_epoch = {"/kept": make_znode(1), "/gone": make_znode(2)}
     logged = (make_write(EPOCH + 1), make_write(2 * EPOCH + 1))
     assert History({EPOCH: first_epoch, 2 * EPOCH: first_epoch}, *logged).gaps == []
@@ -102,5 +102,5 @@ def test_segments_cover_the_exact_ranges_without_overlap() -> None:
     assert [(segment.begin, segment.end) for segment in segments] == [(5, 10), (100, last[0]), last, last]
 
 
-def test_no_transaction_is_old_enough_to_be_purged() -> None:
+def test_history_config_retains_transactions_of_any_age() -> None:
     assert build_history_config("history").get_cutoff_ms(time.time() * 1000) < 0

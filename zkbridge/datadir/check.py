@@ -32,7 +32,7 @@ from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import QUOTA_ROOT
 
 MAX_PROBLEMS_PER_SEVERITY = 50
-MAX_SNAPSHOT_ATTEMPTS = 100  # As in FileSnap.deserialize.
+MAX_SNAPSHOT_ATTEMPTS = 100  # A server tries at most this many snapshots (FileSnap.deserialize).
 
 RESYNC_REMEDY = (
     "If the other servers have a quorum, move this server's version-2 away and restart it, so that it syncs from the "
@@ -42,15 +42,17 @@ GAP_REMEDY = f"Do not start the server with this data. Restore the missing log i
 OLD_FILE_REMEDY = "No action is needed to start the server, but earlier points in time may not be recoverable."
 
 Severity = Literal["error", "warning"]
-ZxidRange = tuple[int, int]  # The first and the last.
+ZxidRange = tuple[int, int]  # The first and the last zxid, both inclusive.
 
 
 @dataclass(frozen=True)
 class Problem:
-    """An error means that the server does not start or that data is missing. A warning means neither.
+    """A problem in a data directory.
+
+    It is an error if the server does not start or if data is missing, and a warning otherwise.
 
     Attributes:
-        zxid: The transaction that the problem is in or, if that cannot be read, the last one before it.
+        zxid: The affected transaction. If that transaction is unreadable, this is the last one before it.
     """
 
     severity: Severity
@@ -65,12 +67,14 @@ class Problem:
 
 @dataclass
 class ServerReport:
-    """The result for one directory. If the server does not start, the state is the last one that it reaches.
+    """The result of checking one directory.
+
+    If the server does not start, ``last_zxid`` and ``znode_count`` describe the last state that it reaches.
 
     Attributes:
         intact_zxid: The last transaction before the first gap or fatal damage.
-        znode_count: Includes the root once. ``srvr`` and ``mntr`` count it twice.
-        logged: The zxids of the intact records in all logs.
+        znode_count: The number of znodes. The root is counted once, whereas ``srvr`` and ``mntr`` count it twice.
+        logged: The zxid ranges of the intact records in all logs.
     """
 
     path: Path
@@ -150,7 +154,7 @@ class _Check:
             self._check_logs(snapshot)
         self._check_epochs()
         for file in self._directory.misplaced[:1]:
-            self._fail(
+            self._add_fatal_problem(
                 "misplaced-file",
                 file.path,
                 "dataDir and dataLogDir differ, but this file is in the wrong one.",
@@ -159,18 +163,18 @@ class _Check:
         report.problems.sort(key=lambda problem: (not problem.prevents_start, problem.severity != "error"))
         return report
 
-    def _add(self, problem: Problem) -> None:
+    def _add_problem(self, problem: Problem) -> None:
         self._problem_counts[problem.severity] += 1
         if self._problem_counts[problem.severity] <= MAX_PROBLEMS_PER_SEVERITY or problem.prevents_start:
             self._report.problems.append(problem)
         else:
             self._report.omitted_problem_count += 1
 
-    def _fail(
+    def _add_fatal_problem(
         self, code: str, file: Path, message: str, remedy: str, offset: int | None = None, zxid: int | None = None
     ) -> None:
         self._report.will_start = False
-        self._add(Problem("error", code, file, message, remedy, offset, zxid, prevents_start=True))
+        self._add_problem(Problem("error", code, file, message, remedy, offset, zxid, prevents_start=True))
 
     def _load_snapshot(self) -> Snapshot | None:
         """Return the newest snapshot that loads, and verify the others."""
@@ -187,7 +191,9 @@ class _Check:
             except SnapshotError as error:
                 self._add_snapshot_damage(file, error, is_candidate)
         if snapshot is None and attempt_count and self._report.will_start:
-            self._fail("no-snapshot", self._directory.snapshot_dir, "No snapshot can be loaded.", RESYNC_REMEDY)
+            self._add_fatal_problem(
+                "no-snapshot", self._directory.snapshot_dir, "No snapshot can be loaded.", RESYNC_REMEDY
+            )
         return snapshot
 
     def _read_snapshot(self, file: DataFile) -> Snapshot:
@@ -210,31 +216,33 @@ class _Check:
         if is_candidate and error.is_fatal:
             message += " The server exits instead of trying an older snapshot."
             remedy = "Move this file out of the directory, and run the check again."
-            self._fail("damaged-snapshot", file.path, message, remedy, error.offset)
+            self._add_fatal_problem("damaged-snapshot", file.path, message, remedy, error.offset)
             return
         if is_candidate:
             message += " The server skips it."
             remedy = "No action is needed if an older snapshot and the logs since then are intact."
             if error.length > self._settings.max_record_bytes:
                 remedy += " If the server has a higher jute.maxbuffer, specify it with --jute-maxbuffer."
-        self._add(Problem("warning", "damaged-snapshot", file.path, message, remedy, error.offset))
+        self._add_problem(Problem("warning", "damaged-snapshot", file.path, message, remedy, error.offset))
 
     def _check_without_snapshot(self) -> None:
         directory = self._directory
         for item in read_logs(directory.logs, self._on_progress):
             if isinstance(item, LogRecord):
-                self._add_logged(item.transaction.zxid)
+                self._add_logged_zxid(item.transaction.zxid)
         if not self._report.will_start:
             return
         if directory.logs:
             remedy = f"If this is the dataLogDir, specify the dataDir and use --log-dir. {RESYNC_REMEDY}"
-            self._fail("no-snapshot", directory.snapshot_dir, "There are logs, but no complete snapshot.", remedy)
+            self._add_fatal_problem(
+                "no-snapshot", directory.snapshot_dir, "There are logs, but no complete snapshot.", remedy
+            )
             return
         self._report.last_zxid = 0
         self._report.znode_count = len(create_empty_database().znodes)
         message = "There is no complete snapshot and no log, so the server starts with an empty tree."
         remedy = "Start it only while the other servers have a quorum. A majority of empty servers erases all data."
-        self._add(Problem("error", "no-data", directory.snapshot_dir, message, remedy))
+        self._add_problem(Problem("error", "no-data", directory.snapshot_dir, message, remedy))
 
     def _check_logs(self, snapshot: Snapshot) -> None:
         report = self._report
@@ -244,24 +252,24 @@ class _Check:
         max_record_bytes = self._settings.max_record_bytes
         file = None
         is_needed = False
-        is_abandoned = False  # The server has treated damage as the end of this file.
+        is_abandoned = False  # Whether the server has stopped reading this file because of damage.
         for item in read_logs(self._directory.logs, self._on_progress):
             if item.file is not file:
                 file = item.file
                 is_needed = file in needed_logs
                 is_abandoned = False
-            is_read = is_needed and report.will_start and not is_abandoned
+            is_read_by_server = is_needed and report.will_start and not is_abandoned
             if isinstance(item, LogDamage):
-                self._add_log_damage(item, is_read)
+                self._add_log_damage(item, is_read_by_server)
                 is_abandoned = True
                 continue
             zxid = item.transaction.zxid
             if zxid <= snapshot.file.zxid and not is_abandoned:
                 self._check_old_gap(item)
-            self._add_logged(zxid)
-            if not is_read:
+            self._add_logged_zxid(zxid)
+            if not is_read_by_server:
                 if is_needed:
-                    replay.add_witness(zxid, file)
+                    replay.note_existing_zxid(zxid, file)
             elif item.length > max_record_bytes:
                 self._add_oversized_record(item)
             elif zxid > snapshot.file.zxid or replay.last_record is not None:
@@ -273,7 +281,7 @@ class _Check:
         report.intact_zxid = database.zxid if self._first_gap is None else self._first_gap.after_zxid
         report.znode_count = len(database.znodes)
 
-    def _add_logged(self, zxid: int) -> None:
+    def _add_logged_zxid(self, zxid: int) -> None:
         logged = self._report.logged
         if logged and zxid == logged[-1][1] + 1:
             logged[-1] = (logged[-1][0], zxid)
@@ -288,7 +296,9 @@ class _Check:
                 f"The logs lack the transactions between {format_hex(last_zxid)} and {format_hex(zxid)}, but the "
                 "snapshot has their effects. This is normal if the server has received a snapshot from the leader."
             )
-            self._add(Problem("warning", "old-gap", record.file.path, message, OLD_FILE_REMEDY, record.offset, zxid))
+            self._add_problem(
+                Problem("warning", "old-gap", record.file.path, message, OLD_FILE_REMEDY, record.offset, zxid)
+            )
 
     def _apply(self, replay: Replay, record: LogRecord) -> None:
         zxid = record.transaction.zxid
@@ -303,21 +313,21 @@ class _Check:
             gap = replay.apply(record)
         except ReplayError as error:
             message = f"Transaction {format_hex(zxid)} {error}."
-            self._fail("replay-failed", record.file.path, message, RESYNC_REMEDY, record.offset, zxid)
+            self._add_fatal_problem("replay-failed", record.file.path, message, RESYNC_REMEDY, record.offset, zxid)
             return
         if gap is not None:
-            self._add_gap(replay, gap, False)
+            self._add_gap(replay, gap, prevents_start=False)
 
     def _add_gap(self, replay: Replay, gap: Gap, prevents_start: bool) -> None:
         self._first_gap = self._first_gap or gap
         replay.stop_checking_digests()
         if prevents_start:
-            self._fail("gap", gap.file.path, gap.message, GAP_REMEDY, zxid=gap.after_zxid)
+            self._add_fatal_problem("gap", gap.file.path, gap.message, GAP_REMEDY, zxid=gap.after_zxid)
         else:
             message = f"{gap.message} The server ignores this and serves an incomplete tree."
-            self._add(Problem("error", "gap", gap.file.path, message, GAP_REMEDY, zxid=gap.after_zxid))
+            self._add_problem(Problem("error", "gap", gap.file.path, message, GAP_REMEDY, zxid=gap.after_zxid))
 
-    def _add_log_damage(self, damage: LogDamage, is_read: bool) -> None:
+    def _add_log_damage(self, damage: LogDamage, is_read_by_server: bool) -> None:
         last_zxid = self._report.logged[-1][1] if self._report.logged else None
         message = damage.describe()
         if last_zxid is not None and damage.offset:
@@ -334,18 +344,18 @@ class _Check:
             remedy = RESYNC_REMEDY
             ends_file = damage.kind in (DamageKind.INCOMPLETE, DamageKind.MALFORMED)
             is_fatal = not ends_file or not 0 <= damage.length <= self._settings.max_record_bytes
-        if is_read and is_fatal:
-            self._fail(code, damage.file.path, message, remedy, damage.offset, last_zxid)
+        if is_read_by_server and is_fatal:
+            self._add_fatal_problem(code, damage.file.path, message, remedy, damage.offset, last_zxid)
             return
         if damage.is_torn and not is_fatal:
             code = "torn-record"
             remedy = "No action is needed. This is normal after a crash, and in a copy of a running server's files."
-        elif is_read and damage.kind is not DamageKind.EMPTY_FILE:
+        elif is_read_by_server and damage.kind is not DamageKind.EMPTY_FILE:
             message += " The server ignores the rest of the file."
-        elif not is_read and self._report.will_start:
+        elif not is_read_by_server and self._report.will_start:
             message += " The server does not read it."
             remedy = OLD_FILE_REMEDY
-        self._add(Problem("warning", code, damage.file.path, message, remedy, damage.offset, last_zxid))
+        self._add_problem(Problem("warning", code, damage.file.path, message, remedy, damage.offset, last_zxid))
 
     def _add_oversized_record(self, record: LogRecord) -> None:
         transaction = record.transaction
@@ -362,30 +372,32 @@ class _Check:
             remedy += ", or run 'zooscope datadir recover', which applies the transaction."
         else:
             remedy += ". If it is already set, specify it with --jute-maxbuffer."
-        self._fail("oversized-record", record.file.path, message, remedy, record.offset, transaction.zxid)
+        self._add_fatal_problem("oversized-record", record.file.path, message, remedy, record.offset, transaction.zxid)
 
     def _check_result(self, replay: Replay, snapshot: DataFile) -> None:
         database = replay.database
         gap = replay.find_gap_at_end()
         if gap is not None:
-            self._add_gap(replay, gap, False)
+            self._add_gap(replay, gap, prevents_start=False)
         if not self._directory.logs and (counter_of(snapshot.zxid) or not snapshot.zxid):
             message = "There are no transaction logs, so any changes after the snapshot are missing."
             remedy = "If the server has a dataLogDir, specify it with --log-dir, and include it in backups."
-            self._add(Problem("warning", "no-logs", self._directory.log_dir, message, remedy))
+            self._add_problem(Problem("warning", "no-logs", self._directory.log_dir, message, remedy))
         if replay.contradicts_digest():
             message = (
                 f"After {format_hex(database.zxid)}, the tree does not match the leader's digest. This server has "
                 "diverged from the leader, or a record was altered and its checksum repaired."
             )
-            self._add(Problem("warning", "digest-mismatch", snapshot.path, message, RESYNC_REMEDY, zxid=database.zxid))
+            self._add_problem(
+                Problem("warning", "digest-mismatch", snapshot.path, message, RESYNC_REMEDY, zxid=database.zxid)
+            )
         stray_quota = f"{QUOTA_ROOT}/zookeeper_limits"
         if stray_quota in database.znodes and not server.has_fix(
             self._report.version, server.TOLERATES_STRAY_QUOTA_SINCE
         ):
             message = f"The znode {stray_quota} is a quota without a path (CVE-2026-100300)."
             remedy = "Upgrade to ZooKeeper 3.8.8 or 3.9.7, or recover to a point before the znode was created."
-            self._fail("invalid-quota", snapshot.path, message, remedy)
+            self._add_fatal_problem("invalid-quota", snapshot.path, message, remedy)
         for session, size in database.find_oversized_sessions(self._settings.max_record_bytes).items():
             message = (
                 f"Session {format_hex(session)} has {len(database.ephemerals[session]):,} ephemeral znodes. When it "
@@ -396,7 +408,7 @@ class _Check:
                 "Before starting the servers, close the session with 'zooscope datadir recover' (with --zxid or "
                 "--time, add --close-sessions), or set zookeeper.closeSessionTxn.enabled=false on all of them."
             )
-            self._add(Problem("warning", "oversized-session", snapshot.path, message, remedy))
+            self._add_problem(Problem("warning", "oversized-session", snapshot.path, message, remedy))
 
     def _check_epochs(self) -> None:
         report = self._report
@@ -406,27 +418,28 @@ class _Check:
         is_loaded = report.will_start
         current = self._read_epoch(current_path, zxid_epoch, zxid_epoch)
         if current is not None and current < zxid_epoch:
-            # The server was stopped while it replaced the file (ZOOKEEPER-4269).
+            # If the server was stopped while it replaced the file, it reads the temporary file instead
+            # (ZOOKEEPER-4269).
             temporary_path = current_path.with_suffix(".tmp")
             if temporary_path.is_file():
                 current = self._read_epoch(temporary_path, zxid_epoch, zxid_epoch)
             else:
                 message = f"The current epoch, {current}, is older than the last zxid, {report.last_zxid:#x}."
-                self._fail("old-epoch", current_path, message, RESYNC_REMEDY, zxid=report.last_zxid)
+                self._add_fatal_problem("old-epoch", current_path, message, RESYNC_REMEDY, zxid=report.last_zxid)
         report.current_epoch = current
         needed_epoch = max(zxid_epoch, current or 0)
         accepted = self._read_epoch(accepted_path, zxid_epoch if is_loaded else needed_epoch, needed_epoch)
         if current is not None and accepted is not None and accepted < current:
             state = str(accepted) if accepted_path.is_file() else f"which is missing and defaults to {accepted}"
             message = f"The accepted epoch, {state}, is less than the current epoch, {current}."
-            self._fail("old-epoch", accepted_path, message, _describe_epoch_remedy(needed_epoch))
+            self._add_fatal_problem("old-epoch", accepted_path, message, _describe_epoch_remedy(needed_epoch))
 
     def _read_epoch(self, path: Path, default: int, needed_epoch: int) -> int | None:
-        """Return the epoch that the server reads, or None if it fails to."""
+        """Return the epoch in a file, or ``default`` if the file is missing. If it is invalid, return None."""
         try:
             epoch = read_epoch(path)
         except ValueError:
-            self._fail(
+            self._add_fatal_problem(
                 "invalid-epoch", path, "The file does not contain a number.", _describe_epoch_remedy(needed_epoch)
             )
             return None

@@ -20,7 +20,14 @@ _INT = struct.Struct("!i")
 _LONG = struct.Struct("!q")
 _NULL_DATA = _INT.pack(-1)
 _FIELDS_START = -STORED_FIELDS.size
-_COUNTER_AND_PZXID = struct.Struct("!i12xq")  # The last bytes of a stored znode.
+# The offsets of the fields of a stored znode, counted from its end.
+_CZXID_START = -60
+_CTIME_START = -44
+_COUNTER_START = -24
+_AVERSION_START = -20
+_OWNER_START = -16
+_PZXID_START = -8
+_COUNTER_AND_PZXID = struct.Struct("!i12xq")  # Starts at _COUNTER_START.
 
 
 class Database:
@@ -56,7 +63,8 @@ class Database:
         for path, owner in owned:
             self._add_ephemeral(path, owner)
         self._acl_ids = {acl: acl_id for acl_id, acl in acls.items()}
-        # A fuzzy snapshot can use ids that it does not define. New ids count down, so that they differ from those.
+        # New ACL ids are negative and count down. Positive ones could collide with ids that a fuzzy snapshot uses
+        # without defining them.
         self._last_acl_id = min([-1, *acls])
 
     def get_data(self, path: Path) -> bytes | None:
@@ -91,7 +99,7 @@ class Database:
         return znode[_INT.size : _INT.size + min(length, max_data_bytes)] + stat
 
     def find_oversized_sessions(self, max_record_bytes: int) -> dict[int, int]:
-        """Return the size of the closeSession transaction of each session for which it would exceed the limit."""
+        """Find the sessions whose closeSession transaction would exceed the limit. Map each to that size in bytes."""
         sizes = ((session, close_session_bytes(paths)) for session, paths in self.ephemerals.items())
         return {session: size for session, size in sizes if size > max_record_bytes}
 
@@ -100,8 +108,11 @@ class Database:
         digest = 0
         for path, znode in self.znodes.items():
             if not path.startswith("/zookeeper/"):
-                # The digest has pzxid after mzxid, and no ACL id.
-                fields = znode[4:-68] + znode[-60:-44] + znode[-8:] + znode[-44:-8]
+                # Reorder the fields: the digest has the pzxid directly after the mzxid, and omits the ACL id.
+                data = znode[_INT.size : _FIELDS_START]
+                fields = (
+                    data + znode[_CZXID_START:_CTIME_START] + znode[_PZXID_START:] + znode[_CTIME_START:_PZXID_START]
+                )
                 digest += zlib.crc32(fields, 0 if path == "/" else zlib.crc32(path.encode()))
         return digest
 
@@ -129,7 +140,7 @@ class Database:
             self._delete(path, zxid)
 
     def _create(self, write: Write, transaction: Transaction) -> None:
-        """Create a znode, or replace it: every later change to it is still to be applied."""
+        """Create a znode, or replace it if a fuzzy snapshot already has it. Its later changes are replayed anyway."""
         path = write.path
         zxid = transaction.zxid
         if not self._count_child(write, zxid):
@@ -151,9 +162,12 @@ class Database:
         parent = self.znodes.get(parent_path)
         if parent is None:
             return False
-        if write.parent_counter > _COUNTER_AND_PZXID.unpack_from(parent, -24)[0]:
+        if write.parent_counter > _COUNTER_AND_PZXID.unpack_from(parent, _COUNTER_START)[0]:
             self.znodes[parent_path] = (
-                parent[:-24] + _INT.pack(write.parent_counter) + parent[-20:-8] + _LONG.pack(zxid)
+                parent[:_COUNTER_START]
+                + _INT.pack(write.parent_counter)
+                + parent[_AVERSION_START:_PZXID_START]
+                + _LONG.pack(zxid)
             )
         return True
 
@@ -162,8 +176,8 @@ class Database:
         parent = self.znodes.get(parent_path)
         if parent is None or path == "/":
             return
-        if zxid > _COUNTER_AND_PZXID.unpack_from(parent, -24)[1]:
-            self.znodes[parent_path] = parent[:-8] + _LONG.pack(zxid)
+        if zxid > _COUNTER_AND_PZXID.unpack_from(parent, _COUNTER_START)[1]:
+            self.znodes[parent_path] = parent[:_PZXID_START] + _LONG.pack(zxid)
         znode = self.znodes.pop(path, None)
         if znode is not None:
             self._remove_ephemeral(path, znode)
@@ -181,7 +195,7 @@ class Database:
         znode = self.znodes.get(write.path)
         if znode is not None:
             znode = with_acl_id(znode, self._add_acl(write.acl or OPEN_ACL))
-            self.znodes[write.path] = znode[:-20] + _INT.pack(write.version) + znode[-16:]
+            self.znodes[write.path] = znode[:_AVERSION_START] + _INT.pack(write.version) + znode[_OWNER_START:]
 
     def _add_acl(self, acl: Acl) -> int:
         """Return the id of an ACL that a znode is about to use."""

@@ -16,10 +16,10 @@ ACCEPTED_EPOCH_FILE = "acceptedEpoch"
 
 FILE_HEADER_BYTES = 16  # Magic number, format version and database id.
 
-# Nothing larger is read into memory, whatever length a file declares.
+# The largest record or field that is read into memory, regardless of the length that a file declares.
 MAX_RECORD_BYTES = 64 * 1024 * 1024
 
-# Receives the current step, and how many of how many bytes or znodes are done.
+# Called with the name of the current step, the amount done, and the total. Amounts are in bytes or znodes.
 ProgressCallback = Callable[[str, int, int], None]
 
 # Like Util.getZxidFromName, this accepts any suffix, so a server also reads a file named log.1a.bak.
@@ -35,7 +35,10 @@ def ignore_progress(step: str, done: int, total: int) -> None:
 
 
 def check_memory(step: str, limit_mb: int) -> None:
-    """Raise `DataDirectoryError` if this process exceeds the limit. A small compressed file can hold any tree."""
+    """Raise `DataDirectoryError` if this process exceeds the memory limit.
+
+    The check is needed because a small compressed file can expand to a tree of any size.
+    """
     if psutil.Process().memory_info().rss > limit_mb * 1_000_000:
         raise DataDirectoryError(
             f"{step} needs more than {limit_mb:,} MB of memory. If the tree is that large, raise --max-memory-mb."
@@ -53,7 +56,10 @@ def counter_of(zxid: int) -> int:
 
 @dataclass(frozen=True)
 class DataFile:
-    """A snapshot or a log. ``zxid`` is from its name: the last transaction before a snapshot, or the first in a log."""
+    """A snapshot file or a log file.
+
+    ``zxid`` comes from the file name. It is the last transaction before a snapshot, or the first transaction in a log.
+    """
 
     path: Path
     zxid: int
@@ -67,8 +73,8 @@ class DataDirectory:
 
     Attributes:
         path: The directory as the user named it.
-        log_path: The same for the logs.
-        misplaced: Logs among the snapshots and snapshots among the logs, if the two have separate directories.
+        log_path: The log directory as the user named it. It defaults to ``path``.
+        misplaced: Logs in the snapshot directory and snapshots in the log directory, if those directories differ.
     """
 
     path: Path

@@ -1,7 +1,7 @@
 """Read transaction logs.
 
 A record has an Adler-32 checksum, a length, the transaction and an end marker. The rest of the file is preallocated
-with zeros. Unlike a server, the reader continues after damage at the next intact record.
+with zeros. A server stops reading at a damaged record, whereas this reader continues at the next intact one.
 """
 
 from __future__ import annotations
@@ -44,7 +44,12 @@ _MIN_CANDIDATE_COST_BYTES = 4096
 
 
 class LogRecord(msgspec.Struct, frozen=True, gc=False):
-    """An intact record. ``length`` is what a server compares with its limit. ``digest`` is of the tree after it."""
+    """An intact record.
+
+    Attributes:
+        length: The size of the transaction in bytes, which a server compares with its limit.
+        digest: The leader's digest of the tree after the transaction, or None if the record has no digest.
+    """
 
     file: DataFile
     offset: int
@@ -76,8 +81,8 @@ class LogDamage(msgspec.Struct, frozen=True):
     """A part of a log that cannot be read.
 
     Attributes:
-        length: The length that the record declares or, if it is malformed, that its field declares.
-        is_at_end: No intact record follows in this file.
+        length: The length that the record declares. For a malformed record, it is the length of the invalid field.
+        is_at_end: Whether the rest of the file has no intact record.
     """
 
     file: DataFile
@@ -99,7 +104,10 @@ class LogDamage(msgspec.Struct, frozen=True):
 
 
 def is_successor(previous_zxid: int, zxid: int) -> bool:
-    """Return whether ``zxid`` can directly follow ``previous_zxid``. Zxids do not show where an epoch ended."""
+    """Return whether ``zxid`` can directly follow ``previous_zxid``.
+
+    The first transaction of a later epoch always can, because zxids do not show where an epoch ended.
+    """
     return zxid == previous_zxid + 1 or (epoch_of(zxid) > epoch_of(previous_zxid) and counter_of(zxid) == 1)
 
 
@@ -186,16 +194,16 @@ def _find_record(raw: BinaryIO, start: int) -> int | None:
 
 
 def _read_nonzero_chunks(raw: BinaryIO, offset: int) -> Iterator[tuple[int, bytes]]:
-    """Yield the offset and content of overlapping chunks, except for holes and chunks that have only zeros."""
-    # Seeking to data moves the descriptor's position, so this cannot share the buffered reader's.
+    """Yield the offset and content of overlapping chunks, skipping sparse regions and chunks that have only zeros."""
+    # Open the file again, because seeking on the shared descriptor would corrupt the buffered reader's position.
     with open(raw.name, "rb", buffering=0) as unbuffered:
         while True:
             try:
                 offset = unbuffered.seek(offset, os.SEEK_DATA)
             except OSError as error:
-                if error.errno == errno.ENXIO:  # No data follows. Otherwise, the file system does not report holes.
+                if error.errno == errno.ENXIO:  # No data follows.
                     return
-                unbuffered.seek(offset)
+                unbuffered.seek(offset)  # The file system does not support SEEK_DATA.
             chunk = unbuffered.read(CHUNK_BYTES + len(_RECORD_BOUNDARY))
             if not chunk:
                 return

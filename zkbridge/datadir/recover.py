@@ -1,7 +1,7 @@
-"""Write a new data directory that has the exact state after one transaction.
+"""Point-in-time recovery: write a new data directory with the exact state after a chosen transaction.
 
-The result is a single snapshot that is named after the start of a new epoch. Clients that have seen a later transaction
-are therefore accepted, and a server that still has the old data cannot win an election.
+The result is a single snapshot whose zxid is the start of a new epoch. That zxid is higher than all earlier ones, so
+servers accept clients that have seen discarded transactions, and a server with the old data cannot win an election.
 """
 
 from __future__ import annotations
@@ -49,7 +49,10 @@ MAX_LISTED_DAMAGES = 20
 
 @dataclass(frozen=True)
 class RecoveryOptions:
-    """At most one of ``zxid`` and ``time_ms`` is set. With neither, recovery ends at the last good transaction."""
+    """The point to recover to, and how to write the result.
+
+    At most one of ``zxid`` and ``time_ms`` is set. With neither, recovery ends at the last good transaction.
+    """
 
     zxid: int | None = None
     time_ms: int | None = None
@@ -58,7 +61,7 @@ class RecoveryOptions:
 
 
 @dataclass
-class LeftOut:
+class DiscardedTransactions:
     """The intact transactions after the recovered point, and the damage among them."""
 
     count: int = 0
@@ -88,7 +91,7 @@ class Recovery:
     session_count: int = 0
     ephemeral_count: int = 0
     closes_sessions: bool = False
-    left_out: LeftOut = field(default_factory=LeftOut)
+    left_out: DiscardedTransactions = field(default_factory=DiscardedTransactions)
     warnings: list[str] = field(default_factory=list)
 
 
@@ -170,7 +173,9 @@ def _write_directory(
     recovery.epoch = max(_find_highest_epoch(directory, last_zxid) + 1, options.min_epoch)
     if recovery.epoch > MAX_EPOCH:
         raise DataDirectoryError(f"There is no epoch after that of zxid {format_hex(last_zxid)}.")
-    if zxid is None:  # A chosen point is reproduced exactly, and `check` then warns about such a session.
+    # Close the sessions whose expiry would crash the ensemble. If the user chose a point, it is reproduced exactly
+    # instead, and `check` warns about such sessions.
+    if zxid is None:
         for session in database.find_oversized_sessions(loader.max_record_bytes):
             recovery.warnings.append(
                 f"Closed session {format_hex(session)} and deleted its {len(database.ephemerals[session]):,} ephemeral "
@@ -205,9 +210,11 @@ def _find_highest_epoch(directory: DataDirectory, last_zxid: int) -> int:
     return max([epoch_of(last_zxid), *(epoch for epoch in epochs if epoch < MAX_EPOCH)])
 
 
-def _list_left_out(directory: DataDirectory, zxid: int, listing: BinaryIO, on_progress: ProgressCallback) -> LeftOut:
+def _list_left_out(
+    directory: DataDirectory, zxid: int, listing: BinaryIO, on_progress: ProgressCallback
+) -> DiscardedTransactions:
     """Summarize what follows ``zxid`` in the logs, and write one line of JSON for each transaction and damage."""
-    left_out = LeftOut()
+    left_out = DiscardedTransactions()
     for item in _read_after(directory, zxid, on_progress):
         entry: dict[str, object]
         if isinstance(item, LogDamage):
@@ -258,8 +265,8 @@ class _Attempt:
     """The result of applying the logs to one snapshot.
 
     Attributes:
-        end_zxid: See `zkbridge.datadir.snapshot_file.Snapshot`.
-        is_at_end: Every transaction in the logs has been applied.
+        end_zxid: The last transaction that the snapshot may partly include, or None if that is unknown.
+        is_at_end: Whether every transaction in the logs has been applied.
     """
 
     snapshot: DataFile | None
@@ -278,7 +285,7 @@ class _Loader:
         self.max_record_bytes = settings.max_record_bytes
 
     def find_zxid_at(self, time_ms: int) -> int:
-        """Return the last transaction before the first one that is later than ``time_ms``."""
+        """Return the zxid of the last transaction at or before ``time_ms``. The search stops at the first later one."""
         zxid = None
         next_zxid = None
         is_before_damage = False
@@ -303,8 +310,9 @@ class _Loader:
         return zxid
 
     def _is_complete_after(self, zxid: int, next_zxid: int | None) -> bool:
-        """Return whether ``next_zxid``, or else the end of the logs, directly follows ``zxid``."""
-        # A snapshot from the leader is named after the start of an epoch, so only its content shows what it replaces.
+        """Return whether the logs are complete from ``zxid`` to ``next_zxid``, or to their end if that is None."""
+        # A snapshot from the leader is named after the start of an epoch, so only its content shows whether it has
+        # transactions that the logs lack.
         for later in self._directory.snapshots:
             if zxid < later.zxid and (next_zxid is None or later.zxid < next_zxid):
                 with contextlib.suppress(SnapshotError):
@@ -363,7 +371,10 @@ class _Loader:
         )
 
     def _list_starting_points(self, zxid: int | None) -> list[DataFile | None]:
-        """Return the snapshots before ``zxid``, newest first, and None for the empty tree if the logs may reach it."""
+        """Return the snapshots at or before ``zxid``, newest first.
+
+        If the logs begin with the very first transaction, the list ends with None, which stands for the empty tree.
+        """
         files: list[DataFile | None] = [
             file for file in reversed(self._directory.snapshots) if zxid is None or file.zxid <= zxid
         ]
@@ -375,7 +386,7 @@ class _Loader:
         gap_zxid = self._apply_logs(attempt, until_zxid)
         if gap_zxid is None:
             return attempt
-        # The gap showed only after later transactions had been applied.
+        # The gap was detected only after later transactions had been applied. Start again, and stop before the gap.
         stop_reason = attempt.stop_reason
         del attempt
         attempt = self._start(file)
@@ -388,12 +399,17 @@ class _Loader:
             return _Attempt(None, 0, Replay(self._directory, create_empty_database(), 0))
         snapshot = read_snapshot(file, self.on_progress, max_field_bytes=self.max_record_bytes)
         replay = Replay(self._directory, snapshot.database, snapshot.end_zxid or file.zxid)
-        # Nothing is written while a server takes the snapshot at the start of an epoch.
+        # A snapshot from the start of an epoch is not fuzzy, because no transactions run while the server takes it.
         is_at_epoch_start = snapshot.end_zxid is None and not counter_of(file.zxid)
         return _Attempt(file, file.zxid if is_at_epoch_start else snapshot.end_zxid, replay)
 
     def _apply_logs(self, attempt: _Attempt, until_zxid: int | None) -> int | None:
-        """Apply the logs up to ``until_zxid`` or the first gap. If that was passed, return the zxid before it."""
+        """Apply the logs up to ``until_zxid`` or the first gap.
+
+        Returns:
+            If a gap was detected only after later transactions had been applied, the last zxid before it. Otherwise
+                None.
+        """
         replay = attempt.replay
         database = replay.database
         damage = None
@@ -428,11 +444,12 @@ class _Loader:
     def _may_hide_transactions(self, damage: LogDamage) -> bool:
         if damage.offset:
             return not damage.is_torn
-        # A header holds no transaction, and a crash can leave the newest log without any content.
+        # The damage is in the header, which holds no transaction. It matters only if no record can be read. Even that
+        # is harmless in the newest log, which a crash can leave empty.
         return damage.is_at_end and damage.file is not self._directory.logs[-1]
 
     def _explain_unloadable_write(self, transaction: Transaction) -> str:
-        """Return why a server could not load a snapshot that has the transaction, or "" if it could."""
+        """Return why a server could not load a snapshot that includes this transaction, or "" if it could."""
         for write in transaction.writes:
             if not write.path.startswith("/"):
                 return f"Transaction {format_hex(transaction.zxid)} has the invalid path {write.path[:200]!r}."

@@ -1,7 +1,8 @@
 """Apply log records to a snapshot, and notice missing transactions.
 
-Within an epoch, zxids are consecutive. Nothing records where an epoch ended, though, so a log that is missing at the
-end of one shows only in the names of other files, or in the digest of the tree that the leader adds to each record.
+Within an epoch, zxids are consecutive, so a gap is easy to detect. Transactions that are missing at the end of an epoch
+are harder, because nothing records where an epoch ended. Such a gap shows only in the names of other files, or in the
+digest of the tree that the leader adds to each record.
 """
 
 from __future__ import annotations
@@ -13,7 +14,8 @@ from zkbridge.datadir.files import DataDirectory, DataFile, counter_of, epoch_of
 from zkbridge.datadir.log_file import LogRecord, is_successor
 from zkbridge.model.observations import format_hex
 
-# Each check reads the whole tree. The digest after the last transaction is checked regardless.
+# The digest is verified at the start of at most this many epochs, because each check reads the whole tree. The digest
+# after the last transaction is always verified.
 MAX_EPOCH_CHECKS = 20
 
 
@@ -26,28 +28,32 @@ class Gap(NamedTuple):
 
 
 class Replay:
-    """The progress of applying logs to ``database``, which is exact from ``exact_zxid`` on."""
+    """Apply log records to ``database``, and detect gaps.
+
+    Before ``exact_zxid``, the database may have later changes from a fuzzy snapshot, so digests are not compared.
+    """
 
     def __init__(self, directory: DataDirectory, database: Database, exact_zxid: int) -> None:
         self.database = database
         self.last_record: LogRecord | None = None
         self._exact_zxid = exact_zxid
-        self._witnesses: dict[int, tuple[int, DataFile]] = {}  # By epoch: its highest known zxid, and the evidence.
+        # Maps each epoch to its highest zxid that is known to exist, and to the file that proves it.
+        self._highest_zxids: dict[int, tuple[int, DataFile]] = {}
         self._expected_digest: int | None = None
         self._unverified_epoch_start: tuple[int, LogRecord] | None = None
         self._remaining_epoch_checks = MAX_EPOCH_CHECKS
         for snapshot in directory.snapshots:
-            self.add_witness(snapshot.zxid, snapshot)
+            self.note_existing_zxid(snapshot.zxid, snapshot)
             if snapshot.zxid == database.zxid:
-                self.add_witness(exact_zxid, snapshot)
+                self.note_existing_zxid(exact_zxid, snapshot)
         for log in directory.logs:
             if counter_of(log.zxid):
-                self.add_witness(log.zxid - 1, log)
+                self.note_existing_zxid(log.zxid - 1, log)
 
-    def add_witness(self, zxid: int, file: DataFile) -> None:
+    def note_existing_zxid(self, zxid: int, file: DataFile) -> None:
         """Record that ``file`` proves the existence of a transaction."""
-        if counter_of(zxid) and zxid > self._witnesses.get(epoch_of(zxid), (0, file))[0]:
-            self._witnesses[epoch_of(zxid)] = (zxid, file)
+        if counter_of(zxid) and zxid > self._highest_zxids.get(epoch_of(zxid), (0, file))[0]:
+            self._highest_zxids[epoch_of(zxid)] = (zxid, file)
 
     def find_gap_before(self, record: LogRecord) -> Gap | None:
         last_zxid = self.database.zxid
@@ -64,8 +70,8 @@ class Replay:
     def find_gap_at_end(self, before_epoch: int = 1 << 32) -> Gap | None:
         """Return a gap if a file shows that there were transactions after the last one applied."""
         last_zxid = self.database.zxid
-        witnesses = [witness for epoch, witness in self._witnesses.items() if epoch < before_epoch]
-        zxid, file = max(witnesses, key=lambda witness: witness[0], default=(0, None))
+        candidates = [candidate for epoch, candidate in self._highest_zxids.items() if epoch < before_epoch]
+        zxid, file = max(candidates, key=lambda candidate: candidate[0], default=(0, None))
         if file is None or zxid <= last_zxid:
             return None
         message = (
@@ -99,7 +105,7 @@ class Replay:
         return Gap(last_zxid, first_record.file, message)
 
     def stop_checking_digests(self) -> None:
-        """Call this after a gap, because the tree is then known to be wrong."""
+        """Stop comparing digests. Call this after a gap, because the tree is then known to be wrong."""
         self._exact_zxid = 1 << 63
 
     def contradicts_digest(self) -> bool:

@@ -57,30 +57,30 @@ def _describe_server(report: ServerReport, best: ServerReport | None) -> dict[st
 
 
 def format_check_text(reports: Sequence[ServerReport], settings: ServerSettings, width: int) -> str:
-    page = _Page(width)
+    output = _TextReport(width)
     for report in reports:
-        page.add_line(f"{report.path}: {_format_verdict(report)}")
+        output.add_line(f"{report.path}: {_format_verdict(report)}")
         if report.snapshot is not None:
-            page.add(_summarize_state(report, report.snapshot.path.name), indent=2)
+            output.add(_summarize_state(report, report.snapshot.path.name), indent=2)
         for problem in report.problems:
-            page.add("")
-            page.add_line(f"  {problem.severity.upper()} {_format_location(problem)}")
-            page.add(problem.message, indent=4)
-            page.add(f"Remedy: {problem.remedy}", indent=4)
+            output.add("")
+            output.add_line(f"  {problem.severity.upper()} {_format_location(problem)}")
+            output.add(problem.message, indent=4)
+            output.add(f"Remedy: {problem.remedy}", indent=4)
         if report.omitted_problem_count:
-            page.add(f"{format_count(report.omitted_problem_count, 'more problem')} not shown.", indent=2)
-        page.add("")
+            output.add(f"{format_count(report.omitted_problem_count, 'more problem')} not shown.", indent=2)
+        output.add("")
     if len(reports) > 1:
-        _add_comparison(page, reports)
-        page.add("")
+        _add_comparison(output, reports)
+        output.add("")
     assumptions = []
     if settings.version is None:
         assumptions.append(f"ZooKeeper {' or '.join(sorted(set(map(_format_version, reports))))} (--server-version)")
     if not settings.limits.jute_maxbuffer:
         assumptions.append("the default jute.maxbuffer (--jute-maxbuffer)")
     if assumptions:
-        page.add(f"Assumed: {' and '.join(assumptions)}.")
-    return page.render()
+        output.add(f"Assumed: {' and '.join(assumptions)}.")
+    return output.render()
 
 
 def _format_verdict(report: ServerReport) -> str:
@@ -105,12 +105,12 @@ def _format_location(problem: Problem) -> str:
     return str(problem.file) if problem.offset is None else f"{problem.file}, offset {problem.offset}"
 
 
-def _add_comparison(page: _Page, reports: Sequence[ServerReport]) -> None:
+def _add_comparison(output: _TextReport, reports: Sequence[ServerReport]) -> None:
     best = select_best(reports)
     if best is None:
-        page.add("Best copy: none, because no directory has a usable snapshot.")
+        output.add("Best copy: none, because no directory has a usable snapshot.")
         return
-    page.add(f"Best copy: {best.path}{'' if best.is_undamaged else ', although every copy is damaged'}")
+    output.add(f"Best copy: {best.path}{'' if best.is_undamaged else ', although every copy is damaged'}")
     for report in reports:
         if report is best:
             continue
@@ -121,44 +121,45 @@ def _add_comparison(page: _Page, reports: Sequence[ServerReport]) -> None:
             )
         if extra := find_extra_transactions(report, best):
             ranges = [_format_range(first, last) for first, last in extra[:MAX_LISTED_RANGES]]
-            ranges += ["and more"] * (len(extra) > MAX_LISTED_RANGES)
+            if len(extra) > MAX_LISTED_RANGES:
+                ranges.append("and more")
             count = format_count(sum(last - first + 1 for first, last in extra), "transaction")
             differences.append(f"has {count} that the best copy lacks, possibly never committed ({', '.join(ranges)})")
-        page.add(f"{report.path} {', and '.join(differences) or 'has the same transactions'}.", indent=2)
+        output.add(f"{report.path} {', and '.join(differences) or 'has the same transactions'}.", indent=2)
 
 
 def format_recovery(recovery: Recovery, width: int) -> str:
-    page = _Page(width)
+    output = _TextReport(width)
     source = "the logs alone" if recovery.snapshot is None else f"{recovery.snapshot.path.name} and the logs after it"
     znodes = format_count(recovery.znode_count, "znode")
     point = _format_point(recovery.zxid, recovery.time_ms)
-    page.add(f"Recovered {znodes} at {point} from {source}, and wrote them to {recovery.output}.")
+    output.add(f"Recovered {znodes} at {point} from {source}, and wrote them to {recovery.output}.")
     if recovery.stop_reason:
-        page.add_heading("Stopped early")
-        page.add(recovery.stop_reason, indent=2)
-    _add_left_out(page, recovery)
+        output.add_heading("Stopped early")
+        output.add(recovery.stop_reason, indent=2)
+    _add_left_out(output, recovery)
     if recovery.warnings:
-        page.add_heading("Warnings")
+        output.add_heading("Warnings")
         for warning in recovery.warnings:
-            page.add(warning, indent=2)
-    page.add_heading("Sessions and clients")
+            output.add(warning, indent=2)
+    output.add_heading("Sessions and clients")
     ephemerals = format_count(recovery.ephemeral_count, "ephemeral znode")
     sessions = f"{format_count(recovery.session_count, 'session')} with {ephemerals}"
     if recovery.closes_sessions:
-        page.add(f"Closed {sessions}. Every client finds that its session has expired.", indent=2)
+        output.add(f"Closed {sessions}. Every client finds that its session has expired.", indent=2)
     else:
-        page.add(
+        output.add(
             f"Kept {sessions}. Each expires after its timeout, unless its client reconnects. A client whose session "
             "was opened later finds that it has expired.",
             indent=2,
         )
-    page.add(
+    output.add(
         f"The data starts in epoch {recovery.epoch}, so the servers accept clients that have seen any zxid of an "
         "earlier epoch. Restart the clients anyway: their caches, watches and locks may reflect changes that no longer "
         "exist, and sequence numbers will be used again.",
         indent=2,
     )
-    page.add_heading("Next steps")
+    output.add_heading("Next steps")
     steps = (
         "Stop every server, including observers. Stop the clients too, if you can.",
         "On every server, move version-2 out of dataDir, and out of dataLogDir if it is set. Keep myid.",
@@ -167,31 +168,31 @@ def format_recovery(recovery: Recovery, width: int) -> str:
         "Start the clients. If Zooscope reports that transactions were lost, run 'zooscope accept'.",
     )
     for number, step in enumerate(steps, 1):
-        page.add(f"{number}. {step}", indent=2, hanging_indent=3)
-    return page.render()
+        output.add(f"{number}. {step}", indent=2, hanging_indent=3)
+    return output.render()
 
 
-def _add_left_out(page: _Page, recovery: Recovery) -> None:
+def _add_left_out(output: _TextReport, recovery: Recovery) -> None:
     left_out = recovery.left_out
-    page.add_heading("Left out")
+    output.add_heading("Left out")
     if left_out.first is not None and left_out.last is not None:
         first, last = (_format_point(item.zxid, item.at) for item in (left_out.first, left_out.last))
         counts = [format_count(count, _WRITE_LABELS[kind]) for kind, count in left_out.write_counts.items()]
-        page.add(
+        output.add(
             f"{format_count(left_out.count, 'intact transaction')} from {first} to {last}, with "
             f"{', '.join(counts) or 'no changes to znodes'}.",
             indent=2,
         )
     for damage in left_out.damages:
-        page.add(f"{damage.file.path.name}, offset {damage.offset}: {damage.describe()}", indent=2)
+        output.add(f"{damage.file.path.name}, offset {damage.offset}: {damage.describe()}", indent=2)
     if unlisted_count := left_out.damage_count - len(left_out.damages):
-        page.add(f"{format_count(unlisted_count, 'more damaged record')}.", indent=2)
+        output.add(f"{format_count(unlisted_count, 'more damaged record')}.", indent=2)
     if left_out.count or left_out.damages:
-        page.add(f"{recovery.output / LEFT_OUT_FILE} lists each of them.", indent=2)
+        output.add(f"{recovery.output / LEFT_OUT_FILE} lists each of them.", indent=2)
     elif recovery.stop_reason:
-        page.add("The missing transactions. The logs have nothing after them.", indent=2)
+        output.add("The missing transactions. The logs have nothing after them.", indent=2)
     else:
-        page.add("Nothing: the logs end here. Another server may have later transactions.", indent=2)
+        output.add("Nothing: the logs end here. Another server may have later transactions.", indent=2)
 
 
 def _format_point(zxid: int, time_ms: float | None) -> str:
@@ -210,8 +211,8 @@ def _format_version(report: ServerReport) -> str:
     return ".".join(map(str, report.version))
 
 
-class _Page:
-    """Wrapped paragraphs. Control characters are replaced, because file names are untrusted."""
+class _TextReport:
+    """A text report made of wrapped paragraphs. Control characters are replaced, because file names are untrusted."""
 
     def __init__(self, width: int) -> None:
         self._width = width

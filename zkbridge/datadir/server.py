@@ -1,4 +1,4 @@
-"""The behavior of a real server that decides whether it starts, including its known bugs."""
+"""Imitate how each ZooKeeper version loads its data, including known bugs, to predict whether a server starts."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ from zkbridge.zookeeper.snapshots import OPEN_ACL_ID, Acl, read_acl_id_aversion_
 
 Version = tuple[int, int, int]
 
-# Without a version from the user, the snapshot's format selects one of the versions that the tests compare with.
+# If the user specifies no version, one of these is assumed, depending on the snapshot's format. The tests compare the
+# predictions with both.
 ASSUMED_OLD_VERSION: Version = (3, 8, 0)
 ASSUMED_NEW_VERSION: Version = (3, 9, 4)
 
@@ -32,7 +33,7 @@ def has_fix(version: Version, fixed_in: tuple[Version, ...]) -> bool:
 
 @dataclass(frozen=True)
 class ServerSettings:
-    """What the user has stated about the server. The files do not show it."""
+    """The server's settings as the user has specified them, because they cannot be read from the data files."""
 
     version: Version | None = None
     limits: ServerLimits = ServerLimits()
@@ -50,11 +51,11 @@ class ReplayError(Exception):
 class ServerDatabase(Database):
     """A database that replays transactions like ZooKeeper's ``DataTree``, even where that is wrong.
 
-    A snapshot stores the ACLs before the znodes, so a znode that was written meanwhile can refer to a missing ACL. A
-    server fails if it touches that znode before it has repaired the reference. Whether it does depends on the ids and
-    reference counts in ``ReferenceCountedACLCache``, so this class keeps the same ones.
+    A snapshot stores the ACLs before the znodes, so a znode that was written in between can refer to a missing ACL. A
+    server fails if it touches that znode before the reference has been repaired. Whether that happens depends on the
+    ids and reference counts in ``ReferenceCountedACLCache``, so this class reproduces them.
 
-    It takes over the content of ``snapshot``.
+    The instance takes ownership of the contents of ``snapshot``, which must not be used afterward.
     """
 
     def __init__(self, snapshot: Database, version: Version) -> None:

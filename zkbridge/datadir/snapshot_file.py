@@ -44,7 +44,7 @@ MAGIC = b"ZKSN"
 END_MARKER = b"\x00\x00\x00\x01/"
 CHUNK_BYTES = 1024 * 1024
 
-# A run of zeros parses as the same session, ACL or znode again and again. This limits the time spent on it.
+# A long run of zeros parses as the same record repeated many times. This limit bounds the time spent on such a file.
 MAX_DUPLICATE_RECORDS = 100_000
 
 _FORMAT_VERSION = 2
@@ -66,8 +66,9 @@ class SnapshotError(Exception):
 
     Attributes:
         offset: Where the damage was noticed, in the uncompressed content.
-        is_fatal: A server throws an unchecked exception, so it exits instead of trying an older snapshot.
-        length: The length of a field, if it was rejected for that.
+        is_fatal: Whether the damage makes a server exit, with an unchecked exception, instead of trying an older
+            snapshot.
+        length: If a field was rejected because of its length, that length.
     """
 
     def __init__(self, message: str, offset: int, *, is_fatal: bool = False, length: int = 0) -> None:
@@ -85,7 +86,7 @@ class Snapshot:
         database: The state at ``file.zxid``, plus some of the changes that were made while the file was written.
         end_zxid: The last transaction before the file was complete, or None if it has no trailer. The database is
             exact once the logs have been replayed up to there.
-        has_last_zxid: The trailer has the part that ZooKeeper 3.9 added.
+        has_last_zxid: Whether the trailer has the last processed zxid, which ZooKeeper 3.9 added.
     """
 
     file: DataFile
@@ -139,7 +140,7 @@ def read_snapshot(
 
 
 def write_snapshot(database: Database, output: BinaryIO, on_progress: ProgressCallback) -> None:
-    """Write a snapshot without a trailer, which every version of ZooKeeper reads whatever its settings."""
+    """Write a snapshot. It has no trailer, so that every version of ZooKeeper can read it with any settings."""
     checksum = zlib.adler32(b"")
     for chunk in _encode_snapshot(database, on_progress):
         checksum = zlib.adler32(chunk, checksum)
@@ -307,7 +308,8 @@ def _read_gzip(raw: BinaryIO) -> Iterator[bytes]:
         except EOFError:
             return
         except gzip.BadGzipFile:
-            # A server stops reading before gzip's own checksum. The seals cover the same bytes.
+            # Ignore a mismatch of gzip's own checksum, because a server stops reading before it. The seals cover the
+            # same bytes.
             if not has_content:
                 raise
 

@@ -1,4 +1,4 @@
 """``zooscope datadir open``: an extension that serves a data directory in place of a running cluster.
 
-The tree is the one that the files hold after their last transaction. The history is imported from the logs afterward.
+It first loads the tree as of the last transaction in the files, and then imports the history from the logs.
 """

@@ -1,4 +1,4 @@
-"""Plug a data directory into a bridge: its tree, its history and its timeline."""
+"""The bridge extension that serves the tree, the history and the timeline of a data directory."""
 
 from __future__ import annotations
 
@@ -37,15 +37,15 @@ NO_SERVERS_REASON = "This check needs running servers."
 
 
 def build_history_config(directory: str) -> HistoryConfig:
-    """Return settings with which no transaction is purged, however old or large the logs are."""
+    """Return history settings that retain every transaction, however old or large the logs are."""
     return HistoryConfig(directory, UNLIMITED_BYTES, RETENTION_DAYS_RANGE[-1])
 
 
 class OfflineConnection(Connection):
-    """Load the files instead of connecting. It sends only the inputs ``session`` and ``tick``.
+    """A connection that loads files instead of connecting to servers. It sends only ``session`` and ``tick`` inputs.
 
     Attributes:
-        timeline: Complete once `import_history` has returned.
+        timeline: The recording for time travel. It is complete once `import_history` has returned.
     """
 
     session_class = OfflineSession
@@ -84,7 +84,8 @@ class OfflineConnection(Connection):
         except LoadingCanceledError:
             raise asyncio.CancelledError from None
         except DataDirectoryError as error:
-            raise OSError(str(error).removesuffix(".")) from None  # The importer reports the reason of an OSError.
+            # Convert the error to OSError, whose message the importer shows to users.
+            raise OSError(str(error).removesuffix(".")) from None
         self._loading = ""
         self._report_status()
 
@@ -137,7 +138,7 @@ class OfflineConnection(Connection):
 
 
 class _OfflineMonitor:
-    """Report the checks that need servers as skipped, whatever they conclude from the lack of input."""
+    """Wrap a health monitor, and report the checks that need running servers as skipped."""
 
     def __init__(self, monitor: Monitor) -> None:
         self._monitor = monitor

@@ -1,9 +1,11 @@
 """Convert snapshots and logged transactions into the rows of the change history.
 
-A *run* is a sequence of transactions without a gap. The oldest snapshot that includes everything before a run supplies
-the state that the run builds on. That snapshot may also include any part of the run, because it was taken later or is
-fuzzy. The zxids in a znode's Stat show which is the case: what is older than the run becomes an inferred row, and the
-rest is left to the run's own rows.
+A *run* is a sequence of transactions without a gap. Each run needs a *baseline*: the state of the tree just before it.
+The baseline comes from the oldest snapshot that includes everything before the run.
+
+That snapshot may also include some of the run's own changes, because it was taken later or is fuzzy (written while
+transactions continued). The zxids in each znode's Stat tell the two apart. Changes from before the run become inferred
+rows. Later changes are ignored, because the run's own transactions supply them.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ from zkbridge.protocol.editing import AclEntry
 from zkbridge.zookeeper.requests import CONFIG_PATH
 from zkbridge.zookeeper.transactions import ZnodeTracker
 
-# The history process converts a batch within DuckDB's memory limit.
+# These limits let the history process store a batch within DuckDB's memory limit.
 MAX_BATCH_ROWS = 10_000
 MAX_BATCH_BYTES = 4_000_000
 
@@ -49,12 +51,15 @@ class _Run:
     """The run that is being converted.
 
     Attributes:
-        follows_gap: Transactions are known to be missing before the run. Otherwise only the snapshot can reveal that.
-        has_baseline: A snapshot has supplied everything that happened before the run.
-        exact_zxid: The history may differ from the tree until this transaction.
-        exact_since_ms: Since when it has not differed, or None if it still may.
-        vanished: Znodes that the history has and the snapshot lacks, unless the run has shown that they still existed.
-        acl_rows: The snapshot's changed ACLs, unless the run has shown that it changed them itself.
+        follows_gap: Whether transactions are known to be missing before the run. It can become True later, if the
+            snapshot has changes that the history lacks.
+        has_baseline: Whether a snapshot has supplied everything that happened before the run.
+        exact_zxid: The first transaction after which the history is certain to match the real tree.
+        exact_since_ms: The time from which the history matches the real tree, or None if it does not match yet.
+        missing_znodes: Maps the znodes that are in the history but not in the snapshot to their mzxids. They count as
+            deleted before the run. A znode is removed from here if the run shows that it still existed.
+        acl_rows: Rows for the ACLs that differ between the history and the snapshot. They count as changed before the
+            run. A row is removed if the run turns out to have made that change itself.
     """
 
     first_zxid: int
@@ -65,7 +70,7 @@ class _Run:
     has_baseline: bool = False
     exact_zxid: int = 0
     exact_since_ms: int | None = None
-    vanished: dict[Path, int] = field(default_factory=dict)
+    missing_znodes: dict[Path, int] = field(default_factory=dict)
     acl_rows: dict[Path, Row] = field(default_factory=dict)
 
 
@@ -92,7 +97,7 @@ class HistoryBuilder:
         self._run: _Run | None = None
         self._zxid = 0
         self._time_ms = 0
-        # The mzxid of each znode that exists according to the rows so far, and the aversions that are not 0.
+        # The state according to the rows so far: the mzxid of every existing znode, and every nonzero aversion.
         self._mzxids: dict[Path, int] = {}
         self._aversions: dict[Path, int] = {}
         self._tracker = ZnodeTracker(lambda acl: True)
@@ -105,15 +110,17 @@ class HistoryBuilder:
         """Yield the whole history.
 
         Args:
-            transactions: In zxid order, up to ``last_zxid`` at most.
-            last_zxid: The state at which the history ends. It is after the last transaction if a snapshot is.
+            transactions: The logged transactions in zxid order. None of them is after ``last_zxid``.
+            last_zxid: The zxid at which the history ends. It is after the last transaction if a snapshot is newer than
+                the logs.
         """
         for transaction in transactions:
             zxid = transaction.zxid
             if self._run is None:
                 yield from self._start_run(zxid, int(transaction.at), follows_gap=True)
             elif zxid != self._zxid + 1:
-                # An epoch can end at any zxid, so only a snapshot from in between can show that its end is missing.
+                # An epoch can end at any zxid, so zxids alone do not show whether its last transactions are missing.
+                # Only a snapshot from between the two transactions can show that.
                 skipped = [snapshot for snapshot in self._snapshot_zxids if self._zxid < snapshot < zxid]
                 follows_gap = not is_successor(self._zxid, zxid) or any(map(counter_of, skipped))
                 if follows_gap or skipped:
@@ -154,7 +161,7 @@ class HistoryBuilder:
                 continue
             # The snapshot already had the effect of this or a later change, so the previous state is unknown.
             if path not in self._mzxids and run.has_baseline:
-                run.vanished.pop(path, None)
+                run.missing_znodes.pop(path, None)
                 run.exact_zxid = max(run.exact_zxid, zxid)
             if write.kind == "deleted":
                 self._mzxids.pop(path, None)
@@ -174,7 +181,9 @@ class HistoryBuilder:
         timeline.add(at_ms, zxid, len(self._mzxids), len(transaction.writes))
         if zxid <= run.exact_zxid:
             run.exact_since_ms = timeline.last_ms if zxid == run.exact_zxid else None
-        elif run.exact_since_ms is None:  # No transaction has that zxid if it is the start of an epoch.
+        # The run has passed `exact_zxid` without meeting it. That happens if it is the start of an epoch, which is not
+        # a transaction.
+        elif run.exact_since_ms is None:
             run.exact_since_ms = timeline.last_ms
         if self._zxid and epoch_of(zxid) != epoch_of(self._zxid):
             timeline.mark("leader", f"First logged transaction of epoch {epoch_of(zxid)}")
@@ -215,7 +224,10 @@ class HistoryBuilder:
         self._time_ms = self.timeline.last_ms
 
     def _list_baselines(self, run: _Run) -> list[tuple[int, bool]]:
-        """Return the snapshots that can add to the history, best first, and whether each reaches up to the run."""
+        """Return the snapshots that can serve as the run's baseline, best first.
+
+        Each pair is (zxid of the snapshot, whether it includes everything before the run).
+        """
         unused = [zxid for zxid in self._snapshot_zxids if zxid > run.previous_zxid or not run.previous_zxid]
         earlier = [zxid for zxid in reversed(unused) if zxid < run.first_zxid]
         adjacent = [zxid for zxid in earlier[:1] if is_successor(zxid, run.first_zxid)]
@@ -223,8 +235,8 @@ class HistoryBuilder:
         return [*((zxid, True) for zxid in adjacent + later), *((zxid, False) for zxid in earlier[len(adjacent) :])]
 
     def _add_baseline(self, run: _Run, znodes: Iterable[SnapshotZnode]) -> Iterator[Batch]:
-        """Infer what happened before the run and is not in the history yet."""
-        previous_mzxids = run.vanished = self._mzxids
+        """Compare a snapshot with the history, and add rows for the changes before the run that the history lacks."""
+        previous_mzxids = run.missing_znodes = self._mzxids
         self._mzxids = {}
         self._tracker = ZnodeTracker(lambda acl: True)
         counters: dict[Path, tuple[int, int, int, int]] = {}
@@ -256,8 +268,9 @@ class HistoryBuilder:
     def _infer_writes(
         self, run: _Run, path: Path, znode: Znode, acl: tuple[AclEntry, ...], previous_mzxid: int
     ) -> None:
-        """Add the creation of a znode unless the history has it, and its last write if that was before the run."""
-        # Servers rewrite the configuration at startup, without a transaction.
+        """Add inferred rows for a znode: its creation if it is new, and its last write if that was before the run."""
+        # An inferred change proves that transactions are missing. The configuration is an exception, because servers
+        # rewrite it at startup without a transaction.
         run.follows_gap |= path != CONFIG_PATH
         parent = parent_of(path)
         name = name_of(path)
@@ -294,7 +307,7 @@ class HistoryBuilder:
             self._add_row(Row(znode.mzxid, number, znode.mtime, "data", parent, name, znode.version, writes, data=data))
 
     def _build_undated_row(self, run: _Run, kind: Literal["deleted", "acl"], path: Path) -> Row:
-        """Return the row of a change that leaves neither a zxid nor a time in a snapshot."""
+        """Return the row for a deletion or an ACL change, whose zxid and time a snapshot does not record."""
         return Row(
             run.first_zxid - 1,
             self._next_number(kind),
@@ -317,13 +330,14 @@ class HistoryBuilder:
         if run.exact_since_ms is None and is_last:  # A fuzzy snapshot is ahead of the logs.
             run.exact_since_ms = self._time_ms
         if run.exact_since_ms is None:
-            # The logs end before the snapshot, so these changes may be later than the run. The next run finds them.
-            self._mzxids = run.vanished | self._mzxids
+            # The logs end before the snapshot, so the deletions and ACL changes may have happened after this run. Leave
+            # them for the next run to find.
+            self._mzxids = run.missing_znodes | self._mzxids
             for path in run.acl_rows:
                 self._aversions.pop(path, None)
         else:
-            run.follows_gap |= bool(run.vanished or run.acl_rows)
-            deletions = (self._build_undated_row(run, "deleted", path) for path in run.vanished)
+            run.follows_gap |= bool(run.missing_znodes or run.acl_rows)
+            deletions = (self._build_undated_row(run, "deleted", path) for path in run.missing_znodes)
             for row in chain(deletions, run.acl_rows.values()):
                 self._add_row(row)
                 if self._is_batch_full:

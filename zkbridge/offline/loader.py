@@ -1,4 +1,4 @@
-"""Read the tree and the history from a data directory, and note the damage that is found on the way.
+"""Read the tree and the history from a data directory, and collect the damage that is found while reading.
 
 Unlike a server, the loader continues after damage, because a post-mortem needs every transaction that is left.
 """
@@ -49,7 +49,10 @@ class LoadingCanceledError(Exception):
 
 @dataclass(frozen=True)
 class LoadedTree:
-    """The state after the transaction ``zxid``, which was made at ``at_ms`` or, without a log, possibly later."""
+    """The tree after the transaction ``zxid``.
+
+    ``at_ms`` is the time of that transaction. If no log has it, ``at_ms`` is the time of the latest write to a znode.
+    """
 
     fresh_tree: FreshTree
     details: ZnodeDetails
@@ -58,7 +61,9 @@ class LoadedTree:
 
 
 class Loader:
-    """Its methods block, so they run in a thread. The event loop may read the attributes meanwhile.
+    """Load the tree and the history of a data directory.
+
+    The methods block, so they run in a thread. The event loop may read the attributes meanwhile.
 
     Attributes:
         percent: The progress of the current method.
@@ -88,12 +93,14 @@ class Loader:
         database, end_zxid = self._read_newest_snapshot()
         snapshot_zxid = database.zxid
         at_ms = 0
-        for transaction in self._read_transactions(self.directory.logs_after(snapshot_zxid), self._scale(25, 75)):
+        for transaction in self._read_transactions(
+            self.directory.logs_after(snapshot_zxid), self._make_progress_callback(25, 75)
+        ):
             at_ms = int(transaction.at)
             if transaction.zxid > database.zxid:
                 if not is_successor(database.zxid, transaction.zxid):
                     hint = "No snapshot has their changes, so the tree is incomplete from there on."
-                    self._note_gap(database.zxid, transaction.zxid, hint)
+                    self._add_gap_problem(database.zxid, transaction.zxid, hint)
                 database.apply(transaction)
         self._last_zxid = database.zxid
         if database.zxid == snapshot_zxid:
@@ -106,8 +113,8 @@ class Loader:
         if (newest_zxid := max(end_zxid, self._last_zxid)) > database.zxid:
             message = f"The snapshot has some changes up to zxid {newest_zxid:#x}, but the logs end before that."
             hint = "The tree may be inconsistent. If the server has a dataLogDir, specify it with --log-dir."
-            self._note("fuzzy", Problem("fuzzy-snapshot", message, hint))
-        return LoadedTree(*self._convert(database, preview_bytes), database.zxid, at_ms)
+            self._add_problem("fuzzy", Problem("fuzzy-snapshot", message, hint))
+        return LoadedTree(*self._convert_to_tree(database, preview_bytes), database.zxid, at_ms)
 
     def read_history(self, timeline: Timeline) -> Iterator[Batch]:
         """Yield the history up to the state of `load_tree`, and fill ``timeline``. Raise `OSError` if a read fails."""
@@ -121,7 +128,7 @@ class Loader:
                 "A snapshot has their net changes, but not their sessions. This is normal if the server was "
                 "synchronized with a snapshot from the leader."
             )
-            self._note_gap(previous_zxid, next_zxid, hint)
+            self._add_gap_problem(previous_zxid, next_zxid, hint)
 
         self._snapshot_fraction = 0.0
         self._log_fraction = 0.0
@@ -136,23 +143,25 @@ class Loader:
         )
 
     def _read_newest_snapshot(self) -> tuple[Database, int]:
-        """Return the database, and the last transaction that it may partly include."""
+        """Return the newest intact snapshot's database, and the last zxid that the fuzzy snapshot may include."""
         for file in reversed(self.directory.snapshots):
-            if (snapshot := self._read_snapshot(file, self._scale(0, 25))) is not None:
+            if (snapshot := self._read_snapshot(file, self._make_progress_callback(0, 25))) is not None:
                 return snapshot.database, snapshot.end_zxid or 0
         if not self.directory.logs:
             reasons = "".join(f" {problem.message}" for problem in self.problems)
             raise DataDirectoryError(f"{self.directory.path} has neither an intact snapshot nor a log.{reasons}")
         self._has_snapshot = False
         hint = "The tree has only what the logs create, starting from an empty root."
-        self._note("no snapshot", Problem("no-snapshot", "There is no intact snapshot.", hint))
+        self._add_problem("no snapshot", Problem("no-snapshot", "There is no intact snapshot.", hint))
         return create_empty_database(), 0
 
     def _read_snapshot(self, file: DataFile, on_progress: ProgressCallback) -> Snapshot | None:
         try:
             return read_snapshot(file, on_progress)
         except SnapshotError as error:
-            self._note(file, Problem("damaged-snapshot", f"{file.path.name} {error}, so it was skipped.", CHECK_HINT))
+            self._add_problem(
+                file, Problem("damaged-snapshot", f"{file.path.name} {error}, so it was skipped.", CHECK_HINT)
+            )
             return None
 
     def _read_znodes(self, zxid: int) -> Iterator[SnapshotZnode] | None:
@@ -175,19 +184,19 @@ class Loader:
         self._snapshot_fraction = 1.0
 
     def _read_transactions(self, logs: Sequence[DataFile], on_progress: ProgressCallback) -> Iterator[Transaction]:
-        """Yield the intact transactions, without those that a server has logged twice."""
+        """Yield the intact transactions. A transaction that a server has logged twice is yielded once."""
         zxid = 0
         for item in read_logs(logs, on_progress):
             if isinstance(item, LogDamage):
-                self._note_damage(item)
+                self._add_damage_problem(item)
             elif item.transaction.zxid > zxid:
                 zxid = item.transaction.zxid
                 yield item.transaction
 
-    def _convert(self, database: Database, preview_bytes: int) -> tuple[FreshTree, ZnodeDetails]:
+    def _convert_to_tree(self, database: Database, preview_bytes: int) -> tuple[FreshTree, ZnodeDetails]:
         directories: defaultdict[Path, dict[str, PackedZnode]] = defaultdict(dict)
         details = ZnodeDetails()
-        on_progress = self._scale(75, 99)
+        on_progress = self._make_progress_callback(75, 99)
         max_stored_bytes = _LENGTH_BYTES + preview_bytes + STORED_FIELDS.size
         for number, (path, stored) in enumerate(database.znodes.items()):
             if number % PROGRESS_INTERVAL_ZNODES == 0:
@@ -199,13 +208,14 @@ class Loader:
                 details.values[path] = database.get_data(path) or b""
             if (acl := database.get_acl(path)) is not OPEN_ACL:
                 details.acls[path] = acl
-        # Most znodes are leaves, so packing the others again is faster than counting children first.
+        # Repack the parents with their child counts. Most znodes are leaves, so this is faster than counting children
+        # first.
         for path, children in list(directories.items()):
             if path != "/" and path in database.znodes:
                 directories[parent_of(path)][name_of(path)] = database.pack(path, len(children), preview_bytes)
         return FreshTree(database.pack("/", len(directories["/"]), preview_bytes), dict(directories)), details
 
-    def _scale(self, first_percent: int, last_percent: int) -> ProgressCallback:
+    def _make_progress_callback(self, first_percent: int, last_percent: int) -> ProgressCallback:
         return lambda step, done, total: self._set_percent(
             first_percent + (last_percent - first_percent) * done / max(total, 1)
         )
@@ -223,16 +233,16 @@ class Loader:
         check_memory("Loading the data directory", self._max_memory_mb)
         self.percent = min(int(percent), 99)
 
-    def _note_damage(self, damage: LogDamage) -> None:
+    def _add_damage_problem(self, damage: LogDamage) -> None:
         message = f"{damage.file.path.name}, offset {damage.offset:,}: {damage.describe()}"
         hint = "This is normal after a crash." if damage.is_torn else f"The damaged part was skipped. {CHECK_HINT}"
-        self._note((damage.file, damage.offset), Problem("damaged-log", message, hint))
+        self._add_problem((damage.file, damage.offset), Problem("damaged-log", message, hint))
 
-    def _note_gap(self, previous_zxid: int, next_zxid: int, hint: str) -> None:
+    def _add_gap_problem(self, previous_zxid: int, next_zxid: int, hint: str) -> None:
         message = f"Transactions are missing from the logs after zxid {previous_zxid:#x} and before {next_zxid:#x}."
-        self._note(next_zxid, Problem("missing-transactions", message, hint))
+        self._add_problem(next_zxid, Problem("missing-transactions", message, hint))
 
-    def _note(self, key: object, problem: Problem) -> None:
+    def _add_problem(self, key: object, problem: Problem) -> None:
         """Add a problem, unless an earlier pass over the files has found it."""
         if len(self._problems) >= MAX_PROBLEMS and key not in self._problems:
             key = "more"

@@ -1,4 +1,4 @@
-"""Stand-ins for the session and the mirror, which answer reads from a tree in memory."""
+"""Offline replacements for the session and the mirror, which answer reads from a tree in memory."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from zkbridge.zookeeper.session import Session
 
 @dataclass
 class ZnodeDetails:
-    """What the mirror's tree lacks: the values that are longer than a preview, and the ACLs that are not open."""
+    """Data that the mirror's tree does not store: values longer than a preview, and ACLs other than the open one."""
 
     values: dict[Path, bytes] = field(default_factory=dict)
     acls: dict[Path, tuple[AclEntry, ...]] = field(default_factory=dict)

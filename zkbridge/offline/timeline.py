@@ -1,6 +1,6 @@
 """The recording for time travel in a data directory.
 
-Only the ``status`` topic has frames. As for a running cluster, the history supplies the znode topics.
+Only the ``status`` topic has frames. The znode topics are computed from the history, as they are for a live cluster.
 """
 
 from __future__ import annotations
@@ -29,9 +29,10 @@ from zkbridge.protocol.recording import (
 from zkbridge.protocol.status import Status
 
 FRAMES_PER_SEGMENT = 2_000
+# The estimated size of one frame, used to report the size of the recording.
 COMPRESSED_FRAME_BYTES = 10
 
-# Beyond this number, sessions get no more markers.
+# Once there are this many markers, no more are added for sessions.
 MAX_SESSION_MARKERS = 20_000
 
 _get_time = attrgetter("at")
@@ -79,7 +80,7 @@ class Timeline:
         """Return the segment that contains a time, or else the next one, or else the last one.
 
         Args:
-            status: The current status, of which the frames replace the zxid and the number of znodes.
+            status: The current status. Each frame overrides its zxid and its number of znodes.
         """
         first_ms, last_ms = next(
             ((first_ms, last_ms) for first_ms, last_ms in self.exact_ranges if at < last_ms + 1), self.exact_ranges[-1]

@@ -1,7 +1,8 @@
 """Damage generated directories at random, and compare `check` with ZooKeeper's own loading code.
 
-pytest collects this file only when it is named, as ``make test-datadir`` does. DAMAGES sets the number of cases for
-each kind of directory, and SEED selects them. A failure leaves the damaged directory in pytest's temporary directory.
+pytest collects this file only if it is named on the command line, as ``make test-datadir`` does. The environment
+variable DAMAGES sets the number of cases for each kind of directory, and SEED sets the random seed. A failure leaves
+the damaged directory in pytest's temporary directory.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.datadir.support import Outcome, generate, to_outcome
+from tests.integration.datadir.support import StartupOutcome, generate_sample_directory, to_startup_outcome
 from tests.support.data_files import flip_bit, list_files, overwrite
 from zkbridge.datadir.check import check
 from zkbridge.datadir.files import DataDirectoryError, locate
@@ -36,7 +37,8 @@ VARIANTS = {
 
 def damage_file(file: Path, generator: random.Random) -> str:
     used_bytes = len(file.read_bytes().rstrip(b"\0"))
-    # Headers and trailers are small, but have the most special cases.
+    # Choose the header and the trailer more often than their size would suggest, because they have the most special
+    # cases.
     first, end = generator.choice([(0, used_bytes)] * 4 + [(0, 200), (used_bytes - 70, used_bytes)])
     offset = generator.randrange(max(first, 0), max(min(end, used_bytes), 1))
     size = generator.choice([1, 4, 12, 100, 4096])
@@ -54,7 +56,7 @@ def damage_file(file: Path, generator: random.Random) -> str:
     return f"{kind} {file.name} at {offset} ({size} bytes)"
 
 
-def damage(data_dir: Path, generator: random.Random) -> list[str]:
+def damage_directory(data_dir: Path, generator: random.Random) -> list[str]:
     """Remove some of the newest snapshots, so that more logs matter, and then damage up to three files."""
     snapshots = list_files(data_dir, "snapshot")
     retained_count = generator.choice([len(snapshots), generator.randint(1, len(snapshots))])
@@ -66,7 +68,10 @@ def damage(data_dir: Path, generator: random.Random) -> list[str]:
         if target == "epoch":
             file = data_dir / "version-2" / generator.choice(["currentEpoch", "acceptedEpoch", "currentEpoch.tmp"])
             content = generator.choice([None, "", "0", "1", "2", "7", "3\n", "3 ", "-1", "x", "\0"])
-            file.unlink(missing_ok=True) if content is None else file.write_text(content)
+            if content is None:
+                file.unlink(missing_ok=True)
+            else:
+                file.write_text(content)
             steps.append(f"write {content!r} to {file.name}")
         elif files := list_files(data_dir, target):
             is_newest = generator.random() < (0.8 if target == "snapshot" else 0.3)
@@ -76,36 +81,41 @@ def damage(data_dir: Path, generator: random.Random) -> list[str]:
 
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_check_and_recover_agree_with_zookeeper(
-    variant: str, load: Callable[[Path], tuple[Outcome, str]], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    variant: str,
+    load_with_zookeeper: Callable[[Path], tuple[StartupOutcome, str]],
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
 ) -> None:
-    generated = generate(tmp_path / "generated", **VARIANTS[variant])
+    sample_directory = generate_sample_directory(tmp_path / "generated", **VARIANTS[variant])
     failures = []
     verdicts: Counter[str] = Counter()
     for number in range(CASE_COUNT):
         case_dir = tmp_path / str(number)
-        data_dir = generated.copy_to(case_dir / "data")
-        steps = damage(data_dir, random.Random(f"{SEED} {variant} {number}"))
-        report = check(locate(data_dir), generated.settings)
+        data_dir = sample_directory.copy_to(case_dir / "data")
+        steps = damage_directory(data_dir, random.Random(f"{SEED} {variant} {number}"))
+        report = check(locate(data_dir), sample_directory.settings)
         mismatches = []
         try:
-            recovery = recover(locate(data_dir), case_dir / "recovered", RecoveryOptions(), generated.settings)
+            recovery = recover(locate(data_dir), case_dir / "recovered", RecoveryOptions(), sample_directory.settings)
         except DataDirectoryError as error:
             if not str(error).startswith("Cannot reproduce any point exactly"):
                 mismatches.append(f"recovery failed: {error}")
         else:
             verdicts["recovered"] += 1
-            if load(recovery.output)[0] != Outcome(True, recovery.epoch << 32, recovery.znode_count):
+            if load_with_zookeeper(recovery.output)[0] != StartupOutcome(
+                True, recovery.epoch << 32, recovery.znode_count
+            ):
                 mismatches.append("ZooKeeper does not load the recovered directory")
             mismatches += [warning for warning in recovery.warnings if not warning.startswith("A newer snapshot")]
         # The loader can modify the directory, so it comes last.
-        outcome, reason = load(data_dir)
-        if outcome != to_outcome(report):
-            mismatches.append(f"ZooKeeper: {outcome} {reason}; check: {to_outcome(report)} {report.problems}")
+        outcome, reason = load_with_zookeeper(data_dir)
+        if outcome != to_startup_outcome(report):
+            mismatches.append(f"ZooKeeper: {outcome} {reason}; check: {to_startup_outcome(report)} {report.problems}")
         verdicts[next((problem.code for problem in report.problems if problem.severity == "error"), "intact")] += 1
         if mismatches:
             failures.append(f"{data_dir} {steps}: {mismatches}")
         else:
             shutil.rmtree(case_dir)
     with capsys.disabled():
-        print(f"\n{generated.settings.version}, {variant}, SEED={SEED}: {CASE_COUNT} cases, {dict(verdicts)}")
+        print(f"\n{sample_directory.settings.version}, {variant}, SEED={SEED}: {CASE_COUNT} cases, {dict(verdicts)}")
     assert not failures, "\n".join(failures)

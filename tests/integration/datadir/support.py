@@ -1,4 +1,4 @@
-"""Generate data directories with a real server, and ask real servers what they make of one."""
+"""Generate data directories with a real server, and test whether real servers can start from a directory."""
 
 from __future__ import annotations
 
@@ -42,12 +42,12 @@ MIN_FINAL_RECORDS = 20
 ROUNDS_PER_EPOCH = 80
 TTL_MS = 86_400_000
 
-# The data, Stat and ACL of each znode.
+# Maps each path to the znode's (data, Stat, ACL).
 Tree = dict[str, tuple[bytes | None, Any, Any]]
 
 
-class Outcome(NamedTuple):
-    """What a server makes of a directory. The count includes the root once."""
+class StartupOutcome(NamedTuple):
+    """Whether a server starts from a directory, and in which state. ``znode_count`` counts the root once."""
 
     will_start: bool
     last_zxid: int | None = None
@@ -63,7 +63,9 @@ class Checkpoint(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Generated:
+class SampleDirectory:
+    """A data directory that a real server wrote, with one checkpoint for the end of each epoch."""
+
     data_dir: Path
     settings: ServerSettings
     checkpoints: list[Checkpoint]
@@ -90,10 +92,12 @@ class _CreateExtended(NamedTuple):
         return None
 
 
-def generate(directory: Path, *, epoch_count: int = 3, acl_count: int = 3, **settings: str) -> Generated:
+def generate_sample_directory(
+    directory: Path, *, epoch_count: int = 3, acl_count: int = 3, **settings: str
+) -> SampleDirectory:
     """Write to a server over several epochs, while it takes snapshots. Each epoch ends with a crash.
 
-    With many ACLs, a server can fail to restart (ZOOKEEPER-4846), so use them only with a single epoch.
+    Use a high ``acl_count`` only with a single epoch, because many ACLs can prevent a restart (ZOOKEEPER-4846).
     """
     generator = random.Random(1)
     checkpoints = []
@@ -117,7 +121,7 @@ def generate(directory: Path, *, epoch_count: int = 3, acl_count: int = 3, **set
             if epoch < epoch_count - 1:
                 ensemble.launch("1")
                 ensemble.wait_until_serving()
-    return Generated(data_dir, ServerSettings(version, has_extended_types=True), checkpoints)
+    return SampleDirectory(data_dir, ServerSettings(version, has_extended_types=True), checkpoints)
 
 
 def _take_checkpoint(client: KazooClient, data_dir: Path) -> Checkpoint:
@@ -132,7 +136,7 @@ def _take_checkpoint(client: KazooClient, data_dir: Path) -> Checkpoint:
 
 
 def _write_concurrently(clients: list[KazooClient], epoch: int, acl_count: int, generator: random.Random) -> None:
-    """Send pipelined requests of every kind. Some fail, which is logged too."""
+    """Send pipelined requests of every kind. Some of them fail, which puts error transactions in the log."""
     results = []
     for number in range(ROUNDS_PER_EPOCH):
         client = clients[number % len(clients)]
@@ -184,7 +188,7 @@ def read_tree(client: KazooClient) -> Tree:
 
 
 @contextlib.contextmanager
-def running_loader() -> Iterator[Callable[[Path], tuple[Outcome, str]]]:
+def run_zookeeper_loader() -> Iterator[Callable[[Path], tuple[StartupOutcome, str]]]:
     """Yield a function that loads a directory with ZooKeeper's own code, and also returns the reason for a failure."""
     java = find()
     options = ["-Dzookeeper.extendedTypesEnabled=true", "-Xmx512m", "-cp", java.classpath]
@@ -193,23 +197,23 @@ def running_loader() -> Iterator[Callable[[Path], tuple[Outcome, str]]]:
         command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
     ) as process:
 
-        def load(data_dir: Path) -> tuple[Outcome, str]:
+        def load_with_zookeeper(data_dir: Path) -> tuple[StartupOutcome, str]:
             print(data_dir, file=process.stdin, flush=True)
             match process.stdout.readline().split():
                 case ["started", zxid, count]:
-                    return Outcome(True, int(zxid), int(count) - 1), ""
+                    return StartupOutcome(True, int(zxid), int(count) - 1), ""
                 case ["failed", *reason]:
-                    return Outcome(False), " ".join(reason)
+                    return StartupOutcome(False), " ".join(reason)
             raise AssertionError("LoadDatabase.java exited. It needs a JDK; .ci/need javac installs one.")
 
         try:
-            yield load
+            yield load_with_zookeeper
         finally:
             process.kill()
 
 
 @contextlib.contextmanager
-def launched_from(directory: Path, data_dir: Path, size: int) -> Iterator[RunningEnsemble]:
+def launch_ensemble_from(directory: Path, data_dir: Path, size: int) -> Iterator[RunningEnsemble]:
     """Start servers on copies of ``data_dir``, without waiting for them."""
     ensemble = RunningEnsemble(directory, size)
     ensemble.plan.write()
@@ -224,18 +228,23 @@ def launched_from(directory: Path, data_dir: Path, size: int) -> Iterator[Runnin
         ensemble.stop()
 
 
-def start_server(directory: Path, data_dir: Path) -> Outcome:
-    """Return whether a server process starts, and its znode count. Its zxid is that of a new epoch."""
-    with launched_from(directory, data_dir, 1) as ensemble:
+def start_server(directory: Path, data_dir: Path) -> StartupOutcome:
+    """Start a server process on a copy of ``data_dir``, and return whether it starts and with how many znodes.
+
+    The last zxid is omitted, because the server begins a new epoch.
+    """
+    with launch_ensemble_from(directory, data_dir, 1) as ensemble:
         process = ensemble.processes["1"]
         wait_for("the server serves or exits", lambda: process.poll() is not None or ensemble.mode("1"), 60)
         if process.poll() is not None:
-            return Outcome(False)
-        return Outcome(True, None, int(re.search(r"Node count: (\d+)", ensemble.four_letter_word("srvr"))[1]) - 1)
+            return StartupOutcome(False)
+        return StartupOutcome(
+            True, None, int(re.search(r"Node count: (\d+)", ensemble.four_letter_word("srvr"))[1]) - 1
+        )
 
 
-def to_outcome(report: ServerReport) -> Outcome:
-    return Outcome(True, report.last_zxid, report.znode_count) if report.will_start else Outcome(False)
+def to_startup_outcome(report: ServerReport) -> StartupOutcome:
+    return StartupOutcome(True, report.last_zxid, report.znode_count) if report.will_start else StartupOutcome(False)
 
 
 def run_datadir(*arguments: str | Path) -> subprocess.CompletedProcess[str]:

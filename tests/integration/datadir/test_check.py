@@ -10,7 +10,13 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.integration.datadir.support import Generated, Outcome, run_datadir, start_server, to_outcome
+from tests.integration.datadir.support import (
+    SampleDirectory,
+    StartupOutcome,
+    run_datadir,
+    start_server,
+    to_startup_outcome,
+)
 from tests.support.data_files import (
     encode_create,
     encode_log,
@@ -30,7 +36,7 @@ from zkbridge.datadir.recover import RecoveryOptions, recover
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
-# Each damage returns the file that the report must name, or None if that depends on the timing of the snapshots.
+# A function that damages a directory. It returns the file that the report must name, or None to skip that check.
 Damage = Callable[[Path], Path | None]
 
 
@@ -79,11 +85,11 @@ def remove_log(data_dir: Path) -> Path:
 
 
 def remove_last_log_of_epoch(data_dir: Path) -> Path:
-    """The remaining zxids are consecutive, and no file name shows that the epoch went on."""
+    """Remove the end of the first epoch, so that neither the zxids nor the file names reveal the loss."""
     keep_first_snapshot(data_dir)
     logs = list_files(data_dir, "log")
     index = [get_zxid(log) for log in logs].index(2 << 32 | 1)
-    # The last log of an epoch can be so short that later changes overwrite all of its effects.
+    # Remove two logs, because the last one can be so short that later changes overwrite all of its effects.
     logs[index - 1].unlink()
     logs[index - 2].unlink()
     return logs[index]
@@ -135,38 +141,44 @@ class Case(NamedTuple):
 
 
 CASES = {
-    "intact": Case(leave_intact, None, True, True),
-    "torn record": Case(tear_last_record, "torn-record", True, True),
-    "truncated snapshot": Case(truncate_snapshot, "damaged-snapshot", True, True),
-    "corrupt snapshot": Case(corrupt_snapshot, "damaged-snapshot", True, True),
-    "bad checksum in an old log": Case(corrupt_old_log, "damaged-log", True, True),
-    "missing log": Case(remove_log, "gap", True, False),
-    "missing end of an epoch": Case(remove_last_log_of_epoch, "gap", True, True),
-    "empty log": Case(add_empty_log, "empty-log", False, True),
-    "bad checksum": Case(corrupt_log, "damaged-log", False, False),
-    "no snapshot": Case(remove_snapshots, "no-snapshot", False, False),
-    "3 MB record": Case(append_large_record, "oversized-record", False, False),
-    "quota without a path": Case(append_stray_quota, "invalid-quota", False, False),
-    "old currentEpoch": Case(write_file("currentEpoch", "1"), "old-epoch", False, False),
-    "empty currentEpoch": Case(write_file("currentEpoch", ""), "invalid-epoch", False, False),
-    "old acceptedEpoch": Case(write_file("acceptedEpoch", "1"), "old-epoch", False, False),
+    "intact": Case(leave_intact, None, starts_on_3_8=True, starts_on_3_9=True),
+    "torn record": Case(tear_last_record, "torn-record", starts_on_3_8=True, starts_on_3_9=True),
+    "truncated snapshot": Case(truncate_snapshot, "damaged-snapshot", starts_on_3_8=True, starts_on_3_9=True),
+    "corrupt snapshot": Case(corrupt_snapshot, "damaged-snapshot", starts_on_3_8=True, starts_on_3_9=True),
+    "bad checksum in an old log": Case(corrupt_old_log, "damaged-log", starts_on_3_8=True, starts_on_3_9=True),
+    "missing log": Case(remove_log, "gap", starts_on_3_8=True, starts_on_3_9=False),
+    "missing end of an epoch": Case(remove_last_log_of_epoch, "gap", starts_on_3_8=True, starts_on_3_9=True),
+    "empty log": Case(add_empty_log, "empty-log", starts_on_3_8=False, starts_on_3_9=True),
+    "bad checksum": Case(corrupt_log, "damaged-log", starts_on_3_8=False, starts_on_3_9=False),
+    "no snapshot": Case(remove_snapshots, "no-snapshot", starts_on_3_8=False, starts_on_3_9=False),
+    "3 MB record": Case(append_large_record, "oversized-record", starts_on_3_8=False, starts_on_3_9=False),
+    "quota without a path": Case(append_stray_quota, "invalid-quota", starts_on_3_8=False, starts_on_3_9=False),
+    "old currentEpoch": Case(write_file("currentEpoch", "1"), "old-epoch", starts_on_3_8=False, starts_on_3_9=False),
+    "empty currentEpoch": Case(
+        write_file("currentEpoch", ""), "invalid-epoch", starts_on_3_8=False, starts_on_3_9=False
+    ),
+    "old acceptedEpoch": Case(write_file("acceptedEpoch", "1"), "old-epoch", starts_on_3_8=False, starts_on_3_9=False),
 }
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_check_predicts_what_a_server_process_does(name: str, generated: Generated, tmp_path: Path) -> None:
+def test_check_predicts_whether_a_real_server_starts(
+    name: str, sample_directory: SampleDirectory, tmp_path: Path
+) -> None:
     case = CASES[name]
-    data_dir = generated.copy_to(tmp_path / "data")
+    data_dir = sample_directory.copy_to(tmp_path / "data")
     damaged_file = case.damage(data_dir)
     files_before = read_all(data_dir)
-    version = generated.settings.version
+    version = sample_directory.settings.version
 
     result = run_datadir("check", data_dir, "--format", "json", "--server-version", ".".join(map(str, version)))
 
     assert read_all(data_dir) == files_before
     (report,) = json.loads(result.stdout)["servers"]
     outcome = start_server(tmp_path / "ensemble", data_dir)
-    assert outcome == (Outcome(True, None, report["znode_count"]) if report["will_start"] else Outcome(False))
+    assert outcome == (
+        StartupOutcome(True, None, report["znode_count"]) if report["will_start"] else StartupOutcome(False)
+    )
     if version in ((3, 8, 0), (3, 9, 4)):
         assert outcome.will_start == (case.starts_on_3_8 if version < (3, 9) else case.starts_on_3_9)
     assert result.returncode == (0 if outcome.will_start and case.code != "gap" else 1)
@@ -175,8 +187,10 @@ def test_check_predicts_what_a_server_process_does(name: str, generated: Generat
         assert report["problems"][0]["file"] == str(damaged_file)
 
 
-def test_bad_checksum_is_reported_with_offset_and_transaction(generated: Generated, tmp_path: Path) -> None:
-    data_dir = generated.copy_to(tmp_path / "data")
+def test_bad_checksum_is_reported_with_offset_and_transaction(
+    sample_directory: SampleDirectory, tmp_path: Path
+) -> None:
+    data_dir = sample_directory.copy_to(tmp_path / "data")
     record = list_records(list_files(data_dir, "log")[-1])[-3]
     log = corrupt_log(data_dir)
     output = run_datadir("check", data_dir).stdout
@@ -185,13 +199,15 @@ def test_bad_checksum_is_reported_with_offset_and_transaction(generated: Generat
     assert f"It follows transaction {record.zxid - 1:#x}. Remedy: " in output
 
 
-def test_best_copy_is_the_most_recent_undamaged_one(generated: Generated, tmp_path: Path) -> None:
-    damaged, behind, best = (generated.copy_to(tmp_path / name) for name in ("damaged", "behind", "best"))
-    last_zxid = generated.checkpoints[-1].zxid
-    append_large_record(damaged)
-    tear_last_record(behind)
+def test_best_copy_is_the_most_recent_undamaged_one(sample_directory: SampleDirectory, tmp_path: Path) -> None:
+    damaged_dir, outdated_dir, best = (
+        sample_directory.copy_to(tmp_path / name) for name in ("damaged", "outdated", "best")
+    )
+    last_zxid = sample_directory.checkpoints[-1].zxid
+    append_large_record(damaged_dir)
+    tear_last_record(outdated_dir)
 
-    result = run_datadir("check", damaged, behind, best, "--format", "json")
+    result = run_datadir("check", damaged_dir, outdated_dir, best, "--format", "json")
 
     report = json.loads(result.stdout)
     assert (result.returncode, report["best"]) == (1, str(best))
@@ -202,23 +218,26 @@ def test_best_copy_is_the_most_recent_undamaged_one(generated: Generated, tmp_pa
     ]
     # A higher epoch outranks a higher zxid, as in an election.
     for name in ("currentEpoch", "acceptedEpoch"):
-        write_file(name, "9")(behind)
-    assert f"Best copy: {behind} {best} has 1 transaction that the best" in run_datadir("check", best, behind).stdout
+        write_file(name, "9")(outdated_dir)
+    assert (
+        f"Best copy: {outdated_dir} {best} has 1 transaction that the best"
+        in run_datadir("check", best, outdated_dir).stdout
+    )
 
 
-def test_logs_can_be_in_a_separate_directory(generated: Generated, tmp_path: Path) -> None:
-    data_dir = generated.copy_to(tmp_path / "data")
+def test_logs_can_be_in_a_separate_directory(sample_directory: SampleDirectory, tmp_path: Path) -> None:
+    data_dir = sample_directory.copy_to(tmp_path / "data")
     (tmp_path / "logs/version-2").mkdir(parents=True)
     for log in list_files(data_dir, "log"):
         shutil.move(log, tmp_path / "logs/version-2")
     result = run_datadir("check", data_dir / "version-2", "--log-dir", tmp_path / "logs")
     assert result.returncode == 0
-    assert f"with {len(generated.checkpoints[-1].tree) + 1:,} znodes" in result.stdout
+    assert f"with {len(sample_directory.checkpoints[-1].tree) + 1:,} znodes" in result.stdout
     assert "specify it with --log-dir" in run_datadir("check", data_dir).stdout
 
 
 def test_missing_acl_in_a_fuzzy_snapshot_is_predicted_and_recovered(
-    generated: Generated, load: Callable[[Path], tuple[Outcome, str]], tmp_path: Path
+    sample_directory: SampleDirectory, load_with_zookeeper: Callable[[Path], tuple[StartupOutcome, str]], tmp_path: Path
 ) -> None:
     """The snapshot has /n1, but not the ACL that was created with it (ZOOKEEPER-4846)."""
     files = {
@@ -226,6 +245,6 @@ def test_missing_acl_in_a_fuzzy_snapshot_is_predicted_and_recovered(
         "log.1": encode_log(1) + encode_create(2, "/n1/child"),
     }
     data_dir = write_data_dir(tmp_path / "data", files)
-    recovery = recover(locate(data_dir), tmp_path / "recovered", RecoveryOptions(), generated.settings)
-    assert (recovery.warnings, load(recovery.output)[0]) == ([], Outcome(True, 1 << 32, 6))
-    assert to_outcome(check(locate(data_dir), generated.settings)) == load(data_dir)[0]
+    recovery = recover(locate(data_dir), tmp_path / "recovered", RecoveryOptions(), sample_directory.settings)
+    assert (recovery.warnings, load_with_zookeeper(recovery.output)[0]) == ([], StartupOutcome(True, 1 << 32, 6))
+    assert to_startup_outcome(check(locate(data_dir), sample_directory.settings)) == load_with_zookeeper(data_dir)[0]

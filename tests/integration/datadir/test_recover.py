@@ -16,9 +16,9 @@ from tests.integration.datadir.support import (
     SESSION_TIMEOUT_SECONDS,
     SETTINGS,
     TTL_MS,
-    Generated,
-    Outcome,
-    launched_from,
+    SampleDirectory,
+    StartupOutcome,
+    launch_ensemble_from,
     read_tree,
     run_datadir,
 )
@@ -33,7 +33,7 @@ from zkbridge.lab.java import find
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
 
-def format_snapshot(snapshot: Path) -> dict[str, dict[str, str]]:
+def read_with_snapshot_formatter(snapshot: Path) -> dict[str, dict[str, str]]:
     """Return the fields of each znode according to ZooKeeper's SnapshotFormatter."""
     java = find()
     command = [java.java, "-cp", java.classpath, "org.apache.zookeeper.server.SnapshotFormatter", snapshot]
@@ -43,69 +43,81 @@ def format_snapshot(snapshot: Path) -> dict[str, dict[str, str]]:
 
 
 @pytest.mark.timeout(300)
-def test_ensemble_has_the_tree_of_the_chosen_time(generated: Generated, tmp_path: Path) -> None:
-    expected = generated.checkpoints[1]
-    last_zxid = generated.checkpoints[-1].zxid
-    files_before = read_all(generated.data_dir)
+def test_recover_to_point_in_time(sample_directory: SampleDirectory, tmp_path: Path) -> None:
+    checkpoint = sample_directory.checkpoints[1]
+    last_zxid = sample_directory.checkpoints[-1].zxid
+    files_before = read_all(sample_directory.data_dir)
     output = tmp_path / "recovered"
 
-    result = run_datadir("recover", generated.data_dir, "--output", output, "--time", format_time(expected.time_ms))
+    result = run_datadir(
+        "recover", sample_directory.data_dir, "--output", output, "--time", format_time(checkpoint.time_ms)
+    )
 
     assert result.returncode == 0, result.stderr
-    assert read_all(generated.data_dir) == files_before
-    logged = [record.zxid for log in list_files(generated.data_dir, "log") for record in list_records(log)]
-    left_out = [int(json.loads(line)["zxid"], 16) for line in (output / "left-out.jsonl").read_text().splitlines()]
-    assert left_out == [zxid for zxid in logged if zxid > expected.zxid]
-    assert f"{len(left_out):,} intact transactions" in result.stdout
-    with launched_from(tmp_path / "ensemble", output, 3) as ensemble:
+    assert read_all(sample_directory.data_dir) == files_before
+    logged_zxids = [record.zxid for log in list_files(sample_directory.data_dir, "log") for record in list_records(log)]
+    left_out_zxids = [
+        int(json.loads(line)["zxid"], 16) for line in (output / "left-out.jsonl").read_text().splitlines()
+    ]
+    assert left_out_zxids == [zxid for zxid in logged_zxids if zxid > checkpoint.zxid]
+    assert f"{len(left_out_zxids):,} intact transactions" in result.stdout
+    with launch_ensemble_from(tmp_path / "ensemble", output, 3) as ensemble:
         ensemble.wait_until_serving()
         for member in ensemble.plan.members:
             client = KazooClient(member.address, timeout=SESSION_TIMEOUT_SECONDS)
-            client.last_zxid = last_zxid  # It has seen transactions that no longer exist.
+            # Simulate a client that has seen the transactions that the recovery discarded.
+            client.last_zxid = last_zxid
             client.start(20 * TIMEOUT_SCALE)
             try:
-                assert read_tree(client) == expected.tree
+                assert read_tree(client) == checkpoint.tree
             finally:
                 client.stop()
                 client.close()
-        stat = expected.tree["/queue"][1]
+        # Sequence numbers continue from the recovered state.
+        stat = checkpoint.tree["/queue"][1]
         with ensemble.client(SESSION_TIMEOUT_SECONDS) as client:
             assert client.create("/queue/x", sequence=True) == f"/queue/x{(stat.cversion + stat.numChildren) // 2:010}"
-    # Clients cannot tell containers and TTL znodes from persistent ones.
-    znodes = format_snapshot(list_files(output, "snapshot")[0])
+    # Check the znode kinds in the snapshot itself, because clients cannot tell containers and TTL znodes from
+    # persistent ones.
+    znodes = read_with_snapshot_formatter(list_files(output, "snapshot")[0])
     assert int(znodes["/container1"]["ephemeralOwner"], 16) == 1 << 63
     assert int(znodes["/ttl1"]["ephemeralOwner"], 16) == 0xFF << 56 | TTL_MS
 
 
-def test_point_within_a_fuzzy_snapshot_is_exact_or_refused(generated: Generated, tmp_path: Path) -> None:
-    """The leader's digests are the source of truth: `recover` warns if the tree does not match."""
-    directory = locate(generated.data_dir)
+def test_recover_within_fuzzy_snapshot_succeeds_only_with_an_older_snapshot(
+    sample_directory: SampleDirectory, tmp_path: Path
+) -> None:
+    """`recover` verifies its result against the leader's digests, so the absence of a warning proves it correct."""
+    directory = locate(sample_directory.data_dir)
     snapshots = [read_snapshot(file) for file in directory.snapshots if file.zxid >= directory.logs[1].zxid]
-    fuzzy = max(snapshots, key=lambda snapshot: snapshot.end_zxid - snapshot.file.zxid)
-    assert fuzzy.end_zxid > fuzzy.file.zxid, "no snapshot was taken under concurrent writes"
-    alone = generated.copy_to(tmp_path / "alone")
-    for file in (*list_files(alone, "snapshot"), list_files(alone, "log")[0]):
-        if file.name != fuzzy.file.path.name:
+    fuzzy_snapshot = max(snapshots, key=lambda snapshot: snapshot.end_zxid - snapshot.file.zxid)
+    assert fuzzy_snapshot.end_zxid > fuzzy_snapshot.file.zxid, "no snapshot was taken under concurrent writes"
+    # Make a copy in which the fuzzy snapshot is the only starting point: delete the other snapshots and the first log.
+    single_snapshot_dir = sample_directory.copy_to(tmp_path / "single-snapshot")
+    for file in (*list_files(single_snapshot_dir, "snapshot"), list_files(single_snapshot_dir, "log")[0]):
+        if file.name != fuzzy_snapshot.file.path.name:
             file.unlink()
 
     def recover_to(data_dir: Path, zxid: int) -> int:
         output = tmp_path / f"{data_dir.name}-{zxid:x}"
-        recovery = recover(locate(data_dir), output, RecoveryOptions(zxid), generated.settings)
+        recovery = recover(locate(data_dir), output, RecoveryOptions(zxid), sample_directory.settings)
         assert recovery.zxid == zxid
         assert not [warning for warning in recovery.warnings if "digest" in warning]
         return recovery.znode_count
 
-    for zxid in {fuzzy.file.zxid, fuzzy.end_zxid - 1}:
-        recover_to(generated.data_dir, zxid)
+    for zxid in {fuzzy_snapshot.file.zxid, fuzzy_snapshot.end_zxid - 1}:
+        recover_to(sample_directory.data_dir, zxid)
         with pytest.raises(DataDirectoryError, match="is fuzzy"):
-            recover_to(alone, zxid)
-    assert recover_to(alone, fuzzy.end_zxid + 1) == recover_to(generated.data_dir, fuzzy.end_zxid + 1)
+            recover_to(single_snapshot_dir, zxid)
+    assert recover_to(single_snapshot_dir, fuzzy_snapshot.end_zxid + 1) == recover_to(
+        sample_directory.data_dir, fuzzy_snapshot.end_zxid + 1
+    )
 
 
 def test_recovery_stops_before_the_missing_end_of_an_epoch(
-    generated: Generated, load: Callable[[Path], tuple[Outcome, str]], tmp_path: Path
+    sample_directory: SampleDirectory, load_with_zookeeper: Callable[[Path], tuple[StartupOutcome, str]], tmp_path: Path
 ) -> None:
-    data_dir = generated.copy_to(tmp_path / "data")
+    data_dir = sample_directory.copy_to(tmp_path / "data")
     first_log, *later_logs = list_files(data_dir, "log")
     for file in (*list_files(data_dir, "snapshot"), *(log for log in later_logs if get_zxid(log) < 2 << 32)):
         file.unlink()
@@ -115,20 +127,20 @@ def test_recovery_stops_before_the_missing_end_of_an_epoch(
 
     assert f"at zxid {last_good_zxid:#x} " in result.stdout
     assert f"Stopped early Transactions are missing between {last_good_zxid:#x} and the next epoch" in result.stdout
-    assert load(tmp_path / "recovered")[0].will_start
-    for point in (("--zxid", "0x200000005"), ("--time", format_time(generated.checkpoints[0].time_ms))):
+    assert load_with_zookeeper(tmp_path / "recovered")[0].will_start
+    for point in (("--zxid", "0x200000005"), ("--time", format_time(sample_directory.checkpoints[0].time_ms))):
         result = run_datadir("recover", data_dir, "--output", tmp_path / "refused", *point)
         assert result.returncode == 2 and "Transactions are missing" in result.stderr
     assert {path.name for path in tmp_path.iterdir()} == {"data", "recovered"}
 
 
 @pytest.mark.parametrize("signal_number", [signal.SIGINT, signal.SIGTERM])
-def test_interrupted_recovery_leaves_nothing(signal_number: int, tmp_path: Path) -> None:
+def test_interrupted_recovery_removes_its_partial_output(signal_number: int, tmp_path: Path) -> None:
     (tmp_path / "data").mkdir()
     records = (encode_create(zxid, f"/n{zxid}", counter=zxid) for zxid in range(1, 100_000))
     (tmp_path / "data/log.1").write_bytes(LOG_HEADER + b"".join(records))
     command = [*CHECKOUT, "datadir", "recover", tmp_path / "data", "--output", tmp_path / "recovered"]
-    # A shell makes its background jobs ignore SIGINT.
+    # Restore the default SIGINT handler, because shells ignore SIGINT in background jobs.
     with subprocess.Popen(command, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as process:
         wait_for("the snapshot is being written", lambda: list(tmp_path.glob(".recovered*/version-2/snapshot.*")))
         process.send_signal(signal_number)
@@ -137,10 +149,11 @@ def test_interrupted_recovery_leaves_nothing(signal_number: int, tmp_path: Path)
 
 
 @pytest.mark.timeout(400)
-def test_runbook_recovers_from_an_oversized_close_session(tmp_path: Path) -> None:
+def test_runbook_steps_recover_from_an_oversized_close_session_transaction(tmp_path: Path) -> None:
     with RunningEnsemble(tmp_path / "ensemble", 3, **(SETTINGS | {"snapCount": "100000"})) as ensemble:
         data_dirs = [ensemble.home(server) / "data" for server in ensemble.processes]
         leader_dir = ensemble.home(ensemble.leader()) / "data"
+        # Create so many ephemerals that the transaction which closes this session is too large for servers to read.
         with ensemble.client(SESSION_TIMEOUT_SECONDS) as client:
             client.create("/config", b"keep")
             client.create("/locks")
@@ -165,7 +178,7 @@ def test_runbook_recovers_from_an_oversized_close_session(tmp_path: Path) -> Non
             assert f"ession {session:#x} " in problem["message"] and "12,000 ephemeral znodes" in problem["message"]
         assert not report["servers"][data_dirs.index(leader_dir)]["will_start"]
 
-        # The leader's copy has the transaction, so recovery applies it.
+        # The leader's log has the oversized transaction. Recovery applies it instead of stopping there.
         result = run_datadir("recover", leader_dir, "--output", tmp_path / "from-leader")
         assert "Recovered 6 znodes" in result.stdout and "Stopped early" not in result.stdout
 
@@ -188,5 +201,6 @@ def test_runbook_recovers_from_an_oversized_close_session(tmp_path: Path) -> Non
 
 
 def _has_oversized_record(data_dir: Path) -> bool:
+    """Return whether a log has a record above the default limit, which is twice jute.maxbuffer."""
     records = (record for log in list_files(data_dir, "log") for record in list_records(log))
     return any(record.end - record.offset > 2_097_150 for record in records)

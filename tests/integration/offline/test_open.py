@@ -86,7 +86,7 @@ def test_history_shows_who_deleted_a_znode_and_its_value(api: ApiClient, inciden
     assert (activity["session"]["cause"], activity["deleted_ephemerals"]) == ("closed", ["/app/worker"])
 
 
-def test_history_has_every_logged_write_and_no_gap(api: ApiClient, incident: Incident) -> None:
+def test_history_contains_every_logged_write(api: ApiClient, incident: Incident) -> None:
     changes = read_history(api, "/app/counter", gaps="true")
     assert [change["from"] for change in changes if change["kind"] == "gap"] == [0]
     writes = [change for change in changes if change["kind"] == "data" and change["session"]]
@@ -129,7 +129,7 @@ def test_zip_has_full_data(api: ApiClient, incident: Incident, tmp_path: Path) -
     assert LARGE_VALUE in values.values()
 
 
-def test_features_of_the_tree_work(api: ApiClient) -> None:
+def test_search_applications_and_usage_work_without_servers(api: ApiClient) -> None:
     assert "/app/large" in json.dumps(api.get("/api/search", q="needle", full_data="true"))
     wait_for("the election is detected", lambda: api.get("/api/applications"))
     (election,) = api.get("/api/applications")
@@ -138,7 +138,7 @@ def test_features_of_the_tree_work(api: ApiClient) -> None:
     assert usage["root"]["bytes"] > len(LARGE_VALUE) and usage["root"]["writes"] > 0
 
 
-def test_nothing_is_reported_about_servers(api: ApiClient) -> None:
+def test_server_checks_are_skipped_and_writes_are_rejected(api: ApiClient) -> None:
     wait_for("the checks have run", lambda: api.get("/api/health")["current"])
     health = api.get("/api/health")
     assert not health["findings"] and not health.get("incidents")
@@ -149,7 +149,9 @@ def test_nothing_is_reported_about_servers(api: ApiClient) -> None:
     assert "no servers" in json.dumps(api.post("/api/znodes", {"path": "/new"}))
 
 
-def test_missing_log_is_reported_and_bridged_by_a_snapshot(incident: Incident, tmp_path: Path) -> None:
+def test_missing_log_is_reported_and_its_changes_are_inferred_from_a_snapshot(
+    incident: Incident, tmp_path: Path
+) -> None:
     directory = Path(shutil.copytree(incident.directory, tmp_path / "version-2"))
     (directory / incident.middle_log).unlink()
     checksums = {file: file_sha256(file) for file in directory.iterdir()}
@@ -177,7 +179,7 @@ def test_snapshot_without_logs_is_served(incident: Incident, tmp_path: Path) -> 
         assert base64.b64decode(created["data"]) == DELETED_VALUE
 
 
-def test_unreadable_snapshot_is_a_clear_error(tmp_path: Path) -> None:
+def test_unreadable_snapshot_is_reported_without_a_traceback(tmp_path: Path) -> None:
     (tmp_path / "version-2").mkdir()
     (tmp_path / "version-2/snapshot.1").write_bytes(b"not a snapshot" * 10)
     command = Command(tmp_path / "home", "datadir", "open", str(tmp_path / "version-2"))
