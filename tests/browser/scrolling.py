@@ -45,7 +45,8 @@ RECORD_FRAMES_SCRIPT = """(selector) => {
     }
     return true;
   };
-  const recording = (window.recording = { at: [], top: [], waiting: 0, uncovered: 0, disordered: 0, stopped: false });
+  const recording = { at: [], top: [], first_numbers: [], waiting: 0, uncovered: 0, disordered: 0, stopped: false };
+  window.recording = recording;
   const recordFrame = (now) => {
     if (recording.stopped) return;
     recording.at.push(now);
@@ -60,7 +61,10 @@ RECORD_FRAMES_SCRIPT = """(selector) => {
         if (bottom > view.top && top < view.bottom) inView.push({ row, ...read(row), top, bottom });
       });
       const pairs = inView.slice(1).map((below, index) => [inView[index], below]);
-      if (inView.some(({ row }) => row.classList.contains("waiting"))) recording.waiting += 1;
+      const isWaiting = inView.some(({ row }) => row.classList.contains("waiting"));
+      if (isWaiting) recording.waiting += 1;
+      const first = inView.find(({ number, top }) => number >= 0 && top >= view.top);
+      recording.first_numbers.push(first && !isWaiting ? first.number : null);
       const covered = inView.length && inView[0].top <= view.top && inView.at(-1).bottom >= view.bottom;
       if (!covered || pairs.some(([above, below]) => Math.abs(below.top - above.bottom) > 1)) recording.uncovered += 1;
       if (!isOrdered(inView.filter(({ level }) => level === "2"))) recording.disordered += 1;
@@ -95,6 +99,7 @@ class ScrollRecording(msgspec.Struct):
     Attributes:
         at: The timestamp of each frame, in milliseconds.
         top: The scroll position in each frame, in pixels.
+        first_numbers: The number in the name of the first fully visible child in each frame, or None while rows load.
         waiting: The number of frames with a visible row that has not loaded yet.
         uncovered: The number of frames in which part of the viewport has no row.
         disordered: The number of frames with a missing, duplicated or misplaced row.
@@ -102,6 +107,7 @@ class ScrollRecording(msgspec.Struct):
 
     at: list[float]
     top: list[float]
+    first_numbers: list[int | None]
     waiting: int
     uncovered: int
     disordered: int

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import threading
 from collections.abc import Iterator
+from itertools import pairwise
 
 import pytest
 from playwright.sync_api import expect
@@ -16,6 +17,21 @@ from tests.browser.scrolling import measure_expand, scroll, toggle_row
 from tests.support.ensemble import TIMEOUT_SCALE
 
 CHILD_COUNT = 3_000
+
+# The page adjusts the scroll offset for rows that were inserted or removed above the viewport, which does not move the
+# visible rows. This sums the adjustments, to separate them from the distance scrolled.
+TRACK_ADJUSTMENTS_SCRIPT = """(list) => {
+  const { get, set } = Object.getOwnPropertyDescriptor(Element.prototype, "scrollTop");
+  list.adjustmentPx = 0;
+  Object.defineProperty(list, "scrollTop", {
+    get,
+    set(top) {
+      const previous = get.call(list);
+      set.call(list, top);
+      list.adjustmentPx += get.call(list) - previous;
+    },
+  });
+}"""
 
 
 @pytest.fixture(autouse=True)
@@ -67,6 +83,8 @@ def test_visible_row_keeps_position_when_rows_above_change(tree_page: Page, demo
 @pytest.mark.thorough
 def test_list_scrolls_without_gaps_while_children_change(tree_page: Page, demo: Demo) -> None:
     measure_expand(tree_page.tab, "/wide", 5_000 * TIMEOUT_SCALE)
+    scroller = tree_page.find(".tree-rows")
+    scroller.evaluate(TRACK_ADJUSTMENTS_SCRIPT)
     stopped = threading.Event()
     with demo.zookeeper() as client:
 
@@ -86,8 +104,11 @@ def test_list_scrolls_without_gaps_while_children_change(tree_page: Page, demo: 
         finally:
             stopped.set()
             writer.join()
-    # Up to 50 rows are deleted above the viewport, and each reduces the scroll position by 28 pixels.
-    assert frames.uncovered == frames.disordered == 0 and frames.distance_px > 8_000
+    assert frames.uncovered == frames.disordered == 0
+    assert scroller.evaluate("(list) => list.scrollTop - list.adjustmentPx") == pytest.approx(10_000, abs=100)
+    # The list never moves backward, except that two rows can slide in to replace removed ones at the top edge.
+    steps = [after - before for before, after in pairwise(frames.first_numbers) if before and after]
+    assert min(steps, default=0) >= -2, frames.first_numbers
 
 
 def collapse_parent(tree_page: Page) -> None:

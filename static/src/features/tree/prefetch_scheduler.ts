@@ -49,8 +49,8 @@ export class PrefetchScheduler {
     this.lastScroll = { line, at: now };
   }
 
-  isScrolling(now: number): boolean {
-    return now - this.lastScroll.at <= SCROLL_END_DELAY_MS;
+  isScrolling(now: number, endDelayMs = SCROLL_END_DELAY_MS): boolean {
+    return now - this.lastScroll.at <= endDelayMs;
   }
 
   /** Returns the number of lines to load on each side of the viewport. */

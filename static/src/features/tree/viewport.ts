@@ -64,14 +64,12 @@ export class Viewport {
 
   /** Follows the element's scroll offset. Returns false if it has not changed. */
   handleScroll(scrollTop: number): boolean {
-    const distance = Math.abs(scrollTop - this.scrollTop);
-    if (distance < 1) return false;
-    // Discard the drift on a jump or at either end, so that the ends of the scroll bar match the ends of the list.
-    const isJump = distance > this.height;
+    if (Math.abs(scrollTop - this.scrollTop) < 1) return false;
+    // Discard the drift at either end, so that the ends of the scroll bar match the ends of the list. Anywhere else,
+    // that could move the rows against the direction of scrolling.
     const isAtEnd = scrollTop <= 0 || scrollTop >= this.canvasHeight - this.height;
-    const drift = isJump || isAtEnd ? 0 : this.top - this.scale.toListTop(this.scrollTop);
+    const drift = isAtEnd ? 0 : this.top - this.scale.toListTop(this.scrollTop);
     this.scrollTop = scrollTop;
-    if (isJump) this.anchors = [];
     this.top = this.clamp(this.scale.toListTop(scrollTop) + drift);
     return true;
   }

@@ -36,6 +36,8 @@ const MIN_OVERSCAN_LINES = 8;
 const SCROLLING_UPDATE_INTERVAL_MS = 250;
 const PREFETCH_STEP_LINES = 50;
 const TICK_INTERVAL_MS = 1_000;
+/** Setting the scroll offset can interrupt a gesture, and a short pause in scroll events may be just a slow frame. */
+const DRIFT_CORRECTION_DELAY_MS = 1_000;
 const FILTER_DEBOUNCE_MS = 180;
 /** Used while the tree is hidden. */
 const FALLBACK_HEIGHT_PX = 600;
@@ -170,10 +172,10 @@ export class VirtualTree {
     if (!hasMoved) return;
     this.cancelReveal();
     this.prefetcher.recordScroll(viewport.top / ROW_HEIGHT_PX);
+    viewport.saveAnchors(this.layout);
     const { from, to } = viewport.getLineRange(MIN_OVERSCAN_LINES);
     const isCovered = from >= this.renderedRange.from && to <= this.renderedRange.to;
     if (!isCovered || viewport.isCompressed || this.isLayoutDue) return this.render();
-    viewport.saveAnchors(this.layout);
     this.prefetcher.schedule();
   };
 
@@ -314,7 +316,8 @@ export class VirtualTree {
   /** Fades highlights, evicts idle pages and corrects the scroll drift. */
   private readonly tick = (): void => {
     this.prefetcher.loadNow();
-    if (this.viewport.hasDrift && !this.prefetcher.isScrolling(performance.now())) this.scrollTo(this.viewport.top);
+    const isAtRest = !this.prefetcher.isScrolling(performance.now(), DRIFT_CORRECTION_DELAY_MS);
+    if (this.viewport.hasDrift && isAtRest) this.scrollTo(this.viewport.top);
     this.scheduleRender();
   };
 

@@ -112,6 +112,26 @@ test("keeps the visible rows in place while children are inserted above", async 
   expect(scroller.scrollTop).toBeGreaterThan(100 * 28);
 });
 
+test("rows follow the scroll distance exactly when frames are slow and children are inserted above", async () => {
+  await page.advance(1000);
+  toggle("/wide");
+  await page.advance(1000);
+  const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
+  // Each step is longer than the viewport, and each frame takes 300 ms.
+  for (let step = 1; step <= 6; step += 1) {
+    const scrollTop = step * 25 * 28;
+    scroller.scrollTop = scrollTop;
+    scroller.dispatchEvent(new Event("scroll"));
+    for (let at = 0; at < 10; at += 1) forest.add(`/wide/a-${step}-${at}`, {}, "", false);
+    vi.advanceTimersByTime(300);
+    expect(scroller.scrollTop).toBe(scrollTop);
+    // Four lines precede the first child.
+    expect(row(`n-${formatSequence(step * 25 - 4)}`).style.transform).toBe(`translateY(${scrollTop}px)`);
+  }
+  vi.advanceTimersByTime(2000);
+  expect(scroller.scrollTop).toBe((6 * 25 + 60) * 28);
+});
+
 test("subscribes at once on expansion, and renders only rows that scroll into view", async () => {
   await page.render();
   await page.advance(1000);
