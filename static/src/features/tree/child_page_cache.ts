@@ -51,8 +51,13 @@ export class ChildPageCache {
     return changes.includes(true);
   }
 
-  /** Subscribes to `ranges`, given in order of priority, and evicts idle pages. Returns true if anything changed. */
-  load(ranges: readonly ChildRange[], now: number): boolean {
+  /**
+   * Subscribes to `ranges`, given in order of priority, and evicts idle pages. Returns true if anything changed.
+   *
+   * Fast scrolling leaves many pages behind, and the bridge recomputes each one whenever a child changes. Without
+   * `keepsIdlePages`, they are evicted at once.
+   */
+  load(ranges: readonly ChildRange[], now: number, { keepsIdlePages = true } = {}): boolean {
     const needed: { list: ChildList; offset: number }[] = [];
     for (const { parent, from, to } of ranges) {
       const list = this.lists.get(parent);
@@ -65,7 +70,7 @@ export class ChildPageCache {
         if (page) page.lastNeededAt = now;
       }
     }
-    const evictedCount = this.evict(MAX_PAGES - needed.length, now);
+    const evictedCount = this.evict(keepsIdlePages ? MAX_PAGES - needed.length : 0, now);
     const missing = needed.filter(({ list, offset }) => !list.pages.has(offset));
     for (const { list, offset } of missing) this.subscribe(list, offset, now);
     return evictedCount + missing.length > 0;

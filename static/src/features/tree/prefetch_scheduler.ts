@@ -6,6 +6,8 @@ const LOOKAHEAD_MS = 450;
 /** If the lookahead would be longer than this, it is skipped, because the rows would arrive too late anyway. */
 const MAX_LOOKAHEAD_LINES = 600;
 const SCROLL_END_DELAY_MS = 150;
+/** About 2,000 px/s, at which a row crosses the viewport in a third of a second. */
+const FAST_LINES_PER_MS = 0.07;
 
 /** Throttles page requests, and decides from the scroll speed how far ahead to load. */
 export class PrefetchScheduler {
@@ -51,6 +53,10 @@ export class PrefetchScheduler {
 
   isScrolling(now: number, endDelayMs = SCROLL_END_DELAY_MS): boolean {
     return now - this.lastScroll.at <= endDelayMs;
+  }
+
+  isFast(now: number): boolean {
+    return this.isScrolling(now) && Math.abs(this.linesPerMs) > FAST_LINES_PER_MS;
   }
 
   /** Returns the number of lines to load on each side of the viewport. */

@@ -34,6 +34,8 @@ const OVERSCAN_LINES = 12;
 const MIN_OVERSCAN_LINES = 8;
 /** Nobody can read a row that is moving, so data changes are applied less often during scrolling. */
 const SCROLLING_UPDATE_INTERVAL_MS = 250;
+/** Applying changes makes a frame several times as expensive, and fast scrolling leaves no time for that. */
+const FAST_SCROLLING_UPDATE_INTERVAL_MS = 1_000;
 const PREFETCH_STEP_LINES = 50;
 const TICK_INTERVAL_MS = 1_000;
 /** Setting the scroll offset can interrupt a gesture, and a short pause in scroll events may be just a slow frame. */
@@ -346,7 +348,9 @@ export class VirtualTree {
   private get isLayoutDue(): boolean {
     if (this.layoutState !== "stale") return this.layoutState === "invalid";
     const now = performance.now();
-    const isThrottled = this.prefetcher.isScrolling(now) && now - this.layoutBuiltAt < SCROLLING_UPDATE_INTERVAL_MS;
+    const { prefetcher } = this;
+    const intervalMs = prefetcher.isFast(now) ? FAST_SCROLLING_UPDATE_INTERVAL_MS : SCROLLING_UPDATE_INTERVAL_MS;
+    const isThrottled = prefetcher.isScrolling(now) && now - this.layoutBuiltAt < intervalMs;
     return this.hasPlaceholders || !isThrottled;
   }
 
@@ -468,6 +472,6 @@ export class VirtualTree {
       if (lineNumber !== undefined && lineNumber >= from - above && lineNumber < to + below)
         ranges.push({ parent: path, from: 0, to: 1 });
     }
-    return this.cache.load(ranges, now);
+    return this.cache.load(ranges, now, { keepsIdlePages: !this.prefetcher.isFast(now) });
   }
 }

@@ -174,6 +174,29 @@ test("throttles data changes while scrolling, and shows the latest one afterward
   expect(row(`n-${formatSequence(100)}`).textContent).toContain("59 B");
 });
 
+test("fast scrolling applies changes less often, and unsubscribes from the pages that it has passed", async () => {
+  await page.advance(1000);
+  toggle("/wide");
+  await page.advance();
+  const scroller = root.querySelector<HTMLElement>(".tree-rows")!;
+  const countPages = (): number => [...forest.open].filter((topic) => topic.includes("path=%2Fwide&")).length;
+  const heights = new Set<string>();
+  // Two seconds at 4,000 px/s.
+  for (let frame = 1; frame <= 40; frame += 1) {
+    scroller.scrollTop = frame * 200;
+    scroller.dispatchEvent(new Event("scroll"));
+    forest.add(`/wide/z-${frame}`, {}, "", false);
+    vi.advanceTimersByTime(50);
+    heights.add(root.querySelector<HTMLElement>(".tree-canvas")!.style.height);
+    expect(root.querySelector(".row.waiting")).toBeNull();
+  }
+  expect(heights.size).toBeLessThan(7);
+  expect(countPages()).toBeLessThan(4);
+  expect([...forest.open].filter((topic) => /%2Fwide&.*offset=0\b/.test(topic))).toEqual([]);
+  vi.advanceTimersByTime(400);
+  expect(row(`n-${formatSequence(290)}`).getAttribute("aria-setsize")).toBe("1040");
+});
+
 test("does not fade highlights while scrolling, and catches up afterwards", async () => {
   await page.advance(1000);
   toggle("/wide");
