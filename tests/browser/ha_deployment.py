@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import json
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from itertools import cycle
@@ -17,12 +17,12 @@ from pathlib import Path
 from tests.browser.demo import Demo
 from tests.browser.nginx import HOST, Nginx
 from tests.support import postgres
-from tests.support.ensemble import wait_for
+from tests.support.ensemble import accepts_connections, wait_for
 from tests.support.identity_provider import SECRET, FakeIdentityProvider
 from tests.support.stack import MANAGE
 from tests.support.two_bridges import TwoBridges
 from zkbridge.lab import credentials
-from zkbridge.launcher.readiness import free_ports, is_free
+from zkbridge.launcher.readiness import free_ports
 
 KILL_INTERVAL_SECONDS = 1.0
 
@@ -88,9 +88,13 @@ class HaDeployment(Demo):
         self._processes.launch_named_bridge(name)
 
     @contextmanager
-    def restarting_processes(self, names: Sequence[str]) -> Iterator[list[str]]:
-        """Restart the named processes in turn while the block runs. Yield the list of those killed so far."""
-        killed: list[str] = []
+    def restarting_processes(self, names: Sequence[str]) -> Iterator[Callable[[], bool]]:
+        """Restart the named processes in turn while the block runs.
+
+        Yields:
+            A function that returns whether each of them has been killed. It raises the error of a failed restart.
+        """
+        killed: set[str] = set()
         finished = threading.Event()
 
         def restart_until_finished() -> None:
@@ -98,12 +102,17 @@ class HaDeployment(Demo):
                 if finished.wait(KILL_INTERVAL_SECONDS):
                     return
                 self._restart(name)
-                killed.append(name)
+                killed.add(name)
+
+        def has_killed_all() -> bool:
+            if future.done():
+                future.result()
+            return killed == set(names)
 
         with ThreadPoolExecutor(1) as thread:
             future = thread.submit(restart_until_finished)
             try:
-                yield killed
+                yield has_killed_all
             finally:
                 finished.set()
             future.result()
@@ -135,7 +144,8 @@ class _Processes(TwoBridges):
             self._launch(name, *MANAGE, "web", "--port", str(self.ports[name]))
 
     def is_listening(self, name: str) -> bool:
-        return super().is_listening(name) if name in BRIDGE_NAMES else not is_free("127.0.0.1", self.ports[name])
+        assert self.process(name).poll() is None, f"{name} has exited: {self.log(name)[-2000:]}"
+        return super().is_listening(name) if name in BRIDGE_NAMES else accepts_connections(self.ports[name])
 
 
 @contextmanager

@@ -9,10 +9,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from types import MappingProxyType
 
-from tests.support.ensemble import wait_for
+from tests.support.ensemble import accepts_connections, wait_for
 from tests.support.stack import ROOT
 from tests.zookeeper.certificates import CertificateAuthority
-from zkbridge.launcher.readiness import free_ports, is_free
+from zkbridge.launcher.readiness import free_ports
 
 HOST = "tools.localhost"
 """Browsers resolve this name to the loopback address without DNS."""
@@ -65,7 +65,7 @@ class Nginx:
         self.log = directory / "log"
         command = [program, "-p", str(directory), "-c", str(directory / "conf"), "-e", str(self.log)]
         self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL)
-        wait_for("nginx listens", lambda: not is_free("127.0.0.1", self.prefix_stripping_port))
+        wait_for("nginx listens", lambda: accepts_connections(self.prefix_stripping_port))
 
     def stop(self) -> None:
         self.process.terminate()

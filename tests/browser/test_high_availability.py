@@ -7,11 +7,15 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from itertools import count
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Browser, Locator, expect
+from kazoo.client import KazooClient
+from playwright.sync_api import Browser, Locator, Request, expect
+from playwright.sync_api import Error as PlaywrightError
+from playwright.sync_api import TimeoutError as PlaywrightTimeoutError
 
 from tests.browser.conftest import DESKTOP_VIEWPORT
 from tests.browser.ha_deployment import PROCESS_NAMES, WEB_NAMES, HaDeployment
@@ -24,6 +28,17 @@ pytestmark = [
     pytest.mark.timeout(300 * TIMEOUT_SCALE),
     pytest.mark.skipif(postgres.find_bin_dir() is None, reason=postgres.NOT_INSTALLED_MESSAGE),
 ]
+
+# The next bridge may itself have just been restarted, and must then load the tree first.
+FAILOVER_TIMEOUT_MS = 15_000 * TIMEOUT_SCALE
+
+ERROR_TONES = ':is([data-tone="problem"], [data-tone="unknown"])'
+
+RECORD_NEXT_CLICK_SCRIPT = """() => {
+    window.wasButtonClicked = false;
+    const record = ({ target }) => (window.wasButtonClicked = !!target.closest('button:enabled, [role=button]'));
+    addEventListener('click', record, { capture: true, once: true });
+}"""
 
 
 @pytest.fixture
@@ -54,7 +69,7 @@ def test_writes_and_live_updates_survive_loss_of_any_process(chromium: Browser, 
         dialog = ann.find("dialog[open]")
         dialog.get_by_label("Name", exact=True).fill(f"without-{killed}")
         dialog.get_by_role("button", name="Create").click()
-        expect(bob.row(f"/without-{killed}")).to_be_visible(timeout=15_000 * TIMEOUT_SCALE)
+        expect(bob.row(f"/without-{killed}")).to_be_visible(timeout=FAILOVER_TIMEOUT_MS)
         bob.wait_until_live()
         if killed != "nobody":
             deployment.start_process(killed)
@@ -63,43 +78,104 @@ def test_writes_and_live_updates_survive_loss_of_any_process(chromium: Browser, 
         page.tab.context.close()
 
 
+def click_until_registered(button: Locator) -> None:
+    """Click a button again if the click was lost.
+
+    A disconnection disables buttons and inserts a banner. If that happens while the mouse button is down, the browser
+    does not activate the button.
+    """
+    while True:
+        button.page.evaluate(RECORD_NEXT_CLICK_SCRIPT)
+        button.click()
+        if button.page.evaluate("window.wasButtonClicked"):
+            return
+
+
 def submit_form(page: Page, form: Locator, button: str) -> bool:
     """Submit a form. Return False if the UI reports a failure or an unknown outcome."""
-    form.get_by_role("button", name=button).click()
-    error_note = form.locator('.note:is([data-tone="problem"], [data-tone="unknown"])')
+    click_until_registered(form.get_by_role("button", name=button))
+    error_note = form.locator(f".note{ERROR_TONES}")
     page.wait_until("the form closes or shows an error", lambda: error_note.count() or not form.count(), 30)
     return not form.count()
 
 
-def retry_until_applied(description: str, attempt: Callable[[], bool], is_applied: Callable[[], object]) -> None:
+def try_task(page: Page, task: Callable[[], bool]) -> bool:
+    """Run a task that begins by loading the page. Return False if a killed process visibly interrupted it.
+
+    nginx cannot retry a response that it has begun to send, so part of the page may fail to load. The UI may also
+    report that a request failed. A user would then reload and start over. Any other failure is raised.
+    """
+    failed_downloads: list[str] = []
+
+    def record_failure(request: Request) -> None:
+        # A navigation aborts the requests of the previous page.
+        if request.resource_type in ("document", "script", "stylesheet") and request.failure != "net::ERR_ABORTED":
+            failed_downloads.append(request.url)
+
+    page.tab.on("requestfailed", record_failure)
+    try:
+        return task()
+    except (AssertionError, PlaywrightError):
+        if failed_downloads or page.find(f"dialog[open] .note{ERROR_TONES}").count():
+            return False
+        raise
+    finally:
+        page.tab.remove_listener("requestfailed", record_failure)
+
+
+def retry_until_applied(
+    page: Page, description: str, task: Callable[[], bool], is_applied: Callable[[], object]
+) -> None:
     """Retry a change until it takes effect, and check that the UI never reports a false success."""
     deadline = time.monotonic() + 120 * TIMEOUT_SCALE
-    while not (reported_success := attempt()) and not is_applied():
+    reported_success = try_task(page, task)
+    while not reported_success and not is_applied():
         assert time.monotonic() < deadline, description
+        try:
+            reported_success = try_task(page, task)
+        except PlaywrightTimeoutError:
+            # A change with an unknown outcome can take effect after the check. The UI then no longer offers it.
+            if not is_applied():
+                raise
     assert not reported_success or is_applied(), f"{description}: the UI reported a false success"
+
+
+def read_latest_data(client: KazooClient, name: str) -> bytes | None:
+    """Return the data of a top-level znode, or None if it does not exist."""
+    client.sync("/")  # This client's server may lag behind the one that acknowledged a write.
+    return client.get(f"/{name}")[0] or b"" if client.exists(f"/{name}") else None
 
 
 def test_tasks_complete_while_processes_are_killed_continuously(chromium: Browser, deployment: HaDeployment) -> None:
     ann = sign_in_with_sso(chromium, deployment, "ann", "zk-admins")
+    ann.expected_errors |= {"Failed to fetch dynamically imported module", "Unable to preload CSS"}
     form = ann.find("dialog[open]")
-    error_toast = ann.find('.toast:is([data-tone="problem"], [data-tone="unknown"])')
+    error_toast = ann.find(f".toast{ERROR_TONES}")
     scenario_run = ann.find(".run-details", "Znode types")
 
     def create(name: str) -> bool:
-        ann.open(znode_url("/")).button("Create child").click()
+        click_until_registered(ann.open(znode_url("/")).button("Create child"))
         form.get_by_label("Name", exact=True).fill(name)
         return submit_form(ann, form, "Create")
 
     def edit(name: str) -> bool:
-        ann.open(znode_url(f"/{name}")).find(".inspector .znode-edit", "Edit").click()
-        expect(form.locator(".cm-content").first).to_be_focused()
+        click_until_registered(ann.open(znode_url(f"/{name}")).find(".inspector .znode-edit", "Edit"))
+        expect(form.locator(".cm-content").first).to_be_focused(timeout=FAILOVER_TIMEOUT_MS)
         ann.tab.keyboard.press("ControlOrMeta+a")
         ann.tab.keyboard.type("saved")
-        form.get_by_role("button", name="Review").click()
+        click_until_registered(form.get_by_role("button", name="Review"))
         return submit_form(ann, form, "Save")
 
+    def search(name: str) -> bool:
+        ann.open().tab.keyboard.press("/")
+        ann.tab.get_by_role("combobox", name="Search znodes").fill(name)
+        expect(ann.find(".search-hit")).to_have_count(1, timeout=FAILOVER_TIMEOUT_MS)
+        return True
+
     def kill(node: str) -> bool:
-        ann.open().run_action(ann.node(node), "Kill", confirm=True)
+        click_until_registered(ann.open().node(node))
+        click_until_registered(ann.button(f"Kill {node}", exact=True))
+        click_until_registered(form.locator(".btn-danger"))
         ann.wait_until(
             "the node is dead or an error is shown",
             lambda: node in ann.nodes_in_state("dead") or error_toast.count(),
@@ -109,30 +185,25 @@ def test_tasks_complete_while_processes_are_killed_continuously(chromium: Browse
 
     def start_scenario() -> bool:
         ann.open("/lab").find(".scenario-option input").uncheck()
-        ann.button("Run: Znode types").click()
+        click_until_registered(ann.button("Run: Znode types"))
         ann.wait_until("the run or an error is shown", lambda: scenario_run.count() or error_toast.count(), 30)
         return scenario_run.count() > 0
 
     # A scenario ends with the bridge that runs it, so only the web processes are killed in the meantime.
     with deployment.restarting_processes(WEB_NAMES):
-        ann.wait_until("the scenario starts", start_scenario, 60)
+        retry_until_applied(ann, "start a scenario", start_scenario, scenario_run.count)
         expect(scenario_run).to_have_attribute("data-state", "passed", timeout=60_000 * TIMEOUT_SCALE)
 
-    with deployment.restarting_processes(PROCESS_NAMES) as killed, deployment.zookeeper() as client:
+    with deployment.restarting_processes(PROCESS_NAMES) as has_killed_all, deployment.zookeeper() as client:
         for number in count():
             name = f"task-{number}"
-            retry_until_applied(
-                "create a znode", lambda name=name: create(name), lambda name=name: client.exists(f"/{name}")
-            )
-            retry_until_applied(
-                "edit a znode", lambda name=name: edit(name), lambda name=name: client.get(f"/{name}")[0] == b"saved"
-            )
-            ann.open().tab.keyboard.press("/")
-            ann.tab.get_by_role("combobox", name="Search znodes").fill(name)
-            expect(ann.find(".search-hit")).to_have_count(1)
-            if set(killed) == set(PROCESS_NAMES):
+            read_data = partial(read_latest_data, client, name)
+            retry_until_applied(ann, "create a znode", partial(create, name), lambda read=read_data: read() is not None)
+            retry_until_applied(ann, "edit a znode", partial(edit, name), lambda read=read_data: read() == b"saved")
+            ann.wait_until("the search finds the znode", partial(try_task, ann, partial(search, name)), 120)
+            if has_killed_all():
                 break
-        retry_until_applied("kill a node", lambda: kill("node-1"), lambda: not deployment.is_running("node-1"))
+        retry_until_applied(ann, "kill a node", partial(kill, "node-1"), lambda: not deployment.is_running("node-1"))
     ann.wait_until_live()
     assert not ann.errors, ann.errors
     ann.tab.context.close()

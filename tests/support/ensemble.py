@@ -37,6 +37,15 @@ def wait_for(description: str, condition: Callable[[], object], timeout: float =
         time.sleep(0.02)
 
 
+def accepts_connections(port: int) -> bool:
+    """Return whether a server listens on a loopback port.
+
+    Do not poll ``is_free`` for this. It binds the port for a moment, and a server that starts just then exits.
+    """
+    with socket.socket() as client:
+        return client.connect_ex(("127.0.0.1", port)) == 0
+
+
 @contextlib.contextmanager
 def connected(hosts: str, timeout: float = 10.0) -> Iterator[KazooClient]:
     """Yield a connected kazoo client, and close it on exit."""

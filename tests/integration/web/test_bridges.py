@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 from tests.live.redis_server import RedisServer
-from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, accepts_connections, wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from tests.support.two_bridges import TwoBridges, run_stack
-from zkbridge.launcher.readiness import free_ports, is_free
+from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.frames import USER_QUOTA
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
@@ -51,7 +51,7 @@ async def test_quotas_presence_and_sign_out_span_web_processes(stack: TwoBridges
     stack.launch_named_bridge("first")
     wait_for("the bridge is listening again", lambda: stack.is_listening("first"))
     stack.launch_web(port)
-    wait_for("the second web process is listening", lambda: not is_free("127.0.0.1", port))
+    wait_for("the second web process is listening", lambda: accepts_connections(port))
     async with LiveClient(ann) as first_browser, LiveClient(ann_on_second_web) as second_browser:
         browsers = (first_browser, second_browser)
         await first_browser.until(
