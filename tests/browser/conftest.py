@@ -94,6 +94,13 @@ def prepare_demo(request: pytest.FixtureRequest) -> None:
             request.getfixturevalue("demo").restart_next_process()
 
 
+@pytest.fixture
+def ready_deployment(prepare_demo: None, request: pytest.FixtureRequest) -> None:
+    """Wait for the process that `prepare_demo` has restarted, so that it does not distort a latency measurement."""
+    if USE_HA_DEPLOYMENT:
+        request.getfixturevalue("demo").wait_until_ready()
+
+
 @pytest.fixture(scope="package")
 def chromium() -> Iterator[Browser]:
     with sync_playwright() as playwright:

@@ -8,11 +8,15 @@ from __future__ import annotations
 import asyncio
 import json
 import threading
+import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from itertools import cycle
 from pathlib import Path
+from urllib.request import urlopen
+
+import psutil
 
 from tests.browser.demo import Demo
 from tests.browser.nginx import HOST, Nginx
@@ -25,6 +29,10 @@ from zkbridge.lab import credentials
 from zkbridge.launcher.readiness import free_ports
 
 KILL_INTERVAL_SECONDS = 1.0
+
+# A starting process uses a whole core, and an idle one a few percent.
+MAX_IDLE_CPU_SHARE = 0.25
+CPU_SAMPLE_SECONDS = 0.5
 
 BRIDGE_NAMES = ("first", "second")
 WEB_NAMES = ("web-1", "web-2", "web-3")
@@ -81,9 +89,19 @@ class HaDeployment(Demo):
         self._restart(name)
         return name
 
+    def wait_until_ready(self) -> None:
+        """Wait until all processes have finished starting, and each web process is connected to both bridges."""
+        self._wait_until_listening()
+        wait_for("the web processes reach both bridges", lambda: all(map(self._processes.reaches_bridges, WEB_NAMES)))
+        # A bridge listens before it has loaded the tree and started its history process.
+        wait_for("the bridges are idle", self._processes.are_bridges_idle)
+
+    def _wait_until_listening(self) -> None:
+        wait_for("all processes listen", lambda: all(map(self._processes.is_listening, PROCESS_NAMES)))
+
     def _restart(self, name: str) -> None:
         """Kill a process and start it again immediately, as a service manager would."""
-        wait_for("all processes listen", lambda: all(map(self._processes.is_listening, PROCESS_NAMES)))
+        self._wait_until_listening()
         self.kill(name)
         self._processes.launch_named_bridge(name)
 
@@ -146,6 +164,23 @@ class _Processes(TwoBridges):
     def is_listening(self, name: str) -> bool:
         assert self.process(name).poll() is None, f"{name} has exited: {self.log(name)[-2000:]}"
         return super().is_listening(name) if name in BRIDGE_NAMES else accepts_connections(self.ports[name])
+
+    def reaches_bridges(self, web_name: str) -> bool:
+        try:
+            with urlopen(f"http://127.0.0.1:{self.ports[web_name]}/readyz", timeout=10) as response:
+                return set(json.load(response)["addresses"]["tested"]) == {"up"}
+        except OSError:
+            return False
+
+    def are_bridges_idle(self) -> bool:
+        before_seconds = self._read_bridge_cpu_seconds()
+        time.sleep(CPU_SAMPLE_SECONDS)
+        return self._read_bridge_cpu_seconds() - before_seconds < MAX_IDLE_CPU_SHARE * CPU_SAMPLE_SECONDS
+
+    def _read_bridge_cpu_seconds(self) -> float:
+        bridges = [psutil.Process(self.process(name).pid) for name in BRIDGE_NAMES]
+        times = [process.cpu_times() for bridge in bridges for process in (bridge, *bridge.children())]
+        return sum(entry.user + entry.system for entry in times)
 
 
 @contextmanager

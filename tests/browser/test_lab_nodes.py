@@ -12,10 +12,13 @@ from tests.browser.conftest import OpenPage
 from tests.browser.demo import Demo
 from tests.browser.page import Page
 from tests.support import latency_targets
+from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.lab_reset import LabReset
 
 # The session timeout in zkbridge.lab.node.
 SESSION_TIMEOUT_SECONDS = 4.0
+
+FAILOVER_TIMEOUT_MS = 15_000 * TIMEOUT_SCALE
 
 
 @pytest.fixture
@@ -39,6 +42,7 @@ def test_added_node_appears_in_diagram_tree_and_summary(operator: Page, demo: De
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("ready_deployment")
 def test_successor_leads_within_500_ms_of_stop(operator: Page) -> None:
     operator.open()
     old_leader = operator.wait_until("a node is the leader", operator.leader)
@@ -46,34 +50,37 @@ def test_successor_leads_within_500_ms_of_stop(operator: Page) -> None:
     operator.find(".action-group .action-row button", "Stop").first.click()
     dialog = operator.find("dialog[open]")
     expect(dialog).to_contain_text(f"Stop {old_leader}?")
-    operator.tab.evaluate(MEASURE_FAILOVER_SCRIPT)
+    operator.tab.evaluate(MEASURE_FAILOVER_SCRIPT, FAILOVER_TIMEOUT_MS)
     dialog.locator(".btn-danger").click()
-    operator.wait_until("another node is the leader", lambda: operator.leader() not in ("", old_leader))
-    elapsed_ms = operator.wait_until(
-        "the failover time is measured", lambda: operator.tab.evaluate("window.failoverMs")
-    )
-    latency_targets.assert_within("Stop until the UI shows the new leader", elapsed_ms / 1000, 0.5)
+    elapsed_seconds = operator.tab.evaluate("window.failoverSeconds")
+    latency_targets.assert_within("Stop until the UI shows the new leader", elapsed_seconds, 0.5)
     operator.wait_until("the old leader is shown as dead", lambda: old_leader in operator.nodes_in_state("dead"))
 
 
-# Measures the milliseconds from the confirmation click until another node is drawn as the leader.
-MEASURE_FAILOVER_SCRIPT = """() => {
+# Sets ``window.failoverSeconds`` to a promise of the time from the confirmation click until another node is drawn as
+# the leader. Nothing polls in the meantime, because that would take CPU time from the page.
+MEASURE_FAILOVER_SCRIPT = """timeoutMs => {
     const leader = () => document.querySelector('.node.is-leader .diagram-button')
         ?.getAttribute('aria-label').split(',')[0] ?? '';
     const oldLeader = leader();
-    let clickedAt = 0;
-    window.failoverMs = null;
-    document.querySelector('dialog .btn-danger')
-        .addEventListener('click', () => { clickedAt = performance.now(); }, true);
-    const poll = () => {
-        const current = leader();
-        if (clickedAt && current && current !== oldLeader) window.failoverMs = performance.now() - clickedAt;
-        else requestAnimationFrame(poll);
-    };
-    poll();
+    window.failoverSeconds = new Promise((resolve, reject) => {
+        const timer = setTimeout(() => reject(new Error('No other node became the leader.')), timeoutMs);
+        document.querySelector('dialog .btn-danger').addEventListener('click', () => {
+            const clickedAt = performance.now();
+            const observer = new MutationObserver(() => {
+                if (['', oldLeader].includes(leader())) return;
+                observer.disconnect();
+                clearTimeout(timer);
+                // The page renders in an animation frame, so the next task runs after layout and paint.
+                setTimeout(() => resolve((performance.now() - clickedAt) / 1000));
+            });
+            observer.observe(document.body, { subtree: true, childList: true, attributeFilter: ['class'] });
+        }, true);
+    });
 }"""
 
 
+@pytest.mark.usefixtures("ready_deployment")
 def test_successor_leads_when_killed_leader_session_expires(operator: Page, demo: Demo) -> None:
     operator.open()
     old_leader = operator.wait_until("a node is the leader", operator.leader)
@@ -81,17 +88,10 @@ def test_successor_leads_when_killed_leader_session_expires(operator: Page, demo
     operator.node(old_leader).click()
     operator.find(".action-group .action-row button", "Kill").first.click()
     expect(operator.find("dialog[open]")).to_contain_text(f"Kill {old_leader}?")
-    operator.tab.evaluate(MEASURE_FAILOVER_SCRIPT)
+    operator.tab.evaluate(MEASURE_FAILOVER_SCRIPT, FAILOVER_TIMEOUT_MS)
     operator.find("dialog[open] .btn-danger").click()
     operator.wait_until("the session countdown appears", lambda: " left" in operator.nodes()[old_leader]["label"])
-    operator.wait_until(
-        "another node is the leader",
-        lambda: operator.leader() not in ("", old_leader),
-        SESSION_TIMEOUT_SECONDS + tick_seconds + 5,
-    )
-    elapsed_seconds = (
-        operator.wait_until("the failover time is measured", lambda: operator.tab.evaluate("window.failoverMs")) / 1000
-    )
+    elapsed_seconds = operator.tab.evaluate("window.failoverSeconds")
     latency_targets.assert_within(
         "Kill until the UI shows the new leader", elapsed_seconds, SESSION_TIMEOUT_SECONDS + tick_seconds + 1
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.browser.page import Page
@@ -18,6 +19,7 @@ def kill_server(page: Page, number: str) -> None:
     page.wait_until(f"server {number} is down", lambda: server_roles(page)[number] in ("down", "no answer"))
 
 
+@pytest.mark.usefixtures("ready_deployment")
 def test_quorum_loss_is_reported_and_page_recovers(operator: Page) -> None:
     operator.open()
     leader = operator.wait_until("a server is the leader", lambda: servers_in_role(operator, "quorum leader"))[0]
