@@ -11,7 +11,10 @@ SECRET = "hunter2-token"  # noqa: S105
 
 
 class Receiver:
-    """An HTTP server that plays the scripted ``responses`` in order, and then responds with 200."""
+    """An HTTP server that gives the scripted ``responses`` in order, and then responds with 200.
+
+    A scripted response is a status code, a URL to redirect to, 'hang' to stall, or 'break' to abort the connection.
+    """
 
     def __init__(self) -> None:
         self.received: list[dict[str, Any]] = []

@@ -44,7 +44,7 @@ def test_only_critical_findings_alert_by_default() -> None:
     )
 
 
-def test_message_includes_the_setting_of_the_remedy(cluster: MonitoredCluster) -> None:
+def test_message_includes_the_suggested_configuration(cluster: MonitoredCluster) -> None:
     FakeMonitor(cluster.features, replace(FINDING, remedy="Set this:", snippet="-Dsize=2000"))
     cluster.advance(1_000)
     (event,) = cluster.events()
@@ -76,7 +76,7 @@ def test_warning_rule_includes_critical_findings_but_no_security_findings() -> N
         CheckResult(SIZE, skip_reason="Some paths are hidden.", is_partial=True),
     ],
 )
-def test_alert_resolves_once_the_check_confirms_it(
+def test_alert_resolves_if_check_no_longer_reports_a_critical_finding(
     cluster: MonitoredCluster, monitor: FakeMonitor, result: CheckResult
 ) -> None:
     monitor.results = [result]

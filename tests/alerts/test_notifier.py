@@ -149,7 +149,7 @@ async def test_blocked_default_executor_does_not_delay_saving(tmp_path: Path) ->
     threads = ThreadPoolExecutor(1)
     loop = asyncio.get_running_loop()
     loop.set_default_executor(threads)
-    hanging = loop.run_in_executor(None, release.wait)
+    blocked_job = loop.run_in_executor(None, release.wait)
     try:
         run = await start_bridge(tmp_path)
         async with asyncio.timeout(10):
@@ -160,7 +160,7 @@ async def test_blocked_default_executor_does_not_delay_saving(tmp_path: Path) ->
         run.stop()
     finally:
         release.set()
-        await hanging
+        await blocked_job
 
 
 @pytest.mark.parametrize("content", [b"", b"{", b"[]", b'{"firing": 1}', b"\xff" * 100])

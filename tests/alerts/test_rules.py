@@ -75,7 +75,7 @@ def test_lag_resolves_only_below_the_clear_threshold() -> None:
     cluster.run_seconds(5, zxid={"1": 850})
     assert cluster.messages == ["Server 1 is 150 transactions behind the leader, more than 100."]
     cluster.run_seconds(10, zxid={"1": 950})
-    assert len(cluster.messages) == 1, "50 is below the first threshold, and above the second"
+    assert len(cluster.messages) == 1, "a lag of 50 is below the alert threshold, but above the clear threshold"
     cluster.run_seconds(4, zxid={"1": 995})
     assert cluster.messages == []
 
@@ -154,7 +154,7 @@ def test_members_rule_fires_below_the_minimum() -> None:
     assert alert.unknown and cluster.alerts.rules["workers"].state == "firing"
 
 
-def test_stale_rule_follows_the_bridge_connection() -> None:
+def test_stale_rule_fires_while_the_bridge_is_disconnected() -> None:
     cluster = MonitoredCluster({"stale": Rule("stale", for_seconds=2, clear_for=0)})
     cluster.inputs.session.send(SessionStatus("stale", cluster.now, 1), cluster.now)
     cluster.advance(4_000)

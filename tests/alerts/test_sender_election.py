@@ -148,7 +148,7 @@ async def test_successor_reconciles_its_state_with_the_previous_sender() -> None
         first, second = await start_bridges(ensemble)
         await first.observe(first_state)
         await second.observe(second_state)
-        second.now += 120_000  # By then, the standby has discarded the transitions that it observed.
+        second.now += 120_000  # Wait until the standby discards the transitions that it observed.
         await second.observe(second_state)
         ensemble.elected = second
         await second.observe(second_state, second_state)
@@ -306,7 +306,7 @@ async def test_suspended_sender_confirms_its_session_before_sending(
     assert election.is_sender
 
 
-async def test_bridge_that_lost_the_election_sends_no_write() -> None:
+async def test_snapshot_is_not_written_if_bridge_lost_the_election() -> None:
     """A write starts with a version check of the bridge's elected znode, and a bridge that lost has no such path."""
     session = Mock(spec=Session, hosts=parse_connect_string("127.0.0.1:2181"))
     election = SenderElection("/zooscope", session, Mock(), Tree(), lambda: 0.0)

@@ -7,16 +7,16 @@ from hypothesis import strategies as st
 
 from zkbridge.alerts.state import NO_DATA, AlertState, Evaluation
 
-BREACHED = Evaluation(True, False)
-BETWEEN = Evaluation(False, False)
-CLEARED = Evaluation(False, True)
+BREACHED = Evaluation(is_breached=True, is_cleared=False)
+BETWEEN = Evaluation(is_breached=False, is_cleared=False)
+CLEARED = Evaluation(is_breached=False, is_cleared=True)
 EVALUATIONS = {"breached": BREACHED, "middle": BETWEEN, "cleared": CLEARED, "unknown": NO_DATA}
 
 
 def run_sequence(alert: AlertState, sequence: str, interval_ms: float = 1_000.0) -> list[tuple[str, float]]:
     """Apply one evaluation per letter of ``sequence``, and return each transition with its time.
 
-    Each letter is the first letter of a key of `EVALUATIONS`.
+    The letters are b (breached), m (in the middle, between the two thresholds), c (cleared) and u (unknown).
     """
     by_letter = {name[0]: evaluation for name, evaluation in EVALUATIONS.items()}
     transitions = []
@@ -91,7 +91,7 @@ def test_transitions_alternate_and_are_never_early(
 
 
 @given(STEPS, st.floats(0, 8_000), st.floats(0, 8_000))
-def test_steady_condition_always_takes_effect(
+def test_lasting_breach_always_fires_and_lasting_recovery_always_resolves(
     steps: list[tuple[str, float]], for_ms: float, clear_for_ms: float
 ) -> None:
     alert = AlertState(for_ms, clear_for_ms)

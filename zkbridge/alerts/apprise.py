@@ -17,12 +17,13 @@ from zkbridge.protocol.alert_rules import RECEIVER_NAME_PATTERN, WEBHOOK_RECEIVE
 from zkbridge.protocol.alerts import Delivery
 from zkbridge.protocol.base import Ms
 
-# Apprise must load its plugins first, and a mail server can be slow.
+# The timeout is long because Apprise must load its plugins first, and a mail server can be slow.
 SEND_TIMEOUT_SECONDS = 60.0
 
 WORKER_COMMAND = (sys.executable, "-P", str(Path(__file__).with_name("apprise_worker.py")))
 
-# Matches the position after the '@' or '<' in '@all', '<!channel>', '@**all**' and '<at id="all">'.
+# Finds mentions that notify a whole chat channel, such as '@all', '@**all**', '<!channel>' and '<at id="all">'.
+# The match is empty and lies just after the '@' or '<', so that a substitution inserts text there.
 _BROADCAST_MENTION = re.compile(
     r"(?<=@)(?=_?\**(everyone|here|(all|channel|online|room|stream|team|topic)(?![^\W_])))"
     r"|(?<=<)(?=!|@&|@all|at\b)",
@@ -33,7 +34,12 @@ _APPRISE_TYPES = {"critical": "failure", "warning": "warning", "info": "info"}
 
 
 class AppriseTarget(NamedTuple):
-    """An Apprise URL, which is a secret, and the receiver name that rules use for it, or ''."""
+    """A destination for notifications.
+
+    Attributes:
+        name: The receiver name by which rules refer to the target, or '' if it has no name.
+        url: The Apprise URL, which is a secret.
+    """
 
     name: str
     url: str

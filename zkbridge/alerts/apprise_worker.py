@@ -1,7 +1,8 @@
 """Send one notification through Apprise. This is a separate process because Apprise's plugins use 45 MB.
 
-It reads ``{"addresses", "title", "body", "type"}`` from stdin; without a title it only validates the URLs. It prints
-the indexes of the URLs that failed or are unsupported, and nothing else, because URLs are secrets.
+The process reads a JSON object with the keys ``addresses``, ``title``, ``body`` and ``type`` from stdin. If there is no
+title, it only validates the URLs. It prints the indexes of the URLs that failed or are unsupported. It never prints a
+URL, because URLs are secrets.
 """
 
 import json

@@ -1,8 +1,8 @@
 """Deduplicate alert notifications across restarts and across bridges.
 
-Each alert has a count of its transitions, from which the message ID is derived. When several bridges watch one cluster,
-all of them count but only one sends. They continue from the same `AlertSnapshot`, so they assign the same ID to the
-same message.
+A transition is an alert firing or resolving. The transitions of each alert are counted, and the ID of a message is
+derived from that count. When several bridges watch one cluster, all of them count transitions, but only one, the
+sender, sends notifications. All bridges start from the same `AlertSnapshot`, so they give a message the same ID.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class EditedRules(msgspec.Struct, frozen=True):
 
 
 class AlertSnapshot(msgspec.Struct, frozen=True):
-    """The persistent alert state, from which the next sender continues."""
+    """The saved alert state. A restarted bridge or a newly elected sender continues from it."""
 
     firing: list[Alert] = []
     # Undelivered webhook messages, oldest first.
@@ -44,7 +44,7 @@ class AlertSnapshot(msgspec.Struct, frozen=True):
 
 
 class PendingTransition(msgspec.Struct, frozen=True):
-    """A transition that is not in the snapshot yet. ``number`` is the alert's transition count after it."""
+    """A transition that has not been saved in the snapshot yet. ``number`` is 1 for an alert's first transition."""
 
     key: str
     number: int
@@ -60,10 +60,11 @@ class Deduplicator:
         self.pending: list[PendingTransition] = []
 
     def merge(self, snapshot: AlertSnapshot) -> bool:
-        """Continue from a snapshot, and return False if another bridge has become the sender.
+        """Update the transition counts from a snapshot, and return whether the sender is unchanged.
 
-        If another bridge has become the sender, the snapshot's counts replace the local ones. A snapshot that was lost
-        has an empty ``run_id``, and leaves the local counts in place.
+        If the sender is unchanged, the higher count of each alert is kept. If another bridge has become the sender,
+        the snapshot's counts replace the local ones. An empty ``run_id`` means that the saved snapshot was lost, which
+        does not count as a change of sender.
         """
         is_same_run = snapshot.run_id in ("", self.run_id)
         counts = snapshot.transition_counts
@@ -151,7 +152,7 @@ def get_alert_key(alert: Alert | AlertEvent) -> str:
 
 
 def _path_in_key(key: str) -> str:
-    """Return the path in an alert key, whose subject can be a path or the ID of a finding, or else '/'."""
+    """Return the path at the end of an alert key such as 'members:/a' or 'health:size:/a', or '/' if there is none."""
     return "/" + key.partition(":/")[2]
 
 
@@ -163,7 +164,7 @@ def to_firing_event(alert: Alert) -> AlertEvent:
 
 
 def build_message(event: AlertEvent, cluster: str, message_id: str) -> dict[str, Any]:
-    """Build the webhook payload. Its ``id`` stays the same if it is sent again."""
+    """Build the webhook payload. A message keeps its ``id`` when it is resent, so receivers can deduplicate it."""
     return {
         "id": message_id,
         "alert": event.rule,

@@ -115,7 +115,7 @@ class AlertMonitor:
             self.alerts_changed.send()
 
     def set_rules(self, rules: Mapping[str, Rule], edited_at: Ms | None, now_ms: Ms) -> None:
-        """Replace the rules. ``edited_at`` is None for those of the configuration file."""
+        """Replace the rules. ``edited_at`` is when a user saved them, or None if they come from the configuration."""
         self.alerts.set_rules(rules, now_ms, edited_at)
         self.alerts_changed.send()
 
@@ -126,7 +126,7 @@ class AlertMonitor:
         self.alerts_changed.send()
 
     def get_chart_version(self, topic: Topic) -> int:
-        """Return the version of one span of ``charts``. Long spans change less often than short ones."""
+        """Return a counter that increases whenever the charts for the topic's time span change."""
         return self._chart_versions[topic.parameters.get("span", SPANS[0])]
 
     def _sample_servers(self, ensemble: Ensemble | None, now_ms: Ms) -> dict[SeriesKey, float]:

@@ -1,4 +1,4 @@
-"""Wire the ``alerts`` and ``charts`` topics, the commands on alert rules, and notifications."""
+"""Set up alerting: rule evaluation, notifications, the rule commands, and the ``alerts`` and ``charts`` topics."""
 
 from __future__ import annotations
 
@@ -26,6 +26,8 @@ from zkbridge.storage.records import RecordStore
 
 
 class AlertsFeature:
+    """Connect the `AlertMonitor` to the other features, which supply the measurements for the alert rules."""
+
     def __init__(
         self,
         context: Context,
@@ -40,7 +42,8 @@ class AlertsFeature:
         self._ensemble = ensemble
         self._health = health
         self._sessions = sessions
-        self._may_have_missed_revocation = False
+        # Set after a disconnection or a restart, during which ACLs may have changed without Zooscope noticing.
+        self._needs_acl_recheck = False
         self.monitor = AlertMonitor(
             rules,
             self._count_members,
@@ -53,8 +56,8 @@ class AlertsFeature:
         context.inputs.server_metrics.connect(lambda report, now_ms: self.monitor.reports.add_report(report))
         ensemble.probed.connect(self.monitor.on_probe_round)
         ensemble.sampled.connect(self._evaluate)
-        context.inputs.revocation.connect(self._on_revocation)
-        self.monitor.restored.connect(self._on_restored)
+        context.inputs.revocation.connect(self._drop_unreadable_alerts)
+        self.monitor.restored.connect(self._on_alerts_restored)
         self.monitor.charts_changed.connect(context.topics.changed.send)
 
         context.topics.register(
@@ -69,6 +72,7 @@ class AlertsFeature:
         )
 
     def attach(self, services: Services, config: MonitoringConfig, database: Database, records: RecordStore) -> None:
+        """Start saving chart data and sending notifications, and register the commands for alert rules."""
         self.monitor.charts.persist(records, services.clock)
         records.problem_changed.connect(self.monitor.set_storage_problem)
         connection = services.connection
@@ -87,14 +91,18 @@ class AlertsFeature:
     def _count_members(self, path: Path) -> int | None:
         """Return the size of the group at ``path``, or None if an ACL keeps Zooscope from listing it."""
         tree = self._context.tree
-        nearest = path
-        while nearest != "/" and tree.get(nearest) is None:
-            nearest = parent_of(nearest)
-        znode = tree.get(nearest)
-        return None if znode is not None and znode.is_unreadable else self._detector.count_members(path)
+        # If the path is not in the tree, an unreadable ancestor may be the reason, so find the closest known znode.
+        existing_path = path
+        while existing_path != "/" and tree.get(existing_path) is None:
+            existing_path = parent_of(existing_path)
+        znode = tree.get(existing_path)
+        if znode is not None and znode.is_unreadable:
+            return None
+        return self._detector.count_members(path)
 
     def _evaluate(self, ensemble: Ensemble | None, now_ms: Ms) -> None:
-        self._apply_current_acls(now_ms)
+        """Pass the current measurements to the charts and the alert rules. This is called once a second."""
+        self._recheck_acls_after_reconnect(now_ms)
         is_quorum_lost = self._ensemble.state.quorum_lost_at is not None
         rate = self._ensemble.change_rates.last_second(now_ms)
         self.monitor.on_tick(
@@ -109,22 +117,33 @@ class AlertsFeature:
             now_ms,
         )
 
-    def _apply_current_acls(self, now_ms: Ms) -> None:
+    def _recheck_acls_after_reconnect(self, now_ms: Ms) -> None:
         """Drop the alerts about znodes that became unreadable while Zooscope was stopped or disconnected."""
         if not self._context.session.is_serving:
-            self._may_have_missed_revocation = True
-        elif self._may_have_missed_revocation:
-            self._may_have_missed_revocation = False
-            self._on_revocation(Revocation(protected=(), pruned=()), now_ms)
+            self._needs_acl_recheck = True
+        elif self._needs_acl_recheck:
+            self._needs_acl_recheck = False
+            # No particular ACL change is known, so the alerts are checked against the current tree only.
+            self._drop_unreadable_alerts(Revocation(protected=(), pruned=()), now_ms)
             self.monitor.alerts_changed.send()
 
-    def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
+    def _drop_unreadable_alerts(self, revocation: Revocation, now_ms: Ms) -> None:
+        """Drop the alerts about znodes that Zooscope is no longer allowed to read.
+
+        Args:
+            revocation: The znodes to which Zooscope has just lost read access because an ACL changed.
+            now_ms: The current time.
+        """
         self.monitor.alerts.retain(RevocationFilter(self._context.tree, revocation).allows, now_ms)
 
-    def _on_restored(self, alerts: Sequence[Alert]) -> None:
-        """Recheck the ACLs, and continue an outage that began before the bridge restarted."""
-        self._may_have_missed_revocation = True
+    def _on_alerts_restored(self, alerts: Sequence[Alert]) -> None:
+        """Handle the alerts that were firing before the bridge restarted.
+
+        Their znodes may have become unreadable since, so the ACLs must be checked again. If one of the alerts reports
+        a lost quorum, the ensemble state takes the start time of the outage from it.
+        """
+        self._needs_acl_recheck = True
         rules = self.monitor.alerts.rules
         for alert in alerts:
             if alert.rule in rules and rules[alert.rule].kind == "no-quorum":
-                self._ensemble.state.resume_loss(alert.since)
+                self._ensemble.state.restore_quorum_loss(alert.since)

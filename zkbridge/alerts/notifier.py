@@ -44,9 +44,9 @@ class MonitoringConfig(msgspec.Struct, frozen=True):
 
     Attributes:
         cluster: The cluster's name in URLs.
-        webhook: The webhook URL, which is a secret, or ''.
-        apprise_targets: The Apprise targets.
-        election: The path of the sender election, or ''.
+        webhook: The webhook URL, which is a secret, or '' if there is no webhook.
+        apprise_targets: The email, chat and pager destinations.
+        election: The znode path under which bridges elect the one that sends alerts, or '' to hold no election.
     """
 
     cluster: str = ""
@@ -85,8 +85,8 @@ class MonitoringService:
         self._election = election
         # This bridge's candidate znode when it last took over as the sender.
         self._sender_znode = ""
-        # Identifies the snapshot that was last written to ZooKeeper.
-        self._last_shared: tuple[object, ...] = ()
+        # A fingerprint of the snapshot that was last written to ZooKeeper, used to skip redundant writes.
+        self._shared_fingerprint: tuple[object, ...] = ()
         self._lock = asyncio.Lock()
         # The last time at which the outcome of the election was unknown.
         self._out_of_sync_at_ms: Ms = clock()
@@ -140,7 +140,7 @@ class MonitoringService:
         await self.process()
 
     async def send_test(self, name: str, rule: Rule, user: str) -> dict[str, str]:
-        """Send a test notification to the rule's receivers, and return each one's error, or ''."""
+        """Send a test notification to the rule's receivers. Map each receiver to its error, or to '' on success."""
         now = self._clock()
         text = f"Test notification for the rule {name}, sent by {user}. {rule.text}".strip()
         event = AlertEvent("firing", name, rule.severity, "", now, now, text, None)
@@ -200,7 +200,7 @@ class MonitoringService:
     async def process(self) -> None:
         """Send notifications for new transitions.
 
-        They are first saved on disk, and in ZooKeeper if there is an election, so that a crash loses no message.
+        To survive a crash, messages are saved before they are sent: on disk, and in ZooKeeper if there is an election.
         """
         async with self._lock:
             await self._process()
@@ -221,7 +221,8 @@ class MonitoringService:
         """Save the snapshot, then queue its new messages. Return False if this bridge may no longer be the sender."""
         for alert in self._alerts.value().firing.values():
             if not (alert.unknown or alert.recovering):
-                self._deduplicator.observe(to_firing_event(alert))  # The previous sender may have missed it.
+                # The previous sender may have missed this alert. If it did not, the deduplicator ignores the event.
+                self._deduplicator.observe(to_firing_event(alert))
         messages = self._deduplicator.build_messages(self._cluster)
         for payload in messages:
             if payload["state"] == "firing":
@@ -234,10 +235,10 @@ class MonitoringService:
                 [queued.get("id") for queued in snapshot.undelivered],
                 snapshot.edited_rules,
             )
-            if fingerprint != self._last_shared:
+            if fingerprint != self._shared_fingerprint:
                 if not await self._election.write(snapshot):
                     return False
-                self._last_shared = fingerprint
+                self._shared_fingerprint = fingerprint
         if self._store is not None:
             await self._store.save(snapshot)
         self._deduplicator.commit(run_id)

@@ -1,4 +1,4 @@
-"""The evaluation and the messages of each kind of alert rule."""
+"""Define how each kind of alert rule is evaluated, and the messages that it produces."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ class RuleInputs(msgspec.Struct, frozen=True):
     """The cluster state that rules are evaluated against.
 
     Attributes:
-        ensemble: None until the servers have been probed.
+        ensemble: The state of the servers, or None until they have been probed.
         no_quorum: Whether the quorum is known to be lost.
         count_members: Returns the size of the group at a path, or None if Zooscope cannot list it.
-        churn: None if no source counts sessions.
+        churn: How many sessions started and ended recently, or None if that is not measured.
         findings: The findings of the health checks, except those that viewers may not see.
         check_results: The results of the health checks, which tell whether a missing finding has been resolved.
     """
@@ -51,7 +51,7 @@ class RuleInputs(msgspec.Struct, frozen=True):
     check_results: Collection[CheckResult] = ()
 
 
-# Keyed by subject: a server ID, a path, the ID of a finding, or '' for the ensemble.
+# Maps each subject to its evaluation. A subject is a server ID, a path, the ID of a finding, or '' for the ensemble.
 Evaluations = dict[str, Evaluation]
 
 _HEALTHY = Evaluation(is_breached=False, is_cleared=True)
@@ -147,11 +147,11 @@ def _check_separate_installations(rule: Rule, inputs: RuleInputs) -> Evaluations
 
 def _check_lag(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
     def evaluate(server: Server) -> Evaluation:
-        behind = 0 if server.role in LEADER_ROLES else server.lag
+        lag = 0 if server.role in LEADER_ROLES else server.lag
         message = (
-            f"is {format_count(behind or 0, 'transaction')} behind the leader, more than {_format_number(rule.above)}"
+            f"is {format_count(lag or 0, 'transaction')} behind the leader, more than {_format_number(rule.above)}"
         )
-        return _check_threshold(rule, behind, f"Server {sanitize_name(server.id)} {message}.")
+        return _check_threshold(rule, lag, f"Server {sanitize_name(server.id)} {message}.")
 
     return _evaluate_servers(inputs, evaluate)
 
@@ -232,7 +232,7 @@ def _check_findings(rule: Rule, inputs: RuleInputs) -> Evaluations | None:
 
 
 def _check_missing_finding(finding_id: str, inputs: RuleInputs) -> Evaluation:
-    """Treat a finding as resolved only if its check could have found it."""
+    """Evaluate a finding that is no longer reported. It is resolved only if its check had the data to detect it."""
     if not inputs.session.is_serving:
         return NO_DATA
     check, _, subject = finding_id.partition(":")
@@ -301,10 +301,10 @@ def _format_number(value: float | None) -> str:
 class RuleKind(NamedTuple):
     """The behavior of one kind of rule."""
 
-    # Returns None if there is no data at all.
+    # Evaluates the rule for each subject. It returns None if there is no data at all.
     evaluate: Callable[[Rule, RuleInputs], Evaluations | None]
     describe_condition: Callable[[Rule], str]
-    # Takes the subject and its last measured value.
+    # Builds the message for a resolved alert from the subject and its last measured value.
     describe_recovery: Callable[[str, float], str]
     is_per_server: bool = False
     # Evaluates a subject that has an alert, but is missing from the result of `evaluate`.
@@ -401,7 +401,7 @@ def describe_resolution(
     """Return the message for a resolved alert.
 
     Args:
-        rule: None if the rule was deleted.
+        rule: The alert's rule, or None if it was deleted.
         subject: What the alert was about.
         value: The measurement when it resolved.
         duration_ms: How long the condition lasted.

@@ -47,8 +47,8 @@ RETRY_DELAY_SECONDS = 1.0
 # If polls are further apart than this, the process may have been suspended, and another bridge may have been elected.
 SUSPEND_THRESHOLD_MS: Ms = 2_000.0
 
-# Snapshots above this size are ignored, because no bridge writes them. Writing one back could exceed the servers'
-# request size limit, and every attempt would then drop the connection.
+# A larger snapshot cannot have come from a bridge, and is ignored. Writing its content back could exceed the servers'
+# request size limit, in which case every attempt would drop the connection.
 MAX_SNAPSHOT_BYTES = 500_000
 
 CREATOR_ONLY_ACL = (AclEntry("auth", "", "cdrwa"),)
@@ -57,7 +57,7 @@ logger = logging.getLogger(__name__)
 
 
 class SenderElection:
-    """This bridge's part in the election at ``path``, which is created if necessary. Its parent must exist."""
+    """Take part in the election under the znode ``path``. The znode is created if needed, but its parent is not."""
 
     def __init__(self, path: Path, session: Session, mirror: Mirror, tree: TreeReader, clock: Callable[[], Ms]) -> None:
         self._path = path
@@ -73,7 +73,7 @@ class SenderElection:
         self._polled_at_ms = clock()
         # When the process started, or last resumed from a suspension.
         self._resumed_at_ms = self._polled_at_ms
-        # When the last successful sync was sent, which proves that the session was alive then.
+        # When the last successful sync request was sent. The session is known to have been alive at that time.
         self._confirmed_at_ms: Ms = 0
         self._acl = CREATOR_ONLY_ACL
         self._task: asyncio.Task[None] | None = None
@@ -158,7 +158,7 @@ class SenderElection:
             self._task = asyncio.create_task(self._join())
 
     def _list_candidates(self) -> list[Path]:
-        """Return the candidate znodes in sequence order, ignoring persistent copies of them."""
+        """Return the candidate znodes in sequence order. Only ephemeral znodes count as candidates."""
         names = [name for name in self._tree.names(self._path) if name.startswith(CANDIDATE_PREFIX)]
         candidates = [join(self._path, name) for name in sorted(names, key=lambda name: get_sequence_number(name) or 0)]
         return [

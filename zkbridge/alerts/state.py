@@ -28,9 +28,9 @@ class Evaluation(msgspec.Struct, frozen=True):
     # Describes the breach in one sentence.
     message: str = ""
     is_subject_gone: bool = False
-    # When the condition began, if that is known more exactly than from this evaluation.
+    # When the condition began. If it is None, the time of the first breached evaluation is used.
     since_ms: Ms | None = None
-    # The znodes that the message is derived from, unless the subject is a path.
+    # The znodes that the message is derived from. It is left empty if the subject is itself a path.
     sources: Sources = Sources()
     # A user has silenced the subject, so its alert ends without a notification.
     is_silenced: bool = False
@@ -47,7 +47,7 @@ INPUT_MISSING = Evaluation(is_input_missing=True)
 SUBJECT_GONE = Evaluation(is_breached=False, is_cleared=True, is_subject_gone=True)
 SILENCED = Evaluation(is_breached=False, is_cleared=True, is_silenced=True)
 
-# A server with no recent or outstanding requests, which therefore cannot be slow.
+# The latency evaluation of a server without recent or outstanding requests. An idle server is not slow.
 IDLE = Evaluation(is_breached=False, is_cleared=True)
 
 AlertStatus = Literal["inactive", "pending", "firing"]

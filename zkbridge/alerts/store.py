@@ -17,7 +17,7 @@ logger = logging.getLogger(__name__)
 
 
 class AlertStore:
-    """One `AlertSnapshot` in the cluster's database. It is current state, so retention does not apply to it.
+    """Load and save the `AlertSnapshot` in the cluster's database. The history retention limit does not apply to it.
 
     Alerts must be sent even if the disk fails, so a failure is logged once and not raised.
 
@@ -33,7 +33,9 @@ class AlertStore:
         self._has_logged_failure = False
 
     async def load(self, hidden: PathFilter) -> AlertSnapshot | None:
-        """Return the stored snapshot, which is empty if it is missing or invalid, or None if the disk is unusable.
+        """Return the stored snapshot, or None if the database cannot be read.
+
+        If the stored snapshot is missing or invalid, an empty one is returned.
 
         Alerts and rules about ``hidden`` paths are left out, and erased from the disk.
         """
@@ -51,7 +53,8 @@ class AlertStore:
         saved = (snapshot, self._database.reset_count)
         if not self.is_loaded or saved == self._last_saved:
             return
-        self._last_saved = None  # A write that times out can still complete.
+        # If the write times out, it may still complete later, so the stored content is unknown until it succeeds.
+        self._last_saved = None
         try:
             await self._database.call(self._write, snapshot)
         except StorageError as error:
@@ -70,7 +73,7 @@ class AlertStore:
         visible = without_hidden(stored, hidden)
         if visible != stored:
             self._write(visible)
-            # The old pages stay in the file and in its write-ahead log until a checkpoint.
+            # Force a checkpoint, because the hidden paths stay in the file and its write-ahead log until one runs.
             with self._database.transaction() as connection:
                 connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchall()
         return visible

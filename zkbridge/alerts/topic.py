@@ -20,7 +20,8 @@ MAX_UNDRAINED_EVENTS = 1_000
 
 MAX_SUBJECTS_PER_RULE = 200
 
-# An alert whose finding is gone cannot be silenced, so it ends once its check has lacked its input for this long.
+# The alert for a finding ends once its health check has had no input for this long. Without this limit, the alert would
+# fire forever, because users cannot silence a finding that is no longer listed.
 MAX_INPUT_MISSING_MS = 3_600_000
 
 # The message of a firing alert is updated at most this often, although its value changes constantly.
@@ -50,8 +51,9 @@ class FiringAlert(msgspec.Struct, frozen=True):
     alert: Alert
     updated_at_ms: Ms
     cause: str
-    # The result of the last evaluation, and since when evaluations have had that result.
+    # The result of the last evaluation, or None if it had no data.
     is_breached: bool | None = None
+    # When `is_breached` last changed.
     flipped_at_ms: Ms = 0
 
 
@@ -72,7 +74,7 @@ class AlertsTopic:
         self.sender: Sender = ""
         # When a user last saved the rules in the dashboard.
         self.rules_edited_at: Ms | None = None
-        # Includes deleted rules, whose alerts still have to be resolved.
+        # Maps each rule name to its receivers. Deleted rules are kept, because their alerts still have to be resolved.
         self._receivers: dict[str, tuple[str, ...]] = {}
         self._inputs: RuleInputs | None = None
         self._value = Value()
@@ -139,12 +141,15 @@ class AlertsTopic:
         self._rebuild()
 
     def retain(self, is_allowed: Callable[[Sources], bool], now_ms: Ms) -> None:
-        """Resolve and drop the alerts about paths that may no longer be shown, unless a user entered the path."""
-        entered_paths = {rule.path for rule in self._rules.values()}
+        """Resolve and drop the alerts about paths that ``is_allowed`` rejects.
+
+        An alert about the path in a rule is kept, because a user typed that path and it reveals nothing.
+        """
+        rule_paths = {rule.path for rule in self._rules.values()}
 
         def is_visible(alert: Alert | ResolvedAlert) -> bool:
             if alert.subject.startswith("/"):
-                return alert.subject in entered_paths or is_allowed(Sources([alert.subject]))
+                return alert.subject in rule_paths or is_allowed(Sources([alert.subject]))
             return is_allowed(alert.sources)
 
         for (name, subject), firing_alert in list(self._firing.items()):

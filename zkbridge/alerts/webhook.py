@@ -21,7 +21,7 @@ from zkbridge.protocol.alert_rules import WEBHOOK_RECEIVER
 from zkbridge.protocol.alerts import Delivery
 from zkbridge.protocol.base import Ms
 
-# Beyond this, the oldest message is dropped.
+# When the queue is full, the oldest message is dropped.
 MAX_QUEUED_MESSAGES = 200
 
 REQUEST_TIMEOUT_SECONDS = 5.0
@@ -41,9 +41,9 @@ class Outbox(ABC):
         on_status: Called with the delivery status whenever it may have changed.
     """
 
-    # The name that rules use in `to`, or ''.
+    # The name by which a rule's `to` option refers to this destination, or '' if it has no name.
     receiver: str
-    # Shown to users, so it must not contain the URL.
+    # The name that is shown to users. It must not contain the URL, which is a secret.
     label: str
 
     def __init__(self, name: str, on_status: Callable[[Delivery], None], clock: Callable[[], Ms]) -> None:
@@ -61,7 +61,7 @@ class Outbox(ABC):
 
     @abstractmethod
     async def send(self, message: Mapping[str, Any]) -> str:
-        """Make one attempt. Return '' on success, or else the reason, without the secret URL."""
+        """Try once to deliver a message. Return '' on success, or an error message that omits the secret URL."""
 
     @property
     def queued(self) -> list[dict[str, Any]]:

@@ -27,7 +27,7 @@ from zkbridge.protocol.ensemble import (
 )
 
 MAX_LATENCY_AGE_MS = 12_000.0  # Two polling intervals plus the timeout.
-MAX_TALLY_GAP_MS = 20_000.0  # After this time, a server is assumed not to report latency totals.
+MAX_REPORT_GAP_MS = 20_000.0  # Two metrics reports that are further apart than this are not compared.
 
 
 class RecentLatency(msgspec.Struct, frozen=True):
@@ -46,37 +46,37 @@ class LatencyTracker:
     """
 
     def __init__(self) -> None:
-        self._tallies: dict[str, tuple[Ms, MetricSummary]] = {}
+        self._totals: dict[str, tuple[Ms, MetricSummary]] = {}
         self._latencies: dict[str, RecentLatency] = {}
         self.without_totals: set[str] = set()  # Servers that report only the average since startup.
 
     def add_details(self, details: ServerMetricsReport) -> None:
         server = details.server
         now = details.at
-        tally = details.requests
-        previous_at, previous = self._tallies.get(server, (now, None))
+        totals = details.requests
+        previous_at, previous = self._totals.get(server, (now, None))
         elapsed_ms = now - previous_at
-        if tally is None:
-            if previous is None or elapsed_ms > MAX_TALLY_GAP_MS:
+        if totals is None:
+            if previous is None or elapsed_ms > MAX_REPORT_GAP_MS:
                 self.without_totals.add(server)
             return
         self.without_totals.discard(server)
-        self._tallies[server] = (now, tally)
-        if previous is None or not 0 < elapsed_ms <= MAX_TALLY_GAP_MS:
+        self._totals[server] = (now, totals)
+        if previous is None or not 0 < elapsed_ms <= MAX_REPORT_GAP_MS:
             self._latencies.pop(server, None)
             return
-        count = tally.count - previous.count
-        total = tally.total_ms - previous.total_ms
-        if count < 0 or total < 0:
+        count = totals.count - previous.count
+        total_ms = totals.total_ms - previous.total_ms
+        if count < 0 or total_ms < 0:
             # The server restarted or its statistics were reset, so everything it has counted is recent.
-            count = tally.count
-            total = tally.total_ms
-        self._latencies[server] = RecentLatency(now, count, total / count if count else None)
+            count = totals.count
+            total_ms = totals.total_ms
+        self._latencies[server] = RecentLatency(now, count, total_ms / count if count else None)
 
     def retain(self, servers: Iterable[str]) -> None:
         """Discard the data of all servers except ``servers``."""
         retained = set(servers)
-        self._tallies = {server: tally for server, tally in self._tallies.items() if server in retained}
+        self._totals = {server: totals for server, totals in self._totals.items() if server in retained}
         self._latencies = {server: latency for server, latency in self._latencies.items() if server in retained}
         self.without_totals.intersection_update(retained)
 
@@ -91,7 +91,8 @@ STALE_LEADER_WINDOW_MS = 10_000
 
 MAX_TRACKED_EPOCHS = 16
 
-# Older probes are ignored. A role must also last this long to count as stable: a slow reply can change it briefly.
+# Probes older than this are ignored. It is also how long a role must last to count as stable, because a single slow
+# reply can change a role briefly.
 MAX_PROBE_AGE_MS = 5_000
 
 _PROCESS_END_REASONS = {
@@ -159,13 +160,13 @@ class EnsembleState:
         self._commit_test_passed: bool | None = None
         # Voters that do not respond to Zooscope but may be serving clients.
         self._possibly_serving: list[str] = []
-        # One of these voters is the leader, which is unreachable or runs with leaderServes=no.
+        # The voters that may be the leader, if the leader is unreachable or runs with leaderServes=no.
         self._possible_leaders: list[str] = []
-        # The highest zxid of each recent epoch, and the servers that reported it.
+        # Maps each recent epoch to (highest zxid, servers that reported that zxid).
         self._highest_zxid_by_epoch: dict[int, tuple[int, set[str]]] = {}
         # Servers that already had their current role when it was first observed.
         self._unobserved_role_changes: set[str] = set()
-        # Like quorum_lost_at, but retained while it is unknown whether the loss continues.
+        # When the quorum was lost. Unlike quorum_lost_at, it is not cleared while the state of the quorum is unknown.
         self._loss_started_at: Ms | None = None
         self._quorum = self._evaluate_quorum()
 
@@ -202,7 +203,7 @@ class EnsembleState:
             roles = {server: self.role(server) for server in self.voters()}
             self._evidence.add_leader_report(details.server, details.followers, roles, details.at)
 
-    def resume_loss(self, since: Ms) -> None:
+    def restore_quorum_loss(self, since: Ms) -> None:
         """Restore the start time of a quorum loss from before the bridge restarted. Seeing a quorum discards it."""
         self._loss_started_at = since
 
@@ -248,7 +249,7 @@ class EnsembleState:
         return transitions
 
     def is_steady(self, now: Ms) -> bool:
-        """Return whether there is a leader and all servers were just seen serving, so that time changes no role."""
+        """Return whether there is a leader and all servers were just seen serving. If so, no role needs updating."""
         return bool(self.leader) and all(
             probe.mode in _STEADY_MODES and now - probe.at <= MAX_PROBE_AGE_MS for probe in self._probes.values()
         )
@@ -342,8 +343,10 @@ class EnsembleState:
     def _find_possibly_serving(self, now: Ms) -> list[str]:
         """Return the voters that do not respond to Zooscope but may be serving clients.
 
-        A server whose probe only timed out is assumed to be serving, with two exceptions: during a quorum loss, and
-        when both this server has been down and another voter has not been serving for `MAX_PROBE_AGE_MS`.
+        A server whose probe only timed out is assumed to be serving, with two exceptions:
+
+        - The quorum is already known to be lost.
+        - For `MAX_PROBE_AGE_MS`, this server has been down and another voter has been up without serving.
         """
         voters = self.voters()
         has_stuck_voter = any(
@@ -355,8 +358,8 @@ class EnsembleState:
         def may_serve(server: str) -> bool:
             probe = self._probes[server]
             if self.role(server) == "unknown":
-                # Such a server is ruled out only if its known address refuses connections and the other voters confirm
-                # that there is no quorum.
+                # A server in an unknown state may be serving, unless its known address refuses connections and the
+                # other voters confirm that there is no quorum.
                 may_be_listening = probe.mode or probe.timed_out or probe.at_connection_limit
                 refuses_connections = probe.member.address_certainty == "known" and not may_be_listening
                 return not (refuses_connections and has_stuck_voter and not self.serving())
@@ -453,7 +456,8 @@ class EnsembleState:
             unknown,
         )
         quorum = evaluate_quorum(rule, evidence)
-        # In these two cases the connect string lists only part of the ensemble, so a majority of it means nothing.
+        # In the two cases below, the connect string may list only part of the ensemble. Counting its servers would be
+        # misleading, but the existence of a leader proves that there is a quorum.
         is_leader_unlisted = len(up) == len(voters) or not (is_config_known or self.followers_of_unresponsive_leader())
         if has_follower and not self.leader and is_leader_unlisted:
             message = "follows a leader that Zooscope does not know"
@@ -572,8 +576,8 @@ class EnsembleState:
         """Return the leader, and change stale claimants in ``roles`` to 'looking'.
 
         If two servers claim to lead, the higher epoch wins: the other has not noticed its loss yet. A claim for a
-        recently ended epoch is also stale, even if the successor does not respond. If that claim persists, the ensemble
-        was restored from a backup.
+        recently ended epoch is also stale, even if the successor does not respond. A claim that persists is accepted,
+        because it means that the ensemble was restored from a backup.
         """
         claimants = [server_id for server_id, role in roles.items() if role in ("leading", "standalone")]
         leader = max(claimants, key=self._epoch_of, default="")

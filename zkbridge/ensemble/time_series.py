@@ -7,18 +7,19 @@ from math import isfinite
 
 import msgspec
 
-from zkbridge.ensemble.state import MAX_LATENCY_AGE_MS, MAX_TALLY_GAP_MS
+from zkbridge.ensemble.state import MAX_LATENCY_AGE_MS, MAX_REPORT_GAP_MS
 from zkbridge.model.observations import MetricSummary, ServerMetricsReport
 from zkbridge.protocol.base import Ms, Problem
 from zkbridge.protocol.charts import BUCKET_MS_BY_SPAN, DURATION_MS_BY_SPAN, Charts, Line
 from zkbridge.protocol.ensemble import Server
 from zkbridge.storage.records import Collection, Record, RecordStore
 
-# The metric, and the server ID or '' for the whole ensemble.
+# Identifies a series as (metric, server ID). The server ID is '' for a metric of the whole ensemble.
 SeriesKey = tuple[str, str]
 
 MAX_SERIES = 707  # Eleven for each of 64 servers, and three for the ensemble.
 
+# The cell of a series that has no samples in a bucket.
 GAP = "-"
 
 
@@ -236,7 +237,7 @@ class ReportSampler:
         self._latest = {
             server_id: entry
             for server_id, entry in self._latest.items()
-            if abs(report.at - entry[0].at) <= MAX_TALLY_GAP_MS
+            if abs(report.at - entry[0].at) <= MAX_REPORT_GAP_MS
         }
         values: dict[str, float | None] = {"watches": report.watches, "data_size": report.data_size}
         previous, _ = self._latest.get(report.server, (None, None))

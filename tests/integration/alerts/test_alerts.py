@@ -88,7 +88,7 @@ async def test_alerts_and_charts_survive_quorum_loss_and_a_bridge_restart(
         await page.until("both servers have an alert", lambda: len(receiver.find("server-down", "firing")) == 2)
 
         # Kill the bridge. Its successor must restore the firing alerts, and later resolve them.
-        before = set(page.values[CHARTS]["rows"])
+        buckets_before_kill = set(page.values[CHARTS]["rows"])
         bridge = monitored_stack.process("bridge")
         bridge.kill()
         bridge.wait()
@@ -116,8 +116,8 @@ async def test_alerts_and_charts_survive_quorum_loss_and_a_bridge_restart(
 
         await page.until("the charts resume", lambda: bucket_numbers()[-1] > bridge_killed_at)
         earlier_buckets = [number for number in bucket_numbers() if number <= bridge_killed_at]
-        # The last samples before the kill had not been flushed.
-        assert len(earlier_buckets) >= len(before) - 4 and page.values[CHARTS]["persistent"]
+        # The last samples before the kill had not been saved, so a few buckets may be missing.
+        assert len(earlier_buckets) >= len(buckets_before_kill) - 4 and page.values[CHARTS]["persistent"]
         assert min(number for number in bucket_numbers() if number > bridge_killed_at) - earlier_buckets[-1] > 2, (
             "the downtime must have no buckets"
         )

@@ -36,7 +36,7 @@ server-down = {{kind = "server-down", for = 2, clear_for = 2}}
 workers = {{kind = "members", path = "{workers}", below = 1, for = 0, clear_for = 0}}
 """
 
-# Fires at startup, because there are no workers yet.
+# This alert fires at startup, because there are no workers yet.
 NO_WORKERS_ALERT = ("workers", WORKERS, "firing")
 
 
@@ -78,7 +78,7 @@ def start_two_bridges(ensemble: RunningEnsemble) -> Iterator[tuple[Bridge, Bridg
     try:
         for _ in range(2):
             started.append(Bridge(ensemble.hosts))
-            wait_for("the bridge joins the election", lambda: len(candidates(ensemble)) == len(started))
+            wait_for("the bridge joins the election", lambda: len(list_candidates(ensemble)) == len(started))
         yield started[0], started[1]
     finally:
         for bridge in started:
@@ -96,7 +96,7 @@ def bridges(own_ensemble: RunningEnsemble) -> Iterator[tuple[Bridge, Bridge]]:
         yield both
 
 
-def candidates(ensemble: RunningEnsemble) -> list[str]:
+def list_candidates(ensemble: RunningEnsemble) -> list[str]:
     with ensemble.client() as client:
         if client.exists(ELECTION) is None:
             return []
@@ -119,8 +119,8 @@ def test_standby_takes_over_when_the_sender_is_killed(ensemble: RunningEnsemble)
         wait_for("the first bridge resolves the alert", lambda: first.receiver.find("workers", "resolved"))
         client.delete(f"{WORKERS}/a")
         wait_for("the alert fires again", lambda: len(first.receiver.find("workers", "firing")) == 2)
-        first.kill()  # Usually before it has saved the delivery.
-        wait_for("the killed bridge's znode is deleted", lambda: len(candidates(ensemble)) == 1)
+        first.kill()  # This usually happens before the bridge has recorded the delivery.
+        wait_for("the killed bridge's znode is deleted", lambda: len(list_candidates(ensemble)) == 1)
         client.create(f"{WORKERS}/b", ephemeral=True)
         wait_for("the second bridge resolves the alert", lambda: second.receiver.find("workers", "resolved"))
         assert list_notifications(first, second) == [
@@ -138,19 +138,19 @@ def test_no_alert_is_lost_in_a_failover_with_or_without_a_quorum(
 
     own_ensemble.kill(down)
     wait_for("the first bridge reports the down server", lambda: first.receiver.find("server-down", "firing"))
-    first.kill()  # Usually before it has saved the delivery.
-    wait_for("the killed bridge's znode is deleted", lambda: len(candidates(own_ensemble)) == 1)
+    first.kill()  # This usually happens before the bridge has recorded the delivery.
+    wait_for("the killed bridge's znode is deleted", lambda: len(list_candidates(own_ensemble)) == 1)
     own_ensemble.launch(down)
     wait_for("the second bridge resolves the alert", lambda: second.receiver.find("server-down", "resolved"))
     first.start()
-    wait_for("both bridges are candidates", lambda: len(candidates(own_ensemble)) == 2)
+    wait_for("both bridges are candidates", lambda: len(list_candidates(own_ensemble)) == 2)
 
-    lost = [("no-quorum", ""), ("server-down", leader), ("server-down", other)]
+    outage_alerts = [("no-quorum", ""), ("server-down", leader), ("server-down", other)]
     for server in (other, leader):
         own_ensemble.kill(server)
-    firing, resolved = ([(*alert, state) for alert in lost] for state in ("firing", "resolved"))
+    firing, resolved = ([(*alert, state) for alert in outage_alerts] for state in ("firing", "resolved"))
     wait_for("the second bridge sends without a quorum", lambda: set(list_notifications(second)) >= set(firing))
-    wait_for("the first bridge has the same state", lambda: first.read_firing() >= set(lost))
+    wait_for("the first bridge has the same state", lambda: first.read_firing() >= set(outage_alerts))
     second.kill()
     for server in (other, leader):
         own_ensemble.launch(server)
@@ -173,12 +173,12 @@ def test_paused_sender_stays_silent_after_another_is_elected(
     first, second = bridges
     wait_for("the first bridge sends an alert", lambda: first.receiver.received)
     first.process.send_signal(signal.SIGSTOP)
-    wait_for("the paused bridge's session has expired", lambda: len(candidates(own_ensemble)) == 1)
+    wait_for("the paused bridge's session has expired", lambda: len(list_candidates(own_ensemble)) == 1)
     down = next(server for server in own_ensemble.processes if server != own_ensemble.leader())
     own_ensemble.kill(down)
     wait_for("the second bridge reports the down server", lambda: second.receiver.find("server-down", "firing"))
     first.process.send_signal(signal.SIGCONT)
-    wait_for("both bridges are candidates", lambda: len(candidates(own_ensemble)) == 2)
+    wait_for("both bridges are candidates", lambda: len(list_candidates(own_ensemble)) == 2)
     wait_for("the first bridge has the same state", lambda: ("server-down", down) in first.read_firing())
     own_ensemble.launch(down)
     wait_for("the second bridge resolves the alert", lambda: second.receiver.find("server-down", "resolved"))
@@ -206,7 +206,7 @@ def test_foreign_znodes_under_the_election_path_do_not_block_alerts(ensemble: Ru
             wait_for("the alert fires", lambda: has_received("firing", 1))
             for number, snapshot in enumerate((b'{"a":' + b"[" * 100_000, b'{"run_id":"\xff"}', oversized), 1):
                 client.set(f"{ELECTION}/alerts", snapshot)
-                client.delete(f"{ELECTION}/{candidates(ensemble)[-1]}")  # The re-election reads the snapshot.
+                client.delete(f"{ELECTION}/{list_candidates(ensemble)[-1]}")  # The re-election reads the snapshot.
                 client.create(f"{WORKERS}/{number}", ephemeral=True, makepath=True)
                 wait_for("the alert resolves", functools.partial(has_received, "resolved", number))
                 client.delete(f"{WORKERS}/{number}")
