@@ -11,6 +11,7 @@ from zkbridge.health.releases import TABLE_DATE
 from zkbridge.model.observations import FaultCounters, Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.health import Finding, Health
 
+# The counters of a healthy server: fast fsyncs, short pauses and no errors.
 QUIET = FaultCounters(MetricSummary(100, 100), 5, MetricSummary(100, 20), 2, 0, 0, 0, 0)
 
 

@@ -40,7 +40,7 @@ def test_writable_znodes_are_summarized_under_their_common_ancestor() -> None:
         ),
     ],
 )
-def test_remedy_keeps_zooscopes_access_and_avoids_the_config_znode(path: str, commands: list[str]) -> None:
+def test_suggested_commands_keep_zooscope_access_and_skip_the_config_znode(path: str, commands: list[str]) -> None:
     summary = AclSummary()
     summary.add_permissions(path, "cdrwa")
     (finding,) = summary.build_results([])[0].findings
@@ -79,7 +79,9 @@ def test_unreadable_subtree_makes_both_checks_incomplete() -> None:
         ("", "/other/config", b'{"password":"hunter2"}', None),
     ],
 )
-def test_credentials_are_named_but_not_shown(chroot: str, path: str, data: bytes | None, subject: str | None) -> None:
+def test_finding_names_the_znode_but_omits_the_secret(
+    chroot: str, path: str, data: bytes | None, subject: str | None
+) -> None:
     tree = Tree()
     tree.apply(dict.fromkeys(("/", "/pg", "/pg/initialize"), Znode()))
     summary = AclSummary()

@@ -50,7 +50,7 @@ def test_report_is_current_only_after_an_evaluation_of_the_live_tree() -> None:
     assert cluster.advance(1_000).value("health").current
 
 
-def test_since_lasts_as_long_as_the_finding(cluster: SimulatedCluster) -> None:
+def test_start_time_is_kept_until_the_finding_resolves(cluster: SimulatedCluster) -> None:
     monitor = FakeMonitor(cluster.features, make_finding(severity="warning"))
     since = cluster.advance(1_000).value("health").findings[FINDING.id].since
     monitor.report(FINDING)
@@ -106,7 +106,7 @@ def test_security_finding_is_at_most_a_warning_and_only_in_its_own_topic(cluster
     assert not any(OPEN_ACL.id in repr(cluster.value(topic)) for topic in ("health", "alerts", "summary"))
 
 
-def test_revoked_finding_and_its_alert_stay_concealed_after_the_znode_is_deleted(cluster: SimulatedCluster) -> None:
+def test_finding_and_alert_about_unreadable_znode_stay_hidden_after_its_deletion(cluster: SimulatedCluster) -> None:
     cluster.put("/app/secret")
     FakeMonitor(cluster.features, make_finding("/app/secret"), make_session_finding("/app/secret"))
     assert len(cluster.advance(5_000).value("alerts").firing) == 2

@@ -31,7 +31,7 @@ def servers() -> SimulatedServers:
 
 
 def report_oversized_session(servers: SimulatedServers) -> None:
-    """Show the incident log a finding that is gone by the next evaluation."""
+    """Report an oversized session to the incident log once, as if the session ended right afterward."""
     size = Measurement(2_500_000, "bytes", 2_097_150)
     finding = SESSION_CLOSE_SIZE.build_finding(
         "critical", "0x7", "It is 2.4 MiB.", measurement=size, sources=Sources(["/app"])
@@ -77,7 +77,7 @@ def test_session_that_has_shrunk_is_not_a_cause(servers: SimulatedServers) -> No
 
 
 @pytest.mark.parametrize(("check", "size"), [(SESSION_CLOSE_SIZE, 92), (CHILD_LIST_SIZE, 178), (ZNODE_DATA_SIZE, 101)])
-def test_finding_that_leaves_the_quorum_intact_is_no_cause(servers: SimulatedServers, check: Check, size: int) -> None:
+def test_finding_that_cannot_break_quorum_is_not_a_cause(servers: SimulatedServers, check: Check, size: int) -> None:
     finding = check.build_finding("critical", "0x7", "Large.", measurement=Measurement(size, "bytes", 100))
     for _ in range(SESSION_CLOSE_LOOKBACK_MS // 1_000 + 5):
         servers.features.health.incident_log.update([CheckResult(check, [finding])], servers.now)
@@ -87,7 +87,7 @@ def test_finding_that_leaves_the_quorum_intact_is_no_cause(servers: SimulatedSer
     assert list_causes(servers) == TWO_SERVERS_DOWN
 
 
-def test_session_that_outgrew_the_mirror_is_a_possible_cause(servers: SimulatedServers) -> None:
+def test_recently_grown_session_is_a_possible_cause_even_below_the_limit(servers: SimulatedServers) -> None:
     finding = SESSION_CLOSE_SIZE.build_finding("warning", "0x7", "Large.", measurement=Measurement(60, "bytes", 100))
     servers.features.health.incident_log.update([CheckResult(SESSION_CLOSE_SIZE, [finding])], servers.now)
     servers.lose_quorum()
@@ -102,7 +102,7 @@ def test_oversized_session_does_not_explain_expiries(servers: SimulatedServers) 
     assert list_causes(servers) == []
 
 
-def test_old_and_revoked_evidence_is_left_out(servers: SimulatedServers) -> None:
+def test_old_and_unreadable_evidence_is_left_out(servers: SimulatedServers) -> None:
     servers.set_faults("2", pauses=MetricSummary(102, 3_040))
     servers.run(2, LOOKBACK_MS + 1)
     report_oversized_session(servers)
@@ -136,7 +136,7 @@ def test_steady_expiries_do_not_hide_a_burst(servers: SimulatedServers) -> None:
     for minute in range(1, 15):
         servers.set_faults("1", expired_sessions=6 * minute)
         servers.run(1, 61_000)
-    assert len(servers.health.incidents) == 1  # From before there was a baseline.
+    assert len(servers.health.incidents) == 1  # The first minute counted as a burst, as there was no baseline yet.
     servers.set_faults("1", expired_sessions=200)
     servers.run(1, FOLLOW_UP_MS)
     assert len(servers.health.incidents) == 2

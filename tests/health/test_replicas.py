@@ -1,4 +1,4 @@
-"""Telling diverged copies of a znode from concurrent writes."""
+"""The replica comparison reports diverged copies of a znode, but not the effects of concurrent writes."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_stable_difference_is_described(diverged: Znode | None, expected: str) -
     assert describe_difference(copies, copies, copies) == expected
 
 
-def test_no_interleaving_of_writes_and_reads_is_a_difference() -> None:
+def test_concurrent_writes_are_never_reported_as_a_difference() -> None:
     history = [None, ZNODE, UPDATED, replace(UPDATED, aversion=1), None, replace(ZNODE, czxid=7, mzxid=7), None]
     # The reads of one round happen in any order, but after all reads of the previous round.
     for read_states in combinations_with_replacement(history, 6):
@@ -94,7 +94,7 @@ def test_findings_remain_while_a_compared_server_is_unavailable() -> None:
     assert not result.findings and not result.skip_reason
 
 
-def test_incomplete_comparison_resolves_no_alert_from_before_a_restart() -> None:
+def test_incomplete_comparison_cannot_resolve_alerts_from_before_a_restart() -> None:
     monitor = ScanMonitor(Context("test", 0))
     unavailable = {"3": "it is unreachable"}
     outcomes = []

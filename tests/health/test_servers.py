@@ -47,7 +47,7 @@ def test_healthy_ensemble_passes_and_its_report_does_not_change(servers: Simulat
     assert servers.health is report
 
 
-def test_metric_checks_name_the_missing_setting(servers: SimulatedServers) -> None:
+def test_skip_reason_names_the_missing_server_setting(servers: SimulatedServers) -> None:
     servers.set_faults("1", pauses=MetricSummary(0, 0))
     servers.set_report("2", source="", missing_metrics=(MissingMetrics("mntr", "not allowed", "whitelist"),))
     servers.run()
@@ -56,7 +56,7 @@ def test_metric_checks_name_the_missing_setting(servers: SimulatedServers) -> No
     assert "`conf`" in servers.skip_reason("settings-mismatch")
 
 
-def test_unreachable_server_keeps_its_findings_and_passes_nothing(servers: SimulatedServers) -> None:
+def test_checks_are_skipped_but_findings_remain_if_server_is_unreachable(servers: SimulatedServers) -> None:
     servers.set_report("3", open_files=990)
     servers.run()
     servers.stop("3")
@@ -76,7 +76,7 @@ def test_unreachable_server_keeps_its_findings_and_passes_nothing(servers: Simul
         ("rejected-connections", {"rejected_connections": 7}, "warning", "rejected 7 connections"),
     ],
 )
-def test_counter_increase_is_reported_for_one_window(
+def test_counter_increase_is_reported_for_15_minutes(
     servers: SimulatedServers, check: str, counters: dict[str, Any], severity: str, text: str
 ) -> None:
     servers.set_faults("2", **counters)
@@ -110,7 +110,7 @@ def test_first_poll_reports_totals_since_the_server_started() -> None:
     assert {servers.outcome(check) for check in METRIC_CHECKS} == {"passed"}
 
 
-def test_counts_after_a_restart_are_recent(servers: SimulatedServers) -> None:
+def test_counter_is_counted_from_zero_after_server_restart(servers: SimulatedServers) -> None:
     servers.set_faults("1", rejected_connections=50)
     servers.run()
     servers.set_report("1", faults=FaultCounters(rejected_connections=2))
@@ -118,15 +118,15 @@ def test_counts_after_a_restart_are_recent(servers: SimulatedServers) -> None:
     assert "rejected 2 connections in the last" in servers.find("rejected-connections").message
 
 
-def test_sleep_jitter_is_not_a_pause(servers: SimulatedServers) -> None:
+def test_pause_check_ignores_sleep_jitter(servers: SimulatedServers) -> None:
     servers.set_faults("1", pauses=MetricSummary(7_300, 5_000))
     servers.run(1, HOUR_MS)
     assert servers.outcome("jvm-pauses") == "passed"
 
 
-def test_own_probes_are_not_rejected_connections(servers: SimulatedServers) -> None:
-    for own, total in ((4, 3), (4, 4), (6, 6)):
-        servers.set_report("1", rejected_probes=own, faults=replace(QUIET, rejected_connections=total))
+def test_rejected_connections_check_ignores_zooscope_probes(servers: SimulatedServers) -> None:
+    for rejected_probes, total in ((4, 3), (4, 4), (6, 6)):
+        servers.set_report("1", rejected_probes=rejected_probes, faults=replace(QUIET, rejected_connections=total))
         servers.run()
         assert servers.outcome("rejected-connections") == "passed"
 
@@ -140,7 +140,7 @@ def test_file_descriptor_finding_does_not_flap(servers: SimulatedServers) -> Non
     assert outcomes == ["passed", "warning", "warning", "critical", "critical", "warning", "passed"]
 
 
-def test_zxid_rollover_is_estimated_until_the_next_epoch(servers: SimulatedServers) -> None:
+def test_zxid_rollover_finding_has_an_estimate_and_resolves_in_a_new_epoch(servers: SimulatedServers) -> None:
     counter = 3_600_000_000
     for _ in range(12):
         counter += 60_000
@@ -163,7 +163,7 @@ def test_standalone_server_has_only_an_info_finding() -> None:
     ]
 
 
-def test_data_directory_is_reported_until_it_shrinks() -> None:
+def test_data_directory_growth_is_reported_until_the_directory_shrinks() -> None:
     servers = SimulatedServers(1)
     outcomes = []
     for hours, gibibytes in ((1, 1), (1, 2), (24, 3), (1, 1), (12, 2), (14, 3)):
@@ -177,7 +177,9 @@ def test_data_directory_is_reported_until_it_shrinks() -> None:
     ("lifetime_days", "days_left", "outcome"),
     [(365, 31, "passed"), (365, 29, "warning"), (365, 6, "critical"), (3, 1, "warning"), (3, -1, "critical")],
 )
-def test_certificate_severity(servers: SimulatedServers, lifetime_days: int, days_left: int, outcome: str) -> None:
+def test_certificate_severity_depends_on_time_left(
+    servers: SimulatedServers, lifetime_days: int, days_left: int, outcome: str
+) -> None:
     assert servers.outcome("certificate-expiry") == "skipped"
     expires_at = servers.now + days_left * DAY_MS
     certificate = CertificateValidity(expires_at - lifetime_days * DAY_MS, expires_at)
@@ -206,14 +208,14 @@ def test_fault_tolerance_and_voter_count(size: int, down: str, tolerance: str, v
     assert (servers.outcome("fault-tolerance"), servers.outcome("even-voters")) == (tolerance, voters)
 
 
-def test_server_that_was_never_reached_is_reported_at_once() -> None:
+def test_server_that_was_never_reached_is_reported_without_grace_period() -> None:
     servers = SimulatedServers()
     servers.stop("3")
     servers.run()
     assert "may have no fault tolerance left" in servers.find("fault-tolerance").message
 
 
-def test_lost_quorum_is_critical_after_an_election_would_have_ended(servers: SimulatedServers) -> None:
+def test_lost_quorum_is_critical_after_grace_period(servers: SimulatedServers) -> None:
     servers.lose_quorum()
     servers.run(2)
     assert servers.outcome("quorum-lost") == "skipped"
@@ -224,7 +226,7 @@ def test_lost_quorum_is_critical_after_an_election_would_have_ended(servers: Sim
     assert sum("quorum" in alert.message for alert in servers.value("alerts").firing.values()) == 1
 
 
-def test_quorum_that_is_already_lost_is_critical_at_once() -> None:
+def test_quorum_lost_before_startup_is_critical_without_grace_period() -> None:
     servers = SimulatedServers()
     servers.lose_quorum()
     servers.run()
@@ -232,7 +234,7 @@ def test_quorum_that_is_already_lost_is_critical_at_once() -> None:
     assert servers.health.incidents == []
 
 
-def test_unreachable_ensemble_passes_no_server_check() -> None:
+def test_server_checks_are_skipped_if_ensemble_is_unreachable() -> None:
     servers = SimulatedServers()
     servers.lose_quorum()
     servers.stop("1")
@@ -241,7 +243,7 @@ def test_unreachable_ensemble_passes_no_server_check() -> None:
         assert servers.outcome(check) == "skipped", check
 
 
-def test_differing_versions_and_settings_are_named(servers: SimulatedServers) -> None:
+def test_mismatch_findings_list_the_value_on_each_server(servers: SimulatedServers) -> None:
     servers.set_probe("3", version="3.8.8")
     servers.set_report("1", settings=ServerSettings(0, {"tickTime": 2_000, "syncLimit": 5}))
     servers.set_report("2", settings=ServerSettings(0, {"tickTime": 3_000}))
@@ -263,7 +265,7 @@ def test_differing_versions_and_settings_are_named(servers: SimulatedServers) ->
         ("", "skipped", "skipped"),  # ClickHouse Keeper.
     ],
 )
-def test_version_is_compared_with_the_table(version: str, end_of_life: str, vulnerabilities: str) -> None:
+def test_end_of_life_and_vulnerability_checks_by_version(version: str, end_of_life: str, vulnerabilities: str) -> None:
     servers = SimulatedServers(1)
     servers.set_probe("1", version=version)
     servers.run()
@@ -271,12 +273,12 @@ def test_version_is_compared_with_the_table(version: str, end_of_life: str, vuln
     assert [finding.check for finding in servers.health.findings.values()] == ["fault-tolerance"]
 
 
-def test_old_table_passes_no_version(servers: SimulatedServers) -> None:
+def test_vulnerability_check_is_skipped_if_release_table_is_outdated(servers: SimulatedServers) -> None:
     servers.run(1, 400 * DAY_MS)
     assert "Upgrade Zooscope" in servers.skip_reason("known-vulnerabilities")
 
 
-def test_session_churn_names_the_host() -> None:
+def test_session_churn_finding_names_the_client_host() -> None:
     servers = SimulatedServers(1)
     for second in range(1, 20):
         counters = SessionCounters(True, 10 * second, 10 * second, 1, 0)
@@ -304,7 +306,7 @@ def test_restored_alert_resolves_only_with_data_from_its_server(cause: str) -> N
 
 
 @pytest.mark.parametrize(("mode", "outcome"), [("follower", "skipped"), ("standalone", "passed")])
-def test_one_server_of_an_unknown_ensemble_passes_nothing(mode: str, outcome: str) -> None:
+def test_checks_are_skipped_if_other_servers_may_exist(mode: str, outcome: str) -> None:
     servers = SimulatedServers(1)
     servers.set_probe("1", mode=mode, member=replace(servers.probes["1"].member, has_final_id=False))
     servers.set_report("1", settings=ServerSettings(0, {"tickTime": 2_000}))

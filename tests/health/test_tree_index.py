@@ -1,4 +1,4 @@
-"""The incremental totals must equal those computed from scratch."""
+"""The totals that `TreeIndex` updates incrementally must equal those computed from scratch."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def with_parents(tree: Tree, states: dict[str, Znode | None]) -> dict[str, Znode
 
 
 def read_after_gap(tree: Tree, states: dict[str, Znode | None]) -> FreshTree:
-    """Return what a walk reads after ``states`` were missed."""
+    """Return the tree that the mirror would read after it missed the changes in ``states``."""
     server = Tree()
     server.apply(dict(tree.walk()))
     server.apply(with_parents(server, states))
@@ -80,7 +80,7 @@ def assert_totals_match(index: TreeIndex, tree: Tree, chroot: str) -> None:
 
 @settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(OPERATIONS, st.sampled_from(["", "", "/ü"]))
-def test_totals_survive_changes_resyncs_and_revocations_during_a_scan(
+def test_totals_stay_correct_if_the_tree_changes_during_a_scan(
     operations: list[tuple[str, dict[str, Znode | None], int]], chroot: str
 ) -> None:
     with patch.multiple(

@@ -82,7 +82,7 @@ def test_data_size_includes_a_long_absolute_path() -> None:
     assert cluster.find("znode-data-size")[0].measurement == Measurement(9_223, "bytes", 10_000, "configured")
 
 
-def test_data_beyond_an_assumed_limit_asks_for_the_real_one() -> None:
+def test_finding_suggests_setting_jute_maxbuffer_if_data_exceeds_the_default() -> None:
     cluster = Cluster()
     cluster.put("/a", data_length=2_000_000)
     cluster.put("/b", data_length=1_040_000)
@@ -98,7 +98,7 @@ def test_only_the_worst_findings_are_reported() -> None:
     assert sorted(cluster.get_severities("znode-data-size")) == paths[-20:]
 
 
-def test_overtaken_finding_remains_until_it_is_resolved() -> None:
+def test_existing_finding_is_kept_when_worse_ones_fill_the_list() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     cluster.put("/first", data_length=8_000)
     cluster.evaluate()
@@ -203,7 +203,7 @@ def list_skipped(cluster: Cluster) -> set[str]:
     return {check for check, result in cluster.evaluate().items() if result.skip_reason} - {"subtree-growth"}
 
 
-def test_partly_visible_tree_does_not_pass() -> None:
+def test_checks_are_skipped_if_tree_is_only_partly_visible() -> None:
     cluster = Cluster(limits=SMALL_LIMITS)
     assert not list_skipped(cluster)
     cluster.put("/a", data_length=9_900, is_unreadable=True)
@@ -212,7 +212,7 @@ def test_partly_visible_tree_does_not_pass() -> None:
     assert list_skipped(Cluster(chroot="/app")) == {"session-close-size", "tree-depth", "quota"}
 
 
-def test_tree_of_a_read_only_server_does_not_pass() -> None:
+def test_checks_are_skipped_if_server_is_read_only() -> None:
     cluster = Cluster()
     cluster.context.session = SessionStatus("read-only", 0)
     assert not any(result.is_current for result in cluster.evaluate().values())

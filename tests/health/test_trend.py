@@ -16,7 +16,7 @@ def sample_every_minute(values: Iterable[float]) -> Trend:
     return trend
 
 
-def test_linear_growth_gives_the_time_of_the_limit() -> None:
+def test_linear_growth_predicts_when_the_limit_is_reached() -> None:
     trend = sample_every_minute(range(0, 2_000, 10))
     assert trend.estimate_limit_reached_at(5_000) == 500 * MINUTE_MS
     assert (trend.duration_ms, trend.increase) == (59 * MINUTE_MS, 590)

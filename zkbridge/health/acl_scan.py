@@ -1,4 +1,7 @@
-"""Read the ACL of every mirrored znode (see `zkbridge.health.acls`). MultiRead cannot, so each takes a request."""
+"""Read the ACL of every mirrored znode, and summarize the ACLs with `zkbridge.health.acls`.
+
+Each znode takes a separate request, because ZooKeeper's MultiRead operation cannot read ACLs.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from zkbridge.zookeeper.requests import GetAclRequest, GetDataRequest
 from zkbridge.zookeeper.scan_reads import Throttle, request_all
 from zkbridge.zookeeper.session import Session
 
-# The mirror uses the same session, so its reads wait behind one batch at most.
+# Batches are small because the mirror uses the same session, and its reads may have to wait for a whole batch.
 BATCH_SIZE = 200
 
 

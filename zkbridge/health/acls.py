@@ -41,7 +41,7 @@ WORLD_READABLE_CREDENTIALS = Check(
 _ANYONE = frozenset({("world", "anyone"), ("ip", "0.0.0.0/0")})
 _WRITE_PERMISSIONS = {"w": "write", "c": "create", "d": "delete", "a": "admin"}
 
-# An assignment in JSON, a properties file or a connection string. It excludes names such as password_encryption.
+# Matches a password assignment in JSON, a properties file or a connection string, but not 'password_encryption=...'.
 _PASSWORD = re.compile(rb'(?i)(password|passwd|secret)\\?"?\s*[:=]')
 
 
@@ -50,10 +50,10 @@ class CredentialStore:
     """Where an application keeps credentials. It is recognized by the end of its path, since roots are configurable.
 
     Attributes:
-        advice: The application's setting that protects new znodes.
-        is_directory: The credentials are in the children of the znode.
-        data_pattern: What the data must contain, if the znode can also exist without credentials.
-        sibling: A znode that must exist next to it, if the path alone is too common.
+        advice: How to configure the application so that it protects new znodes.
+        is_directory: Whether the credentials are in the children of the znode, rather than in its own data.
+        data_pattern: A pattern that the data must contain. It is set for znodes that do not always hold credentials.
+        sibling: The name of a sibling znode that must exist. It is set if the path alone is too common.
     """
 
     contents: str
@@ -68,7 +68,7 @@ _KAFKA_ADVICE = "Set `zookeeper.set.acl=true` on the brokers, and run `zookeeper
 _YARN_ADVICE = "Set `hadoop.zk.acl` and `hadoop.zk.auth` for the ResourceManager."
 
 CREDENTIAL_STORES = (
-    # Kafka's ZkData.SensitiveRootPaths
+    # These paths come from Kafka's ZkData.SensitiveRootPaths.
     CredentialStore("Kafka SCRAM credentials", "/config/users", _KAFKA_ADVICE, data_pattern=re.compile(b"SCRAM-SHA-")),
     CredentialStore("Kafka broker passwords", "/config/brokers", _KAFKA_ADVICE, data_pattern=_PASSWORD),
     CredentialStore("Kafka delegation tokens", "/delegation_token/tokens", _KAFKA_ADVICE),
@@ -79,7 +79,7 @@ CREDENTIAL_STORES = (
         is_directory=False,
         data_pattern=re.compile(rb'(?i)(credentials|password|secret)"\s*:'),
     ),
-    # Hadoop's ZKDelegationTokenSecretManager and ZKRMStateStore
+    # These paths come from Hadoop's ZKDelegationTokenSecretManager and ZKRMStateStore.
     CredentialStore(
         "Hadoop delegation token keys", "/ZKDTSMMasterKeyRoot", "Set `zk-dt-secret-manager.zkAuthType=sasl`."
     ),
@@ -131,7 +131,7 @@ class AclSummary:
     """Collect the ACLs of one scan.
 
     Attributes:
-        unreadable_count: The znodes whose ACL or children Zooscope is not allowed to read.
+        unreadable_count: The number of znodes whose ACL or children Zooscope is not allowed to read.
     """
 
     def __init__(self) -> None:

@@ -19,8 +19,8 @@ ENSEMBLE = "ensemble"
 
 MAX_FINDINGS_PER_CHECK = 20
 
-# A path can be a megabyte long and thousands of levels deep. Findings are evaluated every second and copied into alerts
-# and recordings, so they name an ancestor of a longer path instead.
+# If a path is longer than this, a finding names one of its ancestors instead. A path can be a megabyte long, which is
+# too much for findings, because they are rebuilt every second and copied into alerts and recordings.
 MAX_PATH_CHARS = 500
 
 _UNIT_SUFFIXES = {"bytes": " bytes", "count": "", "ms": " ms", "per-minute": " per minute"}
@@ -32,12 +32,12 @@ _LIMIT_SOURCES = {
 
 
 def shorten_path(path: Path) -> Path:
-    """Return ``path``, or its nearest ancestor that a finding can name."""
+    """Return ``path`` or, if it exceeds `MAX_PATH_CHARS`, its nearest ancestor that does not."""
     return path if len(path) <= MAX_PATH_CHARS else parent_of(path[: MAX_PATH_CHARS + 1])
 
 
 def format_path(path: Path) -> str:
-    """Format a znode path as code in a finding's text. The text reveals only `shorten_path` of it."""
+    """Format a znode path as inline code for a finding's text. A long path is cut off as by `shorten_path`."""
     shortened = shorten_path(path)
     text = path if shortened == path else join(shortened, "…")
     return "`" + sanitize_name(text).replace("`", "\\x60") + "`"
@@ -52,11 +52,11 @@ def format_measurement(measurement: Measurement) -> str:
 
 @dataclass(frozen=True)
 class Check:
-    """What all findings of one check have in common. See `zkbridge.protocol.health.Finding` for the texts.
+    """The definition of a health check. `zkbridge.protocol.health.Finding` describes the text fields.
 
     Attributes:
         id: Lowercase words joined by hyphens. It is also the heading of the check's section in the documentation.
-        is_security: The results would help an attacker, so they are published separately.
+        is_security: Whether the results would help an attacker. Such results are published in a separate topic.
     """
 
     id: str
@@ -78,7 +78,11 @@ class Check:
         limit_reached_at: Ms | None = None,
         sources: Sources | None = None,
     ) -> Finding:
-        """Build a finding. Unless ``sources`` is given, a finding about a znode reveals only that znode's path."""
+        """Build a finding of this check.
+
+        ``sources`` lists the znodes that the finding reveals, and decides whether it may be shown. For a finding about
+        a znode, it defaults to that znode's path.
+        """
         key = subject
         if self.subject_kind == "znode" and len(subject) > MAX_PATH_CHARS:
             checksum = zlib.crc32(subject.encode())
@@ -112,9 +116,9 @@ class CheckResult:
     Attributes:
         skip_reason: Which input is missing or incomplete, and the setting that would provide it.
         scan: The scan that would provide the input.
-        is_partial: Despite ``skip_reason``, the check is current for everything that Zooscope can see, for example
-            outside the hidden paths. The alerts of a skipped check resolve only if this is set.
-        unchecked_subjects: The exceptions to ``is_partial``, such as a server that is down.
+        is_partial: Whether the check ran on part of its input despite ``skip_reason``, for example on everything
+            except the hidden paths. The alerts of a skipped check can resolve only if this is set.
+        unchecked_subjects: The subjects that a partial check did not cover, such as a server that is down.
     """
 
     check: Check

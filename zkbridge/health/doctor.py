@@ -24,10 +24,11 @@ from zkbridge.zookeeper.diagnosis import HINTS, PRECISE_CODES
 
 POLL_INTERVAL_SECONDS = 0.02
 
-# A round of connection attempts that starts this late and fails is the last. A leader election usually takes less.
+# How long to keep retrying unreachable servers, which is longer than a typical leader election. The doctor gives up
+# when a round of connection attempts that started after this time has failed.
 RETRY_MS = 3_000
 
-# How long the sync may fail to advance for any other reason, such as a connection that breaks again and again.
+# How long to wait if reading the tree makes no progress, for example because the connection keeps breaking.
 STALL_TIMEOUT_MS = 60_000
 
 # Receives the current step, the number of znodes read, and the expected number or 0.
@@ -85,13 +86,13 @@ class Doctor:
 
     async def _wait_for_tree(self) -> None:
         session = self._connection.session
-        most_read = 0
+        znodes_read = 0
         advanced_at = _read_clock()
         while not self.context.session.is_serving:
-            if self.context.session.znodes_read > most_read:
-                most_read = self.context.session.znodes_read
+            if self.context.session.znodes_read > znodes_read:
+                znodes_read = self.context.session.znodes_read
                 advanced_at = _read_clock()
-                self._on_progress("Reading the tree", most_read, 0)
+                self._on_progress("Reading the tree", znodes_read, 0)
             is_unreachable = session.failed_round_started_at - advanced_at > RETRY_MS
             is_stalled = _read_clock() - advanced_at > STALL_TIMEOUT_MS
             is_permanent = session.problem is not None and session.problem.code in PRECISE_CODES
@@ -120,6 +121,6 @@ class Doctor:
 
 
 def _to_error(problem: Problem) -> CommandError:
-    """Convert a connection problem, whose hint is written for a bridge that keeps running."""
+    """Convert a connection problem to an error. Remove the promise to retry from its hint, as the doctor exits."""
     hint = problem.hint.removesuffix("Zooscope keeps retrying.").removesuffix("Zooscope is trying all servers.")
     return CommandError(problem.code, problem.message, hint.strip())

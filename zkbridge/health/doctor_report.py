@@ -53,7 +53,7 @@ def format_text(health: Health, now_ms: Ms, width: int) -> str:
         lines += [wrap(f"Impact: {first.impact}"), wrap(f"Remedy: {first.remedy}")]
         for snippet in dict.fromkeys(finding.snippet for finding in findings if finding.snippet):
             lines.append(textwrap.indent(snippet, "      "))
-        # No web server is running that could serve `Finding.docs`.
+        # Refer to the file, because the URL in `Finding.docs` needs a running web server.
         lines.append(f"  See docs/operations/health.md#{first.check}")
         blocks.append("\n".join(lines))
 

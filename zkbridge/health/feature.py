@@ -1,4 +1,4 @@
-"""Wire the health checks, their topics, and the commands that silence findings."""
+"""Set up the health checks, their topics, and the commands that silence findings and start scans."""
 
 from __future__ import annotations
 
@@ -63,12 +63,12 @@ class HealthFeature:
         monitors: list[Monitor] = [self._oversized, *servers.monitors, self.scan_monitor]
         self.monitors = [GuardedMonitor(monitor) for monitor in monitors]
 
-        # The alert rules are evaluated next, on the same signal. A bug here must not stop them.
+        # The alert rules also run on `ensemble.sampled`, so `send_robust` keeps an exception here from stopping them.
         second_passed: Signal[[Ms]] = Signal()
         second_passed.connect(self.evaluate)
         ensemble.sampled.connect(lambda _, now_ms: second_passed.send_robust(now_ms))
-        # The monitors must see a revocation first.
-        context.inputs.revocation.connect(self._on_revocation, Phase.LATE)
+        # When Zooscope loses read access to znodes, the monitors must be updated before the findings are filtered.
+        context.inputs.revocation.connect(self._on_read_access_lost, Phase.LATE)
 
         topics = context.topics
         topics.register(
@@ -108,7 +108,7 @@ class HealthFeature:
         scan_commands.register(services.dispatcher)
 
     async def finish_indexing(self) -> None:
-        """Let the tree's checks work off a new tree or a burst of changes, without blocking the event loop."""
+        """Index a newly loaded tree or a burst of changes in small steps, so that the event loop is not blocked."""
         async with self._indexing_lock:
             while self.tree_monitor.run_step():  # noqa: ASYNC110 - This yields between steps of work.
                 await asyncio.sleep(0)
@@ -131,9 +131,9 @@ class HealthFeature:
         self._silences.remove(request.finding)
         self.evaluate(now_ms)
 
-    def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
+    def _on_read_access_lost(self, revocation: Revocation, now_ms: Ms) -> None:
         self._visibility.revoke(revocation.protected)
-        # There can be many revocations per second, so evaluate early only if something must be withdrawn.
+        # ACLs can change many times per second, so evaluate right away only if a published result must be hidden.
         sources = [finding.sources for result in self.results for finding in result.findings]
         sources += [cause.sources for incident in self.report.incidents for cause in incident.possible_causes]
         if not all(map(self._visibility.allows, sources)):

@@ -25,8 +25,8 @@ MIN_INCREASE_ZNODES = 1_000
 # A subtree that reaches no new maximum for this long has stopped growing.
 MAX_IDLE_MS = 30 * 60_000
 
-# An ancestor of growing subtrees is reported too only if it grows this many times as fast as they do together. A bulk
-# load elsewhere under it cannot inflate its rate further than that (see `MIN_RISE_FRACTION`).
+# The ancestor of growing subtrees gets its own finding only if it grows this many times faster than they do together.
+# A one-time bulk load under the ancestor cannot raise its rate by a larger factor (see `MIN_RISE_FRACTION`).
 MIN_ANCESTOR_RATE_FACTOR = 4
 
 MAX_TRACKED_SUBTREES = 100
@@ -71,7 +71,7 @@ class _Subtree:
 
     @property
     def priority(self) -> tuple[int, Ms, int]:
-        """Subtrees that have grown repeatedly are kept before those that were only filled once."""
+        """The sort key for choosing which subtrees to keep tracking. Repeated growth ranks above one-time growth."""
         return min(self.peak_count, 3), self.peak_at, self.size
 
 
@@ -159,7 +159,8 @@ class GrowthTracker:
 
     def _find_growing(self) -> list[Growth]:
         reported = {growth.path for growth in self.growing}
-        # Half of the threshold suffices to remain a finding, and to explain the growth of an ancestor.
+        # A new finding needs the full threshold. Half of it is enough to keep an existing finding, or to attribute an
+        # ancestor's growth to the subtree.
         candidates = {
             path: subtree
             for path, subtree in self._subtrees.items()
@@ -180,7 +181,7 @@ class GrowthTracker:
         return growing
 
     def _deserves_new_finding(self, path: Path) -> bool:
-        """Return whether a subtree still grows, and not mainly in one descendant, which is judged on its own."""
+        """Return whether a subtree is still growing, and no single descendant accounts for most of the growth."""
         subtree = self._subtrees[path]
         increase = subtree.trend.increase
         has_slowed = subtree.last_added < MIN_RISE_FRACTION * subtree.rate * SAMPLE_INTERVAL_MS

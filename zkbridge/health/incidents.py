@@ -28,7 +28,7 @@ LOOKBACK_MS = 5 * 60_000
 # A server reports a pause or a slow fsync only afterward, so causes are added for this long after an incident begins.
 # A repetition within this time belongs to the same incident.
 FOLLOW_UP_MS = 2 * 60_000
-# Anything else that is first seen more than this after the start of an incident is its effect, not its cause.
+# A finding or server failure that appears later than this after the start of an incident is an effect, not a cause.
 DETECTION_DELAY_MS = 5_000
 # After an oversized session ends, the servers fail one by one. Measured on 3.8.0: the quorum was lost within 6 to 42 s.
 SESSION_CLOSE_LOOKBACK_MS = 2 * 60_000
@@ -37,7 +37,8 @@ RETENTION_MS = 7 * 24 * 3_600_000
 MAX_INCIDENTS_PER_KIND = 5
 MAX_CAUSES = 8
 
-# A burst has this many expiries within a minute, and several times the average of the preceding minutes.
+# Session expiries count as a burst if at least `MIN_BURST_SESSIONS` happen within a minute, and that number is at least
+# `BURST_FACTOR` times the average of the preceding `BASELINE_MINUTES`.
 MIN_BURST_SESSIONS = 5
 BURST_WINDOW_MS = 60_000
 BURST_FACTOR = 3
@@ -69,7 +70,7 @@ _CAUSES: dict[IncidentKind, tuple[str, ...]] = {
 
 
 class _Observation(NamedTuple):
-    """A lasting condition. ``evidence.at`` is when it was first seen."""
+    """A condition that lasts for some time, such as a server being down. ``evidence.at`` is when it was first seen."""
 
     evidence: Evidence
     subject: str
@@ -139,7 +140,7 @@ class IncidentLog:
     """Remember recent findings and server failures, and attach them to incidents.
 
     Attributes:
-        incidents: The most recent first. The list is replaced, never modified.
+        incidents: The incidents, most recent first. The list is replaced on each change, never modified in place.
     """
 
     def __init__(
@@ -157,7 +158,7 @@ class IncidentLog:
         self._faults = faults
         self._expiries = expiries
         self._observations: dict[str, _Observation] = {}
-        # The latest incident of each kind in this run: when it began, and when it was last going on.
+        # Maps each kind to (start time, time last seen) of its latest incident since the bridge started.
         self._periods: dict[IncidentKind, tuple[Ms, Ms]] = {}
         self._largest_burst = 0
 
@@ -224,7 +225,7 @@ class IncidentLog:
             if previous is not None and now_ms - previous.last_seen_at_ms <= DETECTION_DELAY_MS:
                 evidence = replace(evidence, at=previous.evidence.at)
             elif previous is not None:
-                # The earlier period may be the cause of an incident, even if this one is its effect.
+                # The condition has recurred. Keep its earlier occurrence too, which may be the cause of an incident.
                 self._observations[f"{key}@{previous.evidence.at}"] = previous
             self._observations[key] = observation._replace(evidence=evidence)
         self._observations = {
@@ -280,12 +281,15 @@ def _is_past_limit(finding: Finding) -> bool:
 
 
 def _is_possible_cause(finding: Finding, now_ms: Ms) -> bool:
-    """Return whether a finding is evidence. Server faults and failures have more exact evidence from other sources."""
+    """Return whether a finding can explain an incident.
+
+    Findings about server faults and failures are excluded, because other sources give more exact evidence of them.
+    """
     if finding.check == SESSION_CLOSE_SIZE.id:
         return True
     if finding.check == server_resources.CERTIFICATE_EXPIRY.id:
         return finding.limit_reached_at is not None and finding.limit_reached_at <= now_ms
-    # These counters are sampled, so Zooscope may not see them reach the limit.
+    # These counters are sampled, so Zooscope may not see them reach the limit. A critical finding is enough.
     is_counter = finding.check in (server_resources.FILE_DESCRIPTORS.id, server_resources.ZXID_ROLLOVER.id)
     return is_counter and finding.severity == "critical"
 

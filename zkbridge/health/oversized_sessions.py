@@ -21,7 +21,7 @@ from zkbridge.storage.records import Collection, Record, RecordStore
 # The mirror and the servers' lists of connections may take this long to reflect the end of a session.
 SETTLE_MS = 10_000
 
-# The ID is the same, so that the session's alert keeps firing.
+# A variant of the check for sessions that have ended. It keeps the check's ID, so that the alert keeps firing.
 _ENDED_SESSION = replace(
     SESSION_CLOSE_SIZE,
     impact="A server that has logged the record fails to start, with “Unreasonable length”.",
@@ -31,7 +31,11 @@ _ENDED_SESSION = replace(
 
 
 class OversizedSession(msgspec.Struct, frozen=True):
-    """``at_ms`` is when the session was last seen past the limit or, if it has ended, when Zooscope noticed that."""
+    """A session whose close transaction exceeds the size limit.
+
+    Attributes:
+        at_ms: When the session was last seen past the limit. For an ended session, when Zooscope noticed the end.
+    """
 
     size_bytes: int
     at_ms: Ms
@@ -79,12 +83,14 @@ class OversizedSessionMonitor:
                     previous_bytes = sessions[finding.subject].size_bytes if finding.subject in sessions else 0
                     size_bytes = max(int(finding.measurement.value), previous_bytes)
                     sessions[finding.subject] = OversizedSession(size_bytes, now_ms)
-        dangerous = {}
+        oversized_sessions = {}
         for session_id, session in sessions.items():
             updated = self._update(session_id, session, now_ms) if result.is_current else session
             if updated is not None and updated.size_bytes > limit.value:
-                dangerous[session_id] = updated
-        self._sessions = dict(nlargest(MAX_FINDINGS_PER_CHECK, dangerous.items(), key=lambda item: item[1].size_bytes))
+                oversized_sessions[session_id] = updated
+        self._sessions = dict(
+            nlargest(MAX_FINDINGS_PER_CHECK, oversized_sessions.items(), key=lambda item: item[1].size_bytes)
+        )
         ended = [self._build_finding(key, session) for key, session in self._sessions.items() if session.has_ended]
         return replace(result, findings=[*result.findings, *ended])
 
@@ -93,7 +99,7 @@ class OversizedSessionMonitor:
         number = parse_hex(session_id)
         owns_znodes = bool(self._context.tree.owners.get(number))
         if session.has_ended:
-            # A session that is still alive has only had its znodes deleted.
+            # The end was inferred from the missing znodes. If the session is alive after all, a client deleted them.
             tracked = self._registry.sessions.get(number)
             last_seen_at_ms = (tracked.last_seen_at or 0) if tracked is not None and tracked.connected else 0
             is_alive = owns_znodes or last_seen_at_ms > session.at_ms + SETTLE_MS

@@ -14,7 +14,7 @@ from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, SERVING_ROLES, Quorum
 from zkbridge.protocol.health import Finding, Severity
 
-# An election or a slow reply to a probe is over within this time.
+# How long a fault must last before it is reported, so that a leader election or one slow probe is not reported.
 GRACE_MS = 5_000
 
 QUORUM_LOST = Check(
@@ -54,7 +54,10 @@ class _Outage:
         self._last_faulty_at_ms: Ms = 0
 
     def update(self, is_faulty: bool, now_ms: Ms) -> bool:
-        """Return whether to report the fault. One that predates the first observation may be old already."""
+        """Record an observation, and return whether to report the fault.
+
+        A fault that exists from the first observation on gets no grace period, unless the servers are still starting.
+        """
         if not is_faulty:
             self.was_ever_healthy = True
             if now_ms - self._last_faulty_at_ms >= GRACE_MS:
@@ -63,8 +66,8 @@ class _Outage:
         self._last_faulty_at_ms = now_ms
         if self.started_at_ms is None:
             self.started_at_ms = now_ms
-        is_old = not self.was_ever_healthy and not self._expects_startup
-        return is_old or now_ms - self.started_at_ms >= GRACE_MS
+        predates_observation = not self.was_ever_healthy and not self._expects_startup
+        return predates_observation or now_ms - self.started_at_ms >= GRACE_MS
 
 
 class QuorumMonitor:
@@ -74,7 +77,7 @@ class QuorumMonitor:
         expects_startup: The servers start together with the bridge, as in the lab.
 
     Attributes:
-        lost_at_ms: When the reported loss of the quorum began. None if there is none, or its start was not observed.
+        lost_at_ms: When the quorum was lost. None if no loss is being reported, or if its start was not observed.
     """
 
     def __init__(self, ensemble: EnsembleState, *, expects_startup: bool) -> None:
@@ -148,7 +151,7 @@ class QuorumMonitor:
         return CheckResult(EVEN_VOTERS, [EVEN_VOTERS.build_finding("warning", ENSEMBLE, message)])
 
     def _are_voters_known(self, quorum: Quorum) -> bool:
-        """Return whether the members are more than the addresses of the connect string."""
+        """Return whether the voters are known for certain, rather than guessed from the connect string."""
         probes = self._ensemble.probes
         is_standalone = [probe.mode for probe in probes] == ["standalone"]
         return is_standalone or (quorum.membership_known and not self._ensemble.provisional_ids)

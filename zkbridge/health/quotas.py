@@ -1,4 +1,4 @@
-"""The ``quota`` check."""
+"""Check how much of its ZooKeeper quota each subtree uses."""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 Version = tuple[int, int, int]
 
-# Update this together with the tables below.
+# When `CURRENT_RELEASES` and `ADVISORIES` were last updated.
 TABLE_DATE = datetime(2026, 12, 26, tzinfo=UTC)
 
 # The latest release of each branch that is still supported, the oldest first.
@@ -25,7 +25,7 @@ class Advisory(NamedTuple):
     fixed_in: tuple[Version, ...]
 
 
-# The newest first.
+# Sorted from newest to oldest.
 ADVISORIES = (
     Advisory(
         ("CVE-2026-115448", "CVE-2026-100300", "CVE-2026-100302", "CVE-2026-100252", "CVE-2026-100235"),
@@ -44,7 +44,7 @@ ADVISORIES = (
 
 
 def parse_version(text: str) -> Version | None:
-    """Return the release that a version starts with. Vendors append their own numbers."""
+    """Parse the leading major.minor.patch of a version string, ignoring any numbers that a vendor has appended."""
     match = re.match(r"(\d+)\.(\d+)\.(\d+)", text)
     return (int(match[1]), int(match[2]), int(match[3])) if match else None
 

@@ -19,7 +19,8 @@ from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE
 from zkbridge.zookeeper.replicas import Replicas
 from zkbridge.zookeeper.scan_reads import Throttle
 
-# The size assumed for a znode that the mirror does not have. Even if all of them are full, a reply stays below 64 MiB.
+# The size assumed for a znode that the mirror does not have. It keeps a batch of such znodes small enough that the
+# reply stays below 64 MiB even if each has the maximum size.
 UNKNOWN_ZNODE_BYTES = 20_000
 
 

@@ -6,7 +6,7 @@ property is the same on one server in the first and the third round, it had that
 includes a zxid or a version, so it cannot have changed and changed back. A healthy server must then show the same value
 in the second round.
 
-A missing znode is never such a reference, because the znode may have been created and deleted in between.
+A znode that is missing in the first and the third round proves nothing, because it may have existed in between.
 """
 
 from __future__ import annotations
@@ -34,7 +34,8 @@ REPLICA_DIVERGENCE = Check(
     "leader's tree. Then compare again.",
 )
 
-# One znode by server ID. None means that it does not exist. A server that reveals nothing about it has no entry.
+# Maps each server ID to that server's copy of one znode, or to None if the znode does not exist there. A server has no
+# entry if it does not allow Zooscope to read even the znode's metadata.
 Copies = Mapping[str, Znode | None]
 
 
@@ -118,7 +119,7 @@ class Comparison:
         servers: The IDs of the servers that were compared.
         unavailable: Why each of the other servers could not be read.
         differences: The descriptions of the `MAX_FINDINGS` differing znodes that are closest to the root.
-        unreadable_count: The znodes that at least one server did not allow Zooscope to read.
+        unreadable_count: The number of znodes that at least one server did not allow Zooscope to read.
     """
 
     servers: Sequence[str]

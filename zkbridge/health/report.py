@@ -47,8 +47,8 @@ class FindingHistory:
     """Remember when each current finding first appeared, and its recent measurements.
 
     Attributes:
-        since: By finding ID.
-        version: Rises whenever a trend changes.
+        since: Maps each finding ID to the time at which the finding appeared.
+        version: A counter that increases whenever a trend changes.
     """
 
     def __init__(self) -> None:

@@ -28,12 +28,12 @@ from zkbridge.zookeeper.session import Session
 # The time after the end of a scan before the same scan can start again.
 COOLDOWN_SECONDS = 10
 
-# A server that is busy or paused for a third of this fails the comparison.
+# The comparison fails if a server is unresponsive for a third of this timeout.
 REPLICA_SESSION_TIMEOUT_SECONDS = 30.0
 
 SCAN_TITLES: dict[ScanName, str] = {"acls": "ACL scan", "replicas": "replica comparison"}
 
-# Runs a scan to its end. The argument receives the number of znodes in each batch that has been read.
+# A function that runs a whole scan. Its argument is a progress callback, which receives the size of each batch read.
 Scanner = Callable[[Callable[[int], None]], Awaitable[None]]
 
 logger = logging.getLogger(__name__)

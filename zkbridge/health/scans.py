@@ -1,4 +1,4 @@
-"""The results of the scans, which run only on request."""
+"""Hold the results of the ACL scan and the replica comparison, which run only on request."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class ScanMonitor:
         self._replica_result = comparison.build_result(self._scope_reasons)
         self._has_found_differences |= bool(comparison.differences)
         if comparison.unavailable and not self._has_found_differences:
-            # An alert from before the bridge restarted may be about the server that was left out.
+            # Do not let this result resolve alerts. One from before a restart may be about the unavailable server.
             self._replica_result = replace(self._replica_result, is_partial=False)
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:

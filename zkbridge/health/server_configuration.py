@@ -19,7 +19,7 @@ from zkbridge.model.observations import Probe, ServerMetricsReport
 from zkbridge.model.text import format_count, format_list, sanitize_name
 from zkbridge.protocol.base import Ms
 
-MAX_TABLE_AGE_MS = 365 * 24 * 3_600_000
+MAX_RELEASE_TABLE_AGE_MS = 365 * 24 * 3_600_000
 MAX_LISTED_CVES = 3
 
 VERSION_MISMATCH = Check(
@@ -79,7 +79,7 @@ class ServerConfigurationMonitor:
         yield self._check_settings_agree(now_ms)
 
         versions = sorted(set(filter(None, map(releases.parse_version, self._versions.values()))))
-        skip_reason = skip_reason or _explain_outdated_table(versions, now_ms)
+        skip_reason = skip_reason or _explain_outdated_release_table(versions, now_ms)
         yield _check_end_of_life(versions, skip_reason)
         yield _check_vulnerabilities(versions, skip_reason)
 
@@ -136,7 +136,7 @@ def _describe_difference(values_by_server: Mapping[str, str]) -> str:
 
 
 def _explain_missing_version(probe: Probe) -> str:
-    """Return why a probe has no version. ClickHouse Keeper has none, so it is never compared with the table."""
+    """Return why a probe has no ZooKeeper version, or '' if it has one. ClickHouse Keeper never has one."""
     if releases.parse_version(probe.version):
         return ""
     if probe.mode == "looking":
@@ -146,8 +146,8 @@ def _explain_missing_version(probe: Probe) -> str:
     return f"The version is unknown: {probe.reason or 'its format is not recognized'}."
 
 
-def _explain_outdated_table(versions: list[Version], now_ms: Ms) -> str:
-    is_old = now_ms - releases.TABLE_DATE.timestamp() * 1000 > MAX_TABLE_AGE_MS
+def _explain_outdated_release_table(versions: list[Version], now_ms: Ms) -> str:
+    is_old = now_ms - releases.TABLE_DATE.timestamp() * 1000 > MAX_RELEASE_TABLE_AGE_MS
     if is_old or any(map(releases.is_newer_than_table, versions)):
         return f"The table of releases is from {releases.TABLE_DATE:%B %Y}. Upgrade Zooscope for a current one."
     return ""

@@ -25,7 +25,7 @@ LONG_PAUSE_MS = 1_000
 SLOW_AVERAGE_FSYNC_MS = 100
 MIN_FSYNCS_FOR_AVERAGE = 10
 
-# The pause monitor oversleeps a little each time, which adds up.
+# ZooKeeper's pause monitor oversleeps slightly on every cycle. This much per cycle is not counted as a pause.
 SLEEP_JITTER_MS = 10
 
 SLOW_FSYNC = Check(
@@ -123,7 +123,10 @@ class _ServerFaults:
                 occurrences.popleft()
 
     def _exclude_probes(self, rejected: int, probes: int) -> int:
-        """Subtract Zooscope's own probes. The server may report a probe one poll later than Zooscope counts it."""
+        """Return the number of rejected connections that were not Zooscope's own probes.
+
+        The server may count a rejected probe one poll later than Zooscope does, so the surplus is carried over.
+        """
         rejected = max(0, rejected - self._uncounted_probes)
         self._uncounted_probes = max(0, probes - rejected)
         return rejected - probes
@@ -137,7 +140,7 @@ class ServerFaultsMonitor:
         self._fingerprint: object = None
 
     def add_report(self, report: ServerMetricsReport) -> None:
-        """Apply a report that ``reports`` has already received."""
+        """Apply a server's report. It must have been added to the `ServerReports` first."""
         if report.source and report.server in self._servers:
             self._servers[report.server].add(report)
         elif report.source:
@@ -186,8 +189,8 @@ def _build_finding(check: Check, faults: _ServerFaults) -> Finding | None:
         severity = "critical" if check is DIGEST_MISMATCHES else "warning"
         period = f"in the last {WINDOW_MS // 60_000} minutes"
     else:
-        # The totals may be months old, so they matter only until a whole window has been observed. A diverged tree
-        # does not heal with time.
+        # Nothing happened recently, so fall back to the totals since the server started. They may be months old, so
+        # they are used only for the first `WINDOW_MS`. Digest mismatches always count, because the damage is permanent.
         is_window_observed = bool(faults.restarted_at_ms) or faults.last.at - faults.first.at >= WINDOW_MS
         if check is DIGEST_MISMATCHES:
             amount = faults.last.faults.digest_mismatches or 0
@@ -237,7 +240,10 @@ def _get_total(check: Check, report: ServerMetricsReport) -> float | None:
 
 
 def _has_reset(before: ServerMetricsReport, after: ServerMetricsReport) -> bool:
-    """Return whether the server has restarted or its statistics were reset. Its uptime also resets in an election."""
+    """Return whether the server has restarted or its statistics were reset.
+
+    This compares counters rather than the uptime, because the uptime also resets in a leader election.
+    """
     if before.requests and after.requests and after.requests.count < before.requests.count:
         return True
     return any((_get_count(check, after.faults) or 0) < (_get_count(check, before.faults) or 0) for check in CHECKS)

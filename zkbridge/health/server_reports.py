@@ -30,7 +30,7 @@ def format_servers(server_ids: Sequence[str]) -> str:
 
 
 def describe_gaps(gaps: Mapping[str, str]) -> str:
-    """Build a skip reason from the reasons why data is missing, by server ID. An empty reason is not a gap."""
+    """Build a skip reason. ``gaps`` maps each server ID to the reason why its data is missing, or to ''."""
     servers_by_reason: dict[str, list[str]] = {}
     for server_id, reason in gaps.items():
         if reason:
@@ -66,8 +66,8 @@ class ServerReports:
     """Keep the last report of each member, even while it is down, so that its findings remain.
 
     Attributes:
-        latest: By server ID.
-        metrics: Like ``latest``, but without the reports of polls in which ``mntr`` failed.
+        latest: Maps each server ID to its latest report.
+        metrics: Maps each server ID to its latest report that contains metrics.
     """
 
     def __init__(self, ensemble: EnsembleState) -> None:

@@ -28,15 +28,16 @@ ZXID_PRECISION = 1_000_000
 FILES_WARNING_FRACTION = 0.8
 FILES_CRITICAL_FRACTION = 0.95
 
-# Longer than a daily purge.
+# Slightly more than a day, so that a daily purge job is not mistaken for no purging.
 MAX_PURGE_INTERVAL_MS = 25 * HOUR_MS
-# Four transaction logs of the default preAllocSize.
+# The size of four transaction logs with the default preAllocSize.
 MIN_DIRECTORY_GROWTH_BYTES = 256 * 2**20
 LARGE_DIRECTORY_BYTES = 10 * 2**30
 
 CERTIFICATE_WARNING_MS = 30 * DAY_MS
 CERTIFICATE_CRITICAL_MS = 7 * DAY_MS
-# Short-lived certificates are usually renewed automatically, when a third of their lifetime is left.
+# A certificate is critical only in this last fraction of its lifetime, because short-lived certificates are usually
+# renewed automatically when a third of their lifetime is left.
 CERTIFICATE_CRITICAL_FRACTION = 0.25
 
 ZXID_ROLLOVER = Check(
@@ -101,7 +102,7 @@ class ZxidMonitor:
         self._trend.add(now_ms, counter)
         fraction = counter / MAX_ZXID_COUNTER
         self._findings = []
-        # Only a leader checks for rollover (Leader.propose). A standalone server carries over into the epoch.
+        # Only a leader checks for rollover (Leader.propose). On a standalone server, overflow is harmless.
         if fraction >= ZXID_WARNING_FRACTION and any(probe.mode != "standalone" for probe in probes):
             finding = ZXID_ROLLOVER.build_finding(
                 "critical" if fraction >= ZXID_CRITICAL_FRACTION else "warning",
@@ -150,7 +151,7 @@ class ServerResourcesMonitor:
         self._client_certificate = certificate
 
     def add_report(self, report: ServerMetricsReport) -> None:
-        """Apply a report that ``reports`` has already received."""
+        """Apply a server's report. It must have been added to the `ServerReports` first."""
         server = self._servers.setdefault(report.server, _ServerResources())
         server.certificate = report.certificate
         if report.open_files is not None and report.max_files:

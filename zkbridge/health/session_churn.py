@@ -16,7 +16,8 @@ from zkbridge.sessions.registry import SessionRegistry
 WARNING_SESSIONS_PER_MINUTE = 120
 RESOLVED_SESSIONS_PER_MINUTE = 60
 
-# Session lists show only a sample of the short-lived sessions. A host is named if it has most of the sample.
+# The servers' session lists catch only a sample of the short-lived sessions. A finding names a client host if that host
+# opened most of the sampled sessions, and at least this many.
 MIN_SAMPLED_SESSIONS = 3
 
 SESSION_CHURN = Check(

@@ -13,7 +13,7 @@ class Silences:
     """Keep silences until they expire, also across restarts.
 
     Attributes:
-        active: By finding ID.
+        active: Maps each finding ID to its silence.
     """
 
     def __init__(self) -> None:
@@ -38,7 +38,7 @@ class Silences:
             del self.active[finding_id]
 
     def _list_records(self) -> dict[str, Record[Silence]]:
-        # Counting the age from the expiry keeps a silence that is longer than the retention period.
+        # Each record is dated at the silence's expiry, so that the retention limit never deletes an active silence.
         return {finding_id: Record(silence.expires_at, silence) for finding_id, silence in self.active.items()}
 
     def _restore(self, silences: dict[str, Silence], observed_until_ms: Ms) -> None:

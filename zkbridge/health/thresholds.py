@@ -14,7 +14,8 @@ from zkbridge.protocol.health import Severity
 
 Subject = TypeVar("Subject", bound=Hashable)
 
-# Findings that worse ones have overtaken remain in addition, because their alerts would otherwise resolve.
+# A finding that drops out of the worst `MAX_FINDINGS_PER_CHECK` is still reported, so that its alert does not resolve
+# by mistake. This limits the number of such extra findings.
 MAX_OVERTAKEN_FINDINGS = 30
 
 # Subjects beyond this number are ignored before any further work is done on them.
@@ -31,7 +32,7 @@ class Rating(NamedTuple):
 
 @dataclass
 class _SubjectState:
-    threshold: float = 0  # The highest one that the subject has reached.
+    threshold: float = 0  # The highest threshold that the subject has reached.
     trend: Trend = field(default_factory=Trend)
 
 
@@ -57,7 +58,7 @@ class Thresholds(Generic[Subject]):
         highest_threshold = max(self._severities)
 
         def get_rank(subject: Subject) -> tuple[bool, float]:
-            """Prefer the subjects that were rated before, but not to one that is more severe."""
+            """Rank subjects at the highest severity first. Give known subjects a small bonus, for a stable list."""
             fraction = fractions[subject]
             return fraction >= highest_threshold, fraction / (RECOVERY_FRACTION if subject in self._states else 1)
 

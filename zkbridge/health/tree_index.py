@@ -31,7 +31,7 @@ QUOTA_LIMITS_NAME = "zookeeper_limits"
 
 LENGTH_PREFIX_BYTES = 4
 
-# A shorter list is measured again after each change, so that the many small directories need no memory.
+# The size of a list with fewer entries is recomputed after each change, which saves memory for the many small lists.
 MIN_CACHED_LIST_LENGTH = 64
 
 # A deep branch is reported under its ancestor at this depth.
@@ -41,7 +41,7 @@ BRANCH_DEPTH = 2
 ZNODES_PER_STEP = 20_000
 VISIT_COST = 20
 
-# More differences at once are left to a scan, which does not block the event loop.
+# A larger batch of differences triggers a new scan instead, because a scan does not block the event loop.
 MAX_INLINE_DIFFERENCES = 10_000
 
 
@@ -56,8 +56,8 @@ class ListSizes(Generic[Key]):
 
     Args:
         get_list: Returns the current strings of a list.
-        min_bytes: The size from which a list is in ``large``.
-        prefix: What the servers have in front of each string.
+        min_bytes: Lists of at least this size are recorded in the ``large`` attribute.
+        prefix: Text that precedes each string on the servers, such as the chroot. It counts toward the size.
     """
 
     def __init__(self, get_list: Callable[[Key], Collection[str]], min_bytes: int, prefix: str = "") -> None:
@@ -92,14 +92,14 @@ class TreeIndex:
     Changes must be passed to `apply` from the start, also during the scan.
 
     Args:
-        min_bytes: Smaller data, child lists and lists of ephemeral znodes are not of interest.
+        min_bytes: The minimum size at which znode data, a child list or a session's list of ephemerals is tracked.
 
     Attributes:
-        data_lengths: By path.
+        data_lengths: Maps the path of each large znode to the length of its data.
         sequence_numbers: The next sequence number of each znode that has used half of them.
-        child_lists: By parent.
-        ephemeral_lists: The absolute paths of the ephemeral znodes, by session.
-        deep_branches: By branch, the parents of very deep znodes, and the depth of their children.
+        child_lists: The size of each parent's list of child names.
+        ephemeral_lists: The size of each session's list of ephemeral znode paths.
+        deep_branches: For each branch, maps the parents of very deep znodes to the depth of their children.
     """
 
     def __init__(self, tree: TreeReader, min_bytes: int, chroot: Path = "") -> None:
@@ -113,7 +113,8 @@ class TreeIndex:
         self._min_bytes = min_bytes
         self._chroot_depth = chroot.count("/")
         quota_roots = () if chroot else _find_quota_roots(tree)
-        # The usage of each quota, not counting its root. The servers' own figures change without a watch event.
+        # The usage of each quota, not counting its root. It is computed here because the servers' own usage figures
+        # change without triggering a watch, so the mirror's copy of them is stale.
         self._descendant_usage = {root: QuotaUsage() for root in quota_roots}
         self._quota_depths = sorted({root.count("/") for root in self._descendant_usage})
         parents = tree.parents()
@@ -208,7 +209,8 @@ class TreeIndex:
             self.data_lengths[path] = znode.data_length
         else:
             self.data_lengths.pop(path, None)
-        # The cversion is also negative on / and /zookeeper until a client creates a child there, which sets the pzxid.
+        # A negative cversion means that the counter has overflowed. The exceptions are / and /zookeeper, where it is
+        # negative from the start. Their pzxid stays 0 until a client creates a child.
         if znode is not None and znode.cversion < 0 and znode.pzxid:
             self.sequence_numbers[path] = next_sequence_number(znode.cversion, znode.num_children)
         else:

@@ -45,7 +45,7 @@ REPLY_OVERHEAD_BYTES = 16 + 4 + STAT.size
 # A setData request has a header, the lengths of the path and of the data, and a version.
 REQUEST_OVERHEAD_BYTES = 8 + 4 + 4 + 4
 
-# Subjects are followed from this fraction of jute.maxbuffer, so that a trend is known by the time of the first warning.
+# Sizes are tracked once they reach this fraction of jute.maxbuffer, so that a trend is known before the first warning.
 TRACKED_FRACTION = 0.4
 
 CHECKS = (ZNODE_DATA_SIZE, CHILD_LIST_SIZE, SESSION_CLOSE_SIZE, SEQUENCE_COUNTER, TREE_DEPTH, QUOTA, SUBTREE_GROWTH)
@@ -85,7 +85,7 @@ class TreeMonitor:
         self._quotas = QuotaCheck(context.tree)
         self._data_thresholds = Thresholds[Path](warning=0.75, critical=0.95)
         self._child_list_thresholds = Thresholds[Path](warning=0.75, critical=0.9)
-        # The default limit is twice jute.maxbuffer, but a server's extra size can be as low as 1,024 bytes.
+        # The warning comes early: the limit is twice jute.maxbuffer by default, but can be set to about half of that.
         self._session_thresholds = Thresholds[int](warning=0.5, critical=0.8)
         self._sequence_thresholds = Thresholds[Path](warning=0.75, critical=0.9)
         # Measured on 3.8.0: 600 levels overflow a stack of 256 kB.
@@ -105,7 +105,7 @@ class TreeMonitor:
         return not self._explain_outdated_tree()
 
     def run_step(self) -> bool:
-        """Work off a new tree or a burst of changes for a few milliseconds. Return whether more steps are needed."""
+        """Index a new tree or a burst of changes for a few milliseconds. Return whether more steps are needed."""
         return self._index.run_step() or self._growth.run_step()
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:

@@ -11,8 +11,8 @@ SAMPLE_INTERVAL_MS = 60_000
 MAX_SAMPLES = 60
 MIN_SAMPLES = 10
 
-# Growth is steady if the minimum rises from each segment of the samples to the next, by at least this fraction of the
-# average rise. A single jump raises only one minimum, and a queue that drains raises none.
+# To detect steady growth, the samples are split into segments. The minimum must rise from each segment to the next by
+# at least `MIN_RISE_FRACTION` of the average rise. This rules out a single jump, and a queue that fills and drains.
 SEGMENT_COUNT = 5
 MIN_RISE_FRACTION = 0.25
 

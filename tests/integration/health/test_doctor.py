@@ -90,7 +90,7 @@ def test_critical_finding_fails_the_run_with_only_srvr_allowed(server: RunningEn
     assert run_doctor("--zookeeper", server.hosts, "--jute-maxbuffer", "4000000").returncode == 0
 
 
-def test_exit_status_depends_on_neither_the_encoding_nor_the_reader(server: RunningEnsemble) -> None:
+def test_ascii_encoding_and_closed_stdout_do_not_change_the_exit_status(server: RunningEnsemble) -> None:
     with server.client() as client:
         client.create("/größe", bytes(900_000))
     command = [*CHECKOUT, "doctor", "--zookeeper", server.hosts]
@@ -167,7 +167,7 @@ def test_tls_and_sasl_settings_are_used(tmp_path: Path) -> None:
         arguments = ("--zookeeper", f"127.0.0.1:{server.secure_port}", "--scan-acls", "--compare-replicas")
         accepted = run_doctor(*arguments, cwd=None, ZOOSCOPE_SASL_PASSWORD=PASSWORD, **variables)
         rejected = run_doctor(*arguments, cwd=None, ZOOSCOPE_SASL_PASSWORD=f"not {PASSWORD}", **variables)
-    # The comparison has opened its own session if it does not report the server as unavailable.
+    # This message shows that the comparison's own session connected. A failure would report an unavailable server.
     assert "There is only one server." in accepted.stdout, accepted.stdout + accepted.stderr
     assert_cannot_run(rejected, "credentials")
 
@@ -181,7 +181,7 @@ def test_ctrl_c_ends_the_run() -> None:
             env=build_environment(),
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
-            # A test run in the background ignores SIGINT, and its children would inherit that.
+            # Restore the default SIGINT handler, because shells ignore SIGINT in background jobs.
             preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
         )
         with process, silent_server.accept()[0]:

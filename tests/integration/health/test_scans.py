@@ -99,8 +99,8 @@ def diverge(ensemble: RunningEnsemble, server: str) -> None:
                 client.set("/hidden", b"new")
         finally:
             standalone.kill()
-    # The leader sends only the transactions after the server's last zxid, so it must be further ahead. The server
-    # misses the first of these writes, but not the last.
+    # Move the leader's zxid past the diverged server's. The leader then sends it only the newer transactions instead
+    # of a full snapshot, so the server keeps its diverged data. It still receives the last write to /filler.
     with ensemble.client() as client:
         for _ in range(30):
             client.set("/filler", b"")

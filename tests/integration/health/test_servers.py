@@ -1,4 +1,7 @@
-"""On real servers, a finding precedes the failure, the failure happens, and the remedy works."""
+"""The server health checks, against real servers.
+
+Most tests provoke a problem, check that it is reported, then apply the suggested remedy and check that it resolves.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +37,7 @@ from zkbridge.zookeeper.tls import TlsContext
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
-# Servers otherwise close a connection without a session after 10 s.
+# By default, a server closes a connection that has no session after 10 s.
 KEEP_IDLE_CONNECTIONS = {"nio.sessionlessCnxnTimeout": "600000"}
 
 

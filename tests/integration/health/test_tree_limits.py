@@ -1,4 +1,8 @@
-"""Each finding appears before the failure, the failure happens past the limit, and the remedies work."""
+"""The health checks on the limits of the tree, against real servers.
+
+The tests check that a finding appears before a limit is reached, that ZooKeeper really fails beyond the limit, and that
+the suggested remedies work.
+"""
 
 from __future__ import annotations
 
@@ -199,7 +203,7 @@ def test_session_close_size(server: RunningEnsemble, dashboard: Dashboard) -> No
         restart(server, f"{SMALL_BUFFER_OPTION} -Dzookeeper.closeSessionTxn.enabled=false")
         assert owner.retry(owner.exists, "/x")
         dashboard.wait_for_finding("session-close-size", session, "critical", 2 * MAX_BUFFER_BYTES + 6)
-    # Zooscope's settings do not yet say that the servers no longer write the transaction.
+    # The servers no longer write the close transaction, but Zooscope is not configured to know that.
     wait_for(
         "the finding outlasts the session",
         lambda: "cannot read at startup" in dashboard.find("session-close-size", session).get("message", ""),
