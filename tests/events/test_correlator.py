@@ -133,7 +133,7 @@ def test_headline_is_self_contained_when_two_servers_are_lost() -> None:
 
 @pytest.mark.parametrize(("role", "phrase"), [("follower", "was seen following"), ("observer", "was seen serving")])
 def test_server_recovery_is_reported_after_a_looking_phase(role: str, phrase: str) -> None:
-    """Otherwise the headline would keep saying that the server stopped responding."""
+    """The recovery must replace the headline that says that the server stopped responding."""
     cluster = SimulatedCluster(lab=False)
     cluster.probe(s3=role)
     cluster.advance(10_000).probe(s3="")
@@ -156,7 +156,7 @@ STEPS = st.lists(
                 "lost",
                 "suspended",
                 "connected",
-                "again",
+                "new_session",
                 "join",
                 "fired",
                 "elected",
@@ -225,13 +225,14 @@ def apply_step(cluster: SimulatedCluster, step: str, node_id: str, number: int) 
         case "requested":
             cluster.report(node_id, "requested", action="node." + step.partition("-")[2])
         case "exited":
-            cluster.report(node_id, "exited", signal=9) if number % 2 else cluster.report(
-                node_id, "exited", code=number
-            )
+            if number % 2:
+                cluster.report(node_id, "exited", signal=9)
+            else:
+                cluster.report(node_id, "exited", code=number)
         case "stopping" | "lost" | "suspended" | "spawned" | "starting":
             cluster.report(node_id, step)
-        case "connected" | "again":
-            cluster.connect(node_id, is_new_session=step == "again")
+        case "connected" | "new_session":
+            cluster.connect(node_id, is_new_session=step == "new_session")
         case "join":
             if session and not ephemerals:
                 cluster.join(node_id)

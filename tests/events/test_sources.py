@@ -28,9 +28,9 @@ def test_member_name_declares_the_znode_it_was_read_from() -> None:
     cluster.advance(5_000)
     timeline = cluster.value("timeline")
     records = [*cluster.summary_entries, *timeline.lanes, *timeline.events.values()]
-    named = [record for record in records if "broker 1" in repr(record).lower()]
-    assert len(named) >= 3
-    assert all(BROKER in record.sources.data for record in named)
+    records_with_name = [record for record in records if "broker 1" in repr(record).lower()]
+    assert len(records_with_name) >= 3
+    assert all(BROKER in record.sources.data for record in records_with_name)
 
 
 def test_missing_optional_znodes_are_not_sources() -> None:

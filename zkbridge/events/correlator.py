@@ -1,8 +1,11 @@
-"""Correlates observations into events: znode changes, groups, process records, server roles and connection gaps.
+"""Turn observations into events, and link each event to its cause.
+
+The observations are znode changes, group changes, the lab's process records, server roles and connection gaps.
 
 Each kind of observation has one ``on_*`` method. The sources are not ordered relative to each other, so causes and
 effects are matched by key: a label plus a session, a path or a subject, such as ``("session_ended", session)``. The
-``"zombie"`` key holds the latest event after which a node may act on a session that has already expired.
+``"zombie"`` key holds a node's latest pause, partition or disconnection, or the session end or recovery that followed.
+After such an event, the node may keep acting without knowing that its session has expired.
 """
 
 from __future__ import annotations
@@ -121,18 +124,18 @@ class EventCorrelator:
         self.quorum: Quorum | None = None
         # The ID of the ensemble's leader, or '' if there is none.
         self.leader_id = ""
-        # The current or most recent leader.
+        # The ID of the ensemble's current or most recent leader.
         self.last_leader_id = ""
         self.last_leader_since = started_at
-        # Set while there is no quorum.
+        # The event for the current loss of the quorum, or None if there is no such loss.
         self.quorum_loss: ev.QuorumLost | None = None
-        # Set from the recovery until the new epoch is known.
+        # The event for the latest recovery of the quorum. It is kept only until the new epoch is known.
         self._quorum_recovery: ev.QuorumRestored | None = None
         # The last epoch in which a leader was observed.
         self._epoch = 0
         # The epoch in which each server was last seen leading, until it is seen in another role.
         self._led_epochs: dict[str, int | None] = {}
-        # Set while the bridge is disconnected from ZooKeeper.
+        # The event for the bridge's current disconnection from ZooKeeper, or None while it is connected.
         self.disconnection: Event | None = None
         self.previous_bridge_exit: Event | None = None
         self._reconnection: Event | None = None
@@ -199,7 +202,7 @@ class EventCorrelator:
         return self.name_of_subject(subject) or (f"session {subject}" if subject else "an unknown session")
 
     def has_single_leader(self, group: Path) -> bool:
-        """Return whether the group should have exactly one leader. Shared locks and plain memberships do not."""
+        """Return whether the group should have exactly one leader. Shared locks and memberships have none."""
         group_state = self.groups.get(group)
         if group_state is None or any(member.shares for member in group_state.members):
             return False
@@ -385,7 +388,7 @@ class EventCorrelator:
         deletion.was_replaced = joined.absence_ms < IMMEDIATE_REJOIN_MS
 
     def _update_leader(self, new: Group, old: Group | None, now: Ms, is_initial: bool) -> None:
-        """Derive the leader from the tree. A paused or partitioned successor does not count until it recovers."""
+        """Log a change of the group's leader. A paused or partitioned successor does not count until it recovers."""
         group = new.path
         path = new.leader
         subject = self.subject_of(new.leader_session)
@@ -421,7 +424,7 @@ class EventCorrelator:
                 vacancy_ms = now - vacancy.at
             elif new.line:
                 cause = ("joined", path)
-        # Date the change from its cause. A vacancy is an exception, because the election comes after it.
+        # The event takes the time of its cause, unless the cause is a vacancy, which began before the election.
         cause_event = self.log.get(cause) if cause is not None and cause[0] != "vacant" else None
         at = cause_event.at if cause_event is not None and now - cause_event.at < _REACTION_WINDOW_MS else now
         previous = self.subject_of(old.leader_session) if old is not None and old.leader else ""
@@ -475,7 +478,7 @@ class EventCorrelator:
                 record.at,
                 self.subject_of(record.session),
                 key=("expiry_requested", record.session),
-                **_actor(record.actor),
+                **_get_actor_fields(record.actor),
             )
         elif record.kind in ("fault", "healed"):
             self._on_link_record(record, self._ensure_process(subject))
@@ -519,9 +522,13 @@ class EventCorrelator:
             case "requested":
                 action = self._record_request(record, process)
                 if action == "pause":
-                    self._set_fault(self._log_record(ev.ProcessPaused, record, **_actor(record.actor)), process)
+                    self._set_fault(
+                        self._log_record(ev.ProcessPaused, record, **_get_actor_fields(record.actor)), process
+                    )
                 elif action == "resume":
-                    resumed = self._log_record(ev.ProcessResumed, record, ("fault", subject), **_actor(record.actor))
+                    resumed = self._log_record(
+                        ev.ProcessResumed, record, ("fault", subject), **_get_actor_fields(record.actor)
+                    )
                     self._clear_fault(resumed, process)
             case _:
                 self._on_node_report(record, process)
@@ -700,12 +707,16 @@ class EventCorrelator:
             return
         key = ("link", record.fault)
         if record.kind == "healed":
-            healed = self._log_record(ev.LinkHealed, record, key, **_actor(record.actor))
+            healed = self._log_record(ev.LinkHealed, record, key, **_get_actor_fields(record.actor))
             if isinstance(process.fault, (ev.LinkPartitioned, ev.ClientSuspended)):
                 self._clear_fault(healed, process)
             return
         one_way = ev.Direction.INBOUND if record.action.endswith("-back") else ev.Direction.OUTBOUND
-        fields = {"peer": record.to, "direction": ev.Direction.BOTH if record.both else one_way, **_actor(record.actor)}
+        fields = {
+            "peer": record.to,
+            "direction": ev.Direction.BOTH if record.both else one_way,
+            **_get_actor_fields(record.actor),
+        }
         if record.action.startswith("link.slow"):
             self._log_record(
                 ev.LinkSlowed,
@@ -728,10 +739,13 @@ class EventCorrelator:
                 action = self._record_request(record, process)
                 if action == "pause":
                     self._log_record(
-                        ev.ProcessPaused, record, key=("server_fault", record.process_id), **_actor(record.actor)
+                        ev.ProcessPaused,
+                        record,
+                        key=("server_fault", record.process_id),
+                        **_get_actor_fields(record.actor),
                     )
                 elif action == "resume":
-                    self._log_record(ev.ProcessResumed, record, **_actor(record.actor))
+                    self._log_record(ev.ProcessResumed, record, **_get_actor_fields(record.actor))
             case "server-changed" if record.action in ("left", "undone"):
                 process.is_dismissed = True
                 if record.action == "undone":
@@ -763,7 +777,7 @@ class EventCorrelator:
         """Log a process exit, with the user who requested it or the reason."""
         process.record_exit(record)
         action = process.requested_action if process.requested_action in ("kill", "stop", "wipe") else ""
-        actor = _actor(process.requested_by if action else "")
+        actor = _get_actor_fields(process.requested_by if action else "")
         if process.state == "killed":
             return self._log_record(
                 ev.ProcessKilled, record, cause, is_external=not action and record.process_id != "bridge", **actor
@@ -1060,6 +1074,6 @@ def _create_mode(change: Change) -> ev.CreateMode:
     return ev.CreateMode.EPHEMERAL_SEQUENTIAL if change.owner else ev.CreateMode.PERSISTENT_SEQUENTIAL
 
 
-def _actor(requested_by: str) -> dict[str, Any]:
+def _get_actor_fields(requested_by: str) -> dict[str, Any]:
     """Convert the ``actor`` field of a lab record to the fields of an `ev.Action`."""
     return {"is_automatic": True} if requested_by == TIME_LIMIT else {"user": requested_by}

@@ -1,4 +1,7 @@
-"""Renders typed events as structured spans, for the summary, the timeline and the playback marks."""
+"""Render events as text for the summary, the timeline and the playback marks.
+
+Each type of event has a template with placeholders such as ``{who}``, which `ClauseWriter` fills in.
+"""
 
 from __future__ import annotations
 
@@ -166,14 +169,14 @@ _FAULT_VERBS: dict[type[Event], str] = {
     ev.LinkSlowed: "slowed",
 }
 
-# More members than this are counted instead of named.
+# If a clause is about more members than this, it gives their number instead of their names.
 MAX_NAMED_MEMBERS = 3
 
 _MAX_LISTED_NAMES = 4
 _MAX_LABEL_LENGTH = 200
 _MAX_USER_NAME_LENGTH = 40
 
-# '0x' and 16 hexadecimal digits.
+# A fencing token consists of '0x' and up to 16 hexadecimal digits.
 _MAX_TOKEN_LENGTH = 18
 
 

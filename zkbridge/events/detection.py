@@ -1,8 +1,8 @@
-"""Determines how a leader was lost, which decides whether a failover includes failure detection.
+"""Determine whether an application's leader crashed or gave up its leadership voluntarily.
 
-After a crash, nothing changes in ZooKeeper until the session expires, so the tree shows only the election. Three kinds
-of evidence reveal whether a session timeout preceded the election: the learner's transactions, the servers' connection
-lists, and a session that outlives its leadership. Evidence can arrive before or after the change in the tree.
+After a crash, nothing changes in ZooKeeper until the session expires, so the failover takes longer than the tree shows.
+There are three kinds of evidence: the transaction stream, the servers' connection lists, and a session that is still
+alive after its leadership has ended. Evidence can arrive before or after the change in the tree.
 """
 
 from __future__ import annotations
@@ -70,7 +70,10 @@ class LossTracker:
         self._timers_reset_at = at
 
     def record_closure(self, session: Hex, reason: LossReason) -> None:
-        """Record that a session has ended. The first evidence wins: the learner is both faster and more exact."""
+        """Record that a session has ended.
+
+        The first report is kept. It usually comes from the transaction stream, which is the most exact source.
+        """
         self._closures.setdefault(parse_hex(session), reason)
         _evict_oldest(self._closures)
         for loss in self._pending:

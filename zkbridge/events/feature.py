@@ -1,4 +1,4 @@
-"""Wire the application detector and the event correlator, on which all features build."""
+"""Set up the application detector and the event correlator, which the other features depend on."""
 
 from __future__ import annotations
 
@@ -100,7 +100,7 @@ class EventsFeature:
 
         inputs = context.inputs
         inputs.changes.connect(self._on_changes)
-        inputs.revocation.connect(self._on_revocation)
+        inputs.revocation.connect(self._on_read_access_lost)
         inputs.session.connect(self._on_session)
         inputs.probes.connect(self._on_probes)
         inputs.transactions.connect(lambda transactions, *_: self.correlator.losses.add_transactions(transactions))
@@ -161,7 +161,7 @@ class EventsFeature:
         is_system_znode = f"{change.path}/".startswith("/zookeeper/")
         return is_system_znode or any(matches(change) for matches in self.change_filters)
 
-    def _on_revocation(self, revocation: Revocation, now_ms: Ms) -> None:
+    def _on_read_access_lost(self, revocation: Revocation, now_ms: Ms) -> None:
         visible = RevocationFilter(self._context.tree, revocation)
         self.detector.on_changes(Change(0, now_ms, "deleted", path) for path in revocation.pruned)
         self.detector.on_changes(Change(0, now_ms, "acl", path) for path in revocation.protected)

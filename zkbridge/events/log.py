@@ -29,7 +29,8 @@ class EventLog:
 
     def __init__(self, excluded_group: Path = "") -> None:
         self._excluded_group = excluded_group
-        # The second partition holds bulk events and those of the excluded group, so that they evict no others.
+        # The log has two partitions. The second holds bulk events and the excluded group's events, so that a flood of
+        # these cannot evict the more important events in the first.
         self.partitions: tuple[OrderedDict[int, Event], OrderedDict[int, Event]] = OrderedDict(), OrderedDict()
         # Events that the summary has not processed yet.
         self.unsummarized: list[Event] = []
@@ -115,7 +116,8 @@ def iter_causes(event: Event) -> Iterator[Event]:
 def link_cause(effect: Event, cause: Event) -> None:
     """Link an effect to its cause, unless that would create a cycle.
 
-    The bridge can observe a cause after a client has already reacted to it, so all causes are backdated to the effect.
+    The bridge can observe a cause after a client has already reacted to it, so a cause that is dated later than
+    its effect is given the effect's time.
     """
     if cause is effect or effect in iter_causes(cause):
         return

@@ -15,7 +15,7 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import Group, Member
 from zkbridge.protocol.znodes import get_sequence_number
 
-# The limit on departed external clients in the diagram. Lab nodes remain until a user dismisses them.
+# The maximum number of departed external clients that stay in the diagram. Lab nodes stay until they are dismissed.
 MAX_TOMBSTONES = 24
 
 

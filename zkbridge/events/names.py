@@ -38,7 +38,7 @@ def put_bounded(
 
 
 class _Name(NamedTuple):
-    # The lowest rank wins.
+    # If a session has several names, the one with the lowest rank is used.
     rank: tuple[bool, int, Path]
     text: str
     member_path: Path

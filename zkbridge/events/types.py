@@ -367,5 +367,5 @@ def _list_event_types(base: type[Event]) -> list[type[Event]]:
 
 EVENT_TAGS = frozenset(_tag(event_type.__name__) for event_type in _list_event_types(Event))
 
-# Events that any client can cause in any number. The log stores them separately, so that they evict no others.
+# Events that a client can produce in large numbers. The log stores them separately, so they cannot evict other events.
 BULK_EVENTS = (ZnodeEvent, WorkloadUpdated)
