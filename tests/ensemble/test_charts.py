@@ -36,13 +36,13 @@ class MeasuredCluster(SimulatedCluster):
                 probes.append(Probe(member, self.now, reason="connection refused"))
                 continue
             mode = "leader" if server_id == "2" else "follower"
-            behind = self.random.randrange(3) if mode == "follower" else 0
+            lag = self.random.randrange(3) if mode == "follower" else 0
             probes.append(
                 Probe(
                     member,
                     self.now,
                     mode,
-                    zxid=(5 << 32) + 1_000 - behind,  # type: ignore[arg-type]
+                    zxid=(5 << 32) + 1_000 - lag,  # type: ignore[arg-type]
                     latency=round(0.4 + self.random.random() / 10, 4),
                     connections=3,
                     outstanding=0,

@@ -168,7 +168,7 @@ def test_quorum_loss_names_all_unresponsive_servers() -> None:
 
 @pytest.mark.parametrize("up", [("s1",), ("s1", "s2", "s3")])
 def test_serving_observer_proves_a_leader(up: tuple[str, ...]) -> None:
-    """The connect string names only observers. Zooscope cannot read the configuration, so it takes them for voters."""
+    """The connect string names only observers. Zooscope cannot read the configuration, so it treats them as voters."""
     cluster = ExternalCluster()
     cluster.members = {
         server_id: Member(server_id, "127.0.0.1", port, has_final_id=False) for server_id, port in PORTS.items()

@@ -45,11 +45,11 @@ async def send_ssh_banner(reader: asyncio.StreamReader, writer: asyncio.StreamWr
 
 
 NON_ZOOKEEPER_HANDLERS: dict[str, Handler] = {
-    "silent": never_respond,
-    "hangs up": close_immediately,
-    "greets": send_ssh_banner,
-    "a web server": respond_with(b"HTTP/1.1 400 Bad Request\r\n\r\n"),
-    "nearly ZooKeeper": respond_with(b"Zookeeper version: 3.8.0\nMode: of its own\n"),
+    "unresponsive server": never_respond,
+    "server that closes the connection": close_immediately,
+    "SSH server": send_ssh_banner,
+    "web server": respond_with(b"HTTP/1.1 400 Bad Request\r\n\r\n"),
+    "invalid srvr response": respond_with(b"Zookeeper version: 3.8.0\nMode: of its own\n"),
 }
 
 

@@ -153,7 +153,7 @@ def loss_start_times(cluster: ExternalCluster) -> set[float]:
     return {cluster.value("status").since, cluster.value("servers").leaderless_since, alert.since}
 
 
-def test_loss_of_quorum_has_one_start_time() -> None:
+def test_all_topics_agree_on_when_the_quorum_was_lost() -> None:
     cluster = ExternalCluster()
     cluster.poll_for(3, **UP)
     cluster.poll_for(1, s1="follower", s3="follower")

@@ -29,14 +29,14 @@ def test_server_metrics_are_published() -> None:
             "2",
             cluster.now,
             "mntr",
-            7,
-            3,
-            293,
-            cluster.now - 60_000,
-            46,
-            20_000,
-            2,
-            0,
+            watches=7,
+            ephemerals=3,
+            data_size=293,
+            serving_since=cluster.now - 60_000,
+            open_files=46,
+            max_files=20_000,
+            followers=2,
+            observers=0,
             snapshot_zxid=0x300000001,
             snapshot_at=cluster.now - 5_000,
             missing_metrics=(missing,),
@@ -72,12 +72,12 @@ def test_start_time_ignores_jitter() -> None:
 def test_metrics_of_a_down_server_are_discarded() -> None:
     cluster = SimulatedCluster()
     cluster.probe()
-    cluster.inputs.server_metrics.send(ServerMetricsReport("2", cluster.now, "mntr", 7), cluster.now)
+    cluster.inputs.server_metrics.send(ServerMetricsReport("2", cluster.now, "mntr", watches=7), cluster.now)
     cluster.probe(s2="")
     assert servers(cluster).details.keys() == {"1", "3"}
     cluster.probe(s2="follower")
     cluster.advance(25_000)
-    assert servers(cluster).details["2"].watches is None, "too old"
+    assert servers(cluster).details["2"].watches is None, "the report is too old"
 
 
 def test_election_gap_is_measured_from_the_kill() -> None:

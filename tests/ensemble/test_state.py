@@ -38,14 +38,8 @@ def test_quorum_message(voters: int, up: int, message: str) -> None:
 @given(st.integers(2, 9), st.integers(0, 9), st.integers(0, 3), st.booleans())
 def test_quorum_counts_voters_but_not_observers(voters: int, up: int, observers: int, has_leader: bool) -> None:
     up = min(up, voters)
-    probes = (
-        [
-            probe(str(i), "" if i >= up else "looking" if not has_leader else "follower" if i else "leader")
-            for i in range(voters)
-        ]
-        if up
-        else [probe(str(i), "") for i in range(voters)]
-    )
+    modes = ["leader"] + ["follower"] * (voters - 1) if has_leader else ["looking"] * voters
+    probes = [probe(str(i), modes[i] if i < up else "") for i in range(voters)]
     probes += [probe(f"o{i}", "observer", voter=False) for i in range(observers)]
     ensemble_state = EnsembleState(1000)
     ensemble_state.add_probes(tuple(probes), 0.0)
@@ -82,7 +76,7 @@ def test_quorum_is_unknown_until_a_server_responds() -> None:
     assert cluster.ensemble.answered, "an earlier response still counts"
 
 
-def test_majority_without_a_leader_is_no_quorum() -> None:
+def test_majority_without_a_leader_does_not_count_as_a_quorum() -> None:
     quorum = compute_quorum(QuorumRule("abc"), "abc", has_leader=False)
     assert (quorum.has_quorum, quorum.message) == (False, "needs 2 of 3, but has no leader")
 

@@ -1,4 +1,4 @@
-"""Wire the ``status``, ``ensemble`` and ``servers`` topics, and the commands on the ensemble."""
+"""Set up ensemble monitoring: the ``status``, ``ensemble`` and ``servers`` topics, and the ensemble commands."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class EnsembleFeature:
 
     Attributes:
         describe_links: Returns the state of a process's network links, or '' if they are normal or not known.
-        get_link_fault_start: Returns when those links became abnormal.
+        get_link_fault_start: Returns when the fault on a process's network links began, or None.
         changed: Sent when the state of a server may have changed.
         roles_changed: Sent when a server's role has changed.
         probed: Sent with the ensemble after each round of probes.
@@ -131,7 +131,7 @@ class EnsembleFeature:
         )
 
     def set_storage_problem(self, store: str, problem: Problem | None) -> None:
-        """Show in the status why ``store`` cannot be written, or clear that with None."""
+        """Report in the ``status`` topic why ``store`` cannot be written. Pass None once it can be written again."""
         self._storage_problems[store] = problem
         self._status_changed.send()
 
@@ -207,9 +207,9 @@ class EnsembleFeature:
         self.probed.send(ensemble, now_ms)
 
     def _count_changes(self, changes: Sequence[Change], now_ms: Ms) -> None:
-        # The time of an inferred change is not known, so it counts toward no second's rate.
-        timed = (change for change in changes if not change.inferred and change.kind not in ("gap", "children"))
-        self.change_rates.add(sum(change.writes for change in timed), now_ms)
+        # Inferred changes are left out of the rate, because it is not known when they happened.
+        timed_changes = (change for change in changes if not change.inferred and change.kind not in ("gap", "children"))
+        self.change_rates.add(sum(change.writes for change in timed_changes), now_ms)
 
     def _on_commit_test(self, can_commit: bool, now_ms: Ms) -> None:
         self.state.record_commit_test(can_commit)

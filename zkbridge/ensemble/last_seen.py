@@ -11,7 +11,10 @@ from zkbridge.storage.records import Record
 
 
 class LastSeenZxids:
-    """The servers are identified by address, because a bridge that starts during an outage cannot learn their IDs."""
+    """Store the last zxid of each server.
+
+    Servers are identified by address, because a bridge that starts during an outage cannot learn their IDs.
+    """
 
     def __init__(self) -> None:
         self._by_address: dict[str, LastSeen] = {}

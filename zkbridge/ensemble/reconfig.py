@@ -1,4 +1,7 @@
-"""Dynamic reconfiguration: validate, preview and apply membership changes, and resolve those whose reply was lost."""
+"""Dynamic reconfiguration: validate, preview and apply changes to the ensemble's membership.
+
+If the reply to a change is lost, the configuration is read again to find out whether the change was applied.
+"""
 
 from __future__ import annotations
 
@@ -65,6 +68,7 @@ _WILDCARD_HOSTS = ("", "0.0.0.0", "::")
 
 _SERVER_ID_PATTERN = re.compile(r"[1-9]\d{0,2}", re.ASCII)
 _VOTING_ROLES = ("leading", "following", "standalone")
+# Matches dot-separated labels of up to 63 characters each, with at most 253 characters in total.
 _HOSTNAME_PATTERN = re.compile(
     r"(?=.{1,253}$)[A-Za-z0-9_](?:[A-Za-z0-9_-]{0,62})(?:\.[A-Za-z0-9_][A-Za-z0-9_-]{0,62})*\.?"
 )
@@ -406,7 +410,7 @@ class ReconfigCommands:
         self._client = client
         self._ensemble = ensemble
         self._tls = tls
-        self._disabled_by_session: dict[int, bool] = {}  # Holds only the current session.
+        self._disabled_by_session: dict[int, bool] = {}  # A cache with one entry, for the current session.
 
     def register(self, dispatcher: Dispatcher) -> None:
         dispatcher.register(calls.ENSEMBLE_PREVIEW, self.preview)

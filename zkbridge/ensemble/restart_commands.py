@@ -14,7 +14,7 @@ from zkbridge.runtime.dispatcher import Dispatcher
 
 POLL_INTERVAL_SECONDS = 0.25
 
-# The lab starts a stopped server after this time, in case the bridge exits in the middle of a restart.
+# The lab starts a stopped server automatically after this time, so that it does not stay down if the bridge exits.
 AUTO_START_AFTER_SECONDS = 30.0
 
 

@@ -17,7 +17,7 @@ from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.ensemble import SERVING_ROLES, VOTING_ROLES, Ensemble, RestartedServer, RollingRestart, Server
 
-# A server this close to the leader counts as in sync, because the leader keeps as many transactions in memory.
+# A server with at most this lag counts as in sync. The leader keeps this many recent transactions in memory.
 MAX_RESTART_LAG_TXNS = 500
 ALERT_SUPPRESSION_MS = 120_000.0
 

@@ -67,8 +67,8 @@ class LeaderHistory:
         # The terms of previous runs, by their number.
         self._restored: dict[int, LeaderTerm] = {}
         self._last_round_at = now
-        # By server: its most recent cumulative election and outage metrics.
-        self._tallies: dict[str, tuple[MetricSummary | None, MetricSummary | None]] = {}
+        # Maps each server ID to its latest cumulative metrics, as (elections, outages).
+        self._election_metrics: dict[str, tuple[MetricSummary | None, MetricSummary | None]] = {}
 
     @property
     def leader(self) -> str:
@@ -155,7 +155,7 @@ class LeaderHistory:
     def add_details(self, details: ServerMetricsReport) -> None:
         """Refine the current term with the uptime and election metrics that its leader reports."""
         term = self._terms[-1] if self._terms else None
-        previous_elections, previous_outages = self._tallies.get(details.server, (None, None))
+        previous_elections, previous_outages = self._election_metrics.get(details.server, (None, None))
         is_leader = term is not None and term.leader == details.server and term.until is None
         if term is not None and is_leader and details.at >= term.start_bounds[1]:
             self._refine_start(term, details.leading_since)
@@ -164,7 +164,7 @@ class LeaderHistory:
                 if term.loss_bounds is not None:
                     term.election_ms = _last_duration_ms(previous_elections, details.elections)
                     term.outage_ms = _last_duration_ms(previous_outages, details.outages)
-        self._tallies[details.server] = (details.elections, details.outages)
+        self._election_metrics[details.server] = (details.elections, details.outages)
 
     def _refine_start(self, term: _TermRecord, leading_since: Ms | None) -> None:
         if leading_since is None or term.is_start_exact:
@@ -205,7 +205,7 @@ def _is_same_leader(term: _TermRecord, leader: Probe) -> bool:
 
 
 def _last_duration_ms(before: MetricSummary | None, after: MetricSummary | None) -> float | None:
-    """Return the duration that was added between two cumulative tallies, or None unless exactly one was added."""
+    """Return the duration that was added between two cumulative summaries, or None unless exactly one was added."""
     if after is None:
         return None
     if before is None or after.count < before.count:

@@ -106,7 +106,7 @@ def mark_stale(status: Status, session: SessionStatus, history_end: tuple[int, M
         history_end: The zxid and the time up to which earlier runs have recorded the history.
     """
     problem = session.problem
-    # An ensemble that rejects Zooscope's credentials is available, and has revoked its read access.
+    # Rejected credentials are not an outage. Zooscope has lost read access, so it must not show the last known data.
     if status.state in SERVED_STATES or (problem is not None and problem.code in REJECTED_CREDENTIALS_CODES):
         return status
     if session.state != "connecting":
@@ -126,7 +126,10 @@ def describe_foreign_addresses(addresses: Sequence[str]) -> str:
 
 
 def add_foreign_addresses(problem: Problem | None, addresses: Sequence[str]) -> Problem | None:
-    """Report separate installations, appending to any other problem because they explain the lack of failover."""
+    """Add a warning that the connect string names separate ZooKeeper installations.
+
+    If there is already a problem, the warning is appended to it, because it explains why Zooscope does not fail over.
+    """
     if not addresses:
         return problem
     message = describe_foreign_addresses(addresses)

@@ -64,7 +64,7 @@ class Bridge:
         servers = self.ensemble_state.value(clock()).servers
         return [server_id for server_id, server in servers.items() if server.role == "following"]
 
-    async def ready(self, *ids: str, observers: str = "") -> None:
+    async def wait_for_members(self, *ids: str, observers: str = "") -> None:
         """Wait until exactly these servers are members and serve in their expected roles."""
 
         def serves(server_id: str, server: Server) -> bool:
@@ -114,7 +114,7 @@ class Bridge:
             await self._dispatcher.execute(method, msgspec.to_builtins(params))
         return raised.value.problem
 
-    async def verdict(self, params: dict[str, Any], at: float) -> Any:
+    async def resolve_outcome(self, params: dict[str, Any], at: float) -> Any:
         return await self._dispatcher.execute("ensemble.outcome", msgspec.to_builtins({"request": params, "at": at}))
 
 
@@ -153,7 +153,7 @@ async def start_joining_server(ensemble: RunningEnsemble, role: str = "participa
 
 @pytest.mark.thorough
 async def test_acl_error_explains_how_to_grant_write_access(bridge: Bridge, ensemble_of_three: RunningEnsemble) -> None:
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     read_only_acl = [make_acl("world", "anyone", read=True)]
     await asyncio.to_thread(
         set_acl, ensemble_of_three.hosts, ensemble_of_three.super_user, "/zookeeper/config", read_only_acl
@@ -169,13 +169,13 @@ async def test_acl_error_explains_how_to_grant_write_access(bridge: Bridge, ense
     assert (await bridge.expect_error("ensemble.reconfig", roles={"1": "observer"})).code == "acl-denied"
     identity = ClusterCredentials(Cluster("a", digest_env="DIGEST"), {"DIGEST": "zooscope:s3cret"})
     async with run_bridge(ensemble_of_three, credentials=identity) as authenticated:
-        await authenticated.ready("1", "2", "3")
+        await authenticated.wait_for_members("1", "2", "3")
         follower = authenticated.list_followers()[0]
         assert (await authenticated.preview(roles={follower: "observer"})).refused is None
         await authenticated.reconfig(roles={follower: "observer"})
-        await authenticated.ready("1", "2", "3", observers=follower)
+        await authenticated.wait_for_members("1", "2", "3", observers=follower)
         await authenticated.reconfig(roles={follower: "participant"})
-        await authenticated.ready("1", "2", "3")
+        await authenticated.wait_for_members("1", "2", "3")
     await asyncio.to_thread(ensemble_of_three.allow_reconfig)
 
 
@@ -198,7 +198,7 @@ async def test_disabled_reconfiguration_is_detected_with_one_request(
     ports = free_ports(3)
     spec = ServerSpec("2", "127.0.0.1", *ports, role="observer")
     async with run_bridge(single_server) as bridge:
-        await bridge.ready("1")
+        await bridge.wait_for_members("1")
         requests: list[Any] = []
         original_write = bridge.client.write
 
@@ -247,7 +247,7 @@ async def apply_and_check(bridge: Bridge, ids: str, message: str, **params: Any)
     result = await bridge.reconfig(version=version, **params)
     assert result.message == message and [spec.id for spec in result.members] == list(ids)
     assert int(result.version, 16) > int(version, 16)
-    await bridge.ready(*ids)
+    await bridge.wait_for_members(*ids)
     latency_targets.assert_within("A reconfiguration, until its members are probed", time.monotonic() - started, 2.0)
 
 
@@ -258,7 +258,7 @@ async def test_only_one_of_two_concurrent_changes_succeeds(ensemble_of_three: Ru
     first, second = sorted({"1", "2", "3"} - {leader})
     leader_address = f"127.0.0.1:{ensemble_of_three.plan.ports[int(leader) - 1].client}"
     async with run_bridge(ensemble_of_three, leader_address) as bridge:
-        await bridge.ready("1", "2", "3")
+        await bridge.wait_for_members("1", "2", "3")
         version = await bridge.version()
         results = await asyncio.gather(
             *(bridge.reconfig(version=version, roles={server_id: "observer"}) for server_id in (first, second)),
@@ -270,15 +270,15 @@ async def test_only_one_of_two_concurrent_changes_succeeds(ensemble_of_three: Ru
         (observer,) = [spec.id for spec in result.members if spec.role == "observer"]
         problem = await bridge.expect_error("ensemble.reconfig", version=version, roles={observer: "participant"})
         assert problem.code == "wrong-version" and version in problem.message
-        await bridge.ready("1", "2", "3", observers=observer)
+        await bridge.wait_for_members("1", "2", "3", observers=observer)
         result = await bridge.reconfig(version=result.version, roles={observer: "participant"})
         assert result.message == "3 voters, quorum of 2, fault tolerance rises from 0 to 1"
-        await bridge.ready("1", "2", "3")
+        await bridge.wait_for_members("1", "2", "3")
 
 
 @pytest.mark.thorough
 async def test_leader_can_be_removed_and_added_again(bridge: Bridge, ensemble_of_three: RunningEnsemble) -> None:
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     old_leader = bridge.ensemble_state.leader
     preview = await bridge.preview(remove=[old_leader])
     assert any("triggers a leader election" in note for note in preview.notes)
@@ -289,7 +289,7 @@ async def test_leader_can_be_removed_and_added_again(bridge: Bridge, ensemble_of
     result = await bridge.reconfig(version=preview.version, remove=[old_leader])
     assert old_leader not in {spec.id for spec in result.members}
     remaining = sorted({"1", "2", "3"} - {old_leader})
-    await bridge.ready(*remaining)
+    await bridge.wait_for_members(*remaining)
     latency_targets.assert_within(
         "The leader's removal, until the remaining servers are probed", time.monotonic() - started, 10.0
     )
@@ -301,7 +301,7 @@ async def test_leader_can_be_removed_and_added_again(bridge: Bridge, ensemble_of
         wait_for, "the removed leader is a follower", lambda: ensemble_of_three.mode(old_leader) == "follower"
     )
     await bridge.reconfig_when_live(add=[old_leader_spec])
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     problem = await bridge.expect_error("ensemble.reconfig", remove=["1", "2", "3"])
     assert problem.code == "would-lose-quorum"
 
@@ -309,7 +309,7 @@ async def test_leader_can_be_removed_and_added_again(bridge: Bridge, ensemble_of
 async def test_change_that_would_lose_the_quorum_is_rejected(
     bridge: Bridge, ensemble_of_three: RunningEnsemble
 ) -> None:
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     version = await bridge.version()
     first, second = bridge.list_followers()
     ensemble_of_three.kill(first)
@@ -319,13 +319,13 @@ async def test_change_that_would_lose_the_quorum_is_rejected(
     assert f"server {first} is down" in preview.refused.message
     assert (await bridge.expect_error("ensemble.reconfig", remove=[second], force=True)).code == "would-lose-quorum"
     ensemble_of_three.launch(first)
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     assert await bridge.version() == version, "nothing was changed"
 
 
 @pytest.mark.thorough
 async def test_invalid_addresses_are_rejected(bridge: Bridge, ensemble_of_three: RunningEnsemble) -> None:
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     version = await bridge.version()
     spec = await start_joining_server(ensemble_of_three, "observer")
     spec = msgspec.structs.replace(spec, role="participant")
@@ -347,18 +347,18 @@ async def test_invalid_addresses_are_rejected(bridge: Bridge, ensemble_of_three:
 @pytest.mark.thorough
 async def test_new_member_moves_to_the_configured_ports(bridge: Bridge, ensemble_of_three: RunningEnsemble) -> None:
     """The configured quorum and election ports need not be open before the server joins."""
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     spec = await start_joining_server(ensemble_of_three)
     quorum, election = free_ports(2)
     await bridge.reconfig(add=[msgspec.structs.replace(spec, quorum=quorum, election=election)])
-    await bridge.ready("1", "2", "3", spec.id)
+    await bridge.wait_for_members("1", "2", "3", spec.id)
     await asyncio.to_thread(
         wait_for,
         "the server listens on the new port",
         lambda: is_listening(election) and not is_listening(spec.election),
     )
     await bridge.reconfig(remove=[spec.id])
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     ensemble_of_three.kill(spec.id)
 
 
@@ -370,20 +370,20 @@ def is_listening(port: int) -> bool:
 
 @pytest.mark.thorough
 async def test_restarted_server_learns_the_current_members(bridge: Bridge, ensemble_of_three: RunningEnsemble) -> None:
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     follower = bridge.list_followers()[0]
     spec = await start_joining_server(ensemble_of_three)
     ensemble_of_three.kill(follower)
     await bridge.mirroring.wait_until("the follower is down", lambda: bridge.ensemble_state.role(follower) == "down")
     await bridge.reconfig_when_live(add=[spec])
     ensemble_of_three.launch(follower)
-    await bridge.ready("1", "2", "3", spec.id)
+    await bridge.wait_for_members("1", "2", "3", spec.id)
     await bridge.reconfig(remove=[spec.id])
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     ensemble_of_three.kill(spec.id)
     ensemble_of_three.kill(follower)
     ensemble_of_three.launch(follower)
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     port = ensemble_of_three.plan.ports[int(follower) - 1].client
     with connected(f"127.0.0.1:{port}") as client:
         assert set(parse_config(client.get("/zookeeper/config")[0].decode()).specs) == {"1", "2", "3"}
@@ -391,7 +391,7 @@ async def test_restarted_server_learns_the_current_members(bridge: Bridge, ensem
 
 @pytest.mark.thorough
 async def test_change_with_a_lost_reply_is_resolved(bridge: Bridge, monkeypatch: pytest.MonkeyPatch) -> None:
-    await bridge.ready("1", "2", "3")
+    await bridge.wait_for_members("1", "2", "3")
     version = await bridge.version()
     follower = bridge.list_followers()[0]
     original_write = bridge.client.write
@@ -408,24 +408,24 @@ async def test_change_with_a_lost_reply_is_resolved(bridge: Bridge, monkeypatch:
     assert result.reconciled
     assert next(spec.role for spec in result.members if spec.id == follower) == "observer"
     params = {"version": version, "roles": {follower: "observer"}}
-    assert (await bridge.verdict(params, clock())).verdict == "applied"
+    assert (await bridge.resolve_outcome(params, clock())).verdict == "applied"
     monkeypatch.setattr(bridge.client, "write", lose_request)
-    await bridge.ready("1", "2", "3", observers=follower)
+    await bridge.wait_for_members("1", "2", "3", observers=follower)
     revert = {"version": result.version, "roles": {follower: "participant"}}
     assert (await bridge.expect_error("ensemble.reconfig", **revert)).code == "failed", (
         "the same session resolves the outcome immediately"
     )
     with pytest.raises(CommandError) as raised:
-        await bridge.verdict(revert, clock())
+        await bridge.resolve_outcome(revert, clock())
     assert raised.value.problem.code == "invalid-state"
     started = clock()
     bridge.clock_offset_ms = MAX_RECONFIG_SEND_DELAY_MS + 60_000
-    assert (await bridge.verdict(revert, started)).verdict == "not-applied"
+    assert (await bridge.resolve_outcome(revert, started)).verdict == "not-applied"
     bridge.clock_offset_ms = 0
     monkeypatch.setattr(bridge.client, "write", original_write)
     await bridge.reconfig(**revert)
-    assert (await bridge.verdict(params, started)).verdict == "undetermined"
-    await bridge.ready("1", "2", "3")
+    assert (await bridge.resolve_outcome(params, started)).verdict == "undetermined"
+    await bridge.wait_for_members("1", "2", "3")
 
 
 @contextlib.contextmanager

@@ -32,8 +32,8 @@ async def test_edit_is_available_only_if_acls_are_skipped(
 
 
 async def test_learner_logs_no_acl_change_when_a_znode_turns_out_readable(ensemble: RunningEnsemble) -> None:
-    listening = LearnerHarness(ensemble)
-    async with running_mirror(ensemble.hosts, learner_harness=listening) as mirrored, listening.running():
+    learner = LearnerHarness(ensemble)
+    async with running_mirror(ensemble.hosts, learner_harness=learner) as mirrored, learner.running():
         await mirrored.wait_until(
             "the mirror uses the transaction stream", lambda: mirrored.mirror.status.uses_transaction_stream
         )
@@ -44,7 +44,7 @@ async def test_learner_logs_no_acl_change_when_a_znode_turns_out_readable(ensemb
 
 
 @pytest.mark.thorough
-async def test_skip_acl_produces_no_phantom_acl_change(make_ensemble: Factory) -> None:
+async def test_no_false_acl_change_is_reported_if_acls_are_skipped(make_ensemble: Factory) -> None:
     ensemble = make_ensemble(3, skipACL="yes")
     stack = Stack(ensemble.hosts)
     stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.directory / "history")}

@@ -51,11 +51,11 @@ class StockEnsemble(RunningEnsemble):
                 client.set(path, b"")
 
 
-Start = Callable[..., StockEnsemble]
+EnsembleFactory = Callable[..., StockEnsemble]
 
 
 @pytest.fixture
-def start(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Start]:
+def start(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EnsembleFactory]:
     with ExitStack() as stack:
 
         def start_ensemble(size: int, **settings: Any) -> StockEnsemble:
@@ -93,7 +93,7 @@ async def watch(*ports: int) -> AsyncIterator[View]:
     stack = Stack(",".join(f"{HOST}:{port}" for port in ports))
     topics = ("status", "ensemble", "servers", "alerts", "summary", "children?path=/")
     try:
-        # In a thread, because the proxies share this event loop.
+        # Start the stack in a thread, so that the proxies on this event loop keep running.
         await asyncio.to_thread(stack.start)
         view = View(stack, *topics)
         async with view:
@@ -108,7 +108,7 @@ def is_live(view: View) -> bool:
 
 
 @pytest.mark.parametrize("is_balanced", [False, True])
-async def test_session_never_moves_between_standalone_servers(start: Start, is_balanced: bool) -> None:
+async def test_session_never_moves_between_standalone_servers(start: EnsembleFactory, is_balanced: bool) -> None:
     servers = {f"only-on-{number}": start(1) for number in range(3)}
     for name, server in servers.items():
         server.create(f"/{name}")
@@ -118,33 +118,34 @@ async def test_session_never_moves_between_standalone_servers(start: Start, is_b
         assert view.alerts["separate-installations:"]["severity"] == "critical"
         assert len(view.values["ensemble"]["foreign"]) == (1 if is_balanced else 2)
         (shown,) = [name for name in servers if name in str(view.values["children?path=/"])]
-        own = servers.pop(shown)
+        mirrored_server = servers.pop(shown)
         for server in servers.values():
             # Raise the zxid of the other servers. Otherwise ZooKeeper itself would keep the session away from them.
             server.create("/busy", writes=200)
-        own.kill("1")
+        mirrored_server.kill("1")
         await view.until("the stale alert fires", lambda: "stale:" in view.alerts, 30)
-        own.launch("1")
+        mirrored_server.launch("1")
         await view.until("the bridge is live again", lambda: is_live(view), 60)
         view.assert_never_shown(*servers, "can lose 1")
 
 
-async def test_aliases_of_one_standalone_server_are_one_installation(start: Start) -> None:
+async def test_aliases_of_one_standalone_server_are_one_installation(start: EnsembleFactory) -> None:
     (port,) = start(1).ports
     async with proxied(port) as first, proxied(port) as second, watch(first.port, second.port) as view:
         await view.until_headline("1 of 1 up: can lose none")
-        used = first if view.values["status"]["server"].endswith(str(first.port)) else second
-        used.targets = deque([1])  # Nothing listens on port 1.
-        used.reset()
+        active_proxy = first if view.values["status"]["server"].endswith(str(first.port)) else second
+        active_proxy.targets = deque([1])  # Nothing listens on port 1.
+        active_proxy.reset()
         await view.until(
-            "the bridge fails over", lambda: is_live(view) and str(used.port) not in view.values["status"]["server"]
+            "the bridge fails over",
+            lambda: is_live(view) and str(active_proxy.port) not in view.values["status"]["server"],
         )
         await view.until("the server is up", lambda: view.roles == ["standalone"])
         view.assert_never_shown("'foreign'", "2 of 2 up")
 
 
 @pytest.mark.parametrize("other_size", [1, 2])
-async def test_ensemble_mixed_with_another_installation_is_reported(start: Start, other_size: int) -> None:
+async def test_ensemble_mixed_with_another_installation_is_reported(start: EnsembleFactory, other_size: int) -> None:
     installations = [start(3), start(other_size)]
     async with watch(*installations[0].ports, *installations[1].ports) as view:
         await view.until("the alert fires", lambda: "separate-installations:" in view.alerts)
@@ -156,7 +157,7 @@ async def test_ensemble_mixed_with_another_installation_is_reported(start: Start
 
 @pytest.mark.parametrize("settings", [{}, {"localSessionsEnabled": "true"}])
 async def test_failure_behind_a_relay_that_accepts_and_closes_raises_alerts(
-    start: Start, settings: dict[str, str]
+    start: EnsembleFactory, settings: dict[str, str]
 ) -> None:
     ensemble = start(3, **settings)
     async with AsyncExitStack() as stack:
@@ -180,7 +181,7 @@ async def test_failure_behind_a_relay_that_accepts_and_closes_raises_alerts(
         view.assert_never_shown("maxClientCnxns", "'foreign'", "is not ZooKeeper")
 
 
-async def test_running_server_that_never_rejoins_raises_an_alert(start: Start) -> None:
+async def test_running_server_that_never_rejoins_raises_an_alert(start: EnsembleFactory) -> None:
     ensemble = start(3)
     async with watch(*ensemble.ports) as view:
         await view.until("all servers are identified", lambda: view.servers.keys() == {"1", "2", "3"})
@@ -193,7 +194,7 @@ async def test_running_server_that_never_rejoins_raises_an_alert(start: Start) -
         await view.until("the alert fires", lambda: f"outside-quorum:{stuck}" in view.alerts, 60)
 
 
-async def test_leader_that_serves_no_clients_is_shown_as_the_leader(start: Start) -> None:
+async def test_leader_that_serves_no_clients_is_shown_as_the_leader(start: EnsembleFactory) -> None:
     ensemble = start(3, leaderServes="no")
     async with watch(*ensemble.ports) as view:
         await view.until("all servers are identified", lambda: view.servers.keys() == {"1", "2", "3"})
@@ -205,7 +206,7 @@ async def test_leader_that_serves_no_clients_is_shown_as_the_leader(start: Start
         assert view.values["ensemble"]["leader"] != leader
 
 
-async def test_port_forward_follows_the_server_behind_it(start: Start) -> None:
+async def test_port_forward_follows_the_server_behind_it(start: EnsembleFactory) -> None:
     ensemble = start(3)
     async with proxied(ensemble.ports[0]) as tunnel, watch(tunnel.port) as view:
         for server, port in zip("123", ensemble.ports, strict=True):
@@ -221,7 +222,7 @@ async def test_port_forward_follows_the_server_behind_it(start: Start) -> None:
         view.assert_never_shown("'down'", "of 3 up", "can lose none", "'firing'")
 
 
-async def test_load_balancer_leaves_every_server_unknown(start: Start) -> None:
+async def test_load_balancer_leaves_every_server_unknown(start: EnsembleFactory) -> None:
     async with proxied(*start(3).ports) as balancer, watch(balancer.port) as view:
         await view.until_headline("Quorum holds: state of 3 of 3 voters unknown")
         view.assert_never_shown("'down'", "of 3 up", "can lose none", "'firing'", "'foreign'")
