@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from zkbridge.model.observations import format_hex
 
+# Three session IDs. In each case, session A is the one that ends.
 A = 0x100000000000001
 B = 0x100000000000002
 C = 0x100000000000003
@@ -21,7 +22,7 @@ class Case(NamedTuple):
     title: str
     path: str
     before: Layout
-    # The leader is prefixed with '*'.
+    # The expected name and note of each member before the failover. The leader is prefixed with '*'.
     members: tuple[str, ...]
     message: str
     # The znodes that the successor writes or deletes (session -1) after the first leader's session has ended.

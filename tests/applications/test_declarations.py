@@ -89,17 +89,17 @@ def test_members_leader_and_message_before_and_after_failover(case: Case) -> Non
     assert group == run_detector(tree).get(case.path), "a rescan must give the same result"
 
 
-RS = "rs{0},16020,179763961204{0}"
-URL = "dubbo%3A%2F%2Fh{0}%3A20880%2Forg.Shop%3Ftimestamp%3D179763961204{0}"
+REGION_SERVER_NAME = "rs{0},16020,179763961204{0}"
+DUBBO_URL = "dubbo%3A%2F%2Fh{0}%3A20880%2Forg.Shop%3Ftimestamp%3D179763961204{0}"
 
 # Layouts that resemble an election or another application.
 MISLEADING_LAYOUTS: dict[str, tuple[Layout, dict[str, tuple[str, ...]]]] = {
     "HBase region server names that end in digits": (
-        {f"/h/rs/{RS.format(n)}": (n, b"") for n in (1, 2)} | {"/h/backup-masters": (0, b"")},
+        {f"/h/rs/{REGION_SERVER_NAME.format(n)}": (n, b"") for n in (1, 2)} | {"/h/backup-masters": (0, b"")},
         {"/h": ("rs1 region server", "rs2 region server")},
     ),
     "Dubbo provider names that end in digits": (
-        {f"/dubbo/org.Shop/providers/{URL.format(n)}": (n, b"") for n in (1, 2)},
+        {f"/dubbo/org.Shop/providers/{DUBBO_URL.format(n)}": (n, b"") for n in (1, 2)},
         {"/dubbo": ("h1:20880", "h2:20880")},
     ),
     "sequential Hive servers have no leader": (
@@ -154,6 +154,7 @@ def test_all_applications_coexist_in_one_tree() -> None:
     assert {group.path: (group.layout, group.message) for group in run_detector(tree).groups()} == expected
 
 
+# Maps the path of each stray znode to its owning session, or to 0 if it is persistent.
 STRAYS = {
     "/mine/providers/x%3A%2F%2Fy": C,
     "/service/master_status": 0,
@@ -289,8 +290,8 @@ def test_applications_are_detected_with_arbitrary_data(data: bytes, name: str) -
 
 
 HOSTILE_DATA = {
-    "deep": nested_protobuf(10_000),
-    "long": b"\x0a" + b"\xff" * 60_000,
+    "deep protobuf": nested_protobuf(10_000),
+    "long varint": b"\x0a" + b"\xff" * 60_000,
     "deep JSON": b'{"id":' * 10_000,
     "lone surrogate": rb'{"host":"\ud800","hostname":"\ud800","id":"\ud800","name":"","address":"\ud800"}',
 }
@@ -356,7 +357,7 @@ def test_malformed_solr_collection_does_not_hide_the_overseer() -> None:
 
 
 def test_persistent_znode_is_neither_a_member_nor_a_session() -> None:
-    """A persistent znode has the owner 0, which must not be matched with the owner of a missing leader znode."""
+    """A persistent znode and a missing leader znode both have the owner 0, which must not count as a match."""
     service = b'{"name":1,"id":2,"address":3}'
     tree = build_tree(("/db/initialize", 0, b"7"), ("/db/members/pg1", A, b"{}"), ("/db/members/x", 0, service))
     nested_service = b'{"x":' + service + b"}"
@@ -474,7 +475,9 @@ def test_status_is_unknown_until_the_full_data_is_fetched() -> None:
     assert get_status() == ("broken", down)
 
 
-@pytest.mark.parametrize("path", [f"/dubbo/org.{{0}}/providers/{URL}", "/ch/tables/{0}/1/replicas/r{1}/is_active"])
+@pytest.mark.parametrize(
+    "path", [f"/dubbo/org.{{0}}/providers/{DUBBO_URL}", "/ch/tables/{0}/1/replicas/r{1}/is_active"]
+)
 def test_evaluation_time_is_linear_in_the_size_of_an_application(path: str) -> None:
 
     def measure_cpu_seconds(size: int) -> float:

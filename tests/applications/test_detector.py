@@ -30,6 +30,7 @@ def detect_group(tree: Tree, path: str) -> Group:
 
 SERVICE = json.dumps({"name": "web", "id": "a1", "address": "10.0.0.7", "port": 80}).encode()
 
+# Each entry is (layout, parent path, member names, member data, kind, index of the leader or None).
 LAYOUTS = [
     ("course", "/election", ["c_0000000003", "c_0000000011"], b"", "election", 0),
     ("course", "/service_registry", ["n_0000000001", "n_0000000002"], b"http://h:8081", "registry", None),
@@ -56,11 +57,11 @@ LAYOUTS = [
 
 @pytest.mark.parametrize("case", LAYOUTS, ids=[f"{case[0]} {case[1]}" for case in LAYOUTS])
 def test_each_recipe_is_recognized(case: tuple[str, str, list[str], bytes, str, int | None]) -> None:
-    layout, path, names, data, kind, first = case
+    layout, path, names, data, kind, leader_index = case
     group = detect_group(build_tree(*((f"{path}/{name}", 1 + i, data) for i, name in enumerate(names))), path)
     assert (group.kind, group.layout) == (kind, layout)
     assert [member.path for member in group.members] == [f"{path}/{name}" for name in names]
-    assert group.leader == ("" if first is None else f"{path}/{names[first]}")
+    assert group.leader == ("" if leader_index is None else f"{path}/{names[leader_index]}")
     assert group.certain == (layout not in ("kazoo Lock or Election", "Curator LeaderSelector or InterProcessMutex"))
 
 
@@ -217,8 +218,8 @@ def test_persistent_first_candidate_means_no_leader() -> None:
     tree = build_tree(("/e/c_0000000002", 7, b""), persistent=("/e/c_0000000001", "/e/notes", "/e/task-0000000000"))
     group = detect_group(tree, "/e")
     assert (group.leader, [member.path for member in group.members]) == ("", ["/e/c_0000000001", "/e/c_0000000002"])
-    behind = build_tree(("/e/c_0000000002", 7, b""), persistent=("/e/c_0000000003",))
-    assert detect_group(behind, "/e").leader == "/e/c_0000000002"
+    persistent_last = build_tree(("/e/c_0000000002", 7, b""), persistent=("/e/c_0000000003",))
+    assert detect_group(persistent_last, "/e").leader == "/e/c_0000000002"
 
 
 def test_stray_ephemeral_is_not_a_candidate() -> None:

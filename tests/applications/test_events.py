@@ -166,7 +166,7 @@ def test_cost_of_a_leader_change_does_not_grow_with_history() -> None:
 
 
 def test_cost_of_a_member_write_does_not_grow_with_the_group() -> None:
-    """Such writes are frequent: each Pulsar broker writes its load to its member znode every few seconds."""
+    """Member znodes are written often. For example, each Pulsar broker writes its load every few seconds."""
 
     def count_write_calls(members: int) -> int:
         cluster = SimulatedCluster(lab=False)

@@ -61,7 +61,7 @@ def test_leader_znode_never_becomes_a_member(case: Case, has_data: bool) -> None
                     cluster.put(path, znodes[path], A)
                 else:
                     cluster.delete(path)
-                # The probe reveals the session's host, after which a member without a name would be named.
+                # The probe reveals the session's host, which Zooscope uses as the name of an unnamed member.
                 probe = Probe(
                     Member("1", "127.0.0.1", 2181),
                     cluster.now,

@@ -30,6 +30,7 @@ HEALTHY_PARTITION = to_json(leader=1, isr=[1])
 
 
 def make_bomb(lists: int, salt: int = 0) -> bytes:
+    """Return a gzip bomb: a partition state that contains this many empty lists. ``salt`` makes the data unique."""
     return gzip.compress(b'{"leader":1,"isr":[1],"a":[' + b"[]," * lists + b"[%d]]}" % salt)
 
 

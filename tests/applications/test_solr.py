@@ -11,7 +11,7 @@ from zkbridge.protocol.groups import Group
 
 STATE_PATH = "/solr/collections/products/state.json"
 NO_LEADER = "1 shard has no leader."
-STRANDED = "1 replica is on a node that is not live."
+ON_DEAD_NODE = "1 replica is on a node that is not live."
 INACTIVE = "1 replica is not active, though its node is live."
 
 
@@ -49,10 +49,10 @@ def test_active_shard_without_a_live_leader_is_critical(leader: str, shard_state
 @pytest.mark.parametrize(
     ("replica_states", "problems"),
     [
-        (["core_a:3:A:L", "core_b:3:D"], [STRANDED]),
-        (["core_a:9:D", "core_a:10:A:L", "core_b:3:A", "core_deleted:1:D"], [STRANDED]),
-        (["core_a:3:D:L", "core_b:3:A"], [NO_LEADER, INACTIVE, STRANDED]),
-        (["core_b:3:A:L"], [NO_LEADER, INACTIVE, STRANDED]),
+        (["core_a:3:A:L", "core_b:3:D"], [ON_DEAD_NODE]),
+        (["core_a:9:D", "core_a:10:A:L", "core_b:3:A", "core_deleted:1:D"], [ON_DEAD_NODE]),
+        (["core_a:3:D:L", "core_b:3:A"], [NO_LEADER, INACTIVE, ON_DEAD_NODE]),
+        (["core_b:3:A:L"], [NO_LEADER, INACTIVE, ON_DEAD_NODE]),
     ],
     ids=["down on a dead node", "outdated entries", "leader down", "no entry"],
 )

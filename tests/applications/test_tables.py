@@ -168,7 +168,7 @@ async def test_first_page_reports_progress_instead_of_partial_rows() -> None:
     assert (page.matching, page.progress) == (5, None)
 
 
-async def test_last_known_rows_are_dated_during_an_outage() -> None:
+async def test_last_known_rows_are_marked_as_stale_during_an_outage() -> None:
     cluster = Application("/k", KAFKA)
     cluster.tree.generation += 1  # The tree was loaded.
     cluster.reader.outage_start = 5.0

@@ -13,9 +13,9 @@ MAX_SLICE_MS = 100.0
 # Every slice has at least this much time, so that a failover in a cheap application is shown at once even while an
 # expensive application uses up the budget.
 MIN_SLICE_MS = 10.0
-# Replaces the minimum after the whole tree was read, when every application has to be evaluated.
+# The minimum length of the first slice after the whole tree was read, when every application has to be evaluated.
 RESCAN_SLICE_MS = 400.0
-# The largest overrun that later slices have to repay.
+# When a slice runs too long, later slices are shortened to make up for it, by at most this much in total.
 MAX_DEBT_MS = 2_000.0
 # An application whose evaluation takes longer than this is expensive: it is evaluated last and has no minimum slice.
 EXPENSIVE_MS = 5.0
@@ -24,7 +24,7 @@ EXPENSIVE_MS = 5.0
 class CpuBudget:
     """A token bucket of CPU time, spent in slices and shared among applications.
 
-    A step that has started cannot be interrupted, so a slice can overrun by one step. Later slices repay the overrun.
+    A step that has started cannot be interrupted, so a slice can overrun by one step. Later slices are then shorter.
 
     Args:
         cpu_clock: Returns the CPU time of the current thread in seconds.

@@ -1,4 +1,4 @@
-"""ClickHouse replicated tables, in which each server owns one ephemeral per replica.
+"""Recognize ClickHouse replicated tables. Each server owns one ephemeral znode per replica.
 
 There is no leader. A table's `leader_election` znode decides only which replica schedules merges.
 """
@@ -43,7 +43,10 @@ REPLICAS = Table(
 
 
 def _count_replica(replica: ZnodeView) -> dict[tuple[str, str], int]:
-    """Count '…/replicas/NAME'. A table is identified by its UUID, which all shards share, or else by its path."""
+    """Count a '…/replicas/NAME' znode under its table and under its server.
+
+    A table is identified by its UUID, which all shards share, or by its path if it has no UUID.
+    """
     table = replica.parent.parent.path
     uuid = re.search(UUID, table)
     return {("table", uuid[0] if uuid else table): 1, ("replicas", replica.name): 1}
@@ -63,7 +66,7 @@ def _measure_log_end(log: ZnodeView) -> int | None:
 
 
 def _measure_log_lag(pointer: ZnodeView, log_end: int | None) -> int | None:
-    """Return how many log entries a replica has not copied to its queue. The pointer is empty until the first one."""
+    """Return how many log entries a replica has not copied to its queue. An empty pointer means none were copied."""
     text = pointer.text
     is_empty = bool(pointer) and not pointer.is_unreadable and not pointer.znode.data_length
     if log_end is None or not (text.isdecimal() or is_empty):

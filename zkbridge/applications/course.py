@@ -1,4 +1,8 @@
-"""The course's layout, which lab nodes also use, and the master-worker example from the O'Reilly ZooKeeper book."""
+"""Recognize the znode layouts that are used for teaching.
+
+These are the election and the service registry of the lab's nodes, which follow the course that the lab accompanies,
+and the master-worker example from the O'Reilly ZooKeeper book.
+"""
 
 from __future__ import annotations
 

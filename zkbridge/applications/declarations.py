@@ -30,9 +30,9 @@ HEX = r"[0-9a-f]{32}"
 _LITERAL = re.compile(r"[\w-]+")
 
 _ABSENT = Znode()
-# A declaration cannot be interrupted, and takes about 50 µs per znode.
+# Lists of znodes are cut off at this length, because a declaration cannot be interrupted and takes 50 µs per znode.
 MAX_LISTED_ZNODES = 20_000
-# Protobuf is parsed in Python, byte by byte. The messages that name a server are about 100 bytes long.
+# Protobuf data is cut off at this size, because parsing it in Python is slow. Real messages are about 100 bytes long.
 _MAX_PROTOBUF_BYTES = 1_024
 
 
@@ -58,7 +58,7 @@ class ReadContext:
         self.has_rejected_data = False
         # Whether a list of znodes was cut off, so that nothing can be concluded from a znode's absence.
         self.is_truncated = False
-        # A trailing '/' means that the znode's children were listed.
+        # The paths that the declaration accessed. A trailing '/' means that it listed the znode's children.
         self.accessed_paths: set[str] = set()
         # Znodes whose full data is needed but has not been fetched.
         self.incomplete_paths: set[str] = set()
@@ -378,8 +378,8 @@ class PatternIndex(Generic[Value]):
     """Map path patterns to values. Patterns are indexed by a literal segment, so that a lookup tries only a few."""
 
     def __init__(self, entries: Iterable[tuple[str, Value]]) -> None:
-        # By the pattern's last literal segment and its distance from the end: the pattern's number of segments, its
-        # regular expression and its value.
+        # The key is the pattern's last literal segment, as (distance from the end, text). Each entry in the list is
+        # (number of segments, regular expression, value).
         self._by_literal: dict[tuple[int, str], list[tuple[int, re.Pattern[str], Value]]] = {}
         values_by_pattern: dict[str, list[Value]] = {}
         for pattern, value in entries:

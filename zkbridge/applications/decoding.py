@@ -12,10 +12,10 @@ import zlib
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-# The limit for one call of a declaration. A Kafka topic with 50,000 partitions of three replicas costs 5 MB.
+# The budget for one call of a declaration. A Kafka topic with 50,000 partitions of three replicas costs 5 MB.
 MAX_DECODED_BYTES = 6_000_000
 BYTES_PER_JSON_VALUE = 16
-# A document this small costs less to parse than its znode costs to mirror, so it needs no budget.
+# Documents up to this size are not charged to the budget, because parsing one costs less than mirroring its znode.
 SMALL_DOCUMENT_BYTES = 4_096
 
 # Helix and Storm use gzip. Solr uses zlib (ZLibCompressor), whose header starts with 0x78.
@@ -43,7 +43,7 @@ def decompress(data: bytes, max_bytes: int) -> bytes:
 
 
 class JsonDecoder:
-    """Decode JSON objects, and cache large ones: every partition of a Kafka topic reads the same topic znode."""
+    """Decode JSON objects. Large ones are cached, because a Kafka topic's znode is read once for every partition."""
 
     def __init__(self) -> None:
         self._cache: dict[bytes, Decoded] = {}
@@ -77,7 +77,7 @@ class JsonDecoder:
 
 
 def _estimate_cost_bytes(text: bytes) -> int:
-    """Return an upper bound: every JSON value but the outermost follows a bracket, a brace or a comma."""
+    """Estimate the cost of parsing a document. Its values are counted by the brackets, braces and commas."""
     if len(text) > MAX_DECODED_BYTES:
         return len(text)
     return len(text) + BYTES_PER_JSON_VALUE * (text.count(b"[") + text.count(b"{") + text.count(b","))

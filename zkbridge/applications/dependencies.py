@@ -13,15 +13,16 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.base import Ms
 
-# A computation that has to be repeated when a znode changes, as (application path, counted path). The counted path
-# identifies a znode for which one of the declaration's `counters` was called, or is '' for its `read` function.
+# Identifies a call of a declaration that must be repeated when a znode that it accessed changes. The pair is
+# (application path, counted path). For a call of one of the `counters`, the counted path is the znode that was counted.
+# For a call of the `read` function, it is ''.
 Dependent = tuple[str, str]
 
 # Minimum delays before a znode's data is requested again: after it changed, and after a request without a result.
 REFETCH_CHANGED_MS = 1_000
 REFETCH_UNCHANGED_MS = 60_000
 
-# When the cache is full, the application that uses the most is evicted first.
+# The size of the data cache. When it is full, the data of the application that uses the most space is evicted first.
 MAX_FULL_DATA_BYTES = 64_000_000
 
 # A znode's counts stay in memory, and can be far larger than the compressed data they come from. Counts up to
@@ -30,7 +31,7 @@ MAX_FULL_DATA_BYTES = 64_000_000
 SMALL_COUNTS_BYTES = 1_500
 MAX_TALLY_BYTES = 48_000_000
 MAX_TOTAL_TALLY_BYTES = 96_000_000
-# Declarations iterate over all keys whenever they are evaluated.
+# The number of distinct keys is limited too, because declarations iterate over all keys whenever they are evaluated.
 MAX_TALLY_KEYS = 50_000
 _BYTES_PER_COUNT = 150
 
@@ -59,7 +60,7 @@ class DependencyTracker:
         self._incomplete_paths: dict[str, dict[str, set[str]]] = {}
         # The number of dependents that wait for data, by znode and application.
         self._waiting_counts: Counter[tuple[str, str]] = Counter()
-        # By path: the time of the last fetch, the znode's mzxid at that time, and the application.
+        # Maps each path to its last fetch, as (time, mzxid at that time, application).
         self._requests: dict[str, tuple[Ms, int, str]] = {}
 
     def create_context(self, decode_budget_bytes: int) -> ReadContext:

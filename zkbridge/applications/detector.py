@@ -50,7 +50,7 @@ MAX_MEMBERS = 1_000
 _THROTTLE_THRESHOLD_ZNODES = 200
 _THROTTLE_MS_PER_ZNODE = 0.25
 
-# Counting this many znodes takes about 200 ms.
+# How many znodes one refresh passes to the declarations' `counters`. This many take about 200 ms.
 MAX_COUNTED_PER_REFRESH = 2_000
 
 # How long an application may wait for CPU time before its status is marked as incomplete.
@@ -68,7 +68,7 @@ _MAX_LABEL_CHARS = 200
 # A status message counts the standbys instead of naming them if there are more than this.
 _MAX_NAMED_STANDBYS = 3
 
-# A znode name can be a megabyte long.
+# Only the start of a znode name is searched for a random ID, because a name can be a megabyte long.
 _MAX_SEARCHED_NAME_CHARS = 200
 
 # How long an unrecognized group is retained once it has fewer than two sessions.
@@ -123,7 +123,7 @@ class ApplicationDetector:
         # The declaration that matched at each path. It remains a candidate while the znode exists.
         self._declarations = dict(self._pinned)
         self._groups: dict[str, Group] = {}
-        # By parent: the paths of ephemerals and services, with their owners.
+        # For each parent, maps the paths of its ephemerals and service znodes to their owners.
         self._ephemerals: dict[str, dict[str, int]] = {}
         # The groups that each ephemeral, service or anchor znode may belong to.
         self._matches_by_znode: dict[str, list[tuple[str, Declaration]]] = {}
@@ -133,21 +133,22 @@ class ApplicationDetector:
         self._denied: dict[tuple[str, Declaration, bool], set[str]] = {}
         self._dependencies = DependencyTracker(tree, self._ephemerals, hidden)
         self._tallies: dict[str, tuple[Declaration, Tally]] = {}
-        # By application: the znodes that have to be counted. The order keeps siblings together, because they share
-        # cached documents.
+        # Maps each application to the znodes that still have to be counted. The inner dict is an ordered set, which
+        # keeps siblings together so that they can share cached documents.
         self._uncounted: dict[str, dict[str, None]] = {}
         # How many more znodes the current call of `refresh` may count.
         self._remaining_counts = 0
+        # The paths of the groups that have to be evaluated again.
         self._dirty: set[str] = set()
         self._evaluated_at: dict[str, Ms] = {}
-        # By group: since when no znode has identified the group.
+        # Maps each empty group to the time at which it became empty. See `_is_empty`.
         self._empty_since: dict[str, Ms] = {}
         self._failed_declarations: set[Declaration] = set()
-        # By group: the members' sessions for which the tree provides no name.
+        # Maps each group to its members' sessions for which the tree provides no name.
         self._unnamed_sessions: dict[str, set[int]] = {}
         # Fallback names for those sessions, or '' if another member is on the same host.
         self._host_names: dict[int, str] = {}
-        # By group: the znodes whose data its status is derived from.
+        # Maps each group to the znodes whose data its status is derived from.
         self._data_sources: dict[str, set[str]] = {}
 
     # Tree changes
@@ -696,7 +697,10 @@ class ApplicationDetector:
         )
 
     def _is_denied(self, path: str, declaration: Declaration, *, may_hold_members: bool) -> bool:
-        """Return whether an ACL hides a subtree with the application's members, or else one with its counted znodes."""
+        """Return whether an ACL hides a subtree of the application.
+
+        ``may_hold_members`` selects the subtrees that hold members if True, and those with counted znodes if False.
+        """
         return (path, declaration, may_hold_members) in self._denied
 
     def _tallied_declaration(self, path: str) -> Declaration | None:
@@ -705,7 +709,8 @@ class ApplicationDetector:
         return declaration
 
     def _host_name(self, znode: ZnodeView, declaration: Declaration) -> str:
-        # A leader that is briefly named after its host would later be reported as a missing member.
+        """Return the host name to use for a member that has no name, or ''."""
+        # Leader znodes are excluded. A leader that is briefly named after its host would later be reported as missing.
         return "" if declaration.has_fixed_name(znode) else self._host_names.get(znode.owner, "")
 
     def _explain_incomplete(self, path: str, declaration: Declaration, context: ReadContext) -> str:
@@ -859,7 +864,10 @@ def _find_leader(declaration: Declaration, status: ApplicationStatus, members: l
 
 
 def _term_start(leader_znode: ZnodeView | None) -> Ms | None:
-    """Return the leader znode's ctime. For a sequential znode, that is the time of joining, so return None."""
+    """Return when the leader's term started, or None if that is unknown.
+
+    This is the leader znode's ctime, unless the znode is sequential and so was created when the member joined.
+    """
     if leader_znode is None or not leader_znode.owner or get_sequence_number(leader_znode.name) is not None:
         return None
     return leader_znode.znode.ctime

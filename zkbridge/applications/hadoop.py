@@ -1,4 +1,10 @@
-"""Apache Hadoop NameNodes and ResourceManagers (see ActiveStandbyElector), and HBase (see ZNodePaths)."""
+"""Recognize HDFS, YARN and HBase.
+
+HDFS and YARN elect their active instance with the same Hadoop class, ActiveStandbyElector. The active instance owns an
+ephemeral lock znode, and copies its data to a persistent "breadcrumb" znode that remains if the instance crashes.
+
+HBase has its own znode layout, which its class ZNodePaths defines.
+"""
 
 from __future__ import annotations
 
@@ -9,8 +15,8 @@ _LOCK = "ActiveStandbyElectorLock"
 _BREADCRUMB = "ActiveBreadCrumb"
 
 
-def _read_hdfs(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
-    """Read the active instance, which is the only one with a znode.
+def _read_active_instance(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
+    """Read the active HDFS NameNode or YARN ResourceManager. Standby instances have no znode, so they are not listed.
 
     For HDFS, the data holds the nameservice, the NameNode ID and the host. For YARN, it holds the cluster ID and the
     ResourceManager ID.
@@ -30,34 +36,36 @@ def _read_hdfs(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
 def _read_yarn(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
     """Recognize YARN by its data, which has two fields. The znode names are the same as in HDFS."""
     fields = root[_LOCK].strings or root[_BREADCRUMB].strings
-    return _read_hdfs(root, matches) if len(fields) == 2 else None
+    return _read_active_instance(root, matches) if len(fields) == 2 else None
 
 
 YARN = Declaration("YARN", _LOCK, "election", _read_yarn, anchors=_BREADCRUMB, role="active ResourceManager")
-HDFS = Declaration("HDFS", _LOCK, "election", _read_hdfs, anchors=_BREADCRUMB, role="active NameNode")
+HDFS = Declaration("HDFS", _LOCK, "election", _read_active_instance, anchors=_BREADCRUMB, role="active NameNode")
 
 
+# The other children of HBase's root znode that belong to HBase.
 _HBASE_CHILDREN = """acl balancer draining flush-table-proc namespace online-snapshot region-in-transition
 region-normalizer replication rsgroup snapshot-cleanup splitWAL switch table table-lock tokenauth"""
 
 
-def _host(name: str) -> str:
+def _parse_host(name: str) -> str:
     """Return the host from 'host,port,startcode'."""
     return name.partition(",")[0]
 
 
 def _read_hbase(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    """Read HBase's active master, backup masters and region servers. Return None if the znodes are not HBase's."""
     master = root["master"]
     backups = root["backup-masters"]
     servers = root["rs"]
     if not (backups and servers):
         return None
     members = [(master, next(iter(master.strings), ""))] if master else []
-    members += [(znode, _host(znode.name)) for parent in (backups, servers) for znode in parent]
+    members += [(znode, _parse_host(znode.name)) for parent in (backups, servers) for znode in parent]
     region_servers = list(servers)
     meta_location = root["meta-region-server"].strings  # The first string is the host that serves hbase:meta.
     notes = {
-        znode.path: "region server, has hbase:meta" if _host(znode.name) in meta_location else "region server"
+        znode.path: "region server, has hbase:meta" if _parse_host(znode.name) in meta_location else "region server"
         for znode in region_servers
     }
     return ApplicationStatus(

@@ -1,4 +1,7 @@
-"""Apache Helix, and Apache Pinot, which is built on it: see PropertyPathBuilder and ZKMetadataProvider."""
+"""Recognize Apache Helix, and Apache Pinot, which is built on Helix.
+
+The znode layouts are defined by Helix's class PropertyPathBuilder and Pinot's class ZKMetadataProvider.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ _HELIX_CHILDREN = "CONFIGS CONTROLLER CUSTOMIZEDVIEW EXTERNALVIEW IDEALSTATES IN
 def _count_resource(ideal: ZnodeView) -> dict[str | tuple[str], int]:
     """Count the partitions of '…/IDEALSTATES/NAME', and those that differ from the ideal state.
 
-    Each instance that should host a partition is counted under a 1-tuple of its name.
+    The result also has a key ``(NAME,)`` for each instance that should host a partition.
     """
     external_view = ideal.parent.parent["EXTERNALVIEW"][ideal.name].json.get("mapFields", {})
     counts: dict[str | tuple[str], int] = {"all": 0, "differ": 0}

@@ -1,4 +1,4 @@
-"""Apache Kafka in ZooKeeper mode. See kafka/zk/ZkData.scala."""
+"""Recognize Apache Kafka in ZooKeeper mode. Kafka defines its znode layout in kafka/zk/ZkData.scala."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class Partition(NamedTuple):
     leader: str
     replicas: list[str]
     isr: list[str]
-    # Replicas that a reassignment is still adding do not count.
+    # The number of replicas, excluding those that a reassignment is still adding.
     replication_factor: int
 
     @property
@@ -138,7 +138,7 @@ def _list_rows(root: ZnodeView, topic: ZnodeView) -> Iterator[Row]:
             counts["unknown"] += 1
             yield PARTITIONS.make_unknown_row((state or state.parent).path, topic_name, number)
             continue
-        # Only the controller rewrites the state. Without one, it still names a leader that has gone offline.
+        # The state znode can name a leader that has gone offline, because only a running controller updates it.
         is_leaderless = not is_online(partition.leader)
         counts["leaderless"] += is_leaderless
         counts["under_replicated"] += partition.is_under_replicated

@@ -1,4 +1,8 @@
-"""Applications that use Curator's elections, in which the lowest sequence number leads."""
+"""Recognize Druid, Flink, Spark, NiFi and Storm.
+
+All of them use Curator's election recipes, in which the lowest sequence number leads. The comment above each section
+names the classes that define the application's znode layout.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Apache Mesos, in which the master with the lowest sequence number leads."""
+"""Recognize Apache Mesos, in which the master with the lowest sequence number leads."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Patroni, which manages PostgreSQL clusters. See patroni/dcs/zookeeper.py.
+"""Recognize Patroni, which manages PostgreSQL clusters. Its znode layout is defined in patroni/dcs/zookeeper.py.
 
 A member deletes and recreates its znode when it starts, stops or changes its tags, so that the primary's child watch
 fires. Its session stays the same. The primary's role is 'master' before Patroni 4, and 'primary' since.
@@ -41,9 +41,9 @@ class MemberStatus(NamedTuple):
     document: Mapping[str, Any]
     is_primary: bool
     timeline: int | None
-    # None for the primary, and if the replica is not running or its position is unknown.
+    # The replication lag. It is None for the primary, and for a replica that is not running or has no known position.
     lag_bytes: int | None
-    # A sentence about each problem, by its label in the table.
+    # Maps the short label of each problem, as shown in the table, to a full sentence about it.
     problems: dict[str, str]
 
 
@@ -133,7 +133,8 @@ def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None
     no_failover = paused_message
     if not no_failover and len(members) > 1 and not has_promotable_replica:
         no_failover = "No replica can be promoted."
-    # Patroni 4 retains an absent replica's slot for 30 minutes. Slot names with '_' are ambiguous, so they are skipped.
+    # Patroni 4 retains an absent replica's replication slot for 30 minutes, which reveals missing members. Slot names
+    # with '_' are skipped, because '_' can also stand for '-' or '.' in the member's name.
     retained = status.get("retain_slots")
     slots = {str(slot) for slot in retained[:_MAX_RETAINED_SLOTS]} if isinstance(retained, list) else set()
     expected = [slot for slot in slots - {_slot_name(member.name) for member in members} if "_" not in slot]

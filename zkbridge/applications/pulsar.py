@@ -1,4 +1,7 @@
-"""Apache Pulsar (see LeaderElectionService) and its storage layer, Apache BookKeeper (see AuditorElector)."""
+"""Recognize Apache Pulsar and its storage layer, Apache BookKeeper.
+
+Their elections are implemented by Pulsar's class LeaderElectionService and BookKeeper's class AuditorElector.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The standard recipes from the ZooKeeper documentation, Curator and kazoo."""
+"""Recognize the standard recipes from the ZooKeeper documentation, Curator and kazoo."""
 
 from __future__ import annotations
 

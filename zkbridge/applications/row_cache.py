@@ -21,12 +21,12 @@ from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import join, parent_of
 from zkbridge.protocol.base import Path
 
-# The estimated memory of one application's rows. A Kafka partition takes about 500 bytes.
+# The limit for the estimated memory of one application's rows. A Kafka partition takes about 500 bytes.
 MAX_CACHE_BYTES = 96_000_000
 _BYTES_PER_ROW = 400
 _BYTES_PER_PATH = 100
 
-# Beyond this, it is cheaper to start over than to track the changes.
+# If more paths have changed, the cache is discarded, because rebuilding it is cheaper than tracking the changes.
 MAX_CHANGED_PATHS = 200_000
 # Unlike a declaration's ``read`` function, building rows can be paused, so it may list more znodes.
 _MAX_LISTED_ZNODES = 100_000
@@ -157,7 +157,8 @@ class RowCache:
             for table in self.declaration.tables
             if table.lists_members
         )
-        # If a section changes during the steps, the result goes into a dictionary that is no longer used.
+        # Keep a reference to the current cache. If a section changes while this generator is paused, the cache is
+        # replaced, and the outdated result is stored only in the discarded one.
         selections = self._selections
         if (query, member_rows) in selections:
             return selections[query, member_rows]

@@ -1,4 +1,4 @@
-"""Applications that use ZooKeeper for service discovery: HiveServer2, Kyuubi, Dubbo and DolphinScheduler."""
+"""Recognize applications that use ZooKeeper for service discovery: HiveServer2, Kyuubi, Dubbo and DolphinScheduler."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from urllib.parse import unquote
 from zkbridge.applications.declarations import SEQUENCE, ApplicationStatus, Declaration, ZnodeView
 from zkbridge.model.text import format_count
 
-# The address is at the start of a znode's name, which can be a megabyte long.
+# Only the start of a znode's name is searched for the address, because a name can be a megabyte long.
 _MAX_ADDRESS_CHARS = 400
 
 # HiveServer2 (ZooKeeperHiveHelper) and Kyuubi (ZookeeperDiscoveryClient) use the same znode names.
@@ -37,7 +37,7 @@ HIVE = Declaration("HiveServer2", _URI, "registry", _read_hive)
 
 # Dubbo (ZookeeperRegistry) has one znode per interface. Its providers and consumers are named after their URLs.
 
-# Matches the percent-encoded URL, because decoding all of it would dominate the cost of a large registry.
+# Captures 'host:port' in a percent-encoded URL. Decoding each whole URL first would be too slow for a large registry.
 _URL_AUTHORITY = re.compile(r"(?::|%3A)%2F%2F(.*?)(?:%2F|%3F|\?|\Z)", re.IGNORECASE | re.DOTALL)
 
 

@@ -1,7 +1,7 @@
-"""Apache Solr: its nodes, the overseer, and the shards and replicas of all collections.
+"""Recognize Apache Solr: its nodes, the overseer, and the shards and replicas of all collections.
 
-See ZkStateReader, LeaderElector and PerReplicaStates. Health follows ClusterStatus: a replica is active only while its
-node is live, and a shard without an active leader is RED.
+Solr's classes ZkStateReader, LeaderElector and PerReplicaStates define the znode layout. Health is rated as in its
+class ClusterStatus: a replica is active only while its node is live, and a shard without an active leader is RED.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from zkbridge.protocol.groups import GroupHealth
 _SOLR_CHILDREN = """aliases.json autoscaling autoscaling.json clusterprops.json clusterstate.json collections configs
 live_nodes node_roles overseer overseer_elect packages.json security.json solr.xml"""
 
-# NAME:VERSION:STATE, followed by ":L" for the shard's leader.
+# Matches the name of a replica's state znode: NAME:VERSION:STATE, followed by ":L" for the shard's leader.
 _PER_REPLICA_STATE = re.compile(r"([^:]+):(\d{1,10}):([A-Z])(:L)?")
 _STATES_BY_CODE = {"A": "active", "D": "down", "R": "recovering", "F": "recovery_failed"}
 
@@ -99,7 +99,7 @@ class Shard(NamedTuple):
 
     @property
     def needs_leader(self) -> bool:
-        """The parent of a split shard, and children that are still under construction, serve no requests."""
+        """Whether the shard serves requests. A shard that was split or is still under construction does not."""
         return self.state == "active"
 
 
@@ -164,7 +164,7 @@ def _list_rows(root: ZnodeView, collection: ZnodeView) -> Iterator[Row]:
     path = (state_json or collection).path
     shards = _read_shards(state_json)
     if shards is None or root["live_nodes"].is_unreadable:
-        # The default table must not look complete without this collection.
+        # Add a placeholder row to every table, so that none of them looks complete without this collection.
         yield from (table.make_unknown_row(path, collection.name) for table in (COLLECTIONS, SHARDS, REPLICAS))
         return
     is_live = cache(lambda node: root["live_nodes"][node].is_live)
@@ -232,7 +232,10 @@ def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None
     nodes = list(root["live_nodes"])
     live_names = {node.name for node in nodes}
     replica_hosts = set()
-    replicas = inactive = stranded = leaderless = 0
+    replicas = 0
+    inactive = 0
+    on_dead_nodes = 0
+    leaderless = 0
     for (kind, node_names), number in root.totals.items():
         is_live = not live_names.isdisjoint(node_names)
         if kind == "shard":
@@ -241,15 +244,15 @@ def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None
         replica_hosts.add(_host(node_names[0]))
         replicas += number
         if not is_live:
-            stranded += number
+            on_dead_nodes += number
         elif kind == "inactive":
             inactive += number
     warnings = []
     if inactive:
         subject = "its node is live" if inactive == 1 else "their nodes are live"
         warnings.append(f"{format_count(inactive, 'replica is', 'replicas are')} not active, though {subject}.")
-    if stranded:
-        subject = format_count(stranded, "replica is on a node that is", "replicas are on nodes that are")
+    if on_dead_nodes:
+        subject = format_count(on_dead_nodes, "replica is on a node that is", "replicas are on nodes that are")
         warnings.append(f"{subject} not live.")
     candidates = [
         znode.owner for znode in sort_by_sequence(root["overseer_elect/election"]) if znode.owner != overseer.owner

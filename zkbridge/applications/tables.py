@@ -35,7 +35,7 @@ class Table(msgspec.Struct, frozen=True, eq=False):
     id: str
     title: str
     columns: Sequence[TableColumn]
-    # Whether it opens first. Otherwise the application's first table does.
+    # Whether this table is shown first. If no table sets this, the application's first table is shown.
     is_default: bool = False
     # Whether the first column has the members' names. A row is then added for each missing member.
     lists_members: bool = False
@@ -60,7 +60,7 @@ class Table(msgspec.Struct, frozen=True, eq=False):
         return next((index for index, column in enumerate(self.columns) if column.id == column_id), None)
 
 
-# The garbage collector does not track rows. Otherwise, creating many would trigger a full collection.
+# gc=False keeps the garbage collector from tracking rows, so that creating many does not trigger a full collection.
 class Row(msgspec.Struct, frozen=True, gc=False):
     table: Table
     path: Path
@@ -70,7 +70,7 @@ class Row(msgspec.Struct, frozen=True, gc=False):
 
 
 class RowQuery(NamedTuple):
-    """The fields of the same names in `zkbridge.protocol.application_tables.ReadTable`."""
+    """How to filter and sort a table. `zkbridge.protocol.application_tables.ReadTable` describes the fields."""
 
     table: Table
     filter: str = ""

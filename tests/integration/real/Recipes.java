@@ -1,5 +1,5 @@
-// Takes part in Curator's recipes until it is killed. Twice a second it prints what Curator says of each: its path, who leads
-// it or '-', and its members.
+// Takes part in several Curator recipes until it is killed. Twice a second, it prints one line per recipe with the
+// recipe's name, its leader (or '-' if there is none) and its members, as Curator reports them.
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.curator.framework.CuratorFramework;
@@ -38,8 +38,8 @@ public class Recipes {
       Thread.sleep(500);
       print("latch", latch.getLeader(), latch.getParticipants());
       print("selector", selector.getLeader(), selector.getParticipants());
-      System.out.println("readers - " + written(client, "", lock.readLock().getParticipantNodes()));
-      System.out.println("semaphore - " + written(client, "/curator/semaphore/leases/", semaphore.getParticipantNodes()));
+      System.out.println("readers - " + readMemberNames(client, "", lock.readLock().getParticipantNodes()));
+      System.out.println("semaphore - " + readMemberNames(client, "/curator/semaphore/leases/", semaphore.getParticipantNodes()));
       System.out.println("group - " + String.join(" ", member.getCurrentMembers().keySet()));
     }
   }
@@ -50,9 +50,9 @@ public class Recipes {
     System.out.println(recipe + " " + (leader.isLeader() ? leader.getId() : "-") + " " + String.join(" ", names));
   }
 
-  static String written(CuratorFramework client, String below, Iterable<String> paths) throws Exception {
+  static String readMemberNames(CuratorFramework client, String prefix, Iterable<String> paths) throws Exception {
     List<String> names = new ArrayList<>();
-    for (String path : paths) names.add(new String(client.getData().forPath(below + path)));
+    for (String path : paths) names.add(new String(client.getData().forPath(prefix + path)));
     return String.join(" ", names);
   }
 }

@@ -1,4 +1,4 @@
-"""ClickHouse: two servers with replicas of two tables, of which one is killed."""
+"""Compare Zooscope's view with ClickHouse's own, before and after one of two servers is killed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Curator's recipes with two processes, of which the leader is killed."""
+"""Compare Zooscope's view of Curator's recipes with Curator's own, before and after the leader is killed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Flink: two JobManagers, of which the leading one is killed."""
+"""Compare Zooscope's view with Flink's own, before and after the leading JobManager is killed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""kazoo's recipes with two clients, of which the leader closes its session."""
+"""Compare Zooscope's view of kazoo's recipes with kazoo's own, before and after the leader closes its session."""
 
 from __future__ import annotations
 

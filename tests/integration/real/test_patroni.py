@@ -1,4 +1,4 @@
-"""Patroni with PostgreSQL: three members, of which the primary is killed."""
+"""Compare Zooscope's view with Patroni's own, before and after the primary of three members is killed."""
 
 from __future__ import annotations
 

@@ -16,7 +16,7 @@ from tests.support.stack import ROOT, Stack
 
 SOLR_DIR = Path(os.environ.get("SOLR_TIP") or ROOT / ".venv/solr/libexec/apache-solr")
 
-# These are added to Solr's default configset. None is a directory.
+# These files are added to Solr's default configset. A value of None stands for a directory.
 UNUSUAL_FILES: dict[str, bytes | None] = {
     "zknode.data": b'{"trusted":true}',
     "both/zknode.data": b"the data of a parent",

@@ -1,4 +1,4 @@
-"""Spark's own cluster manager: two masters and two workers; the leading master is killed."""
+"""Compare Zooscope's view with Spark's own, before and after the leading master is killed."""
 
 from __future__ import annotations
 
