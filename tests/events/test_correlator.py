@@ -147,10 +147,10 @@ STEPS = st.lists(
     st.tuples(
         st.sampled_from(
             [
-                "asked-kill",
-                "asked-stop",
-                "asked-pause",
-                "asked-resume",
+                "requested-kill",
+                "requested-stop",
+                "requested-pause",
+                "requested-resume",
                 "exited",
                 "stopping",
                 "lost",
