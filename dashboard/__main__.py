@@ -41,7 +41,7 @@ Run 'zooscope COMMAND --help' for the options of a command."""
 
 
 def main() -> None:
-    # Django would print its own version and commands here, and would need valid settings to do so.
+    # Handle help and --version before Django does. It would print its own version and commands, and needs settings.
     match sys.argv[1:]:
         case []:
             sys.exit(USAGE)
@@ -52,7 +52,7 @@ def main() -> None:
             print(version("zooscope"))
             return
         case ["doctor", *_]:
-            # The settings of the web process and the database must not slow down this command or make it fail.
+            # doctor and datadir skip loading the settings, so that a bad web or database setting can't break them.
             from dashboard.management.commands import doctor
 
             doctor.Command().run_from_argv(sys.argv)
@@ -63,7 +63,7 @@ def main() -> None:
             datadir.Command().run_from_argv(sys.argv)
             return
 
-    # Not setdefault: the user may have set this variable for another Django project.
+    # Overwrite the variable, because the user may have set it for another Django project.
     os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.settings"
 
     from django.core.exceptions import ImproperlyConfigured

@@ -71,7 +71,7 @@ def encode_header(header: Header) -> str:
 
 
 def export_overview(overview: Overview, scope: ExportScope) -> Overview:
-    """Return the overview with only the marks that the file may contain."""
+    """Return the overview without the timeline marks that refer to znodes outside ``scope``."""
     marks = [msgspec.structs.replace(mark, sources=None) for mark in overview.marks if scope.allows(mark.sources)]
     return Overview(overview.first, overview.last, overview.parts, overview.gaps, marks)
 

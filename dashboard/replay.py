@@ -28,8 +28,8 @@ DATA_END_TAG = b"</script>"
 # A segment's line: its start time, its end time, and its encoded record.
 SEGMENT_PATTERN = re.compile(rb"([0-9]{1,15}),([0-9]{1,15}),(.*)")
 
-# Other host names are rejected, because DNS rebinding can point them at this server. The port is not checked, because
-# an SSH tunnel can change it.
+# Only loopback host names are allowed, to prevent DNS rebinding. Any port is allowed, because an SSH tunnel can change
+# the port.
 ALLOWED_HOST_PATTERN = re.compile(r"(127\.0\.0\.1|localhost|\[::1\])(:[0-9]+)?", re.IGNORECASE | re.ASCII)
 
 DAMAGED_MESSAGE = "The recording is damaged or was modified. Download it again."
@@ -39,8 +39,8 @@ class InvalidRecordingError(Exception):
     """The file cannot be replayed. The message is meant for the user."""
 
 
-# These types declare only a record's envelope. msgspec checks the syntax of everything else without allocating it,
-# whereas a full decode of a hostile record could take 25 times its size in memory.
+# These types declare only the fields that are needed. msgspec checks the syntax of everything else without allocating
+# it. Fully decoding a malicious record could take 25 times its size in memory.
 class _Header(msgspec.Struct):
     version: str
 
@@ -131,7 +131,7 @@ def create_server(page: bytes, port: int) -> ThreadingHTTPServer:
             self.send_header("Content-Type", "text/html; charset=utf-8")
             self.send_header("Content-Length", str(len(page)))
             self.send_header("Cache-Control", "no-store")
-            # The page sets the rest of its policy in a <meta> element, where browsers ignore this directive.
+            # Browsers ignore frame-ancestors in a <meta> element, which is where the page sets the rest of its policy.
             self.send_header("Content-Security-Policy", "frame-ancestors 'none'")
             self.end_headers()
             self.wfile.write(page)

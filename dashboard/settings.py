@@ -44,8 +44,8 @@ def _read_secret_key(path: Path) -> str:
     try:
         key = path.read_text().strip()
     except FileNotFoundError:
-        # An empty key makes Django refuse to serve. A temporary key is safe only if no state directory or key file
-        # is configured, because nothing signed with it is then stored.
+        # Use a temporary key if no state directory or key file is configured, because nothing signed with it is then
+        # stored. Otherwise return an empty key, which makes Django refuse to serve.
         has_persistent_state = _general.state_dir or _general.secret_key_file
         return "" if has_persistent_state else secrets.token_urlsafe(48)
     except (OSError, UnicodeDecodeError) as error:
@@ -168,11 +168,11 @@ DATABASES = {
 _COOKIE_SUFFIX = hashlib.sha256((URL or str(STATE_DIR)).encode()).hexdigest()[:8]
 # The origins that other hosts can reach.
 REMOTE_ORIGINS = [origin for origin in ORIGINS if not _is_loopback(urlsplit(origin).hostname or "")]
-# Many proxies set the Host header to this process's address, which is often a loopback address.
+# Loopback names are always allowed, because many proxies set the Host header to this process's own address.
 ALLOWED_HOSTS = sorted({"127.0.0.1", "localhost", *(urlsplit(origin).hostname or "" for origin in ORIGINS)})
 ALLOWED_HOSTS = [f"[{host}]" if ":" in host else host for host in ALLOWED_HOSTS]
 CSRF_TRUSTED_ORIGINS = ORIGINS
-# Cookies are marked Secure if HTTPS is in use, and plain HTTP is limited to loopback origins.
+# Cookies are marked Secure if at least one origin uses HTTPS, and only loopback origins use plain HTTP.
 _HTTPS_ORIGINS = {origin for origin in ORIGINS if origin.startswith("https:")}
 SECURE_COOKIES = bool(_HTTPS_ORIGINS) and _HTTPS_ORIGINS.issuperset(REMOTE_ORIGINS)
 SESSION_COOKIE_NAME = f"zooscope_{_COOKIE_SUFFIX}"
@@ -232,7 +232,7 @@ MAX_BODY_BYTES_BY_PATH = {
     "/api/znodes": 2_500_000,
     "/api/decode": 2_500_000,
 }
-# Endpoints whose body is a file, which is written to disk, with its content type.
+# Maps each file upload endpoint to its content type. These bodies are written to disk.
 UPLOADS = {
     "/api/jobs/import": "application/x-ndjson",
     "/api/jobs/diff-file": "application/x-ndjson",
@@ -272,7 +272,8 @@ LOGGING = {
 }
 
 
-# The prefix of an API token counts only if a whole secret follows it (see `dashboard.accounts.api_tokens`).
+# Matches the token in a login or invite URL, and API tokens ("zs_" followed by 43 characters). The first group is the
+# prefix, which stays in the log.
 _TOKEN_PATTERN = re.compile(r"(/(?:login/link|invite|phone)/|\bzs_(?=[A-Za-z0-9_-]{43}))[^\s?#'\"<>]+")
 
 

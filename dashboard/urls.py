@@ -52,7 +52,7 @@ handler500 = "dashboard.core.errors.server_error"
 def validate_prefix(prefix: str) -> None:
     """Raise `ImproperlyConfigured` if the path of ZOOSCOPE_URL starts like one of Zooscope's own routes.
 
-    Such a prefix would make it impossible to detect whether a reverse proxy has stripped it.
+    With such a prefix, Zooscope could not detect whether a reverse proxy has stripped it from a request's path.
     """
     first_segment = prefix.removeprefix("/").partition("/")[0]
     paths = [*health.HEALTH_VIEWS, *(f"/{route.pattern}" for route in urlpatterns)]

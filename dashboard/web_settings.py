@@ -12,5 +12,5 @@ POSTGRES_POOL = {"min_size": 0, "max_size": 8, "timeout": 10.0}
 if DATABASES["default"]["ENGINE"] == "django.db.backends.postgresql":
     _database = DATABASES["default"]
     _options = _database["OPTIONS"] | {"pool": POSTGRES_POOL}
-    # `dashboard.core.database_threads.replace_broken_connections` checks the connections instead.
+    # Disable Django's health checks in favor of `dashboard.core.database_threads.replace_broken_connections`.
     DATABASES = {"default": _database | {"OPTIONS": _options, "CONN_HEALTH_CHECKS": False}}

@@ -43,9 +43,13 @@ OPERATOR_USERNAME = "operator"
 # The session key under which an operator's session stores the ID of its login link.
 LINK_SESSION_KEY = "link"
 URL_PREFIXES = {Role.OPERATOR: "login/link", Role.VIEWER: "invite"}
+MODEL_BACKEND = "django.contrib.auth.backends.ModelBackend"
+
+logger = logging.getLogger(__name__)
 
 RejectionReason = Literal["used", "expired", "revoked", "no-such-link"]
 
+# Matches a bare token, or a URL that ends with one. The second group is the token.
 _LINK_PATTERN = re.compile(r"(?:^|/)(?:(link|invite|phone)/)?([A-Za-z0-9_-]{32})/?$")
 
 
@@ -68,7 +72,7 @@ def create_link(role: Role) -> str:
 
 
 def get_invite_token() -> str:
-    """Return the token of the current invite link, creating a new link if none is valid for another week."""
+    """Return the token of the current invite link, creating a new link if it expires within a week."""
     min_expiry = timezone.now() + timedelta(days=7)
     for link in AccessLink.objects.filter(role=Role.VIEWER, revoked_at=None, expires_at__gt=min_expiry).order_by("-id"):
         token = _derive_invite_token(link.seed)
@@ -135,7 +139,8 @@ def list_active_links() -> list[tuple[AccessLink, bool]]:
     """List the links that are still usable or that an operator is signed in with.
 
     Returns:
-        Pairs of a link and whether a browser is signed in with it. This is known only for login links.
+        A list of (link, is_signed_in) pairs. ``is_signed_in`` is always false for invite links, whose sessions are
+        not stored in the database.
     """
     now = timezone.now()
     sessions = Session.objects.filter(expire_date__gt=now)
@@ -143,12 +148,12 @@ def list_active_links() -> list[tuple[AccessLink, bool]]:
     active_links = []
     for link in AccessLink.objects.filter(revoked_at=None).order_by("-role", "-id"):
         is_signed_in = link.role == Role.OPERATOR and link.pk in signed_in_link_ids
-        if is_signed_in or (link.expires_at > now and not _is_spent(link)):
+        if is_signed_in or (link.expires_at > now and not _is_used_login_link(link)):
             active_links.append((link, is_signed_in))
     return active_links
 
 
-def _is_spent(link: AccessLink) -> bool:
+def _is_used_login_link(link: AccessLink) -> bool:
     return link.role == Role.OPERATOR and link.last_used_at is not None
 
 
@@ -184,9 +189,7 @@ def _derive_invite_token(seed: str) -> str:
     return base64.urlsafe_b64encode(mac[:24]).decode()
 
 
-logger = logging.getLogger(__name__)
-
-MODEL_BACKEND = "django.contrib.auth.backends.ModelBackend"
+# Views
 
 
 @require_safe

@@ -68,7 +68,7 @@ class UserAdministration:
         if any("\0" in value for value in parameters.values() if isinstance(value, str)):
             raise UserChangeError("Null characters are not allowed.")  # PostgreSQL rejects them.
         with transaction.atomic():
-            # The lock prevents two concurrent changes from each removing one of the last two administrators.
+            # Lock all groups. Without the lock, two concurrent changes could remove the last two administrators.
             list(Group.objects.select_for_update())
             must_keep_administrator = not force and has_administrator()
             method(**parameters)
@@ -202,9 +202,10 @@ class UserAdministration:
             raise UserChangeError(f"You can grant or revoke only permissions that you have. You are missing: {names}.")
 
     def _check_can_access_account(self, name: str) -> None:
-        """Require every permission that the account has or could later get through single sign-on.
+        """Raise `UserChangeError` unless the administrator has every permission that the account ``name`` has.
 
-        An administrator who sets an account's password can sign in to that account.
+        This check is needed because an administrator who sets an account's password can sign in to that account. It
+        includes the permissions that the account could later get through single sign-on.
         """
         user = get_user_model().objects.filter(username=name).first()
         account_grants = permissions.load_user_grants(user).grants if user is not None else ()

@@ -25,8 +25,8 @@ from zkbridge.protocol.calls import PERMISSIONS, VIEW
 TOKEN_PREFIX = "zs_"  # noqa: S105 - not a secret
 DEFAULT_LIFETIME_DAYS = 30
 MAX_LIFETIME_DAYS = 365
-# Operators who sign in with a link share one account, so their tokens have no identifiable owner, and no password
-# change revokes them.
+# Tokens of operators who sign in with a link are short-lived. Those operators share one account, so their tokens have
+# no identifiable owner and are never revoked by a password change.
 MAX_LINK_USER_LIFETIME_DAYS = 1
 MAX_ACTIVE_TOKENS = 50  # Per user.
 MAX_NAME_LENGTH = 60

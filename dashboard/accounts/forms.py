@@ -30,7 +30,7 @@ class LoginForm(auth_forms.AuthenticationForm):
     def get_username(self) -> str:
         """Return the normalized username, or "" if it is invalid, without checking the password.
 
-        Rate limits must use this value, or each Unicode variant of a name would get its own attempts.
+        Rate limits must use the normalized name. Otherwise, each Unicode variant of a name would be limited separately.
         """
         try:
             return str(self.fields["username"].clean(self["username"].data))
@@ -66,7 +66,7 @@ class PasswordChangeForm(auth_forms.PasswordChangeForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        # This is only a hint for the browser. AUTH_PASSWORD_VALIDATORS enforces it.
+        # minlength is only a hint for the browser. AUTH_PASSWORD_VALIDATORS enforces the length.
         self.fields["new_password1"].widget.attrs["minlength"] = 10
 
     def clean_new_password1(self) -> str:

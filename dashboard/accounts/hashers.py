@@ -1,11 +1,11 @@
-"""The password hasher."""
+"""A password hasher that doesn't hold a database connection while it hashes."""
 
 from django.contrib.auth import hashers
 from django.db import connection
 
 
 class PBKDF2PasswordHasher(hashers.PBKDF2PasswordHasher):
-    """Django's default hasher, which first returns the thread's PostgreSQL connection to the pool.
+    """Django's default hasher, extended to return the thread's PostgreSQL connection to the pool before hashing.
 
     A sign-in loads the user and then hashes for a fraction of a second. Concurrent sign-ins would otherwise hold
     connections that other requests need.

@@ -15,7 +15,7 @@ from zkbridge.protocol.editing import AclEntry
 
 
 async def count_attempt(request: ApiRequest, zookeeper_user: str) -> None:
-    """Count an attempt at the password of ``zookeeper_user``. Raise `RequestError` if the client is over the limit."""
+    """Count a password attempt for ``zookeeper_user``. Raise `RequestError` if the client is over the limit."""
     buckets = rate_limit.identity_buckets(
         request.auth.get_username(),
         request.META.get("REMOTE_ADDR") or "",

@@ -24,7 +24,7 @@ logger = logging.getLogger(__name__)
 
 @require_http_methods(["GET", "HEAD", "POST"])
 async def login_view(request: HttpRequest) -> HttpResponse:
-    """Serve `LoginView` within the limits on password attempts."""
+    """Serve `LoginView`, and rate-limit password attempts."""
     view: Any = LoginView.as_view()
     if request.method != "POST":
         response: HttpResponse = await sync_to_async(view)(request)
@@ -49,7 +49,7 @@ class LoginView(auth_views.LoginView):
         return render_form(self.request, self.get_redirect_url())
 
     def form_invalid(self, form: AuthenticationForm) -> HttpResponse:
-        """Respond identically to every failure, without repeating the username, which may be a mistyped password."""
+        """Show the same error for every failure. Don't echo the username, in case the user typed a password there."""
         logger.warning("Failed sign-in attempt from %s", self.request.META.get("REMOTE_ADDR"))
         message = "Incorrect username or password."
         return render_form(self.request, self.get_redirect_url(), 401, error=message, is_invalid=True)

@@ -33,7 +33,7 @@ class AccessLink(models.Model):
     seed = models.CharField(max_length=32, blank=True)
     created_at = models.DateTimeField(default=timezone.now)
     expires_at = models.DateTimeField()
-    # Login links are single-use. For invite links, this is updated at most once a minute.
+    # A login link cannot be used again once this is set. For an invite link, it is updated at most once a minute.
     last_used_at = models.DateTimeField(null=True)
     revoked_at = models.DateTimeField(null=True)
 
@@ -65,7 +65,7 @@ class SsoGroupMembership(models.Model):
 
     user = models.ForeignKey(settings.AUTH_USER_MODEL, models.CASCADE, related_name="sso_memberships")
     group = models.ForeignKey(Group, models.CASCADE)
-    # An administrator had already added the user to the group, so single sign-on must not remove the membership.
+    # Whether an administrator had already added the user to the group. If so, single sign-on never removes the user.
     assigned_manually = models.BooleanField()
 
     class Meta:
@@ -73,7 +73,10 @@ class SsoGroupMembership(models.Model):
 
 
 class SsoAccount(models.Model):
-    """The single sign-on method that owns an account. Single sign-on cannot claim an account without this row."""
+    """Records which single sign-on method owns an account.
+
+    Single sign-on cannot take over an existing account that has no `SsoAccount`.
+    """
 
     class Owner(models.TextChoices):
         UNCLAIMED = "unclaimed"  # Released by an administrator; the next sign-in with this name claims it.

@@ -86,7 +86,8 @@ def _sign_in_user(request: HttpRequest, social_login: SocialLogin) -> HttpRespon
         sso.sync_roles(user, groups)
         sso.log_sign_in(user, groups, f"from {request.META.get('REMOTE_ADDR')} with OIDC")
     sign_in(request, user, backend=sso.OIDC_BACKEND)
-    # A relative expiry would be extended by each session write, even after the user has left the organization.
+    # Use an absolute expiry time. Each session write would extend a relative one, so a user who has left the
+    # organization could stay signed in.
     request.session.set_expiry(timezone.now() + timedelta(seconds=settings.SESSION_COOKIE_AGE))
     return csrf.render_signed_in(request, login.safe_next_url(social_login.state.get("next") or ""))
 
@@ -107,7 +108,7 @@ def _claim_new_account(name: str) -> User:
             make_problem("not-permitted", message, "Zooscope reads it from the preferred_username claim.")
         )
     user = sso.claim_account(name, SsoAccount.Owner.OIDC)
-    if SocialAccount.objects.filter(user=user).exists():  # It is linked to another subject at the provider.
+    if SocialAccount.objects.filter(user=user).exists():  # The account is linked to another OIDC identity.
         raise RequestError(sso.NAME_CONFLICT)
     return user
 
@@ -116,7 +117,7 @@ def _render_failure(request: HttpRequest, error: Exception | None, *, is_unknown
     """Log a failed sign-in and render the reason.
 
     Args:
-        is_unknown_state: The callback does not match a sign-in that this browser started.
+        is_unknown_state: True if the callback does not match a sign-in that this browser started.
     """
     cause = getattr(error, "__cause__", None)
     logger.warning("OIDC sign-in failed: %r, caused by %r", error, cause)

@@ -32,7 +32,7 @@ class SocketRegistry:
         self._active_usernames: set[str] = set()
         # Limits concurrent permission reads after a change. Hundreds at once would delay every request.
         self.recheck_slots = asyncio.Semaphore(4)
-        # The last revision polled. Permissions read afterwards are at least this recent.
+        # The revision number that the last poll returned. See `dashboard.accounts.revision`.
         self.last_revision = -1
 
     def add(self, session_key: str, close: CloseCallback) -> None:
@@ -45,7 +45,10 @@ class SocketRegistry:
             self._by_session.pop(session_key, None)
 
     async def wait_for_revision_change(self, username: str, known_revision: int, timeout_seconds: float) -> None:
-        """Wait until the revision differs from ``known_revision`` or the timeout expires. Mark the user as seen."""
+        """Wait until the permissions revision differs from ``known_revision``, or until the timeout expires.
+
+        While it waits, the last-seen time of ``username`` is updated.
+        """
         if known_revision != self.last_revision:
             return
         self._active_usernames.add(username)

@@ -37,7 +37,7 @@ class AttemptRejectedError(Exception):
 
 
 async def call_view(view: Callable[[HttpRequest], HttpResponse], request: HttpRequest, username: str) -> HttpResponse:
-    """Count an attempt at the password of ``username``, and call the view.
+    """Count a password attempt for ``username``, and call the view.
 
     The view must call `refund` if the password is correct.
 
@@ -67,7 +67,7 @@ async def call_view(view: Callable[[HttpRequest], HttpResponse], request: HttpRe
 
 
 def refund(request: HttpRequest, username: str) -> None:
-    """Stop counting the request's attempt, because the password was correct."""
+    """Remove the request's attempt from the rate limit counters. Call this if the password was correct."""
     rate_limit.refund_attempt(_get_buckets(request, username))
 
 

@@ -1,12 +1,12 @@
-"""Decide what a user is allowed to do, on which cluster and at which path.
+"""Role-based access control (RBAC): decide what a user is allowed to do, on which cluster and at which path.
 
 The database is the source of truth: cached permissions are valid only until the revision changes
 (`dashboard.accounts.revision`). Long-running operations call `recheck` before each step.
 
 Viewing a cluster requires ``cluster.view``, and each kind of action has its own permission. Unrestricted permissions
 are ordinary Django user and group permissions. A `dashboard.accounts.models.Grant` limits a permission to one cluster
-or to a subtree. The ``admins`` group has all permissions, ``operators`` has all except managing users and ensemble
-members, and ``viewers`` has read access.
+or to a subtree. The ``admins`` group has all permissions. ``operators`` has all except managing users, ensemble members
+and alert rules. ``viewers`` has read access.
 
 Two rules apply to all users: a cluster is modified only if its configuration allows changes, and protected paths are
 never modified.
@@ -56,27 +56,27 @@ SYSTEM_PATH = "/zookeeper"
 
 AnyUser = User | AnonymousUser
 SignedInUser = User | Viewer
-U = TypeVar("U", bound=AnyUser)
+UserT = TypeVar("UserT", bound=AnyUser)
 Role = Literal["", "viewer", "operator", "admin"]
 ADMINS = "admins"
 OPERATORS = "operators"
 
 TREE_WRITE_PERMISSIONS = frozenset({*ZNODE_WRITE_METHODS, *JOB_PERMISSIONS})
 
-# These apply only to clusters that allow changes. The bridge enforces this too.
+# Permissions that apply only to clusters that allow changes. The bridge enforces this too.
 WRITE_PERMISSIONS = TREE_WRITE_PERMISSIONS | MUTATING_METHODS
 
-# These reveal more than cluster.view, but modify nothing.
+# Read-only permissions that reveal more than cluster.view does.
 READ_PERMISSIONS = frozenset(
     {"subtree.export", "watches.read", "identity.use", "metrics.read", "audit.read", HEALTH_SECURITY}
 )
 
-# All other permissions need running servers.
+# Permissions that apply when Zooscope browses a data directory. All others need running servers.
 DATA_DIRECTORY_PERMISSIONS = frozenset(
     {"subtree.export", "metrics.read", "audit.read", "users.manage", "health.scan", "health.silence", HEALTH_SECURITY}
 )
 
-# These can be limited to a subtree. All others apply to a whole cluster.
+# Permissions that can be limited to a subtree. All others apply to a whole cluster.
 PATH_SCOPED_PERMISSIONS = TREE_WRITE_PERMISSIONS | {"subtree.export"}
 
 
@@ -86,7 +86,7 @@ class ClusterPermissions:
 
     Attributes:
         cluster_wide: The permissions that apply at every path.
-        path_prefixes: The other permissions, each with the subtrees where it applies.
+        path_prefixes: Maps each path-scoped permission to the subtrees where it applies.
         can_view: Whether the user has access to the cluster. If not, nothing is allowed.
     """
 
@@ -134,7 +134,7 @@ def load_session_access(
     """Load the session's user, their permissions on ``cluster``, and the names of the clusters that they can view.
 
     Hundreds of users can connect at once, and switching to the database thread costs as much as a query. This function
-    therefore loads all three in one switch.
+    therefore loads all three values in a single call.
     """
     revision_number = revision.get_current()
     user = bind_cluster(_load_session_user(session), cluster)
@@ -215,7 +215,7 @@ async def require(user: AnyUser, name: str) -> None:
 async def allows(user: AnyUser, name: str, path: str = "/") -> bool:
     """Return whether ``user`` has the permission at ``path``.
 
-    A positive answer is remembered for the request, and `recheck` fails if the permission is later revoked.
+    If so, the request is assumed to rely on the permission, and `recheck` fails if it is later revoked.
     """
     authorization = _get_context(user).authorization
     if authorization is not None and (name, path, False) in authorization.required:
@@ -235,7 +235,8 @@ class Authorization:
     """What `recheck` needs to verify that a request is still authorized.
 
     Attributes:
-        user: The user, loaded after ``revision_number`` was read.
+        user: The most recently loaded user object.
+        revision_number: The permissions revision, which was read before ``user`` was loaded.
         reload_user: Authenticates the same session cookie or API token again.
         required: The permissions that the request relies on, as (name, path, recursive).
     """
@@ -248,7 +249,7 @@ class Authorization:
 
 
 def track_authorization(user: AnyUser, reload_user: Callable[[], Awaitable[AnyUser]], revision_number: int) -> None:
-    """Enable `recheck` for ``user``, who was loaded after ``revision_number`` was read."""
+    """Enable `recheck` for ``user``. The caller must have read ``revision_number`` before it loaded the user."""
     authorization = Authorization(user, reload_user, revision_number)
     user.zooscope_access = replace(_get_context(user), authorization=authorization)  # type: ignore[union-attr]
 
@@ -330,14 +331,14 @@ def missing_scope_problem(user: AnyUser, name: str) -> Problem | None:
     return make_problem("not-permitted", message, "Create a token with this scope. Its user also needs the permission.")
 
 
-def bind_cluster(user: U, cluster: Cluster, scopes: Iterable[str] | None = None, token_label: str = "") -> U:
+def bind_cluster(user: UserT, cluster: Cluster, scopes: Iterable[str] | None = None, token_label: str = "") -> UserT:
     """Attach the current cluster to ``user``, with the scopes and label of the API token if one was used."""
     allowed = None if scopes is None else frozenset(scopes)
     user.zooscope_access = _AccessContext(cluster, allowed, token_label)  # type: ignore[union-attr]
     return user
 
 
-def copy_for_cluster(user: U, cluster: Cluster) -> U:
+def copy_for_cluster(user: UserT, cluster: Cluster) -> UserT:
     """Return a copy of ``user`` that has the same credentials but is bound to another cluster."""
     context = _get_context(user)
     other = bind_cluster(copy(user), cluster, context.scopes, context.token_label)
@@ -407,7 +408,7 @@ class GrantSet:
 
     def covers(self, name: str, prefix: str, cluster: str) -> bool:
         """Return whether the grants include the permission ``name`` at ``prefix`` on ``cluster`` ("" for all)."""
-        # This list is empty if the question is about all clusters.
+        # This list is empty if ``cluster`` is "".
         named_clusters = [candidate for candidate in settings.CLUSTERS if candidate.name == cluster]
         if len(self.visible(named_clusters)) < len(named_clusters):
             return False  # No permission applies on a cluster that the user cannot view.
@@ -456,7 +457,7 @@ def _get_grants(user: AnyUser, revision_number: int | None = None) -> GrantSet:
 
 @lru_cache(maxsize=4_000)
 def _get_cached_grants(user_id: int, revision_number: int) -> GrantSet:
-    """Cache `_query_grants`. ``revision_number`` is only part of the cache key."""
+    """Cache `_query_grants`. ``revision_number`` is in the cache key so that a new revision invalidates the cache."""
     return _query_grants(user_id)
 
 

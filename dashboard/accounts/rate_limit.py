@@ -6,7 +6,7 @@ attempts reserved for the account.
 
 An attempt is counted before it is checked, so that concurrent attempts all count, and is refunded if it succeeds.
 
-This is not a third-party package because those lock accounts, require synchronous views, or count per process.
+Third-party rate limiters aren't suitable, because they lock accounts, require synchronous views, or count per process.
 """
 
 import hashlib
@@ -45,15 +45,15 @@ ACCOUNT_LIMIT = Limit(burst=50, interval_seconds=60)
 # Invalid API tokens per address.
 TOKEN_LIMIT = Limit(burst=30, interval_seconds=10)
 
-# Every bucket has drained after this long.
+# A bucket's row is deleted after this long without an attempt. Every bucket has drained by then.
 BUCKET_RETENTION = timedelta(days=1)
 
-# The subject that identifies the bucket's database row, and the bucket's limit.
+# A (subject, limit) pair. The subject identifies the bucket's database row.
 Bucket = tuple[str, Limit]
 
 
 def password_buckets(name: str, address: str, device: str = "") -> list[Bucket]:
-    """Return the buckets for an attempt at the password of the account ``name``.
+    """Return the buckets for a password attempt for the account ``name``.
 
     A ``device`` that has signed in to the account before uses only its own bucket, which an attacker cannot fill.
     """
@@ -61,7 +61,7 @@ def password_buckets(name: str, address: str, device: str = "") -> list[Bucket]:
     network = get_client_network(address)
     if device:
         return [(f"device {account} {device}", ACCOUNT_CLIENT_LIMIT)]
-    # An IPv6 /48 has 65,536 networks, which must not each get their own reserved attempts.
+    # Reserve attempts per IPv6 /48. One attacker can control all 65,536 /64 networks in it.
     reserved_subject = f"own {account} {get_client_network(address, 48)}"
     return [
         (f"address {network}", ADDRESS_LIMIT),
@@ -76,7 +76,10 @@ def token_buckets(address: str) -> list[Bucket]:
 
 
 def identity_buckets(username: str, address: str, zookeeper_user: str) -> list[Bucket]:
-    """Return the buckets for an attempt at a ZooKeeper password. ZooKeeper does not report whether it was correct."""
+    """Return the buckets for a ZooKeeper password attempt.
+
+    These attempts are never refunded, because ZooKeeper does not report whether a password was correct.
+    """
     client = f"{_digest(username)} {get_client_network(address)}"
     return [(f"identity {client}", ACCOUNT_CLIENT_LIMIT), (f"identity of {_digest(zookeeper_user)}", ACCOUNT_LIMIT)]
 
@@ -117,7 +120,11 @@ def refund_attempt(buckets: Iterable[Bucket]) -> None:
 
 
 def _select_buckets(buckets: Iterable[Bucket], now: datetime) -> list[Bucket]:
-    """Return the buckets to charge: the reserved bucket while it has capacity, and otherwise the account's."""
+    """Return the buckets that an attempt counts against.
+
+    While the client has reserved attempts left, the account-wide bucket is skipped. After that, the reserved bucket is
+    skipped instead.
+    """
     candidates = list(buckets)
     reserved_subject = next((subject for subject, limit in candidates if limit is RESERVED_LIMIT), None)
     if reserved_subject is None:

@@ -1,4 +1,6 @@
-"""The revision: a counter that database triggers increment whenever any process may have changed permissions.
+"""Invalidate cached permissions across processes.
+
+The *revision* is a counter that database triggers increment after every change that can affect permissions.
 
 Cached permissions are valid for as long as the revision stays the same. The expiry of a session or token does not
 change the revision, so callers must check for that separately.
@@ -12,8 +14,8 @@ from asgiref.sync import sync_to_async
 
 from dashboard.accounts.models import Revision
 
-# The changes that can affect access, by table. Changes that happen at every sign-in are left out, because each new
-# revision rechecks all open WebSockets.
+# Maps each table to the SQL events that can affect access. Writes that happen at every sign-in are left out, because
+# each new revision makes all open WebSockets recheck their permissions.
 TRIGGER_EVENTS = {
     "auth_user": "UPDATE OF password, is_active, is_superuser OR DELETE",
     "auth_user_groups": "INSERT OR UPDATE OR DELETE",
@@ -34,7 +36,7 @@ _INCREMENT_SQL = (
 
 
 def get_current() -> int:
-    """Return the current revision. Read it before reading the permissions that it covers."""
+    """Return the current revision. Call this before loading permissions, so that no concurrent change is missed."""
     return max(Revision.objects.values_list("number", flat=True), default=0)
 
 

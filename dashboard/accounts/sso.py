@@ -85,7 +85,8 @@ OIDC_BACKEND = f"{__name__}.{OidcBackend.__name__}"
 def is_valid_username(name: str) -> bool:
     """Return whether single sign-on can use this username.
 
-    The names of link users are reserved. U+FFFD indicates invalid UTF-8, where different names decode to the same text.
+    The usernames for login and invite links are reserved. Names that contain U+FFFD are rejected, because different
+    invalid UTF-8 sequences all decode to that character.
     """
     is_reserved = LINK_USERNAME_PATTERN.fullmatch(fold_username(name))
     return 0 < len(name) <= MAX_USERNAME_LENGTH and name.isprintable() and "\ufffd" not in name and not is_reserved

@@ -188,7 +188,7 @@ def get_group(name: str) -> Group:
 
 
 def list_users() -> Iterator[User]:
-    """Yield all users. Accounts for link sign-ins are included only if they have active tokens."""
+    """Yield all users. The shared account for login links is included only if it has active API tokens."""
     for user in get_user_model().objects.order_by("username").prefetch_related("groups", "grants"):
         if not LINK_USERNAME_PATTERN.fullmatch(user.username) or api_tokens.active_tokens(user).exists():
             yield user

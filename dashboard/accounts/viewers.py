@@ -2,8 +2,8 @@
 
 A viewer's session is stored entirely in a signed cookie, so opening the link repeatedly cannot fill the database.
 
-The session ends when the link is revoked, or `SESSION_GRACE_PERIOD` after the link expires. A copy of the cookie still
-works after signing out, but its owner could sign in again with the link anyway.
+The session ends when the link is revoked, or `SESSION_GRACE_PERIOD` after the link expires. Signing out doesn't
+invalidate copies of the cookie. This is acceptable because the viewer could sign in again with the link anyway.
 """
 
 import re
@@ -37,10 +37,10 @@ _LINK_SEED_SESSION_KEY = "link"
 
 _SALT = "dashboard.accounts.viewers"
 
-# Every sign-in creates a new viewer, so a quota per viewer would limit nothing. Instead, the viewers who sign in from
-# one address in one time window are spread over a fixed number of groups, and each group shares one user's quota.
-# A client that signs in 2,000 times gets 32 quotas if it does so at once, or about 200 over half a minute. If a class
-# of 300 signs in at once, about ten viewers share a quota, which is enough for them.
+# Every sign-in creates a new viewer, so a quota per viewer would limit nothing. Instead, viewers share quotas.
+# Those who sign in from one address within QUOTA_WINDOW_SECONDS are spread over QUOTA_GROUPS_PER_WINDOW groups, and
+# each group has the quota of one user. An attacker who signs in 2,000 times at once therefore gets only 32 quotas. If
+# a class of 300 signs in at once, about ten viewers share each quota, which is enough.
 QUOTA_GROUPS_PER_WINDOW = 32
 QUOTA_WINDOW_SECONDS = 5
 
@@ -118,7 +118,9 @@ class SessionStore(db.SessionStore):
 def get_quota_identity(name: str, address: str = "", can_act: bool = False) -> Claimant:
     """Return the identity that a user's usage counts against, for quotas and fair scheduling.
 
-    ``address`` is the client's network.
+    Args:
+        address: The client's network.
+        can_act: Whether the user can make changes, and can therefore use the reserved capacity.
     """
     viewer_match = VIEWER_NAME_PATTERN.fullmatch(name)
     return Claimant(viewer_match[1] if viewer_match else name, address, can_act, login=name)

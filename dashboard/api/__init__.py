@@ -107,7 +107,7 @@ api.add_router("/jobs", jobs.router)
 for module in (overview, znodes, subtrees, downloads, decoders, audit):  # These serve several top-level URLs.
     api.add_router("", module.router)
 
-# By the type of pydantic's error.
+# Maps a pydantic error type to a description of the limit that was exceeded.
 _BOUND_TEMPLATES = {
     "greater_than_equal": "at least {ge}",
     "less_than_equal": "at most {le}",

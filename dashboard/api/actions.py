@@ -33,7 +33,7 @@ from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.base import Message, Problem
 from zkbridge.protocol.calls import COMMANDS, get_timeout_seconds
 
-# A duplicate request waits for the original one this much longer than the command's timeout.
+# A duplicate request waits for the original request for up to the command's timeout plus this margin.
 DUPLICATE_WAIT_MARGIN_SECONDS = 4.0
 
 SNAPSHOT_TIMEOUT_SECONDS = 5.0
@@ -76,7 +76,7 @@ class Command:
         return {}
 
     def on_result_lost(self, hub: Any, entry: AuditEntry) -> None:
-        """Start resolving an outcome that the audit log has recorded as unknown."""
+        """Called if the outcome is unknown. Subclasses can start finding out whether the change was applied."""
 
 
 async def run_action(
@@ -239,7 +239,11 @@ async def _build_response(
 
 
 def get_hub(request: ApiRequest) -> AuthorizedHub:
-    """Return the hub of the request's cluster on behalf of its user. Raise `CallError` if there is none."""
+    """Return the hub of the request's cluster, wrapped to recheck the user's permissions.
+
+    Raises:
+        CallError: The cluster has no hub.
+    """
     hub = getattr(request, "scope", {}).get("hub")
     if hub is None:
         raise CallError(
@@ -336,7 +340,7 @@ _BRIDGE_UNRESPONSIVE = errors.make_problem(
 
 class ActionStatus(Schema):
     result: Literal["pending", "ok", "failed", "unknown"]
-    # What an unknown result turned out to be; empty until that is determined.
+    # If the result is 'unknown', whether the change was applied. Empty until Zooscope has checked.
     verdict: Literal["", "applied", "not-applied", "undetermined"]
     verdict_message: str
 

@@ -45,7 +45,7 @@ class Application(Schema):
 
 @router.get("", response=list[Application], summary="List applications with their leader and status")
 async def list_applications(request: ApiRequest) -> HttpResponse:
-    """Returns 503 without a live connection to the ensemble.
+    """Returns 503 if Zooscope is not connected to the ensemble.
 
     If the list is truncated, applications that need attention come first, and the `Zooscope-Omitted-Count` header gives
     the number omitted.

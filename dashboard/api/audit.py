@@ -21,7 +21,7 @@ router = Router(tags=["audit"])
 Text = Annotated[str, Field(max_length=4_096)]
 EXPORT_BATCH_SIZE = 1_000
 
-Stream = Callable[[AsyncIterator[models.AuditEntry]], AsyncIterator[str]]
+ExportFormatter = Callable[[AsyncIterator[models.AuditEntry]], AsyncIterator[str]]
 
 
 class AuditQuery(Schema):
@@ -31,7 +31,7 @@ class AuditQuery(Schema):
     path: Text = ""
     # 'ok', 'failed', 'unknown' or 'pending'
     result: Text = ""
-    # Both are in ISO 8601, in UTC by default.
+    # `since` and `until` are ISO 8601 times, in UTC by default.
     since: Text = ""
     until: Text = ""
 
@@ -94,7 +94,7 @@ async def export_json(request: ApiRequest, query: Query[AuditQuery]) -> Any:
 
 
 async def _stream_file(
-    request: ApiRequest, query: AuditQuery, stream: Stream, extension: str, content_type: str
+    request: ApiRequest, query: AuditQuery, stream: ExportFormatter, extension: str, content_type: str
 ) -> StreamingHttpResponse:
     visibility = await _require_audit_access(request)
     with _reject_invalid_filters():

@@ -16,7 +16,7 @@ from dashboard.core.sharing import CapacityError, Claimant, FairQueue
 
 SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 
-# Each large body can have 2.5 MB, so this limits them to 200 MB of memory in total.
+# The number of large request bodies that are read at once. Each is at most 2.5 MB, so they use at most 200 MB.
 MAX_LARGE_BODIES = 80
 MAX_WAITING_LARGE_BODIES = 800
 

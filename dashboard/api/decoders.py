@@ -86,7 +86,7 @@ class EncodeRequest(Schema):
     model_config = ConfigDict(extra="forbid", populate_by_name=True)
 
     text: str
-    # The decoder for the encoding, such as 'text-gbk'.
+    # The character encoding, given as the name of its decoder, such as 'text-gbk'.
     as_: Annotated[
         str,
         Field(

@@ -27,7 +27,7 @@ router = Router(tags=["subtrees"])
 async def download(request: ApiRequest, path: ZnodePath, allow_stale: AllowStale = True) -> StreamingHttpResponse:
     """Writes each znode to a file or a directory, like `solr zk downconfig`.
 
-    If the ensemble is unavailable, downloads the last known state. A value that it lacks gets no file.
+    If the ensemble is unavailable, downloads the last known state and omits the files whose data is not cached.
     """
     await permissions.check(request.auth, "subtree.export", validate_path(path))
     subtree = await open_download(request, path, acl=False, allow_stale=allow_stale)
@@ -53,7 +53,7 @@ def _check_znode_count(count: int) -> None:
 
 
 async def _stream_zip(subtree: SubtreeDownload, entry: AuditEntry) -> AsyncIterator[bytes]:
-    """Stream the zip. An interrupted download lacks the index, so it cannot be opened."""
+    """Stream the zip. An interrupted download lacks the zip's central directory, so it cannot be opened."""
     stale_note = ""
     if subtree.stale_since is not None:
         stale_note = f"This is the last known state, from {format_utc(subtree.stale_since)}."
@@ -61,7 +61,7 @@ async def _stream_zip(subtree: SubtreeDownload, entry: AuditEntry) -> AsyncItera
     async with actions.audit_download(entry, lambda: f"{_format_summary(writer)} {stale_note}".rstrip()):
         async for items in subtree.pages:
             yield await asyncio.to_thread(writer.encode_znodes, items)
-            # The history cannot be counted in advance, and a live subtree can grow.
+            # Check the limit again: the size of a past subtree isn't known in advance, and a live subtree can grow.
             _check_znode_count(writer.znodes + len(writer.omitted))
         yield await asyncio.to_thread(writer.encode_end)
 

@@ -41,7 +41,7 @@ Role = Literal["participant", "observer"]
 
 @router.get("/servers", summary="List servers with metrics and settings", openapi_extra=protocol_response(ServerList))
 async def list_servers(request: ApiRequest) -> HttpResponse:
-    """Also works during an outage. A server that is not serving then has `status.last_seen` instead of `metrics`."""
+    """Works during an outage too. A server that is not serving has `status.last_seen` instead of `metrics`."""
     ensemble = await read_topic(request, "ensemble", Ensemble)
     servers = await read_topic(request, "servers", Servers)
     reports = [
@@ -62,6 +62,7 @@ def _encode_series(charts: Charts) -> bytes:
     all_series = [MetricSeries(line.kind, line.server, []) for line in charts.lines]
     for bucket in sorted(charts.rows, key=int):
         for series, cell in zip(all_series, charts.rows[bucket].split(), strict=False):
+            # A cell is "-" if there is no data. Otherwise it is one value, or "minimum/average/maximum".
             if cell != "-":
                 values = [float(value) for value in cell.split("/")]
                 series.points.append((int(bucket) * charts.step, values[0], values[len(values) // 2], values[-1]))
@@ -98,7 +99,7 @@ class ReconfigRequest(Schema):
 
 @dataclass
 class Reconfiguration(Command):
-    """A reconfiguration. If its result is lost, the verdict is based on the changes since ``started_at_ms``."""
+    """A reconfiguration. If its result is lost, the changes since ``started_at_ms`` show whether it was applied."""
 
     started_at_ms: float = 0.0
 
@@ -154,8 +155,8 @@ class RollingRestartRequest(Schema):
 async def restart(request: ApiRequest, body: Body[RollingRestartRequest | None] = None) -> HttpResponse:
     """In a lab, Zooscope restarts the servers.
 
-    Otherwise it reports which server is safe to restart next, and detects each restart. The `servers` topic reports the
-    progress.
+    For other clusters, it reports which server is safe to restart next, and detects each restart. The `servers` topic
+    reports the progress.
     """
     parameters = (body or RollingRestartRequest()).model_dump(exclude_defaults=True)
     audit_target = parameters.get("action", "start")

@@ -88,7 +88,7 @@ async def cancel_scan(request: ApiRequest, body: HealthScanRequest) -> HttpRespo
 
 
 class SecuritySilenceCommand(Command):
-    """Mark the audit log entry, so that only users who can see security findings can read it."""
+    """Silence or unsilence a security finding. Reading its audit log entry requires ``health.security``."""
 
     @property
     def audit_parameters(self) -> dict[str, Any]:
@@ -105,7 +105,7 @@ async def _change_silence(request: ApiRequest, method: str, body: FindingRequest
 
 
 async def _read_topics(request: ApiRequest) -> tuple[Status, Health, Health]:
-    """Return the ``status``, ``health`` and ``security`` topics. The last one is empty without its permission."""
+    """Return the ``status``, ``health`` and ``security`` topics. ``security`` is empty if the user cannot read it."""
     topics = ["status", "health"]
     if await permissions.allows(request.auth, calls.HEALTH_SECURITY):
         topics.append("security")

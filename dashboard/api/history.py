@@ -53,7 +53,7 @@ class HistoryQuery(Schema):
     kind: Literal["", "created", "data", "deleted", "acl"] = ""
     # Only znodes whose path contains this text, ignoring case.
     text: Annotated[str, Field(alias="q", max_length=200)] = ""
-    # Both are Unix time in ms.
+    # The time range, as Unix time in ms.
     since: Annotated[UnixMs, Field(alias="from")] = 0
     until: Annotated[UnixMs, Field(alias="to")] = 1e15
     # `after` and `before` take the `id` or `zxid` of a change. To paginate, send the last `id` as `after` until the
@@ -99,21 +99,21 @@ class RecordedChange(Schema):
     missing_reason: MissingDataReason
     # The new ACL, if it is known.
     acl: list[schemas.Entry] | None
-    # For a gap, its start (0 if nothing was recorded before). A change that was detected after a gap happened between
-    # `from` and `at`.
+    # The start of the gap, or 0 if nothing was recorded before it. Also set for a change that was detected only after
+    # a gap. Such a change happened between `from` and `at`.
     since: Annotated[float | None, Field(alias="from")]
 
 
 @router.get("", response=list[RecordedChange], by_alias=True, summary="List recorded changes, oldest first")
 async def list_changes(request: ApiRequest, query: Query[HistoryQuery]) -> HttpResponse:
-    """Requires read access to the cluster. Values that the current ACL does not let Zooscope read are omitted."""
+    """Requires read access to the cluster. Data is omitted if the znode's current ACL denies Zooscope access."""
     validate_path(query.path)
     changes = await _read_changes(request, query.model_dump())
     return JsonResponse([serialize_change(change) for change in changes], safe=False)
 
 
 class SessionActivityQuery(Schema):
-    # Both are Unix time in ms.
+    # The time range, as Unix time in ms.
     since: Annotated[UnixMs, Field(alias="from")] = 0
     until: Annotated[UnixMs, Field(alias="to")] = 1e15
     # Only sessions that wrote at or under this path.
@@ -147,7 +147,7 @@ async def get_session_activity(request: ApiRequest, id: str) -> HttpResponse:
 
 class HistoryDiffQuery(Schema):
     path: ZnodePath
-    # Both are Unix time in ms.
+    # The time range, as Unix time in ms.
     since: Annotated[UnixMs, Field(alias="from")]
     until: Annotated[UnixMs, Field(alias="to")]
 
@@ -206,17 +206,17 @@ async def _stream_diff(
         page: DiffPageWithPairs | None = first_page
         while page:
             pairs, _ = page
-            for then, now in pairs:
-                status, changed_fields = classify_change(then, now)
-                znode = now or then
+            for before, after in pairs:
+                status, changed_fields = classify_change(before, after)
+                znode = after or before
                 if status and znode is not None:
                     count += 1
                     fields = {
                         "path": znode.path,
                         "status": status,
                         "differs": changed_fields,
-                        "before": serialize_side(then),
-                        "after": serialize_side(now),
+                        "before": serialize_side(before),
+                        "after": serialize_side(after),
                     }
                     lines.append({name: value for name, value in fields.items() if value not in (None, [])})
             yield msgspec.json.Encoder().encode_lines(lines)

@@ -62,8 +62,8 @@ class IdentityView(Schema):
     password: Literal["right", "wrong", ""]
     # If false, the identity may have more permissions than listed.
     acl_known: bool
-    # The ACL has no entry for the identity. The read succeeded only because of Zooscope's address or certificate, or
-    # because the servers skip ACL checks.
+    # True if the ACL has no entry for the identity, and the read succeeded only because of Zooscope's address or
+    # certificate, or because the servers skip ACL checks.
     no_acl_entry: bool
     # The first children by name; null if the identity cannot list them.
     children: list[IdentityChild] | None

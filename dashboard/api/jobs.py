@@ -50,7 +50,8 @@ router = Router(tags=["jobs"])
 
 MAX_LISTED_JOBS = 100
 
-# Zxids reveal later writes, but not a changed ACL, a rebuilt ensemble or values that the history has since dropped.
+# Dry runs expire because a job cannot detect everything that changed since its dry run. Zxids reveal later writes, but
+# not ACL changes, a rebuilt ensemble, or data that has been pruned from the history.
 DRY_RUN_EXPIRY_MINUTES = 60
 
 # The quotas are separate so that diffs, which any user can run, cannot block imports.
@@ -71,9 +72,10 @@ class Difference(Schema):
 
 
 class CounterReset(Schema):
-    """The next sequential child of ``path`` gets the number ``next``, although numbers up to ``highest`` were used.
+    """A parent znode whose sequence counter is not preserved.
 
-    ``breaks_order`` means that it can sort before an existing child.
+    The next sequential child of ``path`` gets the number ``next``, although numbers up to ``highest`` were used.
+    ``breaks_order`` is true if the new child can sort before an existing one.
     """
 
     path: str
@@ -83,7 +85,10 @@ class CounterReset(Schema):
 
 
 class Restorable(Schema):
-    """For how many of the znodes to delete the history has the current data, and the complete ACL."""
+    """How many of the znodes to delete can be restored from the history.
+
+    ``data`` counts the znodes whose current data is recorded, and ``acls`` those whose complete ACL is recorded.
+    """
 
     data: int
     acls: int
@@ -92,7 +97,8 @@ class Restorable(Schema):
 class Report(Schema):
     """The differences that a job found. ``truncated`` is true if there are more than listed.
 
-    ``counter_resets`` lists the first of the ``counter_reset_count`` parents whose sequence counter is not preserved.
+    ``counter_reset_count`` is the number of parents whose sequence counter is not preserved. ``counter_resets`` lists
+    the first few of them.
     """
 
     counts: dict[str, int]
@@ -102,7 +108,7 @@ class Report(Schema):
     counter_reset_count: int = 0
     # For a filtered delete or an upload: the last transaction before the job.
     zxid: str = ""
-    # For the dry run of a filtered delete: the time from which ages are measured, and what the history has.
+    # For the dry run of a filtered delete: the time from which ages are measured, and what could be restored.
     as_of: int = 0
     restorable: Restorable | None = None
 
@@ -147,7 +153,7 @@ class JobRequest(Schema):
 
 
 class DeleteRequest(JobRequest):
-    # Must repeat the path.
+    # Must equal `path`, to confirm the deletion.
     confirm: ZnodePath
     # The number of znodes that the user was shown.
     znodes: Count
@@ -156,7 +162,7 @@ class DeleteRequest(JobRequest):
 
 
 class FilteredDeleteRequest(JobRequest):
-    # Must match the whole name.
+    # Selects znodes by name. The pattern must match the whole name.
     pattern: Annotated[str, Field(max_length=1_000)] = ""
     syntax: Literal["glob", "regex"] = "glob"
     # The minimum time since the last write to the znode or any of its descendants.
@@ -170,8 +176,9 @@ class FilteredDeleteRequest(JobRequest):
     include_ephemerals: bool = False
     # Only report what would be deleted.
     dry_run: bool = False
-    # Both are required unless this is a dry run: the ID of a dry run with the same filter, and the path again.
+    # The ID of a completed dry run with the same filter. Required unless `dry_run` is true.
     dry_run_id: str = ""
+    # Must equal `path`, to confirm the deletion. Required unless `dry_run` is true.
     confirm: str = ""
 
 
@@ -203,7 +210,7 @@ class CopyRequest(DestinationRequest):
 
 
 class MoveRequest(DestinationRequest):
-    # Must repeat the source path.
+    # Must equal `path`, to confirm the move.
     confirm: ZnodePath
     # Only report what would be created at the new path.
     dry_run: bool = False
@@ -229,7 +236,7 @@ class HistoryDiffRequest(Schema):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     path: ZnodePath
-    # Both are Unix time in ms.
+    # The time range, as Unix time in ms.
     since: Annotated[float, Field(alias="from", ge=0, le=1e15)]
     until: Annotated[float, Field(alias="to", ge=0, le=1e15)]
 
@@ -590,7 +597,7 @@ async def _get_remote_destination(request: ApiRequest, name: str, path: str) -> 
 
 
 def _format_cluster(cluster: Cluster) -> str:
-    """Return a cluster's name for use in another cluster's jobs and audit log, which must not name a private one."""
+    """Return the name to show for a cluster in another cluster's jobs and audit log. Private names are withheld."""
     return "a private cluster" if cluster.private else cluster.name
 
 
@@ -679,7 +686,10 @@ async def _find_job(request: ApiRequest, id: str) -> models.Job | None:
 
 
 async def _can_view_all_jobs(request: ApiRequest) -> bool:
-    """Return whether the user can view other users' jobs, whose messages may mention hidden or redacted paths."""
+    """Return whether the user can view other users' jobs.
+
+    This is never allowed on a cluster with hidden or redacted paths, because job messages can mention those paths.
+    """
     cluster = clusters.get_cluster(request)
     return not (cluster.hidden or cluster.redacted) and await permissions.allows(request.auth, "audit.read")
 

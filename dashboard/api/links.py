@@ -30,9 +30,9 @@ class LinkActionRequest(Schema):
     to: Endpoint
     # If false, only traffic from `from` to `to` is affected.
     both: bool = True
-    # Duration of the fault; 60 by default. Not for 'heal'.
+    # Duration of the fault; 60 by default. Does not apply to 'heal'.
     seconds: Seconds | None = None
-    # In ms. Latency, jitter, rate and loss apply only to 'slow'.
+    # The added delay in ms. Latency, jitter, rate and loss apply only to 'slow'.
     latency: Annotated[float, Field(ge=0, le=60_000)] | None = None
     # The maximum deviation from the latency, in ms.
     jitter: Annotated[float, Field(ge=0, le=60_000)] | None = None

@@ -1,7 +1,7 @@
 """/api/overview and /api/clusters: the status of one cluster, and of all clusters.
 
-The Overview page must follow time travel, so it derives the same status from topics in
-``static/src/features/production_overview/``. Keep the two consistent.
+The Overview page doesn't use this API, because it must also show past states. It derives the same status from topics,
+in ``static/src/features/production_overview/``. Keep the two implementations consistent.
 """
 
 import asyncio
@@ -44,7 +44,8 @@ WRITE_RATE_SECONDS = 10
 
 STATUS_TOPICS = ("status", "ensemble", "servers", "groups", "health", "alerts", SESSIONS_FIRST_PAGE)
 
-# A critical finding can end in an outage. Warnings about the configuration tend to stay, and must not hide a failure.
+# The order in which the kinds of problems are listed, for each severity. Critical findings come early because they can
+# lead to an outage. Warning findings come last because they tend to be long-lived, and must not hide a new failure.
 PROBLEM_ORDER = {
     "critical": ("connection", "finding", "application", "alert"),
     "warning": ("connection", "server", "application", "alert", "finding"),
@@ -172,11 +173,11 @@ def _find_problems(topics: Topics, *, is_served: bool) -> Iterator[ClusterProble
 
 
 def _find_alerts(alerts: Alerts) -> Iterator[ClusterProblem]:
-    """Yield the firing alerts, except those that only repeat a finding, an application or a server."""
+    """Yield the firing alerts, except those that duplicate a finding, application problem or server problem."""
     for alert in alerts.firing.values():
         rule = alerts.rules.get(alert.rule)
-        is_repetition = rule is not None and rule.kind in ("health", "application", "server-down")
-        if alert.severity != "info" and not alert.recovering and not is_repetition:
+        is_duplicate = rule is not None and rule.kind in ("health", "application", "server-down")
+        if alert.severity != "info" and not alert.recovering and not is_duplicate:
             yield ClusterProblem(alert.severity, "alert", alert.subject, alert.message)
 
 
@@ -204,5 +205,5 @@ def _compute_metrics(topics: Topics, *, is_served: bool) -> KeyMetrics:
 
 
 def _format_entry(entry: SummaryEntry) -> str:
-    """Return the text without its numbered markers, each of which follows a space."""
+    """Return the text of a summary entry, without its numbered markers and the space before each marker."""
     return re.sub(" ?\0", "", "".join("\0" if part.kind == "numeral" else part.text for part in entry.parts))

@@ -21,7 +21,10 @@ View = Callable[..., Awaitable[Any]]
 
 
 def reject_unknown_parameters(view: View) -> View:
-    """Decorate a view whose arguments are its path parameters, its query parameters and, optionally, ``body``."""
+    """Make a view reject writes that have unknown query parameters or an unexpected body.
+
+    The view's arguments must be its path parameters, its query parameters and, optionally, ``body``.
+    """
 
     @functools.wraps(view)
     async def checked_view(request: ApiRequest, **arguments: Any) -> Any:

@@ -33,10 +33,10 @@ from zkbridge.protocol.tree_playback import RecordedTree
 
 router = Router(tags=["recording"])
 
-# The limit applies per cluster, to the compressed size.
+# The maximum compressed size of the cached segments of one cluster.
 MAX_SEGMENT_CACHE_BYTES = 32_000_000
 
-# This is short because the bridge withholds frames as soon as a znode becomes unreadable.
+# Segments are cached only briefly, so that a znode that becomes unreadable soon disappears from playback.
 SEGMENT_CACHE_SECONDS = 3.0
 
 OVERVIEW_CACHE_SECONDS = 1.0
@@ -52,7 +52,7 @@ class RecordingCache:
 
     def __init__(self, bridge_run_id: str) -> None:
         self.bridge_run_id = bridge_run_id
-        # By start time, least recently used first.
+        # Maps a segment's start time to the segment, least recently used first.
         self._segments: OrderedDict[float, EncodedSegment] = OrderedDict()
         self._cleared_at = time.monotonic()
         # The last overview, with its expiry time and its query.
@@ -178,7 +178,7 @@ async def get_overview(request: ApiRequest, query: Query[OverviewQuery]) -> Http
     return HttpResponse(msgspec.json.encode(overview), content_type="application/json")
 
 
-# An approximate limit, chosen so that the file opens on a phone.
+# The approximate maximum size of a recording file, chosen so that it opens on a phone.
 MAX_FILE_BYTES = 40_000_000
 
 BASE64_EXPANSION = 4 / 3
@@ -188,7 +188,7 @@ STARTUP_MS = 1_000
 
 
 class RecordingFileQuery(Schema):
-    # Both are Unix time in ms.
+    # The time range, as Unix time in ms.
     since: Annotated[UnixMs, Field(alias="from")]
     until: Annotated[UnixMs, Field(alias="to")]
     # The point in time at which playback starts. Defaults to the first event.

@@ -23,7 +23,7 @@ _SCENARIO_NAME_PATTERN = re.compile(r"[a-z]+(-[a-z]+)*")
 
 
 class ScenarioRunResponse(Schema):
-    """``run`` is the id of the run. Topic ``scenario`` shows its progress."""
+    """``run`` is the ID of the scenario run. The ``scenario`` topic reports its progress."""
 
     result: str = "ok"
     run: str

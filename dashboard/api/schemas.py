@@ -77,7 +77,11 @@ def build_staleness_headers(stale_since: float | None) -> dict[str, str]:
 
 
 class Znode(Schema):
-    """A znode. ``data`` is base64. ``unreadable``: Zooscope has no read access. ``acl`` is omitted if unreadable."""
+    """A znode.
+
+    ``data`` is base64. ``unreadable`` is true if Zooscope has no read access. ``acl`` is omitted if Zooscope cannot
+    read the ACL.
+    """
 
     path: str
     exists: bool

@@ -40,7 +40,8 @@ from zkbridge.protocol.status import Status
 
 router = Router(tags=["subtrees"])
 
-# An export waits until an outage has lasted this long, so that a leader election does not make it stale.
+# An export uses the last known state only after an outage has lasted this long. It waits out shorter outages, such as
+# a leader election.
 MIN_OUTAGE_SECONDS = 5.0
 
 
@@ -53,7 +54,7 @@ async def count(request: ApiRequest, path: ZnodePath, allow_stale: AllowStale = 
 
 
 class HiddenAcls(Schema):
-    """Counted among the first 2,000 znodes. ``truncated`` is true if the subtree has more."""
+    """The number of hidden ACLs among the first 2,000 znodes. ``truncated`` is true if the subtree has more znodes."""
 
     # ACLs whose password digests are hidden from Zooscope, so that it cannot restore them.
     hidden: int
@@ -75,7 +76,7 @@ async def export(
     """Exports a subtree as NDJSON.
 
     With ``before`` (the ``id`` or ``zxid`` of a recorded change), exports the subtree as it was just before that
-    change. If the change deleted the subtree's root, the export predates the whole recursive delete.
+    change. If that change deleted the subtree's root, exports the subtree as it was before the recursive delete began.
 
     If the ensemble is unavailable, exports the last known state, and marks the values and ACLs that it lacks.
     """
@@ -131,9 +132,10 @@ async def open_download(
 
 
 async def _count_for_download(client: BridgeClient, path: str, *, allow_stale: bool) -> SubtreeCount:
-    """Count a subtree, and let ``client`` read the last known state only if the count comes from it too.
+    """Count a subtree, and decide whether the download is live or uses the last known state.
 
-    A download that was not marked as stale at its start therefore fails if an outage begins later.
+    ``client`` is allowed to read stale data only if the count was stale. A download that starts live therefore fails
+    if an outage begins later, instead of returning stale data that is not marked as such.
     """
     client.allows_stale = allow_stale
     subtree_count = await client.count(path)
@@ -149,7 +151,7 @@ async def _count_for_download(client: BridgeClient, path: str, *, allow_stale: b
 async def _open_end_of_history(
     request: ApiRequest, client: BridgeClient, path: str, no_tree_error: CallError
 ) -> SubtreeDownload:
-    """Open the last recorded state, for a bridge that was started during the outage."""
+    """Open the last state in the history. This is needed if the bridge started during the outage and has no tree."""
     status = await actions.read_topic(request, "status", Status)
     if status.stale_since is None:
         raise no_tree_error
@@ -185,7 +187,8 @@ async def _build_export_response(
     entry = await actions.open_audit_entry(request, "subtree.export", path, parameters)
     now = datetime.now(UTC)
     cluster = clusters.get_cluster(request)
-    # The flag is set if the cluster hides any path at all, so that it does not reveal whether this subtree has one.
+    # Mark the export as partial if the cluster hides any path, even outside this subtree. Otherwise, the flag would
+    # reveal which subtrees contain hidden paths.
     partial = subtree.is_partial or bool(cluster.hidden or cluster.redacted)
     exported_at = f"{now:%Y-%m-%dT%H:%M:%SZ}"
     header = Header("export", FORMAT_VERSION, path, cluster.name, exported_at, subtree.zxid, acl, partial)
@@ -218,7 +221,8 @@ async def _stream_export(
 ) -> AsyncIterator[bytes]:
     """Stream the export file. An interrupted download lacks the trailer, so an import detects it."""
     writer = ExportWriter()
-    # A stale export is meant for recovery, so importing it with open ACLs must always be an explicit choice.
+    # If a stale export excludes ACLs, mark them as unknown. Such an export is used for recovery, and importing it must
+    # not make the znodes public unless the user asks for that.
     excluded_acl = list(UNKNOWN_ACL) if header.stale_since else None
     async with actions.audit_download(entry, lambda: _format_summary(writer, header)):
         yield writer.encode_header(header)

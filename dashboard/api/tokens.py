@@ -47,7 +47,7 @@ class TokenRequest(Schema):
     name: Annotated[str, Field(max_length=api_tokens.MAX_NAME_LENGTH, json_schema_extra={"minLength": 1})]
     # A token never has more permissions than its user. Without scopes, it has only read access.
     scopes: Annotated[list[str], Field(max_length=100, json_schema_extra=_SCOPES_SCHEMA)] = []
-    # 30 by default. Tokens of users who signed in with a link last one day.
+    # The lifetime, 30 days by default. Tokens of users who signed in with a link last one day.
     days: Annotated[int | None, Field(json_schema_extra={"minimum": 1, "maximum": api_tokens.MAX_LIFETIME_DAYS})] = None
 
 

@@ -40,7 +40,11 @@ MAX_CHILDREN_PER_PAGE = 10_000
 
 
 class AclEntryRequest(Schema):
-    """``id``, or for the scheme 'digest' ``user`` and ``password``. A masked id keeps the existing digest."""
+    """An ACL entry.
+
+    Give either ``id`` or, for the scheme 'digest', ``user`` and ``password``. A masked ``id`` keeps the existing
+    digest.
+    """
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
@@ -361,9 +365,9 @@ class ZnodeChange(Command):
 
     The znode's state is first saved in ``baseline``, so that the outcome can be determined if the result is lost.
 
-    ZooKeeper's own check compares only the version, which a re-created znode can share, and for which -1 matches
-    anything. The czxid and mzxid that the user saw are therefore also checked, just before the call. They are in
-    ``expected_zxids``, where an empty value skips the check.
+    ZooKeeper checks only the version, which is not enough: a re-created znode can have the same version, and the
+    version -1 matches anything. The czxid and mzxid that the user saw are therefore also checked, just before the call.
+    ``expected_zxids`` maps "czxid" and "mzxid" to those values. An empty value skips the check.
     """
 
     baseline: dict[str, Any] = field(default_factory=dict)

@@ -1,1 +1,5 @@
-"""The audit log: `audit_log` writes it, `search` and `export` read it, and `triggers` makes it append-only."""
+"""The audit log.
+
+`audit_log` writes it, and `search` and `export` read it. `triggers` provides tamper protection by making the table
+append-only.
+"""

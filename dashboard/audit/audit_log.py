@@ -57,7 +57,7 @@ class Actor:
 
 
 def record(actor: Actor | str, action: str, target: str, parameters: dict[str, Any]) -> None:
-    """Record a change to the database itself. Call this in the transaction that makes the change.
+    """Record a change to Zooscope's own database, such as a new user. Call this in the transaction that makes it.
 
     Args:
         actor: A plain name is enough for changes made from the command line.
@@ -99,7 +99,7 @@ def close_entry(entry: AuditEntry, result: Result, response: dict[str, Any], cod
 
 @sync_to_async
 def record_verdict(entry: AuditEntry, verdict: str, message: str) -> None:
-    """Record what an unknown result turned out to be. This is possible only once."""
+    """Record whether an action with an unknown result was applied. A verdict can be recorded only once."""
     unresolved = _get_mutable_entries().filter(pk=entry.pk, result=Result.UNKNOWN, verdict=AuditEntry.Verdict.NONE)
     if not unresolved.update(verdict=AuditEntry.Verdict(verdict), verdict_message=message):
         raise ImmutableEntryError(f"Audit log entry {entry.pk} already has a verdict, or its result is known.")

@@ -1,4 +1,4 @@
-"""The audit log's model, which rejects changes to saved entries."""
+"""The audit log's model, which rejects changes to saved entries. For tamper protection in SQL, see `triggers`."""
 
 from typing import Any, NoReturn
 
@@ -64,7 +64,7 @@ class AuditEntry(models.Model):
     code = models.CharField(max_length=40, blank=True)
     response = models.JSONField(null=True, encoder=PortableJsonEncoder)
     ended_at = models.DateTimeField(null=True)
-    # Resolves an unknown result from the later state of the ensemble. Written at most once.
+    # If the result is unknown, whether the ensemble's later state shows that the action was applied. Set at most once.
     verdict = models.CharField(max_length=12, choices=Verdict.choices, default=Verdict.NONE)
     verdict_message = models.TextField(blank=True)
 

@@ -37,9 +37,9 @@ ACTIONS = (
 )
 
 
-# These patterns match the characters before and after a path that appears in JSON or in a message. A path is also
-# matched if a descendant's name follows it. In ambiguous cases they match, so that the entry is hidden. The syntax
-# works in both SQLite (which uses Python's re module) and PostgreSQL.
+# These patterns match the boundaries of a path in JSON or in a message, so that "/app" is found in "/app/config" but
+# not in "/apple". Ambiguous cases count as a match, which hides the entry. The syntax works in both SQLite (which uses
+# Python's re module) and PostgreSQL.
 _PATH_START = r"(^|[^A-Za-z0-9_.~-]|\\[nrt]|\\u[0-9a-f]{4})"
 _PATH_END = r"($|[^A-Za-z0-9_-])"
 
@@ -165,7 +165,7 @@ def _as_text(expression: str | Expression) -> Coalesce:
 
 
 def _parse_time(name: str, text: str, date_offset: timedelta) -> datetime:
-    """Parse a timestamp, or a date, which stands for its midnight plus ``date_offset``."""
+    """Parse a timestamp, or a date. A date is converted to its midnight (UTC) plus ``date_offset``."""
     try:
         day = parse_date(text)
         if day is not None:

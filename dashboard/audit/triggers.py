@@ -1,6 +1,10 @@
-"""Database triggers (SQLite and PostgreSQL) that make the audit log append-only.
+"""Tamper protection for the audit log: database triggers (SQLite and PostgreSQL) that make it append-only.
 
-Only two updates are allowed, once each: closing a pending entry, and adding a verdict to an unknown result.
+The triggers reject deletions, and all updates except two: closing a pending entry, and adding a verdict to an unknown
+result. Each of those is allowed once. `prune` is the only way to delete entries, and is itself logged.
+
+The log is not tamper-evident: entries are not signed or hash-chained, so anyone who can drop the triggers can change
+them unnoticed.
 """
 
 from __future__ import annotations
@@ -53,17 +57,19 @@ def _execute(connection: Any, statements: list[str]) -> None:
             cursor.execute(statement)
 
 
-def _unchanged_sql(columns: tuple[str, ...], is_equal: str) -> str:
-    """Build the SQL condition that ``columns`` are unchanged. ``is_equal`` is the database's null-safe equality."""
-    return " AND ".join(f'NEW."{name}" {is_equal} OLD."{name}"' for name in columns)
+def _unchanged_sql(columns: tuple[str, ...], equality_operator: str) -> str:
+    """Build the SQL condition that ``columns`` are unchanged, using the database's null-safe equality operator."""
+    return " AND ".join(f'NEW."{name}" {equality_operator} OLD."{name}"' for name in columns)
 
 
-def _allowed_update_sql(is_equal: str) -> str:
+def _allowed_update_sql(equality_operator: str) -> str:
     """Build the SQL condition for an update that closes a pending entry or adds a verdict to an unknown result."""
-    sets_result = f"OLD.result = 'pending' AND NEW.result <> 'pending' AND {_unchanged_sql(_VERDICT_COLUMNS, is_equal)}"
-    sets_verdict = "OLD.result = 'unknown' AND OLD.verdict = '' AND NEW.verdict <> ''"
-    sets_verdict += f" AND {_unchanged_sql(_RESULT_COLUMNS, is_equal)}"
-    return f"{_unchanged_sql(_IMMUTABLE_COLUMNS, is_equal)} AND (({sets_result}) OR ({sets_verdict}))"
+    request_unchanged = _unchanged_sql(_IMMUTABLE_COLUMNS, equality_operator)
+    result_unchanged = _unchanged_sql(_RESULT_COLUMNS, equality_operator)
+    verdict_unchanged = _unchanged_sql(_VERDICT_COLUMNS, equality_operator)
+    sets_result = f"OLD.result = 'pending' AND NEW.result <> 'pending' AND {verdict_unchanged}"
+    sets_verdict = f"OLD.result = 'unknown' AND OLD.verdict = '' AND NEW.verdict <> '' AND {result_unchanged}"
+    return f"{request_unchanged} AND (({sets_result}) OR ({sets_verdict}))"
 
 
 _SQLITE_TRIGGERS = [

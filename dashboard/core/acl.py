@@ -12,7 +12,7 @@ from kazoo.security import make_digest_acl_credential
 from zkbridge.protocol.editing import AclEntry
 
 MASK = "•••"
-# In ZooKeeper's usual order.
+# Maps each permission letter to its description, in ZooKeeper's usual order.
 PERMISSION_LABELS = {"c": "create children", "d": "delete children", "r": "read", "w": "write", "a": "administer"}
 
 MAX_ENTRIES = 1_000

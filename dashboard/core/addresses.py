@@ -55,7 +55,10 @@ def is_trusted(peer: str, proxies: Sequence[Network]) -> bool:
 
 
 def get_client_network(address: str, prefix_length: int = 64) -> str:
-    """Return the key for per-address limits: an IPv4 address, or the IPv6 prefix that one subscriber controls."""
+    """Return the key for per-address limits.
+
+    This is the address itself for IPv4. For IPv6 it is the network prefix, because one client controls a whole network.
+    """
     parsed = parse_address(address)
     if parsed is None:
         return "unknown"

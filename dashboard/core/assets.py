@@ -29,7 +29,7 @@ def load_assets(dist: Path, page: str) -> Assets:
 
 @lru_cache(maxsize=8)
 def _read_manifest(manifest: Path, modified_ns: int) -> Assets:
-    """Parse a manifest. ``modified_ns`` only invalidates the cache after a rebuild."""
+    """Parse a manifest. ``modified_ns`` is in the cache key so that a rebuild invalidates the cache."""
     try:
         (entry,) = (chunk for chunk in json.loads(manifest.read_text("utf-8")).values() if chunk.get("isEntry"))
         if entry["file"].endswith(".css"):

@@ -92,7 +92,7 @@ def load_clusters(environ: Mapping[str, str], title: str, socket: Path, state_di
 
 
 def reject_variables_beside_file(environ: Mapping[str, str]) -> None:
-    """Raise `ConfigError` if the environment has cluster settings, which a configuration file does not inherit."""
+    """Raise `ConfigError` if single-cluster variables are set. They would be ignored with a configuration file."""
     reject_cluster_variables(environ, "with a configuration file", "Set it in the file, for each cluster, or unset it.")
 
 

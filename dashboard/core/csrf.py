@@ -23,7 +23,7 @@ from dashboard.core import errors
 SEED_SESSION_KEY = "csrf_seed"
 SEED_LENGTH = 12
 
-# These forms use Django's token even within a session, so that a user without the session's token can sign in again.
+# The sign-in forms always use Django's CSRF token, so that a user who has lost the session's token can sign in again.
 SIGN_IN_PATHS = ("/login", "/invite")
 
 SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
@@ -61,7 +61,7 @@ class CsrfMiddleware(CsrfViewMiddleware):
 def verify_request(request: HttpRequest) -> None:
     """Check the origin and the session's token.
 
-    API views are exempt from the middleware, and call this unless the request has an API token.
+    API views are exempt from `CsrfMiddleware`. They call this function directly, unless the request has an API token.
 
     Raises:
         RequestError: The request failed a check.

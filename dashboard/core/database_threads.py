@@ -27,7 +27,7 @@ T = TypeVar("T")
 def replace_broken_connections(connection: Any, **kwargs: Any) -> None:
     """Check a connection from the PostgreSQL pool. If it is broken, as after a database restart, check all of them.
 
-    The pool's own health check backs off after each broken connection, and so times out if it finds five in a row.
+    This replaces the pool's own health check, which backs off after each broken connection and times out after five.
     """
     pool = getattr(connection, "pool", None)
     if pool is not None and not connection.is_usable():

@@ -102,7 +102,7 @@ def render_public_page(
     status: int,
     page: str = "standalone",
 ) -> HttpResponse:
-    """Render a page that needs no sign-in. ``page`` names its front-end bundle."""
+    """Render a page that doesn't require signing in. ``page`` names its front-end bundle."""
     try:
         assets = load_assets(settings.STATIC_ROOT, page)
     except NotBuiltError:
@@ -120,7 +120,7 @@ def render_public_page(
 
 
 def error_response(request: HttpRequest, problem: str | Problem) -> HttpResponse:
-    """Return a problem, or the default problem of a code, as JSON or HTML depending on the path."""
+    """Return an error response: JSON under ``/api/``, and HTML elsewhere. ``problem`` can also be a problem code."""
     if isinstance(problem, str):
         problem = make_problem(problem)
     if request.path_info.startswith("/api/"):

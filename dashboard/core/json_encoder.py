@@ -4,15 +4,16 @@ import json
 import re
 from typing import Any
 
-# An escaped backslash is matched too, so that it is not mistaken for the start of an escape sequence.
+# Matches U+0000 and surrogates in JSON text. It also matches escaped backslashes, so that they are not mistaken for the
+# start of an escape sequence.
 _UNSTORABLE_PATTERN = re.compile(r"(?P<backslash>\\\\)|\\u0000|[\ud800-\udfff]")
 
 
 class PortableJsonEncoder(json.JSONEncoder):
     """Encode JSON so that SQLite and PostgreSQL store the same strings.
 
-    PostgreSQL rejects U+0000 and unpaired surrogates, so they are replaced with U+FFFD. It also decodes the escape
-    sequences of non-ASCII characters. Not escaping them lets one text search work in both databases.
+    PostgreSQL rejects U+0000 and unpaired surrogates, so they are replaced with U+FFFD. Non-ASCII characters are not
+    escaped: PostgreSQL would decode the escapes but SQLite would not, so a text search would give different results.
     """
 
     def encode(self, value: Any) -> str:

@@ -123,7 +123,7 @@ def body_limit_middleware(get_response: Handler) -> Handler:
 def proxy_auth_middleware(get_response: Handler) -> Handler:
     """Sign in the user from the proxy's identity headers.
 
-    Django's ``RemoteUserMiddleware`` does not read groups, and would replace sessions that were created by a link.
+    Django's ``RemoteUserMiddleware`` isn't used, because it ignores groups and would end sessions created by a link.
     """
 
     async def middleware(request: HttpRequest) -> HttpResponseBase:

@@ -1,10 +1,13 @@
-"""Fair sharing of limited capacity: WebSockets, topics, searches, bridge calls, jobs and more.
+"""Quotas and fair scheduling for limited resources, such as WebSockets, searches, bridge calls and jobs.
+
+`FairPool` limits how many slots are held at once, and `FairQueue` makes the remaining work wait. Slots are allocated
+by these rules:
 
 1. While there is capacity, every request gets a slot. The last quarter is reserved for users who can write.
-2. At capacity, the user with the most slots loses one to a user with fewer.
-3. If all users hold about the same number, the slot is taken from a user at the IP address with the most users, because
-   one client can sign in as many users. Nobody is rejected for their address alone: a class or an organization may
-   share one.
+2. At capacity, a request from a user with few slots evicts a slot of the user with the most.
+3. If all users hold about the same number, the slot is evicted from a user at the IP address with the most users,
+   because one attacker can sign in as many users. There is no fixed limit per address, because a whole class or
+   organization may share one.
 
 Users who can write never lose a slot to users who cannot.
 
@@ -137,10 +140,10 @@ class FairPool(Generic[Item]):
         return self._counts[claimant] >= self.user_limits.get(claimant.name, self._max_per_user)
 
     def _pick_shared_item(self, claimant: Claimant, force: bool = False) -> Item:
-        """Return the newest item of the login that holds the most items, among the logins that share ``claimant``.
+        """Choose an item to evict among the users who share ``claimant``: the newest item of the user with the most.
 
         Raises:
-            CapacityError: The requesting login holds about as many, and ``force`` is false.
+            CapacityError: The requesting user holds about as many items as that user, and ``force`` is false.
         """
         login_by_item = {item: holder.login for item, holder in self._holders.items() if holder == claimant}
         counts = Counter(login_by_item.values())
@@ -167,8 +170,10 @@ class FairPool(Generic[Item]):
 class FairQueue:
     """Limit concurrent work, and queue the rest fairly.
 
-    The queue prefers claimants with fewer running or waiting tickets, then smaller work, then addresses with fewer
-    waiting tickets. One claimant can use at most half of the running slots and a tenth of the queue.
+    Waiting tickets are ranked by three criteria, in this order: how many tickets the claimant already has, the size of
+    the work, and how many tickets from the same address are waiting. Lower values are admitted first.
+
+    One claimant can use at most half of the running slots and a tenth of the queue.
     """
 
     def __init__(self, max_running: int, max_waiting: int) -> None:
@@ -177,7 +182,9 @@ class FairQueue:
         self._sequence = count()
 
     def enqueue(self, claimant: Claimant, weight: int = 0) -> Ticket:
-        """Queue work of the size ``weight``. The caller must enter or release the ticket.
+        """Queue work, and return its ticket. The caller must use the ticket in ``async with``, or release it.
+
+        ``weight`` is the size of the work. Smaller work is admitted first.
 
         Raises:
             CapacityError: The queue is full.

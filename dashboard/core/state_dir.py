@@ -13,7 +13,7 @@ def prepare(state_dir: Path, secret_key_file: Path) -> None:
 
 
 def save_origin(state_dir: Path, origin: str) -> None:
-    """Store the base URL of links, as the default for later links."""
+    """Store the base URL of login and invite links, so that ``zooscope links`` can use it as its default."""
     (state_dir / "origin").write_text(origin)
 
 

@@ -63,7 +63,7 @@ class StaticFiles:
         await send(
             {"type": "http.response.start", "status": int(response.status), "headers": headers + SECURITY_HEADERS}
         )
-        # The server waits for the client between chunks. An empty body needs one message too.
+        # Send chunks, so that the server can apply backpressure. An empty body still needs one message.
         for start in range(0, max(len(content), 1), CHUNK_SIZE_BYTES):
             end = start + CHUNK_SIZE_BYTES
             await send({"type": "http.response.body", "body": content[start:end], "more_body": end < len(content)})

@@ -52,7 +52,7 @@ class ZooscopeCommand(BaseCommand):
         return parser
 
     def execute(self, *arguments: Any, **options: Any) -> str | None:
-        # A file given with --config can refer to more variables, so the command checks them once it has read the file.
+        # With --config, the command checks the environment itself, because the file can name more variables.
         if self.checks_environment and not options.get("config"):
             check_environment(settings.CLUSTERS)
         return super().execute(*arguments, **options)

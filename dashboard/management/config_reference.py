@@ -122,7 +122,7 @@ The container image includes `notifications`, `postgres` and `sso`.
 
 _COMMANDS = ("demo", "serve", "trace", "web")
 
-# The help text that `dashboard.management.start.add_option` builds.
+# Parses the help text that `dashboard.management.start.add_option` builds.
 _OPTION_HELP = re.compile(r"(?P<summary>.*) \((?:default: (?P<default>.*); )?env: (?P<variable>\w+)\)")
 
 

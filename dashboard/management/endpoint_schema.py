@@ -30,8 +30,8 @@ def build_schema(openapi: Schema) -> Schema:
     definitions = dict(sorted(openapi["components"]["schemas"].items()))
     for definition in definitions.values():
         for field in definition.get("properties", {}).values():
-            # Only msgspec declares a default of null, and it omits such fields instead of sending null. Pydantic
-            # declares no such default and may send null.
+            # msgspec omits a field whose default is null instead of sending null, so remove null from its type. This
+            # doesn't affect Pydantic fields, which can be null but declare no null default.
             if "default" in field:
                 drop_null(field)
     return {"title": "Endpoints", **_simplify({**root, "definitions": definitions})}
@@ -69,7 +69,10 @@ def _object(properties: dict[str, Schema], required: list[str] | None = None) ->
 
 
 def _simplify(node: Any) -> Any:
-    """Convert to JSON Schema draft 7, close all objects, and drop titles, each of which would become a type alias."""
+    """Convert to JSON Schema draft 7 and forbid additional properties.
+
+    Descriptions and titles are dropped. Each title would become a TypeScript type alias.
+    """
     if isinstance(node, list):
         return [_simplify(item) for item in node]
     if not isinstance(node, dict):

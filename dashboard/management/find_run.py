@@ -14,7 +14,8 @@ from zkbridge.launcher.run_dir import find_web_dirs
 class RunCommand(ZooscopeCommand):
     """A command that uses the instance in ZOOSCOPE_STATE_DIR, or else the only instance in ZOOSCOPE_HOME."""
 
-    # These commands do not see the file given to `serve --config`, so they cannot tell which variables it refers to.
+    # Don't check for unknown variables. The file given to `serve --config` can name additional variables, and these
+    # commands don't have that file.
     checks_environment = False
 
     def execute(self, *arguments: Any, **options: Any) -> str | None:

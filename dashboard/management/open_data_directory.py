@@ -21,7 +21,8 @@ from zkbridge.protocol.clusters import (
     reject_cluster_variables,
 )
 
-# Users of an existing installation must not gain access to files that bypass ACLs.
+# These variables are rejected, because they would let the users of an existing installation sign in and read the
+# files, which bypass ACLs.
 SIGN_IN_VARIABLES = (DATABASE_VARIABLE, "ZOOSCOPE_OIDC_ISSUER", "ZOOSCOPE_AUTH_PROXY_USER_HEADER")
 
 
@@ -29,7 +30,7 @@ class OpenCommand(SiteCommand):
     run_dir_prefix = "datadir"
 
     def prepare(self, **arguments: Any) -> SiteFactory:
-        # Ignoring a setting such as ZOOSCOPE_HIDDEN would reveal what the user expects to be hidden.
+        # Reject cluster settings instead of ignoring them. Ignoring ZOOSCOPE_HIDDEN, for example, would expose znodes.
         advice = "Unset it for this command."
         if os.environ.get("ZOOSCOPE_CONFIG", "").strip():
             raise ConfigError(f"ZOOSCOPE_CONFIG would have no effect on a data directory. {advice}")
@@ -37,7 +38,7 @@ class OpenCommand(SiteCommand):
             if os.environ.get(name, "").strip():
                 raise ConfigError(f"{name} would let its users sign in to the data directory. {advice}")
         reject_cluster_variables({**os.environ, "ZOOSCOPE_JUTE_MAXBUFFER": ""}, "on a data directory", advice)
-        # The bridge runs in another working directory.
+        # Use absolute paths, because the bridge runs in another working directory.
         data_dir: Path = arguments["path"].absolute()
         log_dir: Path = (arguments["log_dir"] or data_dir).absolute()
         if locate(data_dir, log_dir).contains(settings.HOME):
@@ -45,10 +46,11 @@ class OpenCommand(SiteCommand):
                 f"Zooscope's own files would be written to {settings.HOME}, but the input is never modified. "
                 "Set ZOOSCOPE_HOME to a directory outside it."
             )
+        last_two_segments = "/".join(data_dir.resolve().parts[1:][-2:])
         cluster = Cluster(
             "datadir",
             DATA_DIRECTORY_CONNECT_STRING,
-            title="".join(filter(str.isprintable, "/".join(data_dir.resolve().parts[1:][-2:])))[-60:],
+            title="".join(filter(str.isprintable, last_two_segments))[-60:],
             jute_maxbuffer=options.read_integer(
                 "--jute-maxbuffer", arguments["jute_maxbuffer"], JUTE_MAXBUFFER_RANGE, 0
             ),

@@ -16,7 +16,7 @@ EXIT_INTERRUPTED = 128 + signal.SIGINT
 MAX_REPORT_WIDTH_CHARS = 100
 STDOUT_DESCRIPTOR = 1
 
-# A terminal shows one line that is overwritten. A log gets a new line each time.
+# How often progress is shown. A terminal overwrites one line. A log gets a new line each time, so it is updated less.
 TERMINAL_PROGRESS_INTERVAL_SECONDS = 0.25
 LOG_PROGRESS_INTERVAL_SECONDS = 2.0
 
@@ -34,9 +34,9 @@ def get_report_width() -> int:
 
 
 def write_report(report: str) -> None:
-    """Write to standard output, in UTF-8 whatever the locale. Exit if that fails, unless the reader has left."""
+    """Write to standard output in UTF-8, regardless of the locale. Exit on any write error except a broken pipe."""
     try:
-        # After a failed write, `sys.stdout` would fail again at exit, which changes the exit status.
+        # Bypass `sys.stdout`. After a failed write, it would fail again at exit, which changes the exit status.
         with open(STDOUT_DESCRIPTOR, "w", encoding="utf-8", errors="backslashreplace", closefd=False) as output:
             print(report, file=output)
     except BrokenPipeError:
@@ -47,7 +47,7 @@ def write_report(report: str) -> None:
 
 
 class Progress:
-    """Show progress on standard error. A run that ends within the first interval shows none."""
+    """Show progress on standard error. Nothing is shown if the command finishes within the first interval."""
 
     def __init__(self) -> None:
         self._is_terminal = sys.stderr.isatty()

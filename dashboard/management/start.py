@@ -52,7 +52,10 @@ SiteFactory = Callable[[run_dir.RunDirectory, site.Address, Terminal], site.Site
 
 
 class SiteCommand(ZooscopeCommand):
-    """A command that runs a site until it is stopped. Startup errors are printed as one line, with exit status 2."""
+    """A command that runs a site (the web process and its bridges) until it is stopped.
+
+    Startup errors are printed as one line, with exit status 2.
+    """
 
     run_dir_prefix = ""
     # Whether users and the audit log persist across runs.
@@ -74,8 +77,8 @@ class SiteCommand(ZooscopeCommand):
                 urls.validate_prefix(settings.PREFIX)
             create_site = self.prepare(**arguments)
             requested_port = read_port(port)
-            # Users and tokens are stored per port. If the user chose a port and another one were used instead, they
-            # would appear to be lost.
+            # If the user chose a port, don't fall back to the next free one. Users and tokens are stored per port, so
+            # they would appear to be lost.
             is_port_chosen = options.read_text("--port", port) or settings.URL
             is_port_fixed = self.has_persistent_state and is_port_chosen
             has_configured_origins = settings.URL or os.environ.get("ZOOSCOPE_ORIGINS")
@@ -250,7 +253,10 @@ def select_clusters(**arguments: Any) -> tuple[Cluster, ...]:
 
 
 def read_clusters(*, config: str, zookeeper: str, **cluster_options: Any) -> tuple[str, tuple[Cluster, ...]]:
-    """Return the configuration file and its clusters, or '' and the single cluster of the flags and variables.
+    """Read the clusters from the configuration file, or build a single cluster from flags and variables.
+
+    Returns:
+        The path of the configuration file ("" if there is none), and the clusters.
 
     Raises:
         ConfigError, ConnectStringError, OptionError: A setting is invalid.
@@ -319,7 +325,7 @@ def check_history_dir(cluster: Cluster) -> None:
 
 
 def validate_connection(cluster: Cluster, file: str) -> None:
-    """Validate only the connect string, TLS and the credentials, like `validate_cluster`."""
+    """Raise `ConfigError` if the connect string, the TLS settings or the credentials are unusable."""
     with _locate_errors(cluster, file):
         connect_string.parse_connect_string(cluster.zookeeper)
         if cluster.tls is not None:

@@ -1,7 +1,7 @@
 """Interactive API documentation, rendered by the copy of Swagger UI that django-ninja ships.
 
-django-ninja's own view does not fit: it has no asynchronous sign-in check, and it embeds a cookie-based CSRF token in
-the page, whereas ours is kept in ``localStorage`` (see `dashboard.core.csrf`).
+django-ninja's own view isn't used, for two reasons. It has no asynchronous sign-in check. It also embeds a cookie-based
+CSRF token in the page, whereas Zooscope keeps its token in ``localStorage`` (see `dashboard.core.csrf`).
 """
 
 from django.conf import settings

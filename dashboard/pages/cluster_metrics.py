@@ -13,7 +13,7 @@ from zkbridge.protocol.groups import GroupHealth, Groups
 from zkbridge.protocol.health import SEVERITIES, Health
 from zkbridge.protocol.status import CURRENT_STATES, MirrorStatus
 
-# Only the totals are needed.
+# Request only one session, because the metrics use only the totals.
 SESSIONS_TOPIC = "sessions?limit=1"
 
 TOPICS = ("status", "ensemble", "alerts", "groups", "health", SESSIONS_TOPIC)
@@ -25,7 +25,7 @@ MAX_LABELED_APPLICATIONS = 64
 
 _KIND_PRIORITY = ("election", "membership", "registry", "lock")
 
-# A cluster's name, and the snapshots of those `TOPICS` that are available.
+# A (cluster name, snapshots) pair. The snapshots map each available topic in `TOPICS` to its value.
 ClusterSnapshot = tuple[str, dict[str, dict[str, Any]]]
 
 

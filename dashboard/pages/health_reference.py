@@ -1,4 +1,4 @@
-"""The documentation of the health checks, to which findings link. It needs no internet access."""
+"""/health/reference: the documentation that findings link to, served locally so that it works without the internet."""
 
 from django.conf import settings
 from django.http import HttpRequest, HttpResponse

@@ -14,7 +14,7 @@ from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.pages.views import render_page, sign_in_required
 from zkbridge.protocol.calls import PERMISSIONS, VIEW
 
-# The heading of each group, and the prefixes of the permission names in it.
+# How the forms group permissions. Each pair is (heading, prefixes of the permission names in the group).
 PERMISSION_GROUPS = (
     ("Znodes", ("znode.",)),
     ("Subtrees", ("subtree.",)),

@@ -23,7 +23,7 @@ from zkbridge.protocol.calls import PERMISSIONS, VIEW
 
 
 class UserActionForm(forms.Form):
-    """Any of the forms on the page. `UserAdministration.perform` checks which parameters an action needs."""
+    """Validates every form on the page. `UserAdministration.perform` checks which parameters an action needs."""
 
     action = forms.ChoiceField(choices={action: action for action in administration.ACTIONS})
     force = forms.BooleanField(required=False)
@@ -33,7 +33,7 @@ class UserActionForm(forms.Form):
     role = forms.CharField(required=False)
     password = PasswordField("new-password", required=False)
     permission = forms.CharField(required=False)
-    # Django moves fields out of the class, so this one does not replace `Form.prefix`.
+    # This field doesn't override `Form.prefix`, because Django removes declared fields from the class attributes.
     prefix = forms.CharField(required=False, strip=False)  # type: ignore[assignment]
     cluster = forms.CharField(required=False)
     link = forms.IntegerField(required=False)

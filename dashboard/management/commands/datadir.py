@@ -258,7 +258,7 @@ def _recover(
 ) -> int:
     epoch = parse_integer("--min-epoch", min_epoch, range(1_000_000_000))
     recovery_options = RecoveryOptions(zxid, time, epoch, close_sessions)
-    # Like Ctrl-C, these signals must remove the incomplete output.
+    # Treat these signals like Ctrl-C, so that the incomplete output is removed.
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         if signal.getsignal(signal_number) is not signal.SIG_IGN:
             signal.signal(signal_number, signal.default_int_handler)

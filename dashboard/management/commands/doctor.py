@@ -70,10 +70,10 @@ class Command(ReportCommand):
             parser.add_argument(flag, dest="scans", action="append_const", const=scan, default=[], help=summary)
 
     def handle(self, *, report_format: str, fail_on: Severity, scans: list[ScanName], **arguments: Any) -> None:
-        # The bridge's warnings about connection problems would repeat the error message.
+        # Suppress the bridge's warnings about connection problems, which would duplicate this command's error message.
         logging.basicConfig(level=logging.ERROR)
         try:
-            health = asyncio.run(_examine(_select_cluster(**arguments), sorted(set(scans))))
+            health = asyncio.run(_run_checks(_select_cluster(**arguments), sorted(set(scans))))
             width = get_report_width()
             report = format_json(health) if report_format == "json" else format_text(health, time.time() * 1000, width)
             write_report(report)
@@ -82,8 +82,8 @@ class Command(ReportCommand):
         except Exception as error:
             print(_format_error(error), file=sys.stderr)
             raise SystemExit(EXIT_ERROR) from None
-        failing = SEVERITIES[SEVERITIES.index(fail_on) :]
-        if any(finding.severity in failing for finding in health.findings.values()):
+        failing_severities = SEVERITIES[SEVERITIES.index(fail_on) :]
+        if any(finding.severity in failing_severities for finding in health.findings.values()):
             raise SystemExit(EXIT_FINDINGS)
 
 
@@ -101,7 +101,7 @@ def _select_cluster(*, config: str, cluster: str, zookeeper: str, jute_maxbuffer
     return matches[0]
 
 
-async def _examine(cluster: Cluster, scans: list[ScanName]) -> Health:
+async def _run_checks(cluster: Cluster, scans: list[ScanName]) -> Health:
     # The learner is left out even if it is configured, because the leader would count it as a member.
     config = ConnectionConfig(
         hosts=parse_connect_string(cluster.zookeeper),

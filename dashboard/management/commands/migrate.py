@@ -38,7 +38,8 @@ class Command(ZooscopeCommand, migrate.Command):
             options["help"] = CHECK_HELP if "--check" in names else argparse.SUPPRESS
             return add_argument(*names, **options)
 
-        # Django's suppressed_base_arguments covers only the generic options, not those of its migrate command.
+        # Hide all options of Django's migrate command from --help, except --check. suppressed_base_arguments can't do
+        # this, because it covers only the options that all commands share.
         super().add_arguments(cast(CommandParser, SimpleNamespace(add_argument=add_hidden_argument)))
 
     def handle(self, *arguments: Any, **options: Any) -> None:

@@ -81,7 +81,7 @@ class Command(ZooscopeCommand):
             self.stdout.write(f"               {scenario.summary}")
 
     def _plan_batches(self, scenarios: list[Scenario], new_lab: bool) -> list[ScenarioBatch]:
-        """Run each scenario on the demo if it has a suitable size, and group the others by the size they need."""
+        """Assign scenarios to the running demo if it has a suitable size. Group the rest by the lab size they need."""
         batches: list[ScenarioBatch] = []
         on_demo: list[Scenario] = []
         demo = None if new_lab else _find_running_demo()

@@ -145,7 +145,10 @@ def _format_grant(permission: str, path: str, cluster: str) -> str:
 
 
 def _read_password(file: str) -> str:
-    """Read a password from a file, standard input or a prompt. As an argument it would be visible to ``ps``."""
+    """Read a password from a file, standard input or a prompt.
+
+    There is no option for the password itself, because ``ps`` would show it.
+    """
     if file and file != "-":
         try:
             return Path(file).read_text().removesuffix("\n")
