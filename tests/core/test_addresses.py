@@ -1,4 +1,4 @@
-"""Client addresses behind reverse proxies, and unknown hosts."""
+"""Tests for determining the client's address behind a reverse proxy, and for rejecting unknown Host headers."""
 
 from __future__ import annotations
 

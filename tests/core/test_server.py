@@ -1,4 +1,4 @@
-"""The connection limits of `dashboard.server`, against a real daphne and on a simulated clock."""
+"""Tests for the connection limits of `dashboard.server`. Some use a real daphne, and others a simulated clock."""
 
 from __future__ import annotations
 
@@ -34,6 +34,7 @@ from zkbridge.launcher.readiness import free_ports
 MAX_BUFFERED_BYTES = 30_000_000
 HUGE_BODY_BYTES = 200_000_000
 
+# Maps each of our subclasses to the names of the daphne and Twisted methods that it overrides.
 OVERRIDES = {
     server.LimitedChannel: (
         "connectionMade connectionLost dataReceived lineReceived lineLengthExceeded allHeadersReceived "
@@ -47,9 +48,10 @@ OVERRIDES = {
 
 @pytest.mark.parametrize("subclass", OVERRIDES)
 def test_overrides_match_the_library(subclass: type) -> None:
-    """If the library renamed a method, our override would silently stop being called.
+    """Detect library upgrades that break our subclasses.
 
-    If it added a method, one of ours with the same name would shadow it.
+    If the library renamed a method, our override would silently stop being called. If it added a method, one of ours
+    with the same name would shadow it.
     """
     base = subclass.__base__
     overrides = {name for name in vars(subclass) if not name.startswith("__") and hasattr(base, name)}
@@ -131,7 +133,7 @@ def test_application_can_reject_a_large_body_before_it_is_sent(port: int, header
         assert client.recv(1024).startswith(b"HTTP/1.1 401 ")
 
 
-def test_large_body_is_not_read_until_the_application_asks(port: int) -> None:
+def test_large_body_is_not_read_until_the_application_requests_it(port: int) -> None:
     sent_bytes = 0
     with send_raw(port, f"POST /hang HTTP/1.1\r\nHost: a\r\nContent-Length: {HUGE_BODY_BYTES}\r\n\r\n") as client:
         client.settimeout(1)

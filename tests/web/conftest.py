@@ -1,3 +1,5 @@
+"""Fixtures for the web tests: a fake hub, and clients that are anonymous or signed in."""
+
 from __future__ import annotations
 
 from dataclasses import replace
@@ -17,14 +19,14 @@ def allow_changes(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def fast_auth(settings: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Use a fast password hash, and rate limits that do not change during a test."""
+    """Use a fast password hasher, and make the password rate limits drain 60 times more slowly.
+
+    At the normal rate, a slow test could regain an attempt while it runs.
+    """
     settings.PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
     for name in ("ADDRESS_LIMIT", "ACCOUNT_CLIENT_LIMIT", "ACCOUNT_LIMIT"):
-        monkeypatch.setattr(
-            rate_limit,
-            name,
-            replace(getattr(rate_limit, name), interval_seconds=getattr(rate_limit, name).interval_seconds * 60),
-        )
+        limit = getattr(rate_limit, name)
+        monkeypatch.setattr(rate_limit, name, replace(limit, interval_seconds=limit.interval_seconds * 60))
 
 
 @pytest.fixture

@@ -38,7 +38,14 @@ BeforeSend = Callable[[], Awaitable[None]]
 
 
 class FakeHub:
-    """Record each call in ``calls`` and, once ``gate`` is set, respond with ``outcomes[method]`` or ``outcome``."""
+    """A hub that records bridge calls and returns scripted responses.
+
+    Attributes:
+        calls: The (method, parameters, username) of each call.
+        outcome: The result to return, or the exception to raise.
+        outcomes: Overrides ``outcome`` for individual methods.
+        gate: Calls block while this event is cleared.
+    """
 
     def __init__(self) -> None:
         self.calls: list[tuple[str, dict[str, Any], str]] = []

@@ -103,8 +103,7 @@ async def test_invite_link_keeps_existing_session(viewer: SignedInUser, operator
 
 
 async def test_login_link_upgrades_viewer_to_operator(viewer: SignedInUser) -> None:
-    key = viewer.browser.cookies
-    before = {name: morsel.value for name, morsel in key.items()}
+    before = {name: morsel.value for name, morsel in viewer.browser.cookies.items()}
     assert (await viewer.browser.get(f"/login/link/{await create_link(Role.OPERATOR)}")).status_code == 200
     assert (await viewer.browser.get("/api/me")).json()["role"] == "operator"
     assert all(viewer.browser.cookies[name].value != value for name, value in before.items())
@@ -233,7 +232,7 @@ async def test_viewer_session_outlives_link_by_a_week(viewer: SignedInUser) -> N
         assert (await viewer.browser.get("/")).status_code == status
 
 
-async def test_viewers_have_only_their_groups_grants(viewer: SignedInUser) -> None:
+async def test_viewers_get_only_the_grants_of_the_viewers_group(viewer: SignedInUser) -> None:
     ann = await get_user_model().objects.acreate(username="ann")
     for grantee in ({"user": ann}, {"group": await Group.objects.aget(name="operators")}):
         await Grant.objects.acreate(permission="znode.set", prefix="/theirs", **grantee)

@@ -68,7 +68,7 @@ async def test_anonymous_user_cannot_run_action(anonymous: Browser, hub: FakeHub
 @pytest.mark.parametrize(
     "headers",
     [{"X-CSRFToken": ""}, {"X-CSRFToken": "a" * 64}, {"Origin": "http://evil.example"}, {"Origin": "null"}],
-    ids=["none", "wrong", "other origin", "no origin"],
+    ids=["missing token", "wrong token", "other origin", "null origin"],
 )
 async def test_cross_site_request_is_rejected(operator: SignedInUser, hub: FakeHub, headers: dict[str, str]) -> None:
     response = await operator.post("/api/nodes", headers=headers)
@@ -245,31 +245,32 @@ async def test_server_kill_accepts_force(operator: SignedInUser, hub: FakeHub) -
 
 async def test_duplicate_request_is_applied_once(operator: SignedInUser, hub: FakeHub) -> None:
     hub.outcome = {"id": "node-6"}
-    key = {"X-Request-Id": str(uuid4())}
+    headers = {"X-Request-Id": str(uuid4())}
     hub.gate.clear()
-    request = [asyncio.create_task(operator.post("/api/nodes", headers=key)) for _ in range(4)]
+    requests = [asyncio.create_task(operator.post("/api/nodes", headers=headers)) for _ in range(4)]
     await hub.wait_for_call()
     hub.gate.set()
-    responses = [*await asyncio.gather(*request), await operator.post("/api/nodes", headers=key)]
-    assert [(a.status_code, a.json()) for a in responses] == [(201, {"result": "ok", "id": "node-6"})] * 5
+    responses = [*await asyncio.gather(*requests), await operator.post("/api/nodes", headers=headers)]
+    assert [response.status_code for response in responses] == [201] * 5
+    assert [response.json() for response in responses] == [{"result": "ok", "id": "node-6"}] * 5
     assert len(hub.calls) == 1 and len(await audit_entries()) == 1
 
 
 async def test_duplicate_request_replays_error(operator: SignedInUser, hub: FakeHub) -> None:
-    key = {"X-Request-Id": str(uuid4())}
+    headers = {"X-Request-Id": str(uuid4())}
     hub.fail_with("invalid-state")
-    first = await operator.post("/api/nodes/node-3/pause", headers=key)
+    first = await operator.post("/api/nodes/node-3/pause", headers=headers)
     hub.outcome = {}
-    second = await operator.post("/api/nodes/node-3/pause", headers=key)
+    second = await operator.post("/api/nodes/node-3/pause", headers=headers)
     assert first.status_code == second.status_code == 409 and first.json() == second.json()
     assert len(hub.calls) == 1
 
 
 async def test_request_id_cannot_be_reused_for_another_action(operator: SignedInUser, hub: FakeHub) -> None:
-    key = {"X-Request-Id": str(uuid4())}
-    await operator.post("/api/nodes/node-3/pause", headers=key)
+    headers = {"X-Request-Id": str(uuid4())}
+    await operator.post("/api/nodes/node-3/pause", headers=headers)
     for url in ("/api/nodes/node-4/pause", "/api/nodes/node-3/resume"):
-        response = await operator.post(url, headers=key)
+        response = await operator.post(url, headers=headers)
         assert (response.status_code, problem(response)) == (400, "bad-request")
     assert problem(await operator.post("/api/nodes", headers={"X-Request-Id": "1; drop"})) == "bad-request"
     assert len(hub.calls) == 1

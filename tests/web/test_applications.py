@@ -11,13 +11,16 @@ from dashboard.pages import cluster_metrics
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
 from zkbridge.protocol.groups import Group, Groups, Leadership, Member, MissingMember
 
-PG = "/service/orders-db"
+PATRONI_PATH = "/service/orders-db"
 ORDERS = Group(
-    PG,
+    PATRONI_PATH,
     "election",
     "Patroni",
-    [Member(f"{PG}/members/pg1", "0x1", label="pg1"), Member(f"{PG}/members/pg2", "0x2", label="pg2")],
-    leader=f"{PG}/members/pg1",
+    [
+        Member(f"{PATRONI_PATH}/members/pg1", "0x1", label="pg1"),
+        Member(f"{PATRONI_PATH}/members/pg2", "0x2", label="pg2"),
+    ],
+    leader=f"{PATRONI_PATH}/members/pg1",
     leader_session="0x1",
     role="primary",
     name="orders-db",
@@ -26,7 +29,7 @@ ORDERS = Group(
     problems=["pg2 lags by 3 GB."],
     missing=[MissingMember("pg3")],
 )
-VACANT = Group(
+LEADERLESS = Group(
     "/election", "election", "Curator LeaderLatch", [], name="election", state="broken", message="There is no leader."
 )
 HIVE = Group(
@@ -45,19 +48,21 @@ UNRECOGNIZED = Group(
 
 def make_topics(*groups: Group, state: str = "live") -> dict[str, Any]:
     """Build the topic snapshots that the bridge would send."""
-    value = msgspec.to_builtins(Groups({group.path: group for group in groups}, {PG: [Leadership("pg1", 7.0)]}))
+    value = msgspec.to_builtins(
+        Groups({group.path: group for group in groups}, {PATRONI_PATH: [Leadership("pg1", 7.0)]})
+    )
     return {"status": {"state": state, "since": 1.0, "cluster": "demo", "epoch": 1}, "groups": value}
 
 
 async def test_applications_are_listed_with_leader_names(viewer: SignedInUser, hub: FakeHub) -> None:
-    hub.topics = make_topics(ORDERS, VACANT, HIVE)
+    hub.topics = make_topics(ORDERS, LEADERLESS, HIVE)
     response = await viewer.browser.get("/api/applications")
     assert response.status_code == 200
-    orders, vacant, hive = response.json()
+    orders, leaderless, hive = response.json()
     assert orders == {
         "application": "Patroni",
         "name": "orders-db",
-        "path": PG,
+        "path": PATRONI_PATH,
         "leader": "pg1",
         "members": ["pg1", "pg2"],
         "state": "attention",
@@ -67,8 +72,8 @@ async def test_applications_are_listed_with_leader_names(viewer: SignedInUser, h
         "since": 7.0,
         "has_tables": False,
     }
-    assert vacant["since"] is hive["since"] is None
-    assert (vacant["leader"], vacant["members"], vacant["state"]) == ("", [], "broken")
+    assert leaderless["since"] is hive["since"] is None
+    assert (leaderless["leader"], leaderless["members"], leaderless["state"]) == ("", [], "broken")
     assert (hive["leader"], hive["members"]) == ("", ["h1"])
 
 
@@ -85,18 +90,18 @@ def collect(values: dict[str, Any]) -> dict[str, Metric]:
 
 
 def test_metrics_report_state_and_leader() -> None:
-    families = collect(make_topics(ORDERS, VACANT, HIVE, UNRECOGNIZED))
+    families = collect(make_topics(ORDERS, LEADERLESS, HIVE, UNRECOGNIZED))
     states = {
         (item.labels["path"], item.labels["state"]): item.value
         for item in families["zooscope_application_state"].samples
     }
-    assert states[PG, "attention"] == states["/election", "broken"] == states["/hive", "ok"] == 1
-    assert states[PG, "ok"] == 0 and len(states) == 3 * 4
+    assert states[PATRONI_PATH, "attention"] == states["/election", "broken"] == states["/hive", "ok"] == 1
+    assert states[PATRONI_PATH, "ok"] == 0 and len(states) == 3 * 4
     leaders = {
         item.labels["path"]: (item.labels["leader"], item.value)
         for item in families["zooscope_application_leader"].samples
     }
-    assert leaders == {PG: ("pg1", 1), "/election": ("", 0)}
+    assert leaders == {PATRONI_PATH: ("pg1", 1), "/election": ("", 0)}
 
 
 def test_application_labels_are_bounded_and_elections_come_first() -> None:
@@ -108,11 +113,11 @@ def test_application_labels_are_bounded_and_elections_come_first() -> None:
 
 def test_new_elections_do_not_displace_existing_series() -> None:
     new = [msgspec.structs.replace(ORDERS, path=f"/a/{number}", name="new") for number in range(100)]
-    leader_history = {item.path: [Leadership("x", 2.0)] for item in new} | {PG: [Leadership("pg1", 1.0)]}
+    leader_history = {item.path: [Leadership("x", 2.0)] for item in new} | {PATRONI_PATH: [Leadership("pg1", 1.0)]}
     values = make_topics(*new, ORDERS)
     values["groups"]["leader_history"] = msgspec.to_builtins(leader_history)
     families = collect(values)
-    assert families["zooscope_application_leader"].samples[0].labels["path"] == PG
+    assert families["zooscope_application_leader"].samples[0].labels["path"] == PATRONI_PATH
     assert families["zooscope_applications_omitted"].samples[0].value == 101 - cluster_metrics.MAX_LABELED_APPLICATIONS
 
 

@@ -1,4 +1,4 @@
-"""The audit log: access, filters, pagination, export and immutability."""
+"""The audit log: access, filters, pagination, export and tamper protection."""
 
 from __future__ import annotations
 
@@ -51,7 +51,8 @@ async def sample_entries(database: None) -> None:
     await sync_to_async(create_entries)()
 
 
-async def listed_hours(client: SignedInUser, **filters: str) -> list[int]:
+async def list_entry_numbers(client: SignedInUser, **filters: str) -> list[int]:
+    """Return the numbers of the matching entries. `create_entry` encodes an entry's number as hours after `DAY`."""
     response = (await client.browser.get("/api/audit", filters)).json()
     return [round((datetime.fromisoformat(item["at"]) - DAY).total_seconds() / 3600) for item in response["entries"]]
 
@@ -59,7 +60,7 @@ async def listed_hours(client: SignedInUser, **filters: str) -> list[int]:
 async def test_entries_are_listed_newest_first_for_current_cluster(
     sample_entries: None, operator: SignedInUser
 ) -> None:
-    assert await listed_hours(operator) == [7, 6, 5, 4, 3, 2, 1, 0]
+    assert await list_entry_numbers(operator) == [7, 6, 5, 4, 3, 2, 1, 0]
 
 
 @pytest.mark.parametrize(
@@ -84,7 +85,7 @@ async def test_entries_are_listed_newest_first_for_current_cluster(
 async def test_filters_select_matching_entries(
     sample_entries: None, operator: SignedInUser, filters: dict[str, str], expected: list[int]
 ) -> None:
-    assert await listed_hours(operator, **filters) == expected
+    assert await list_entry_numbers(operator, **filters) == expected
 
 
 @pytest.mark.parametrize(
@@ -132,8 +133,10 @@ async def test_path_filter_matches_copy_and_move_destinations(database: None, op
             create_entry(number, action=method, parameters={"path": f"/a/{number}", "to": destination, "acl": True})
 
     await sync_to_async(create_entries)()
-    assert await listed_hours(operator, path="/w3") == [1, 0] == await listed_hours(operator, path="/w3/")
-    assert await listed_hours(operator, path="/w3ü") == [5] and await listed_hours(operator, path="/a/2") == [2]
+    assert await list_entry_numbers(operator, path="/w3") == [1, 0] == await list_entry_numbers(operator, path="/w3/")
+    assert await list_entry_numbers(operator, path="/w3ü") == [5] and await list_entry_numbers(
+        operator, path="/a/2"
+    ) == [2]
     page = (await operator.browser.get("/audit", {"path": "/w3/a"})).content.decode()
     assert "<code>/a/1</code> to <code>/w3/a</code>" in page
 
@@ -235,13 +238,14 @@ async def test_page_is_paginated(database: None, operator: SignedInUser, monkeyp
 
 @pytest.fixture
 def triggers(database: None) -> Iterator[None]:
-    """Install the triggers, which the test database normally lacks because tests empty its tables."""
+    """Install the triggers, which are normally left out so that the tables can be emptied between tests."""
     audit_triggers.install_triggers(connection)
     yield
     audit_triggers.drop_triggers(connection)
 
 
 def unguarded_entries() -> models.QuerySet[AuditEntry]:
+    """Return a query set that bypasses the model's checks, so that only the triggers protect the entries."""
     return models.QuerySet(AuditEntry)
 
 

@@ -1,4 +1,4 @@
-"""/api/children."""
+"""Tests for listing a znode's children with /api/children."""
 
 from __future__ import annotations
 

@@ -7,7 +7,7 @@ import pytest
 from dashboard.audit.models import AuditEntry
 from tests.web.support import Browser, FakeHub, SignedInUser, problem
 
-# The request body of each call.
+# Maps each of the lecturer's methods to a valid request body.
 LECTURER_CALLS = {
     "classroom.open": {},
     "classroom.close": {},

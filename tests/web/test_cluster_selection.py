@@ -75,6 +75,7 @@ def test_several_clusters_come_from_configuration_file(monkeypatch: pytest.Monke
         )
 
 
+# The start of a cluster with an inline bridges table. Each test case adds a key and the closing brace.
 BRIDGES = "zookeeper='zk'\nbridges={ca='a', certificate='c', key='k', listen='here:1'"
 
 
@@ -82,12 +83,12 @@ BRIDGES = "zookeeper='zk'\nbridges={ca='a', certificate='c', key='k', listen='he
     ("lines", "message"),
     [
         ("zookeeper='zk:no'", "[clusters.a], zookeeper: 'no' in 'zk:no' is not a valid port"),
-        ("zookeeper='zk'\ntls={ca='ca.pem'}", "[clusters.a.tls], ca: {folder}/ca.pem cannot be read: No such file"),
-        ("zookeeper='zk'\ndigest_file='d'", "[clusters.a], digest_file: {folder}/d cannot be read"),
+        ("zookeeper='zk'\ntls={ca='ca.pem'}", "[clusters.a.tls], ca: {tmp_path}/ca.pem cannot be read: No such file"),
+        ("zookeeper='zk'\ndigest_file='d'", "[clusters.a], digest_file: {tmp_path}/d cannot be read"),
         ("zookeeper='zk'\ndigest_env='ABSENT'", "[clusters.a], digest_env: the environment variable ABSENT"),
         (
             "zookeeper='zk'\nsasl={mechanism='DIGEST-MD5', user='u', password_file='p'}",
-            "[clusters.a.sasl], password_file: {folder}/p cannot be read",
+            "[clusters.a.sasl], password_file: {tmp_path}/p cannot be read",
         ),
         (
             "zookeeper='zk'\nwebhook={url_env='ABSENT'}",
@@ -97,14 +98,14 @@ BRIDGES = "zookeeper='zk'\nbridges={ca='a', certificate='c', key='k', listen='he
         (f"{BRIDGES}, redis_url_env='HOME'}}", "[clusters.a.bridges], redis_url_env: must contain a redis://"),
         (
             f"{BRIDGES}, redis_url_file='r'}}",
-            "[clusters.a.bridges], redis_url_file: {folder}/r cannot be read: No such",
+            "[clusters.a.bridges], redis_url_file: {tmp_path}/r cannot be read: No such",
         ),
     ],
 )
 def test_files_and_variables_in_configuration_are_validated(lines: str, message: str, tmp_path: Path) -> None:
     (tmp_path / "z.toml").write_text(f"[clusters.a]\n{lines}")
     error_message = get_error(config=str(tmp_path / "z.toml"))
-    assert error_message.startswith(f"{tmp_path}/z.toml, {message.format(folder=tmp_path)}")
+    assert error_message.startswith(f"{tmp_path}/z.toml, {message.format(tmp_path=tmp_path)}")
 
 
 def test_environment_settings_are_validated(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -137,10 +138,10 @@ def test_bridge_requires_cluster_option_with_several_clusters(monkeypatch: pytes
         call_command("bridge")
 
 
-@pytest.mark.parametrize("directory", ["/proc/nope", "{folder}/file"])
+@pytest.mark.parametrize("directory", ["/proc/nope", "{tmp_path}/file"])
 def test_unwritable_history_directory_is_rejected(directory: str, tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
-    directory = directory.format(folder=tmp_path)
+    directory = directory.format(tmp_path=tmp_path)
     reason = "no such file or directory" if directory.startswith("/proc") else "file exists"
     alternatives = (reason, "not a directory")
     error_message = get_error(zookeeper="zk", history_dir=directory)
@@ -189,6 +190,6 @@ def test_demo_rejects_a_configuration_file(monkeypatch: pytest.MonkeyPatch) -> N
         demo.Command().prepare()
 
 
-def test_bridge_rejects_options_beside_a_named_cluster() -> None:
+def test_bridge_rejects_cluster_options_with_a_named_cluster() -> None:
     with pytest.raises(CommandError, match="--history-size-mb cannot be used with --cluster"):
         call_command("bridge", "--cluster", "prod", "--history-size-mb", "0")

@@ -33,16 +33,16 @@ def hub(monkeypatch: pytest.MonkeyPatch) -> FakeTree:
 
 
 @pytest.fixture
-def other() -> FakeTree:
+def destination_hub() -> FakeTree:
     return FakeTree("/x", page_size=100)
 
 
 @pytest.fixture(autouse=True)
-def _configure_clusters(monkeypatch: pytest.MonkeyPatch, hub: FakeTree, other: FakeTree) -> None:
+def _configure_clusters(monkeypatch: pytest.MonkeyPatch, hub: FakeTree, destination_hub: FakeTree) -> None:
     """Route requests to a read-only source cluster, and add three other clusters."""
     source = Cluster(DEFAULT_CLUSTER, "zk")
     monkeypatch.setattr(settings, "CLUSTERS", (source, DESTINATION, READ_ONLY, PRIVATE))
-    hubs = ((source, hub), (DESTINATION, other), (READ_ONLY, FakeTree()), (PRIVATE, FakeTree()))
+    hubs = ((source, hub), (DESTINATION, destination_hub), (READ_ONLY, FakeTree()), (PRIVATE, FakeTree()))
     real_from_link = SignedInUser.from_link.__func__  # type: ignore[attr-defined]
 
     async def from_link(cls: type[SignedInUser], *args: Any) -> SignedInUser:
@@ -54,13 +54,17 @@ def _configure_clusters(monkeypatch: pytest.MonkeyPatch, hub: FakeTree, other: F
     monkeypatch.setattr(SignedInUser, "from_link", classmethod(from_link))
 
 
-async def test_copy_is_audited_on_both_clusters(operator: SignedInUser, hub: FakeTree, other: FakeTree) -> None:
+async def test_copy_is_audited_on_both_clusters(
+    operator: SignedInUser, hub: FakeTree, destination_hub: FakeTree
+) -> None:
     assert (await operator.browser.get("/api/me")).json()["copy_targets"] == ["there"]
     job = await run_job(operator, "/api/jobs/copy", {**COPY, "dry_run": True})
-    assert job["message"].startswith("4 znodes would be created on there, ") and other.list_subtree("/a") == []
+    assert (
+        job["message"].startswith("4 znodes would be created on there, ") and destination_hub.list_subtree("/a") == []
+    )
     job = await run_job(operator, "/api/jobs/copy", COPY)
     assert job["message"] == "Copied 4 of 4 znodes to /a on there."
-    assert other.contents("/a") == hub.contents("/a") and hub.batches == []
+    assert destination_hub.contents("/a") == hub.contents("/a") and hub.batches == []
     entries = [entry async for entry in AuditEntry.objects.order_by("id")][2:]
     assert [(entry.cluster, entry.target, entry.result) for entry in entries] == [
         (DEFAULT_CLUSTER, "/a", "ok"),
@@ -69,7 +73,9 @@ async def test_copy_is_audited_on_both_clusters(operator: SignedInUser, hub: Fak
     assert entries[1].parameters["from"] == DEFAULT_CLUSTER
 
 
-async def test_each_cluster_checks_its_own_permissions(viewer: SignedInUser, hub: FakeTree, other: FakeTree) -> None:
+async def test_each_cluster_checks_its_own_permissions(
+    viewer: SignedInUser, hub: FakeTree, destination_hub: FakeTree
+) -> None:
     assert problem(await viewer.post("/api/jobs/copy", COPY)) == "not-permitted"
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, permission="subtree.copy", prefix="/a", cluster="there")
@@ -78,10 +84,10 @@ async def test_each_cluster_checks_its_own_permissions(viewer: SignedInUser, hub
     job = await run_job(viewer, "/api/jobs/copy", COPY)
     # Copying a digest requires the export permission on the source.
     assert (job["state"], job["problem"]["code"]) == ("failed", "not-permitted")
-    assert other.batches == []
+    assert destination_hub.batches == []
     await Grant.objects.acreate(group=viewers, permission="subtree.export", prefix="/a", cluster=DEFAULT_CLUSTER)
     assert (await run_job(viewer, "/api/jobs/copy", COPY))["state"] == "done"
-    assert other.nodes["/a/d"].acl == hub.nodes["/a/d"].acl
+    assert destination_hub.nodes["/a/d"].acl == hub.nodes["/a/d"].acl
 
 
 @pytest.mark.parametrize(
@@ -99,7 +105,7 @@ async def test_read_only_or_inaccessible_destination_is_rejected(
     assert not await AuditEntry.objects.aexists()
 
 
-async def test_records_do_not_name_private_cluster(operator: SignedInUser) -> None:
+async def test_job_and_audit_log_do_not_name_private_cluster(operator: SignedInUser) -> None:
     user = await User.objects.aget(username="operator")
     await Grant.objects.acreate(user=user, permission="cluster.view", prefix="/", cluster="secret")
     job = await run_job(operator, "/api/jobs/copy", {**COPY, "cluster": "secret"})
@@ -110,11 +116,11 @@ async def test_records_do_not_name_private_cluster(operator: SignedInUser) -> No
 
 
 async def test_copy_into_itself_through_another_entry_aborts(
-    operator: SignedInUser, hub: FakeTree, other: FakeTree, monkeypatch: pytest.MonkeyPatch
+    operator: SignedInUser, hub: FakeTree, destination_hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Both cluster entries refer to the same ensemble."""
     monkeypatch.setattr("dashboard.jobs.transfer.GROWTH_MARGIN_ZNODES", 10)
-    other.nodes = hub.nodes
+    destination_hub.nodes = hub.nodes
     hub.page_size = 1
     monkeypatch.setattr("dashboard.jobs.context.MAX_BATCH_OPERATIONS", 1)
     job = await run_job(operator, "/api/jobs/copy", {**COPY, "to": "/a/b/c/x"})

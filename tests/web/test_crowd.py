@@ -1,4 +1,4 @@
-"""300 students sign in and work alongside a greedy user, from one address or through one reverse proxy."""
+"""Test that 300 students are served despite a greedy user, if all share one IP address or one reverse proxy."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from zkbridge.protocol.znodes import Stat
 
 __all__ = ["bridge", "hub", "socket_path"]
 
-STUDENTS = 300
+STUDENT_COUNT = 300
 SHARED_ADDRESS = "192.0.2.1"
 PROXY = "127.0.0.1"
 ZNODE = ZnodeContents(
@@ -69,11 +69,11 @@ async def decoders() -> AsyncIterator[DecodingService]:
 @pytest.mark.thorough
 @pytest.mark.timeout(180 * TIMEOUT_SCALE)
 @pytest.mark.usefixtures("database")
-@pytest.mark.parametrize("behind", ["one address", "one reverse proxy"])
+@pytest.mark.parametrize("network_setup", ["one address", "one reverse proxy"])
 async def test_300_students_are_served_despite_greedy_user(
-    hub: Hub, bridge: FakeBridge, decoders: DecodingService, monkeypatch: pytest.MonkeyPatch, behind: str
+    hub: Hub, bridge: FakeBridge, decoders: DecodingService, monkeypatch: pytest.MonkeyPatch, network_setup: str
 ) -> None:
-    proxied = behind == "one reverse proxy"
+    proxied = network_setup == "one reverse proxy"
     monkeypatch.setattr(settings, "PROXIES", parse_networks(PROXY) if proxied else ())
     monkeypatch.setattr(hub_module, "ACK_TIMEOUT_SECONDS", 600.0)  # These clients send no acknowledgements.
     bridge.handle_call = lambda call: Result(call.id, msgspec.to_builtins(ZNODE))
@@ -85,9 +85,9 @@ async def test_300_students_are_served_despite_greedy_user(
     greedy = Student(hub, app, decoders, SHARED_ADDRESS)
     await greedy.open(link, *(f"children?path=%2Fwide&offset={n}" for n in range(500)))
 
-    addresses = [f"198.51.{n // 250}.{n % 250}" if proxied else SHARED_ADDRESS for n in range(STUDENTS)]
+    addresses = [f"198.51.{n // 250}.{n % 250}" if proxied else SHARED_ADDRESS for n in range(STUDENT_COUNT)]
     students = [Student(hub, app, decoders, address) for address in addresses]
-    znode_topics = [f"znode?path=%2F{number}" for number in range(STUDENTS)]
+    znode_topics = [f"znode?path=%2F{number}" for number in range(STUDENT_COUNT)]
     await asyncio.gather(
         *(
             student.open(link, "status", "children?path=%2F", own_topic)
@@ -101,6 +101,6 @@ async def test_300_students_are_served_despite_greedy_user(
         await bridge.send(Snapshot(own_topic, 1, 1, {"exists": True}))
         frames = [await student.socket.receive_frame("snapshot", "error") for _ in range(2)]
         assert {frame["topic"] for frame in frames} == {"status", own_topic}
-    assert await asyncio.gather(*(student.get_decoded_status() for student in students)) == [200] * STUDENTS
+    assert await asyncio.gather(*(student.get_decoded_status() for student in students)) == [200] * STUDENT_COUNT
     for student in (greedy, *students):
         await student.socket.disconnect()

@@ -17,19 +17,19 @@ from tests.support.postgres import TIMEOUT_SCALE
 
 ROOT = Path(__file__).resolve().parents[2]
 
-RUN = Path("/run/zooscope")
+STATE_DIR = Path("/run/zooscope")
 
 
 def test_sqlite_defaults_to_state_directory() -> None:
-    assert configure_database("", "", RUN)["NAME"] == RUN / "zooscope.sqlite3"
-    explicit = configure_database("sqlite:////var/lib/my%20zoo.sqlite3", "", RUN)
+    assert configure_database("", "", STATE_DIR)["NAME"] == STATE_DIR / "zooscope.sqlite3"
+    explicit = configure_database("sqlite:////var/lib/my%20zoo.sqlite3", "", STATE_DIR)
     assert explicit["NAME"] == Path("/var/lib/my zoo.sqlite3")
     assert explicit["OPTIONS"]["transaction_mode"] == "IMMEDIATE"
 
 
 def test_postgresql_url_is_parsed(tmp_path: Path) -> None:
     url = "postgres://ann%40x:s3%3Acret@db.example:5433/zoo?sslmode=verify-full&sslrootcert=/ca.pem"
-    config = configure_database(url, "", RUN)
+    config = configure_database(url, "", STATE_DIR)
     assert {key: config[key] for key in ("NAME", "USER", "PASSWORD", "HOST", "PORT")} == {
         "NAME": "zoo",
         "USER": "ann@x",
@@ -39,7 +39,7 @@ def test_postgresql_url_is_parsed(tmp_path: Path) -> None:
     }
     assert config["OPTIONS"]["sslmode"] == "verify-full" and config["OPTIONS"]["connect_timeout"] == 5
     (tmp_path / "password").write_text("of the file\n")
-    config = configure_database("postgresql:///zoo?host=/var/run/postgresql", str(tmp_path / "password"), RUN)
+    config = configure_database("postgresql:///zoo?host=/var/run/postgresql", str(tmp_path / "password"), STATE_DIR)
     assert (config["HOST"], config["PORT"], config["PASSWORD"]) == ("/var/run/postgresql", "", "of the file")
 
 
@@ -59,7 +59,7 @@ def test_postgresql_url_is_parsed(tmp_path: Path) -> None:
 )
 def test_invalid_url_is_rejected_without_echoing_it(url: str, message: str) -> None:
     with pytest.raises(ImproperlyConfigured) as caught:
-        configure_database(url, "", RUN)
+        configure_database(url, "", STATE_DIR)
     assert message in str(caught.value) and "s3cret" not in str(caught.value)
 
 
@@ -69,19 +69,19 @@ def test_unreadable_password_file_is_rejected(content: bytes | None, message: st
     if content is not None:
         file.write_bytes(content)
     with pytest.raises(ImproperlyConfigured, match=f"^ZOOSCOPE_DATABASE_PASSWORD_FILE .*{message}"):
-        configure_database("postgres://a@b/c", str(file), RUN)
+        configure_database("postgres://a@b/c", str(file), STATE_DIR)
 
 
 def test_missing_driver_error_names_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: None)
     with pytest.raises(ImproperlyConfigured, match=r"pip install '\.\[postgres\]'"):
-        configure_database("postgres://a@b/c", "", RUN)
+        configure_database("postgres://a@b/c", "", STATE_DIR)
 
 
 @pytest.mark.thorough
 @pytest.mark.timeout(300 * TIMEOUT_SCALE)
 @pytest.mark.skipif(postgres.find_bin_dir() is None, reason=postgres.NOT_INSTALLED_MESSAGE)
-@pytest.mark.skipif("DATABASE_URL" in os.environ, reason="these tests run on a database that was named")
+@pytest.mark.skipif("DATABASE_URL" in os.environ, reason="the suite is already running on DATABASE_URL")
 def test_commands_and_database_specific_tests_pass_on_postgresql(tmp_path: Path) -> None:
     """Run only the tests that depend on locking or triggers. `make test-postgres` runs all of tests/web."""
     keywords = (

@@ -1,4 +1,4 @@
-"""/api/decoded, /api/decode, /api/encode and /api/decoders."""
+"""Tests for /api/decoded, /api/decode, /api/encode and /api/decoders."""
 
 from __future__ import annotations
 
@@ -43,9 +43,8 @@ async def test_viewer_can_decode_znode(viewer: SignedInUser, hub: FakeHub, decod
     assert (result["path"], result["size"], result["version"], result["mzxid"]) == ("/a", len(GZIP), 7, "0x2f")
     assert json.loads(result["text"]) == json.loads(PLAIN) and result["hex"] is None and result["language"] == "json"
     [(method, parameters, username)] = hub.calls
-    assert (method, parameters) == ("znode.read", {"path": "/a", "allow_stale": True}) and username.startswith(
-        "viewer-"
-    )
+    assert (method, parameters) == ("znode.read", {"path": "/a", "allow_stale": True})
+    assert username.startswith("viewer-")
     raw = (await viewer.browser.get("/api/decoded?path=%2Fa&as=raw")).json()
     assert raw["hex"] == GZIP.hex() and raw["text"] is None
 
@@ -86,15 +85,15 @@ async def test_bridge_error_is_returned(
     assert problem(await viewer.browser.get("/api/decoded?path=%2Fa")) == code
 
 
-@pytest.mark.parametrize("path", ["", "a", "/a/", "//", "/a/../b", "/\x00", "/%ff"])
+@pytest.mark.parametrize("path", ["", "a", "/a/", "//", "/a/../b", "/\x00"])
 async def test_invalid_path_is_rejected(
     viewer: SignedInUser, hub: FakeHub, decoders: DecodingService, path: str
 ) -> None:
     response = await viewer.browser.get("/api/decoded", {"path": path})
-    assert response.status_code == 400 and problem(response) in ("bad-path", "bad-request") or path == "/%ff"
+    assert response.status_code == 400 and problem(response) in ("bad-path", "bad-request")
     response = await viewer.post("/api/decode", {"data": TEXT_DATA, "path": path})
-    assert response.status_code == 400 or path == "/%ff"
-    assert len(hub.calls) <= 1
+    assert response.status_code == 400
+    assert hub.calls == []
 
 
 @pytest.mark.parametrize(

@@ -110,7 +110,7 @@ async def test_download_is_audited(operator: SignedInUser) -> None:
     assert (entry.action, entry.response) == ("subtree.export", {"message": "Downloaded 3 znodes."})
 
 
-async def test_download_during_outage_has_no_files_for_missing_values(
+async def test_download_during_outage_omits_files_whose_data_is_missing(
     operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     hub.add("/a/dir/child", b"small")

@@ -21,8 +21,8 @@ from zkbridge.protocol.base import Problem
 from zkbridge.protocol.calls import ENSEMBLE_ACCEPT
 from zkbridge.protocol.frames import Result
 
-PREVIEW = "/api/ensemble/preview"
-RECONFIG = "/api/ensemble/reconfig"
+PREVIEW_URL = "/api/ensemble/preview"
+RECONFIG_URL = "/api/ensemble/reconfig"
 NEW_SERVER = {"id": "4", "host": "zk4", "quorum": 2888, "election": 3888, "client": 2181}
 REQUEST_BODY = {"version": "0x100000000", "remove": ["3"]}
 BRIDGE_PARAMETERS = {"version": "0x100000000", "add": [], "remove": ["3"], "roles": {}, "force": False}
@@ -42,14 +42,14 @@ async def audit_entries() -> list[AuditEntry]:
     return [entry async for entry in AuditEntry.objects.order_by("id")]
 
 
-@pytest.mark.parametrize("url", [PREVIEW, RECONFIG])
+@pytest.mark.parametrize("url", [PREVIEW_URL, RECONFIG_URL])
 async def test_operator_cannot_reconfigure(operator: SignedInUser, hub: FakeHub, url: str) -> None:
     response = await operator.post(url, REQUEST_BODY)
     assert (response.status_code, problem(response)) == (403, "not-permitted")
     assert hub.calls == [] and await audit_entries() == []
 
 
-@pytest.mark.parametrize("url", [PREVIEW, RECONFIG])
+@pytest.mark.parametrize("url", [PREVIEW_URL, RECONFIG_URL])
 async def test_read_only_cluster_cannot_be_reconfigured(
     admin: SignedInUser, hub: FakeHub, url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -61,7 +61,7 @@ async def test_read_only_cluster_cannot_be_reconfigured(
 
 async def test_preview_is_not_audited(admin: SignedInUser, hub: FakeHub) -> None:
     hub.outcome = {"message": "2 servers", "notes": []}
-    response = await admin.post(PREVIEW, {"add": [NEW_SERVER], "roles": {"2": "observer"}})
+    response = await admin.post(PREVIEW_URL, {"add": [NEW_SERVER], "roles": {"2": "observer"}})
     assert (response.status_code, response.json()) == (200, hub.outcome)
     [(method, parameters, _)] = hub.calls
     assert method == "ensemble.preview"
@@ -71,9 +71,9 @@ async def test_preview_is_not_audited(admin: SignedInUser, hub: FakeHub) -> None
 
 async def test_reconfiguration_is_audited_and_called_once(admin: SignedInUser, hub: FakeHub) -> None:
     hub.outcome = {"version": "0x6", "members": [], "message": "2 servers"}
-    key = {"X-Request-Id": "7c0b4f0a-8e8b-4b52-9c33-0b1d6f4f2a11"}
+    headers = {"X-Request-Id": "7c0b4f0a-8e8b-4b52-9c33-0b1d6f4f2a11"}
     for _ in range(2):
-        response = await admin.post(RECONFIG, REQUEST_BODY, headers=key)
+        response = await admin.post(RECONFIG_URL, REQUEST_BODY, headers=headers)
         assert response.json() == {"result": "ok", **hub.outcome}
     assert hub.get_calls("ensemble.reconfig") == [BRIDGE_PARAMETERS]
     [entry] = await audit_entries()
@@ -98,7 +98,7 @@ async def test_reconfiguration_is_audited_and_called_once(admin: SignedInUser, h
     ],
 )
 async def test_invalid_reconfiguration_is_rejected(admin: SignedInUser, hub: FakeHub, body: Any, code: str) -> None:
-    response = await admin.post(RECONFIG, body)
+    response = await admin.post(RECONFIG_URL, body)
     assert (response.status_code, problem(response)) == (400, code)
     assert hub.calls == [] and await audit_entries() == []
 
@@ -106,7 +106,7 @@ async def test_invalid_reconfiguration_is_rejected(admin: SignedInUser, hub: Fak
 async def test_lost_result_gets_a_verdict(admin: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
     hub.fail_with("unknown", "ensemble.reconfig")
     hub.outcomes["ensemble.outcome"] = {"verdict": "applied", "message": "The configuration is as wanted."}
-    response = await admin.post(RECONFIG, REQUEST_BODY)
+    response = await admin.post(RECONFIG_URL, REQUEST_BODY)
     assert response.status_code == 504 and response.json()["problem"]["code"] == "unknown"
     for task in list(actions._verdict_tasks):
         await task
@@ -134,7 +134,8 @@ async def test_accept_command_calls_bridge_and_reports_errors(
 ) -> None:
     monkeypatch.setenv("ZOOSCOPE_STATE_DIR", "/nowhere")
     monkeypatch.chdir(tmp_path)
-    settings.STATE_DIR, bridge = tmp_path, FakeBridge(Path("bridge.sock"))
+    settings.STATE_DIR = tmp_path
+    bridge = FakeBridge(Path("bridge.sock"))
     configure_cluster(monkeypatch, zookeeper="host")
     write_config(tmp_path, plan_bridges(settings.CLUSTERS, Path()))
     await bridge.start()

@@ -1,4 +1,4 @@
-"""/api/health and the health metrics: permissions, auditing, and who can learn of security findings."""
+"""/api/health and the health metrics: permissions, auditing, and access to security findings."""
 
 from __future__ import annotations
 

@@ -26,6 +26,7 @@ def restrict_paths(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 async def get_error_code(name: str, path: str, *, recursive: bool = False) -> str:
+    """Check the permission ``name`` as an admin. Return the error code, or "" if the check passes."""
     user = await get_user_model().objects.aget(username="operator")
     await user.groups.aset([await Group.objects.aget(name="admins")])
     try:
@@ -132,6 +133,7 @@ async def test_audit_log_omits_entries_that_mention_hidden_paths(operator: Signe
             response = {"problem": {"code": "failed", "message": message, "hint": ""}}
             AuditEntry.objects.create(**{**defaults, "target": "/a", "parameters": {}, "response": response})
         AuditEntry.objects.create(**defaults, target="/a", parameters={}, verdict_message="/a/hush still exists.")
+        # These paths only resemble the hidden one, so their entries stay visible.
         for message in ("/a/hushed is gone", "x/a/hush", "/b/a/hush"):
             AuditEntry.objects.create(**{**defaults, "target": "/c", "parameters": {}, "response": {"w": message}})
 
@@ -154,15 +156,9 @@ async def test_audit_log_omits_hidden_paths_with_special_characters(database: No
     assert [entry.target for entry in entries] == ["/pending"]
 
 
-PROTECTED = {"hidden": ("/a/hush",), "protected": ("/a/hush/app", "/b/c")}
-
-
 async def test_hidden_protected_prefix_is_not_revealed(operator: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
-    configure_cluster(monkeypatch, **PROTECTED)
+    configure_cluster(monkeypatch, hidden=("/a/hush",), protected=("/a/hush/app", "/b/c"))
     assert (await operator.browser.get("/api/me")).json()["protected"] == ["/zookeeper", "/b/c"]
-    assert (
-        await get_error_code("znode.set", "/a/hush/app")
-        == await get_error_code("subtree.delete", "/a/hush", recursive=True)
-        == ""
-    )
+    assert await get_error_code("znode.set", "/a/hush/app") == ""
+    assert await get_error_code("subtree.delete", "/a/hush", recursive=True) == ""
     assert await get_error_code("subtree.delete", "/b", recursive=True) == "protected"

@@ -9,7 +9,7 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from dashboard.api import history as module
+from dashboard.api import history
 from dashboard.api.history import open_streams
 from dashboard.core.sharing import FairPool
 from dashboard.jobs.export_format import ExportReader
@@ -108,7 +108,7 @@ async def test_stream_resumes_after_id_and_ends_on_bridge_error(
 async def test_streams_per_user_are_limited(
     viewer: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "open_streams", FairPool(4, 1))
+    monkeypatch.setattr(history, "open_streams", FairPool(4, 1))
     hub.outcome = msgspec.to_builtins(History([]))
     first = await viewer.browser.get("/api/history/stream?path=/a")
     assert first.status_code == 200

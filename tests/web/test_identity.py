@@ -96,4 +96,4 @@ async def test_acl_writes_are_rate_limited_like_password_guesses(
     burst = rate_limit.ACCOUNT_CLIENT_LIMIT.burst
     assert [await guess(*extra) == 429 for _ in range(burst + 1)] == [False] * burst + [True]
     if target == "znode":
-        assert await guess() == 200, "the old password is gone, so nothing is compared"
+        assert await guess() == 200, "without a masked entry, there is no digest to compare the password with"

@@ -29,6 +29,9 @@ from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.editing import AclEntry, Operation
 
 SMALL_TREE = ("/a/b/c", "/a/b/d", "/a/e", "/a/f/g/h", "/other")
+STAT = dict.fromkeys(("czxid", "mzxid", "pzxid", "owner"), "0x1") | dict.fromkeys(
+    ("ctime", "mtime", "version", "cversion", "aversion", "data_length", "children"), 0
+)
 MOVE = {**COPY, "confirm": "/a"}
 ACL = {"path": "/a", "confirm": "/a", "acl": [{"scheme": "world", "id": "anyone", "perms": "r"}], "mode": "add"}
 JOBS = {
@@ -201,7 +204,7 @@ async def test_abandoned_job_is_marked_unknown(operator: SignedInUser, hub: Fake
         message="Deleted 3 of 8 znodes",
         last_seen_at=timezone.now() - store.HEARTBEAT_TIMEOUT - timedelta(seconds=1),
     )
-    alive = await Job.objects.acreate(
+    running_job = await Job.objects.acreate(
         kind="subtree.copy", user="ann", path="/a", parameters={}, worker="other", cluster=DEFAULT_CLUSTER
     )
     jobs_by_id = {
@@ -210,7 +213,10 @@ async def test_abandoned_job_is_marked_unknown(operator: SignedInUser, hub: Fake
     assert (
         jobs_by_id[str(job.pk)]["state"] == "unknown" and jobs_by_id[str(job.pk)]["message"] == "Deleted 3 of 8 znodes"
     )
-    assert jobs_by_id[str(job.pk)]["problem"]["code"] == "unknown" and jobs_by_id[str(alive.pk)]["state"] == "running"
+    assert (
+        jobs_by_id[str(job.pk)]["problem"]["code"] == "unknown"
+        and jobs_by_id[str(running_job.pk)]["state"] == "running"
+    )
     [entry] = await audit_entries()
     assert (entry.result, entry.code) == ("unknown", "unknown")
     await store.close_abandoned()
@@ -317,8 +323,8 @@ async def test_export_can_be_imported_and_diffed(operator: SignedInUser, hub: Fa
         operator, (await upload(operator, "/api/jobs/diff-file?path=/a", text)).json()["job"]["id"]
     )
     assert diff_job["message"] == "No differences in 8 znodes."
-    methods = [(entry.action, entry.result) for entry in await audit_entries()]
-    assert methods == [("subtree.export", "ok"), ("subtree.delete", "ok"), *[("subtree.import", "ok")] * 2]
+    actions = [(entry.action, entry.result) for entry in await audit_entries()]
+    assert actions == [("subtree.export", "ok"), ("subtree.delete", "ok"), *[("subtree.import", "ok")] * 2]
     imported = (await audit_entries())[-1].parameters
     assert imported["length"] == len(text) and len(imported["sha256"]) == 64
 
@@ -326,13 +332,14 @@ async def test_export_can_be_imported_and_diffed(operator: SignedInUser, hub: Fa
 async def test_diff_does_not_reveal_password_digests(
     operator: SignedInUser, viewer: SignedInUser, hub: FakeTree
 ) -> None:
-    right = AclEntry("digest", "bob:right", "r")
-    wrong = AclEntry("digest", "bob:wrong", "r")
-    hub.nodes["/a/e"].acl = hub.nodes["/other"].acl = [right]
+    correct_entry = AclEntry("digest", "bob:right", "r")
+    wrong_entry = AclEntry("digest", "bob:wrong", "r")
+    hub.nodes["/a/e"].acl = hub.nodes["/other"].acl = [correct_entry]
     text = await download_export(operator, "/a/e")
-    hub.add("/guess", acl=[wrong])
+    hub.add("/guess", acl=[wrong_entry])
 
     async def count_identical(client: SignedInUser, guess: bytes, path: str) -> list[int]:
+        """Diff /a/e against the file ``guess``, and against ``path`` in both directions. Count the matches of each."""
         file_job_id = (await upload(client, "/api/jobs/diff-file?path=/a/e", guess)).json()["job"]["id"]
         jobs = [
             await wait_for_job(client, file_job_id),
@@ -355,23 +362,23 @@ async def test_diff_does_not_reveal_password_digests(
 async def test_import_does_not_reveal_password_digests(
     operator: SignedInUser, viewer: SignedInUser, hub: FakeTree, existing: str
 ) -> None:
-    """A user who can import but not export learns nothing about existing digests, yet imported digests are kept."""
-    right = AclEntry("digest", "bob:right", "r")
-    wrong = AclEntry("digest", "bob:wrong", "r")
+    """For a user who can import but not export, the result is the same whether or not a guessed digest is correct."""
+    correct_entry = AclEntry("digest", "bob:right", "r")
+    wrong_entry = AclEntry("digest", "bob:wrong", "r")
     viewers = await Group.objects.aget(name=VIEWERS)
     for name in ("subtree.import", "subtree.copy"):
         await Grant.objects.acreate(group=viewers, permission=name, prefix="/a")
     results = []
-    for guess in (right, wrong):
+    for guess in (correct_entry, wrong_entry):
         hub.add("/guess", acl=[guess])
-        hub.nodes["/a/e"].acl = [right]
+        hub.nodes["/a/e"].acl = [correct_entry]
         text = await download_export(operator, "/guess")
         url = f"/api/jobs/import?path=/a/e&existing={existing}"
         for query in ("&dry_run=true", ""):
             job = await wait_for_job(viewer, (await upload(viewer, url + query, text)).json()["job"]["id"])
             results.append((job["state"], job["message"], job.get("problem"), job.get("report")))
-        assert hub.nodes["/a/e"].acl == [guess if existing == "overwrite" else right]
-        hub.nodes["/a/e"].acl = [right]
+        assert hub.nodes["/a/e"].acl == [guess if existing == "overwrite" else correct_entry]
+        hub.nodes["/a/e"].acl = [correct_entry]
         job = await run_job(viewer, "/api/jobs/copy", {"path": "/guess", "to": "/a/e", "existing": existing})
         results.append((job["state"], job["message"], job.get("problem"), job.get("report")))
     assert results[:3] == results[3:]
@@ -501,9 +508,3 @@ async def test_masked_digest_resolves_to_digest_of_root(operator: SignedInUser, 
     assert job["state"] == "done" and hub.nodes["/a/b/c"].acl == [AclEntry("digest", digest, "rw")]
     [row] = await audit_entries()
     assert digest not in str(row.parameters) and "bob" in str(row.parameters)
-    await sync_to_async(row.refresh_from_db)()
-
-
-STAT = dict.fromkeys(("czxid", "mzxid", "pzxid", "owner"), "0x1") | dict.fromkeys(
-    ("ctime", "mtime", "version", "cversion", "aversion", "data_length", "children"), 0
-)

@@ -24,14 +24,14 @@ from tests.web.support import Browser, FakeHub, SignedInUser, parse_sign_in
 pytestmark = pytest.mark.usefixtures("fast_auth")
 
 PASSWORD = "correct horse battery"  # noqa: S105
-WRONG = "incorrect horse"
+WRONG_PASSWORD = "incorrect horse"  # noqa: S105
 
-add = sync_to_async(users.add)
+add_user = sync_to_async(users.add)
 
 
 @pytest.fixture
 async def ann(database: None) -> Any:
-    return await add("ann", PASSWORD, "operator", "a test")
+    return await add_user("ann", PASSWORD, "operator", "a test")
 
 
 async def log_in(browser: Browser, name: str = "ann", password: str = PASSWORD, **fields: str) -> HttpResponse:
@@ -82,8 +82,10 @@ async def test_deactivated_user_cannot_sign_in(ann: Any, anonymous: Browser) -> 
     assert (await log_in(anonymous)).status_code == 401
 
 
-async def test_unknown_username_takes_as_much_work(ann: Any, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Count the hashes instead of timing them: every attempt computes exactly one."""
+async def test_response_time_does_not_reveal_whether_account_exists(
+    ann: Any, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Every attempt must compute exactly one password hash. Counting the hashes is more reliable than timing them."""
     hasher = get_hasher()
     encode = Mock(wraps=hasher.encode)
     monkeypatch.setattr(hasher, "encode", encode)
@@ -91,7 +93,7 @@ async def test_unknown_username_takes_as_much_work(ann: Any, hub: FakeHub, monke
     await get_user_model().objects.acreate(username="sso", password=make_password(None))
     for name in ("ann", "inactive", "sso", "nobody"):
         encode.reset_mock()
-        await log_in(Browser(hub), name, WRONG)
+        await log_in(Browser(hub), name, WRONG_PASSWORD)
         assert encode.call_count == 1, name
 
 
@@ -115,13 +117,13 @@ async def test_password_checks_are_scheduled_fairly(monkeypatch: pytest.MonkeyPa
 
 async def test_unicode_variants_of_a_username_share_its_limit(ann: Any, hub: FakeHub) -> None:
     for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst):
-        assert (await log_in(Browser(hub), password=WRONG)).status_code == 401
+        assert (await log_in(Browser(hub), password=WRONG_PASSWORD)).status_code == 401
     assert (await log_in(Browser(hub), " \N{FULLWIDTH LATIN SMALL LETTER A}nn")).status_code == 429
 
 
 async def test_attempts_are_limited_per_account_and_address(ann: Any, hub: FakeHub) -> None:
     for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst):
-        assert (await log_in(Browser(hub), password=WRONG)).status_code == 401
+        assert (await log_in(Browser(hub), password=WRONG_PASSWORD)).status_code == 401
     limited = await log_in(Browser(hub))
     assert limited.status_code == 429
     assert 1 <= int(limited["Retry-After"]) <= rate_limit.ACCOUNT_CLIENT_LIMIT.interval_seconds
@@ -134,7 +136,7 @@ async def test_attempts_are_limited_per_account_and_address(ann: Any, hub: FakeH
 
 
 async def test_concurrent_attempts_are_all_counted(ann: Any, hub: FakeHub) -> None:
-    responses = await asyncio.gather(*(log_in(Browser(hub), password=WRONG) for _ in range(12)))
+    responses = await asyncio.gather(*(log_in(Browser(hub), password=WRONG_PASSWORD) for _ in range(12)))
     codes = sorted(response.status_code for response in responses)
     assert codes == [401] * rate_limit.ACCOUNT_CLIENT_LIMIT.burst + [429] * (12 - rate_limit.ACCOUNT_CLIENT_LIMIT.burst)
 
@@ -180,13 +182,13 @@ async def test_new_address_has_reserved_attempts(database: None) -> None:
 
 @pytest.mark.parametrize("name_pattern", ["ann", "nobody-{}"])
 async def test_attacker_at_same_address_does_not_limit_known_browser(ann: Any, hub: FakeHub, name_pattern: str) -> None:
-    await add("bob", PASSWORD, "viewer", "a test")
+    await add_user("bob", PASSWORD, "viewer", "a test")
     known_browser = Browser(hub)
     for name in ("ann", "bob"):
         assert (await log_in(known_browser, name)).status_code == 200
     guesser = Browser(hub)
     for n in range(rate_limit.ADDRESS_LIMIT.burst + 1):
-        rejected = await log_in(guesser, name_pattern.format(n), WRONG)
+        rejected = await log_in(guesser, name_pattern.format(n), WRONG_PASSWORD)
     assert rejected.status_code == 429
     assert (await log_in(known_browser)).status_code == 200
     assert (await log_in(guesser)).status_code == 429
@@ -197,37 +199,37 @@ async def test_known_browser_is_still_rate_limited(ann: Any, hub: FakeHub) -> No
 
     For other accounts, it uses the same buckets as an unknown browser.
     """
-    await add("bob", PASSWORD, "viewer", "a test")
+    await add_user("bob", PASSWORD, "viewer", "a test")
     known_browser = Browser(hub)
     assert (await log_in(known_browser)).status_code == 200
     for name in ("ann", "bob"):
         codes = [
-            (await log_in(known_browser, name, WRONG)).status_code
+            (await log_in(known_browser, name, WRONG_PASSWORD)).status_code
             for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst + 1)
         ]
         assert codes == [401] * rate_limit.ACCOUNT_CLIENT_LIMIT.burst + [429]
     [cookie] = [morsel for key, morsel in known_browser.cookies.items() if "device" in key]
     forger = Browser(hub, "10.0.0.9")
     forger.cookies[cookie.key] = cookie.value[:-1] + ("A" if cookie.value[-1] != "A" else "B")
-    assert (await log_in(forger)).status_code == 200, "an unsigned device cookie is ignored"
+    assert (await log_in(forger)).status_code == 200, "a forged device cookie is ignored"
 
 
 async def exhaust_account_limit(name: str, now: datetime) -> None:
     """Guess from so many addresses that the account's shared bucket is full."""
-    shared = 0
+    shared_attempt_count = 0
     for n in range(100):
         guesses = rate_limit.password_buckets(name, f"192.0.2.{n}")
         passed = [
             not await rate_limit.count_attempt(guesses, now) for _ in range(rate_limit.ACCOUNT_CLIENT_LIMIT.burst)
         ]
         assert all(passed[: rate_limit.RESERVED_LIMIT.burst])
-        shared += sum(passed[rate_limit.RESERVED_LIMIT.burst :])
-    assert shared == rate_limit.ACCOUNT_LIMIT.burst
+        shared_attempt_count += sum(passed[rate_limit.RESERVED_LIMIT.burst :])
+    assert shared_attempt_count == rate_limit.ACCOUNT_LIMIT.burst
 
 
 async def test_owner_can_sign_in_from_new_address_during_attack(ann: Any, hub: FakeHub) -> None:
     await exhaust_account_limit("ann", timezone.now())
-    assert (await log_in(Browser(hub, "10.0.0.9"), password=WRONG)).status_code == 401
+    assert (await log_in(Browser(hub, "10.0.0.9"), password=WRONG_PASSWORD)).status_code == 401
     assert (await log_in(Browser(hub, "10.0.0.9"))).status_code == 200
 
 
@@ -302,6 +304,6 @@ async def test_login_rotates_session(ann: Any, viewer: SignedInUser) -> None:
 async def test_passwords_are_not_logged(ann: Any, anonymous: Browser, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.DEBUG, "django")
     caplog.set_level(logging.DEBUG, "dashboard")
-    await log_in(anonymous, password=WRONG)
+    await log_in(anonymous, password=WRONG_PASSWORD)
     await log_in(anonymous)
-    assert WRONG not in caplog.text and PASSWORD not in caplog.text and "ann signed in" in caplog.text
+    assert WRONG_PASSWORD not in caplog.text and PASSWORD not in caplog.text and "ann signed in" in caplog.text

@@ -119,10 +119,8 @@ async def test_cluster_metrics_reflect_topics(operator: SignedInUser) -> None:
     assert get_sample(samples, "zooscope_cluster_state", state="live") == 1
     assert get_sample(samples, "zooscope_cluster_state", state="stale") == 0
     assert (get_sample(samples, "zooscope_zxid_epoch"), get_sample(samples, "zooscope_zxid_counter")) == (5, 0xA2F)
-    assert (get_sample(samples, "zooscope_has_quorum"), get_sample(samples, "zooscope_quorum_fault_tolerance")) == (
-        1,
-        0,
-    )
+    assert get_sample(samples, "zooscope_has_quorum") == 1
+    assert get_sample(samples, "zooscope_quorum_fault_tolerance") == 0
     assert get_sample(samples, "zooscope_servers", role="down") == 1
     assert get_sample(samples, "zooscope_servers", role="observing") == 0
     assert get_sample(samples, "zooscope_server_latency_seconds", server="2") == 0.0015
@@ -183,7 +181,8 @@ async def test_web_process_metrics_are_reported(operator: SignedInUser, hub: Fak
 
 
 DEPLOY = Path(__file__).parents[2] / "docs/deploy"
-METRIC = re.compile(r"(?:by \(([^)]*)\) \()?\b(zooscope_\w+)(?:{([^}]*)})?")
+# Matches a metric in a PromQL expression. The groups are the "by (...)" labels, the metric name and the label selector.
+METRIC_PATTERN = re.compile(r"(?:by \(([^)]*)\) \()?\b(zooscope_\w+)(?:{([^}]*)})?")
 
 
 def find_expressions(document: Any) -> Iterator[tuple[str, str]]:
@@ -209,7 +208,7 @@ async def test_dashboard_and_rules_use_only_existing_metrics_and_labels(
     expressions = [*find_expressions(yaml.safe_load((DEPLOY / name).read_text()))]
     assert len(expressions) > 5
     for expression, legend in expressions:
-        metrics = METRIC.findall(expression)
+        metrics = METRIC_PATTERN.findall(expression)
         assert metrics, expression
         for group_by, metric, selector in metrics:
             grouped = set(re.findall(r"\w+", group_by))
@@ -295,14 +294,14 @@ async def test_metrics_include_only_permitted_clusters(viewer: SignedInUser, hub
     first = Cluster("one", title="one")
     second = Cluster("two", title="two")
 
-    class Both(Browser):
+    class TwoClusterBrowser(Browser):
         def _base_scope(self, **request: Any) -> dict[str, Any]:
             return {**super()._base_scope(**request), "hubs": ((first, hub), (second, hub))}
 
-    both = Both(hub)
-    both.cookies = viewer.browser.cookies
-    assert (await both.get("/metrics")).status_code == 403
+    browser = TwoClusterBrowser(hub)
+    browser.cookies = viewer.browser.cookies
+    assert (await browser.get("/metrics")).status_code == 403
     viewers = await Group.objects.aget(name=VIEWERS)
     await Grant.objects.acreate(group=viewers, cluster="two", permission="metrics.read", prefix="/")
-    samples = parse_samples(await both.get("/metrics"))
+    samples = parse_samples(await browser.get("/metrics"))
     assert {dict(labels)["cluster"] for name, labels in samples if name == "zooscope_bridge_up"} == {"two"}

@@ -46,11 +46,13 @@ async def test_every_operation_documents_security_and_responses(anonymous: Brows
     assert schema["components"]["schemas"]["ErrorResponse"]["properties"].keys() == {"problem", "audit_id", "current"}
     for path, operations in schema["paths"].items():
         for http_method, operation in operations.items():
-            answers = operation["responses"]
-            assert answers.keys() >= {str(status) for status in HTTP_STATUS.values()} - {"500"}, f"{http_method} {path}"
-            assert "500" not in answers and operation["security"] == [{"token": []}, {"session": []}]
-            successes = [answer for status, answer in answers.items() if status < "300"]
-            assert successes and all(answer.get("content") for answer in successes), (
+            responses = operation["responses"]
+            assert responses.keys() >= {str(status) for status in HTTP_STATUS.values()} - {"500"}, (
+                f"{http_method} {path}"
+            )
+            assert "500" not in responses and operation["security"] == [{"token": []}, {"session": []}]
+            successes = [response for status, response in responses.items() if status < "300"]
+            assert successes and all(response.get("content") for response in successes), (
                 f"{http_method} {path} has no documented response"
             )
 
@@ -106,7 +108,7 @@ def build_invalid_body(shape: str, length: int) -> bytes:
 
 @pytest.mark.parametrize("shape", ["keys", "keys in data", "keys in an entry", "entries", "roles"])
 async def test_validation_error_count_is_bounded(operator: SignedInUser, hub: FakeHub, shape: str) -> None:
-    """Each error is a separate object, and 150,000 of them once blocked the event loop for a second."""
+    """Validation errors are expensive to build: 150,000 of them block the event loop for a second."""
     routes = [
         (http_method, re.sub(r"{\w+}", "1", path))
         for path, operations in (await get_openapi(operator.browser))["paths"].items()
@@ -115,11 +117,11 @@ async def test_validation_error_count_is_bounded(operator: SignedInUser, hub: Fa
     ]
     assert len(routes) > 15
     errors: list[int] = []
-    count = api.validation_error_from_error_contexts
+    build_validation_error = api.validation_error_from_error_contexts
 
     def count_errors(contexts: list[ValidationErrorContext]) -> ValidationError:
         errors.append(sum(context.pydantic_validation_error.error_count() for context in contexts))
-        return count(contexts)
+        return build_validation_error(contexts)
 
     with mock.patch.object(api, "validation_error_from_error_contexts", count_errors):
         for http_method, url in routes:
@@ -141,7 +143,7 @@ LONE_SURROGATE = "\ud800"
     ],
 )
 async def test_lone_surrogate_in_acl_is_rejected(operator: SignedInUser, hub: FakeHub, entry: dict[str, str]) -> None:
-    """A lone surrogate has no UTF-8 encoding. It once caused a 500 in a password, and an unknown result in an ID."""
+    """A lone surrogate cannot be encoded as UTF-8, so it must be rejected before it is hashed or sent to the bridge."""
     requests: list[tuple[str, str, dict[str, Any]]] = [
         ("put", "/api/acl?path=%2Fa", {"aversion": -1}),
         ("post", "/api/jobs/acl", {"path": "/a", "confirm": "/a", "mode": "add"}),

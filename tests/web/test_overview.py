@@ -1,4 +1,4 @@
-"""/api/overview and /api/clusters."""
+"""Tests for the cluster status that /api/overview and /api/clusters report."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Properties of every route: authentication, CSRF protection, security headers and no inline content."""
+"""Tests that apply to all routes (authentication, CSRF, security headers), and tests of pages and static files."""
 
 from __future__ import annotations
 
@@ -67,11 +67,13 @@ def iterate_routes(
 
 def get_sample_urls() -> dict[str, str]:
     """Return a matching URL for every route."""
+
+    def get_sample_value(match: re.Match[str]) -> str:
+        converter, name = match.groups()
+        return SAMPLE_PARAMETERS.get(converter) or SAMPLE_PARAMETERS[name]
+
     return {
-        route: "/"
-        + re.sub(
-            r"<(?:(\w+):)?(\w+)>", lambda match: SAMPLE_PARAMETERS.get(match[1]) or SAMPLE_PARAMETERS[match[2]], route
-        )
+        route: "/" + re.sub(r"<(?:(\w+):)?(\w+)>", get_sample_value, route)
         for route, _ in iterate_routes(get_resolver().url_patterns)
     }
 
@@ -94,7 +96,7 @@ def test_no_view_is_synchronous() -> None:
 
 
 async def test_openapi_document_is_built_once_per_cluster() -> None:
-    """Building it is slow: a hundred anonymous requests once delayed all others by 17 s."""
+    """Building the document is slow. Without a cache, a hundred anonymous requests delay all others by 17 s."""
     api.get_openapi_json.cache_clear()
     with mock.patch.object(api, "get_openapi_schema", wraps=api.get_openapi_schema) as build_schema:
         for root in ("", "/c/other") * 3:
@@ -131,7 +133,8 @@ async def test_every_write_route_rejects_cookies_without_csrf_token(operator: Si
 
 async def test_csrf_token_is_not_in_pages_or_cookies(operator: SignedInUser, viewer: SignedInUser) -> None:
     data = viewer.browser.cookies[settings.SESSION_COOKIE_NAME].value.split(":")[0]
-    assert csrf.SEED_SESSION_KEY in (read := signing.b64_decode(data.encode()).decode()) and viewer.csrf not in read
+    session_data = signing.b64_decode(data.encode()).decode()
+    assert csrf.SEED_SESSION_KEY in session_data and viewer.csrf not in session_data
     for route, url in get_sample_urls().items():
         response = await operator.browser.get(url)
         if not response.streaming:
@@ -160,7 +163,7 @@ async def test_cookies_alone_cannot_create_token_or_change_password(operator: Si
     assert not await ApiToken.objects.aexists()
 
 
-async def test_session_without_csrf_token_receives_one_once(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_missing_csrf_token_is_delivered_only_once(operator: SignedInUser, hub: FakeHub) -> None:
     store = SessionStore(operator.browser.cookies[settings.SESSION_COOKIE_NAME].value)
     await store.apop(csrf.SEED_SESSION_KEY)
     await store.asave()

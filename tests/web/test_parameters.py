@@ -1,4 +1,4 @@
-"""Mutating endpoints reject every parameter that they would not use."""
+"""Test that endpoints that make changes reject unknown parameters instead of ignoring them."""
 
 from __future__ import annotations
 

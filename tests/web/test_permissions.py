@@ -23,6 +23,8 @@ from zkbridge.protocol.clusters import Cluster, Sasl, Tls
 
 pytestmark = pytest.mark.usefixtures("database")
 
+ADMIN_ONLY_PERMISSIONS = {"users.manage", "ensemble.reconfig", "alerts.change"}
+
 
 @sync_to_async
 def create_user(name: str = "ann", *groups: str, can_view: bool = True, **fields: Any) -> Any:
@@ -50,12 +52,17 @@ async def get_error_code(user: Any, name: str, path: str, **options: Any) -> str
 
 
 @pytest.mark.parametrize(
-    ("group", "role", "count"), [("viewers", "viewer", 0), ("operators", "operator", -3), ("admins", "admin", None)]
+    ("group", "role", "expected_names"),
+    [
+        ("viewers", "viewer", []),
+        ("operators", "operator", [name for name in PERMISSIONS if name not in ADMIN_ONLY_PERMISSIONS]),
+        ("admins", "admin", list(PERMISSIONS)),
+    ],
 )
-async def test_built_in_roles_have_expected_permissions(group: str, role: str, count: int | None) -> None:
+async def test_built_in_roles_have_expected_permissions(group: str, role: str, expected_names: list[str]) -> None:
     user = await create_user("ann", group)
     names = (await permissions.get_permissions(user)).names
-    assert names == list(PERMISSIONS[:count])
+    assert names == expected_names
     assert permissions.get_role(user, await permissions.get_permissions(user)) == role
 
 
@@ -75,18 +82,18 @@ async def test_change_to_viewers_group_applies_immediately(viewer: SignedInUser)
 
 
 async def test_grants_are_cached_until_revision_changes() -> None:
-    """Otherwise hundreds of users who open a page at once would wait for each other's queries."""
+    """Without the cache, hundreds of users who open a page at once would wait for each other's queries."""
     ann = await create_user("ann", "operators")
 
     @sync_to_async
-    def queries() -> int:
+    def count_queries() -> int:
         with CaptureQueriesContext(connection) as captured:
             permissions._get_grants(ann)
         return len(captured)
 
-    assert [await queries() for _ in range(3)] == [2, 1, 1], "one of them reads the revision"
+    assert [await count_queries() for _ in range(3)] == [2, 1, 1], "a cache hit reads only the revision"
     await grant(await Group.objects.aget(name=VIEWERS), "znode.set", "/app")
-    assert [await queries() for _ in range(2)] == [2, 1]
+    assert [await count_queries() for _ in range(2)] == [2, 1]
 
 
 async def test_stale_user_object_has_current_permissions() -> None:
@@ -116,7 +123,12 @@ async def test_role_is_derived_from_cluster_wide_permissions(name: str) -> None:
         "audit.read",
         "health.security",
     )
-    role = "viewer" if is_read_only else "admin" if name == "users.manage" else "operator"
+    if is_read_only:
+        role = "viewer"
+    elif name == "users.manage":
+        role = "admin"
+    else:
+        role = "operator"
     assert permissions.get_role(user, await permissions.get_permissions(user)) == role
 
 

@@ -14,7 +14,7 @@ import pytest
 import pytest_asyncio
 from asgiref.sync import sync_to_async
 from channels.testing import HttpCommunicator, WebsocketCommunicator
-from django.conf import settings as current
+from django.conf import settings as django_settings
 from django.contrib.auth.models import User
 from django.contrib.sessions.models import Session
 from django.core.asgi import get_asgi_application
@@ -42,7 +42,9 @@ class ProxiedBrowser:
     """A browser behind a proxy that adds identity headers."""
 
     def __init__(self, hub: Hub) -> None:
-        self.app = asgi.create_application([(current.CLUSTERS[0], hub)], ["http://testserver"], DecodingService())
+        self.app = asgi.create_application(
+            [(django_settings.CLUSTERS[0], hub)], ["http://testserver"], DecodingService()
+        )
         self.cookies: SimpleCookie = SimpleCookie()
         self.client_ip = PROXY
         self.headers: list[tuple[bytes, bytes]] = []
@@ -232,7 +234,7 @@ async def test_links_work_behind_proxy(browser: ProxiedBrowser) -> None:
     assert (await browser.get(f"/invite/{link}"))[0] == 200
     assert (await browser.get_identity()).startswith("viewer-")
     browser.set_identity("ann", ADMINS)
-    assert (await browser.get_identity()).startswith("viewer-"), "until the viewer logs out"
+    assert (await browser.get_identity()).startswith("viewer-"), "the proxy's identity does not replace the session"
 
 
 async def test_logout_links_to_provider_sign_out(browser: ProxiedBrowser, settings: Any) -> None:
@@ -272,7 +274,7 @@ async def test_released_account_is_claimed_by_one_sign_in_method(browser: Proxie
         await sync_to_async(sso.claim_account)("ann", SsoAccount.Owner.OIDC)
 
 
-async def test_proxy_loses_account_that_gets_a_password(browser: ProxiedBrowser) -> None:
+async def test_proxy_cannot_sign_in_after_account_gets_a_password(browser: ProxiedBrowser) -> None:
     browser.set_identity("ann", STAFF)
     assert await browser.get_identity() == "ann viewer"
     await sync_to_async(users.set_password)("ann", "a long passphrase", "a test")

@@ -1,4 +1,4 @@
-"""Permissions are rechecked during long operations, and path-scoped users cannot obtain foreign digests."""
+"""Test that long operations recheck permissions, and that path-scoped users cannot read digests from other paths."""
 
 from __future__ import annotations
 
@@ -55,6 +55,7 @@ def change_password() -> None:
     user.save()
 
 
+# Maps each way of revoking access to the error code with which a running job then fails.
 REVOCATIONS: dict[Callable[[], None], str] = {
     deactivate: "not-authenticated",
     sign_out: "not-authenticated",
@@ -111,10 +112,10 @@ async def test_queued_job_does_not_start_after_revocation(
 
 async def test_revoking_token_stops_its_job(anonymous: Browser, operator: SignedInUser, hub: FakeTree) -> None:
     @sync_to_async
-    def token() -> str:
+    def create_token() -> str:
         return api_tokens.create(get_operator(), "one", ["subtree.delete"], None, "ann")[1]
 
-    headers = {"Authorization": f"Bearer {await token()}"}
+    headers = {"Authorization": f"Bearer {await create_token()}"}
     run_during_batch(hub, 1, lambda: api_tokens.revoke_all(get_operator(), "ann") and None)
     response = await anonymous.post("/api/jobs/delete", DELETE, content_type="application/json", headers=headers)
     assert response.status_code == 202, response.content
@@ -173,7 +174,7 @@ async def test_recheck_reads_only_the_revision_while_it_is_unchanged(operator: S
         await stop_recording()
     revision_queries = [sql for sql in queries if revision.TABLE in sql]
     assert len(revision_queries) > len(hub.batches) > 2
-    assert sum("accounts_grant" in sql for sql in queries) <= 3, "once for the request, however many steps"
+    assert sum("accounts_grant" in sql for sql in queries) <= 3, "grants are not reloaded for each batch"
 
 
 @pytest.mark.parametrize(

@@ -59,7 +59,7 @@ def decode_line(line: str) -> Any:
 
 
 @pytest.fixture
-def recorded(hub: FakeHub, tmp_path: Path, settings: Any) -> FakeHub:
+def recording_hub(hub: FakeHub, tmp_path: Path, settings: Any) -> FakeHub:
     settings.STATIC_ROOT = tmp_path
     (tmp_path / "recording.html").write_text(PAGE)
     segment = {"begin": 10, "end": 20, "complete": False, "frames": FRAMES}
@@ -72,7 +72,9 @@ def recorded(hub: FakeHub, tmp_path: Path, settings: Any) -> FakeHub:
     return hub
 
 
-async def test_file_contains_only_allowed_topics_fields_and_records(recorded: FakeHub, operator: SignedInUser) -> None:
+async def test_file_contains_only_allowed_topics_fields_and_records(
+    recording_hub: FakeHub, operator: SignedInUser
+) -> None:
     response = await operator.browser.get("/api/recording/file?from=13&to=20")
     assert isinstance(response.streaming_content, AsyncIterator)
     text = b"".join([part async for part in response.streaming_content]).decode()
@@ -90,12 +92,14 @@ async def test_file_contains_only_allowed_topics_fields_and_records(recorded: Fa
 
 
 async def test_download_requires_export_permission_and_limits_size(
-    recorded: FakeHub, operator: SignedInUser, viewer: SignedInUser
+    recording_hub: FakeHub, operator: SignedInUser, viewer: SignedInUser
 ) -> None:
     url = "/api/recording/file?from=0&to=20"
     assert problem(await viewer.browser.get(url)) == "not-permitted"
-    assert not recorded.calls
-    recorded.outcomes["recording.overview"] = msgspec.to_builtins(Overview(0, 36_000_000, [1], [], [], 300_000_000))
+    assert not recording_hub.calls
+    recording_hub.outcomes["recording.overview"] = msgspec.to_builtins(
+        Overview(0, 36_000_000, [1], [], [], 300_000_000)
+    )
     rejected = await operator.browser.get("/api/recording/file?from=0&to=36000000")
     assert problem(rejected) == "too-large" and "About 60 minutes would fit." in rejected.json()["problem"]["hint"]
 

@@ -16,25 +16,25 @@ from dashboard import recording_file, replay
 MARKUP = "</SCRIPT><h1>hostile</h1>"
 
 
-def record(value: Any) -> str:
+def encode_record(value: Any) -> str:
     return recording_file.encode_line(gzip.compress(msgspec.json.encode(value))).strip()
 
 
-HEADER = record({"version": recording_file.VERSION})
-FRAMES = record({"frames": [{"at": 1, "topic": "summary", "data": {"text": MARKUP}}]})
+HEADER = encode_record({"version": recording_file.VERSION})
+FRAMES = encode_record({"frames": [{"at": 1, "topic": "summary", "data": {"text": MARKUP}}]})
 SEGMENT = f"1,2,{FRAMES}"
 
 
-def read(directory: Path, lines: list[str]) -> str:
+def read_recording(directory: Path, lines: list[str]) -> str:
     path = directory / "recording.html"
     data = "\n".join(lines)
     path.write_text(f'{MARKUP}<script type="text/plain" id="recording">{data}</script>{MARKUP}')
     return replay.read_data(path)
 
 
-def test_only_the_data_is_read(tmp_path: Path) -> None:
+def test_markup_around_the_data_is_dropped(tmp_path: Path) -> None:
     lines = [HEADER, FRAMES, SEGMENT, SEGMENT, "end"]
-    assert read(tmp_path, lines) == "\n".join(lines)
+    assert read_recording(tmp_path, lines) == "\n".join(lines)
 
 
 @pytest.mark.parametrize(
@@ -51,14 +51,14 @@ def test_only_the_data_is_read(tmp_path: Path) -> None:
         [HEADER, "end"],
         ["e30=", FRAMES, "end"],
         [HEADER, FRAMES[:-8], "end"],
-        [HEADER, record([]), "end"],
+        [HEADER, encode_record([]), "end"],
         [HEADER, recording_file.encode_line(gzip.compress(b'{"frames":[]}') + gzip.compress(b"more")), "end"],
         [HEADER, recording_file.encode_line(gzip.compress(b'{"frames":' + b"[" * 100_000)), "end"],
     ],
 )
 def test_malformed_data_is_rejected(tmp_path: Path, lines: list[str]) -> None:
     with pytest.raises(replay.InvalidRecordingError, match="damaged"):
-        read(tmp_path, lines)
+        read_recording(tmp_path, lines)
 
 
 @pytest.mark.parametrize(
@@ -66,12 +66,12 @@ def test_malformed_data_is_rejected(tmp_path: Path, lines: list[str]) -> None:
     [
         ([], "not a Zooscope recording"),
         ([HEADER, FRAMES], "incomplete"),
-        ([record({"version": "9.9\x1b[2J"}), "end"], r"made by Zooscope '9\.9\\x1b\[2J'"),
+        ([encode_record({"version": "9.9\x1b[2J"}), "end"], r"made by Zooscope '9\.9\\x1b\[2J'"),
     ],
 )
 def test_error_names_the_cause(tmp_path: Path, lines: list[str], message: str) -> None:
     with pytest.raises(replay.InvalidRecordingError, match=message):
-        read(tmp_path, lines)
+        read_recording(tmp_path, lines)
 
 
 @pytest.mark.parametrize(
@@ -80,9 +80,9 @@ def test_error_names_the_cause(tmp_path: Path, lines: list[str], message: str) -
 )
 def test_size_is_limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, limit: str, size_bytes: int) -> None:
     monkeypatch.setattr(replay, limit, size_bytes)
-    segment = "1,2," + record({"frames": ["x" * 10_000]})
+    segment = "1,2," + encode_record({"frames": ["x" * 10_000]})
     with pytest.raises(replay.InvalidRecordingError, match="large"):
-        read(tmp_path, [HEADER, FRAMES, segment, segment, segment, "end"])
+        read_recording(tmp_path, [HEADER, FRAMES, segment, segment, segment, "end"])
 
 
 def test_server_accepts_only_loopback_host_headers() -> None:

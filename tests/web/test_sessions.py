@@ -12,7 +12,7 @@ from dashboard.audit.models import AuditEntry
 from tests.web.support import TIMEOUT_SCALE, Browser, FakeHub, SignedInUser, configure_cluster, problem
 
 SESSION_ID = "0x100001757c70000"
-EXPIRE = f"/api/sessions/{SESSION_ID}/expire"
+EXPIRE_URL = f"/api/sessions/{SESSION_ID}/expire"
 
 
 async def audit_entries() -> list[AuditEntry]:
@@ -22,7 +22,7 @@ async def audit_entries() -> list[AuditEntry]:
 async def test_operator_expires_session(operator: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch) -> None:
     configure_cluster(monkeypatch, allow_changes=True, protected=("/kept",))
     hub.outcome = {"id": SESSION_ID, "server": "zk1:2181", "duration_ms": 17.0, "ephemeral_count": 2}
-    response = await operator.post(EXPIRE, {"ephemeral_count": 2})
+    response = await operator.post(EXPIRE_URL, {"ephemeral_count": 2})
     assert response.status_code == 200 and response.json() == {"result": "ok", **hub.outcome}
     assert hub.calls == [
         (
@@ -37,7 +37,7 @@ async def test_operator_expires_session(operator: SignedInUser, hub: FakeHub, mo
 
 
 async def test_preview_state_is_forwarded(operator: SignedInUser, hub: FakeHub) -> None:
-    await operator.post(EXPIRE, {"ephemeral_count": 2, "fingerprint": "2a-0123456789ab"})
+    await operator.post(EXPIRE_URL, {"ephemeral_count": 2, "fingerprint": "2a-0123456789ab"})
     (params,) = hub.get_calls("session.expire")
     assert (params["ephemeral_count"], params["fingerprint"]) == (2, "2a-0123456789ab")
 
@@ -54,7 +54,7 @@ async def test_preview_state_is_forwarded(operator: SignedInUser, hub: FakeHub) 
     ],
 )
 async def test_invalid_body_is_rejected(operator: SignedInUser, hub: FakeHub, body: dict[str, Any]) -> None:
-    response = await operator.post(EXPIRE, body)
+    response = await operator.post(EXPIRE_URL, body)
     assert (response.status_code, problem(response)) == (400, "bad-request") and hub.calls == []
 
 
@@ -70,8 +70,8 @@ async def test_invalid_session_id_is_rejected(operator: SignedInUser, hub: FakeH
 
 
 async def test_expiry_and_watches_require_permission(viewer: SignedInUser, anonymous: Browser, hub: FakeHub) -> None:
-    assert problem(await viewer.post(EXPIRE)) == "not-permitted"
-    assert problem(await anonymous.post(EXPIRE, data=b"", content_type="")) == "not-authenticated"
+    assert problem(await viewer.post(EXPIRE_URL)) == "not-permitted"
+    assert problem(await anonymous.post(EXPIRE_URL, data=b"", content_type="")) == "not-authenticated"
     assert problem(await viewer.browser.get("/api/watches")) == "not-permitted"
     assert problem(await anonymous.get("/api/watches")) == "not-authenticated"
     assert hub.calls == [] and await audit_entries() == []
@@ -81,20 +81,20 @@ async def test_read_only_cluster_rejects_expiry(
     operator: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     configure_cluster(monkeypatch, allow_changes=False)
-    response = await operator.post(EXPIRE)
+    response = await operator.post(EXPIRE_URL)
     assert problem(response) == "not-permitted" and "--allow-changes" in response.json()["problem"]["message"]
     assert hub.calls == [] and await audit_entries() == []
     assert (await operator.browser.get("/api/watches")).status_code == 200, "listing watches is read-only"
 
 
 async def test_expiry_requires_csrf_token(operator: SignedInUser, hub: FakeHub) -> None:
-    assert problem(await operator.post(EXPIRE, headers={"X-CSRFToken": ""})) == "not-permitted" and hub.calls == []
+    assert problem(await operator.post(EXPIRE_URL, headers={"X-CSRFToken": ""})) == "not-permitted" and hub.calls == []
 
 
 async def test_lost_result_gets_a_verdict(operator: SignedInUser, hub: FakeHub) -> None:
     hub.fail_with("unknown", "session.expire")
     hub.outcomes["session.outcome"] = {"verdict": "applied", "message": "The session is gone."}
-    response = await operator.post(EXPIRE, {"ephemeral_count": 2})
+    response = await operator.post(EXPIRE_URL, {"ephemeral_count": 2})
     assert response.status_code == 504 and response.json()["problem"]["code"] == "unknown"
     url = f"/api/actions/{response.json()['audit_id']}"
     async with asyncio.timeout(10 * TIMEOUT_SCALE):

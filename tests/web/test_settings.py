@@ -72,7 +72,7 @@ def test_invalid_value_error_names_the_variable(name: str, value: str) -> None:
         runpy.run_path(str(ROOT / "dashboard/settings.py"))
 
 
-def test_origins_decide_hosts_and_cookies(tmp_path: Path) -> None:
+def test_origins_determine_allowed_hosts_and_secure_cookies(tmp_path: Path) -> None:
     def settings(origins: str) -> dict[str, object]:
         return json.loads(load_settings(ZOOSCOPE_STATE_DIR=str(tmp_path), ZOOSCOPE_ORIGINS=origins).stdout)
 
@@ -105,7 +105,7 @@ def test_public_url_determines_origins_and_cookies(tmp_path: Path) -> None:
     )
 
 
-def test_two_runs_do_not_share_cookies(tmp_path: Path) -> None:
+def test_instances_have_different_cookie_names(tmp_path: Path) -> None:
     names = {
         json.loads(load_settings(ZOOSCOPE_STATE_DIR=str(tmp_path / run)).stdout)["SESSION_COOKIE_NAME"]
         for run in ("a", "b")
@@ -114,13 +114,13 @@ def test_two_runs_do_not_share_cookies(tmp_path: Path) -> None:
 
 
 @pytest.fixture(autouse=True)
-def no_database(monkeypatch: pytest.MonkeyPatch) -> None:
+def use_sqlite(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make commands use SQLite in their state directory, even if the test suite runs on PostgreSQL."""
     monkeypatch.delenv("DATABASE_URL", raising=False)
 
 
-def manage(run: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(run)}
+def manage(state_dir: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    environment = {**os.environ, "ZOOSCOPE_STATE_DIR": str(state_dir)}
     command = [sys.executable, "manage.py", *arguments]
     return subprocess.run(command, env=environment, cwd=ROOT, capture_output=True, text=True)  # noqa: S603
 
@@ -152,8 +152,9 @@ def run_commands(run: Path, *commands: str) -> list[subprocess.CompletedProcess[
 
 def test_migrate_and_links_set_up_state_directory(tmp_path: Path) -> None:
     run = tmp_path / "run"
-    early = manage(run, "links")
-    assert early.returncode and "migrate" in early.stderr and "Traceback" not in early.stderr
+    before_migration = manage(run, "links")
+    assert before_migration.returncode != 0
+    assert "migrate" in before_migration.stderr and "Traceback" not in before_migration.stderr
     assert manage(run, "migrate").returncode == 0
     with closing(sqlite3.connect(run / "zooscope.sqlite3")) as database:
         triggers = {name for (name,) in database.execute("SELECT name FROM sqlite_master WHERE type = 'trigger'")}
@@ -222,17 +223,14 @@ def test_commands_find_the_only_instance(tmp_path: Path) -> None:
         return subprocess.run(command, env=environment, cwd=ROOT, capture_output=True, text=True)  # noqa: S603
 
     first = tmp_path / "demo-1" / "web"
+    first.parent.mkdir()
+    assert manage(first, "migrate").returncode == 0
+    assert manage(first, "links", "--base", "http://127.0.0.1:8123").returncode == 0
+    links = json.loads(manage_without_state_dir("links").stdout.split("\n")[0])
+    assert links["operator"].startswith("http://127.0.0.1:8123/")
+    assert manage_without_state_dir("audit").returncode == 0
+
     second = tmp_path / "demo-2" / "web"
-    for run in (first, second):
-        run.parent.mkdir()
-        if run is second:
-            shutil.copytree(first, second)
-        else:
-            assert manage(run, "migrate").returncode == 0
-            assert manage(run, "links", "--base", "http://127.0.0.1:8123").returncode == 0
-            assert json.loads(manage_without_state_dir("links").stdout.split("\n")[0])["operator"].startswith(
-                "http://127.0.0.1:8123/"
-            )
-            assert manage_without_state_dir("audit").returncode == 0
+    shutil.copytree(first, second)
     ambiguous = manage_without_state_dir("links")
     assert ambiguous.returncode and str(first) in ambiguous.stderr and str(second) in ambiguous.stderr

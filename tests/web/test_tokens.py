@@ -55,11 +55,9 @@ class TokenClient(Browser):
         data = b"" if body is None else json.dumps(body).encode()
         all_headers = {"Authorization": f"Bearer {self.token}", **headers}
         content_type = "" if body is None else "application/json"
-        return (
-            await getattr(self, http_method)(url, data=data, content_type=content_type, headers=all_headers)
-            if http_method != "get"
-            else (await self.get(url, headers=all_headers))
-        )
+        if http_method == "get":
+            return await self.get(url, headers=all_headers)
+        return await getattr(self, http_method)(url, data=data, content_type=content_type, headers=all_headers)
 
 
 async def test_token_needs_no_cookies_or_csrf_token(ann: Any, hub: FakeHub) -> None:
@@ -84,7 +82,7 @@ async def test_scopes_are_limited_by_current_user_permissions(ann: Any, hub: Fak
     assert problem(await script.call("post", "/api/nodes/node-3/kill")) == "not-permitted"
 
 
-async def test_missing_scope_error_names_the_token(ann: Any, hub: FakeHub) -> None:
+async def test_missing_scope_error_names_the_scope(ann: Any, hub: FakeHub) -> None:
     script = TokenClient(hub, await create_token(ann, "node.kill"))
     for response, name in (
         (await script.call("post", "/api/nodes/node-3/stop"), "node.stop"),
@@ -182,8 +180,8 @@ async def test_tokens_are_created_listed_and_revoked(operator: SignedInUser, hub
     assert (await TokenClient(hub, payload["token"]).call("get", "/api/me")).status_code == 401
     repeated = await operator.browser.delete(f"/api/tokens/{payload['id']}", headers={"X-CSRFToken": operator.csrf})
     assert (repeated.status_code, problem(repeated)) == (404, "no-such-token")
-    methods = [entry.action async for entry in AuditEntry.objects.order_by("id")]
-    assert methods == ["token.create", "token.revoke"]
+    actions = [entry.action async for entry in AuditEntry.objects.order_by("id")]
+    assert actions == ["token.create", "token.revoke"]
 
 
 @pytest.mark.parametrize(
@@ -256,13 +254,13 @@ async def test_invited_viewer_cannot_create_tokens(viewer: SignedInUser) -> None
 
 async def test_revoking_links_revokes_operator_tokens(operator: SignedInUser, ann: Any, hub: FakeHub) -> None:
     link = (await operator.post("/api/tokens", {"name": "a"})).json()["token"]
-    own = await create_token(ann)
+    password_user_token = await create_token(ann)
     await sync_to_async(access_links.revoke_all)()
     assert (await TokenClient(hub, link).call("get", "/api/me")).status_code == 401
-    assert (await TokenClient(hub, own).call("get", "/api/me")).status_code == 200
+    assert (await TokenClient(hub, password_user_token).call("get", "/api/me")).status_code == 200
 
 
-async def test_duplicate_token_request_is_applied_once(ann: Any, hub: FakeHub) -> None:
+async def test_duplicate_request_with_token_is_applied_once(ann: Any, hub: FakeHub) -> None:
     script = TokenClient(hub, await create_token(ann, "node.add"))
     key = {"X-Request-Id": str(uuid4())}
     first, second = [await script.call("post", "/api/nodes", **key) for _ in range(2)]
@@ -273,7 +271,7 @@ async def submit_form(client: SignedInUser, url: str, **fields: Any) -> HttpResp
     return await client.browser.post(url, {"csrfmiddlewaretoken": client.csrf, **fields})
 
 
-async def test_page_shows_secret_once_and_revokes(operator: SignedInUser, hub: FakeHub) -> None:
+async def test_page_creates_and_revokes_token(operator: SignedInUser, hub: FakeHub) -> None:
     created = await submit_form(operator, "/tokens", name="<b>deploy</b>", days="1", scope=["znode.set", "node.kill"])
     secret = api_tokens._TOKEN_PATTERN.search(created.content.decode())
     assert created.status_code == 200 and secret and b"<b>deploy" not in created.content

@@ -32,7 +32,7 @@ class StreamingUpload:
         request: Any = SimpleNamespace(
             auth=SimpleNamespace(get_username=lambda: username), scope={"body": self._body()}
         )
-        self.receiving = asyncio.create_task(space.receive(request))
+        self.receive_task = asyncio.create_task(space.receive(request))
 
     async def _body(self) -> AsyncIterator[bytes]:
         while chunk := await self._chunks.get():
@@ -43,12 +43,12 @@ class StreamingUpload:
         """Send ``length`` bytes and wait until they are written or rejected."""
         self._chunks.put_nowait(b"x" * length)
         written = asyncio.create_task(self._chunks.join())
-        await asyncio.wait([written, self.receiving], return_when=asyncio.FIRST_COMPLETED)
+        await asyncio.wait([written, self.receive_task], return_when=asyncio.FIRST_COMPLETED)
         written.cancel()
 
     async def end(self) -> Upload:
         self._chunks.put_nowait(b"")
-        return await self.receiving
+        return await self.receive_task
 
 
 async def upload(space: UploadSpace, username: str, length: int = 100) -> Upload:
@@ -64,7 +64,7 @@ async def test_unfinished_upload_is_evicted_when_quota_is_full(space: UploadSpac
     assert (await upload(space, "eve")).length == 100
     for file in unfinished:
         await file.send(1)
-    assert [file.receiving.done() for file in unfinished].count(True) == 1
+    assert [file.receive_task.done() for file in unfinished].count(True) == 1
 
 
 async def test_one_user_can_use_half_of_quota(space: UploadSpace) -> None:
@@ -98,9 +98,9 @@ async def test_large_bodies_wait_for_a_slot(monkeypatch: pytest.MonkeyPatch) -> 
         await auth._read_large_body(request, user)
         assert request.body == b"x"
 
-    endless = [asyncio.create_task(read("ann", ends=False)) for _ in range(4)]
+    endless_reads = [asyncio.create_task(read("ann", ends=False)) for _ in range(4)]
     await started.get()
     await read("bob", ends=True)
     assert [started.get_nowait() for _ in range(started.qsize())] == ["ann", "bob"], "one user gets half of the slots"
-    for task in endless:
+    for task in endless_reads:
         task.cancel()

@@ -119,7 +119,7 @@ async def test_invalid_change_is_rejected_with_reason(
 
 
 async def test_administrator_cannot_grant_permissions_they_lack(hub: FakeHub, ann: SignedInUser) -> None:
-    """Otherwise a user with only users.manage could become an admin, or sign in as one."""
+    """A user who has only users.manage must not be able to become an admin, or to sign in as one."""
     clerk = await create_and_sign_in(hub, "clerk", "viewer")
     user = await get_user_model().objects.aget(username="clerk")
     await grant(user, "users.manage", "/", "", "a test")
@@ -140,7 +140,7 @@ async def test_administrator_cannot_grant_permissions_they_lack(hub: FakeHub, an
         assert problem(await run_action(clerk, action, name="ann", **parameters)) == "bad-request"
 
 
-async def test_administrator_cannot_take_over_account_whose_role_can_return(
+async def test_administrator_cannot_take_over_account_that_could_regain_a_role(
     hub: FakeHub, ann: SignedInUser, settings: Any
 ) -> None:
     """A password that is set while a role is absent would still work after an admin or SSO restores the role."""

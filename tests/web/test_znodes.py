@@ -34,27 +34,27 @@ STAT = {
     "data_length": 2,
     "children": 0,
 }
-WORLD = {"scheme": "world", "id": "anyone", "perms": "cdrwa"}
-BOB = "bob:" + base64.b64encode(hashlib.sha1(b"bob:hunter2").digest()).decode()
+WORLD_ENTRY = {"scheme": "world", "id": "anyone", "perms": "cdrwa"}
+BOB_DIGEST = "bob:" + base64.b64encode(hashlib.sha1(b"bob:hunter2").digest()).decode()
 ZNODE = {
     "path": "/a",
     "exists": True,
     "data": "aGk=",
     "stat": STAT,
     "zxid": "0x9",
-    "acl": [WORLD, {"scheme": "digest", "id": BOB, "perms": "r"}],
+    "acl": [WORLD_ENTRY, {"scheme": "digest", "id": BOB_DIGEST, "perms": "r"}],
 }
 
 REQUESTS: dict[str, tuple[str, str, dict[str, Any] | None]] = {
     "znode.create": ("post", "/api/znodes", {"path": "/a", "data": {"encoding": "text", "value": "hi"}}),
     "znode.set": ("put", ZNODE_URL, {"data": {"encoding": "hex", "value": "68 69"}, "version": 3}),
     "znode.delete": ("delete", ZNODE_URL + "&version=3", None),
-    "znode.acl": ("put", "/api/acl?path=%2Fa", {"acl": [WORLD], "aversion": 1}),
+    "znode.acl": ("put", "/api/acl?path=%2Fa", {"acl": [WORLD_ENTRY], "aversion": 1}),
 }
 
 
 async def audit_entries() -> list[AuditEntry]:
-    return [row async for row in AuditEntry.objects.order_by("id")]
+    return [audit_entry async for audit_entry in AuditEntry.objects.order_by("id")]
 
 
 @pytest.fixture(autouse=True)
@@ -80,11 +80,17 @@ async def test_change_reads_baseline_and_is_sent_once_and_audited(
     assert response.status_code == (201 if http_method == "post" else 200), response.content
     assert response.json() == {"result": "ok", "path": "/a", "zxid": "0x6"}
     assert [called for called, _, _ in hub.calls] == ["znode.baseline", method]
-    [row] = await audit_entries()
-    assert (row.action, row.target, row.user, row.result, row.cluster) == (method, "/a", "operator", "ok", "zookeeper")
+    [audit_entry] = await audit_entries()
+    assert (audit_entry.action, audit_entry.target, audit_entry.user, audit_entry.result, audit_entry.cluster) == (
+        method,
+        "/a",
+        "operator",
+        "ok",
+        "zookeeper",
+    )
     if method in ("znode.create", "znode.set"):
         assert hub.calls[1][1]["data"] == "aGk="
-        audited = row.parameters["data"]
+        audited = audit_entry.parameters["data"]
         assert audited == {"length": 2, "sha256": hashlib.sha256(b"hi").hexdigest()}
 
 
@@ -272,22 +278,25 @@ async def test_write_rejects_stale_mzxid(operator: SignedInUser, hub: FakeHub) -
 async def test_conflict_returns_current_data_without_auditing_it(operator: SignedInUser, hub: FakeHub) -> None:
     hub.fail_with("wrong-version", "znode.set")
     hub.outcomes["znode.read"] = ZNODE
-    key = {"X-Request-Id": str(uuid4())}
-    responses = [await operator.send(*REQUESTS["znode.set"], headers=key) for _ in range(2)]
+    headers = {"X-Request-Id": str(uuid4())}
+    responses = [await operator.send(*REQUESTS["znode.set"], headers=headers) for _ in range(2)]
     for response in responses:
         assert response.status_code == 409 and problem(response) == "wrong-version"
         assert response.json()["current"] == {"version": 3, "mzxid": "0x2", "length": 2, "data": "aGk="}
-    [row] = await audit_entries()
-    assert "aGk=" not in str(row.response) and (row.result, row.code) == ("failed", "wrong-version")
+    [audit_entry] = await audit_entries()
+    assert "aGk=" not in str(audit_entry.response) and (audit_entry.result, audit_entry.code) == (
+        "failed",
+        "wrong-version",
+    )
     assert len(hub.get_calls("znode.set")) == 1
 
 
 @pytest.mark.parametrize("method", REQUESTS)
 async def test_duplicate_request_is_applied_once(operator: SignedInUser, hub: FakeHub, method: str) -> None:
     hub.outcomes = {method: {"path": "/a", "zxid": "0x6"}}
-    key = {"X-Request-Id": str(uuid4())}
-    responses = await asyncio.gather(*(operator.send(*REQUESTS[method], headers=key) for _ in range(3)))
-    responses.append(await operator.send(*REQUESTS[method], headers=key))
+    headers = {"X-Request-Id": str(uuid4())}
+    responses = await asyncio.gather(*(operator.send(*REQUESTS[method], headers=headers) for _ in range(3)))
+    responses.append(await operator.send(*REQUESTS[method], headers=headers))
     assert len({response.status_code for response in responses}) == 1
     assert [response.json() for response in responses] == [responses[0].json()] * 4
     assert len(hub.get_calls(method)) == 1 and len(await audit_entries()) == 1
@@ -296,15 +305,15 @@ async def test_duplicate_request_is_applied_once(operator: SignedInUser, hub: Fa
 async def test_request_id_cannot_be_reused_for_another_change_or_cluster(
     operator: SignedInUser, hub: FakeHub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    key = {"X-Request-Id": str(uuid4())}
+    headers = {"X-Request-Id": str(uuid4())}
     http_method, url, body = REQUESTS["znode.set"]
-    await operator.send(http_method, url, body, headers=key)
+    await operator.send(http_method, url, body, headers=headers)
     other = {"data": {"encoding": "text", "value": "no"}, "version": 3}
-    assert problem(await operator.send(http_method, url, other, headers=key)) == "bad-request"
-    assert problem(await operator.send(http_method, "/api/znodes?path=%2Fb", body, headers=key)) == "bad-request"
+    assert problem(await operator.send(http_method, url, other, headers=headers)) == "bad-request"
+    assert problem(await operator.send(http_method, "/api/znodes?path=%2Fb", body, headers=headers)) == "bad-request"
     elsewhere = msgspec.structs.replace(settings.CLUSTERS[0], name="elsewhere")
     monkeypatch.setattr(clusters, "get_cluster", lambda request: elsewhere)
-    assert problem(await operator.send(http_method, url, body, headers=key)) == "bad-request"
+    assert problem(await operator.send(http_method, url, body, headers=headers)) == "bad-request"
     assert len(hub.get_calls("znode.set")) == 1
 
 
@@ -317,7 +326,7 @@ async def test_change_is_not_sent_if_reading_the_baseline_fails(
     expected = "bridge-unavailable" if code == "unknown" else code
     assert (response.status_code, problem(response)) == (503, expected)
     assert hub.get_calls("znode.set") == []
-    assert [(row.result, row.code) for row in await audit_entries()] == [("failed", expected)]
+    assert [(audit_entry.result, audit_entry.code) for audit_entry in await audit_entries()] == [("failed", expected)]
 
 
 async def test_lost_result_gets_a_verdict(operator: SignedInUser, hub: FakeHub) -> None:
@@ -349,9 +358,9 @@ async def test_verdict_is_undetermined_after_timeout(
 
 async def test_action_outcome_is_visible_only_to_its_user(operator: SignedInUser, viewer: SignedInUser) -> None:
     assert (await operator.send(*REQUESTS["znode.set"])).status_code == 200
-    [row] = await audit_entries()
-    assert (await operator.browser.get(f"/api/actions/{row.pk}")).json()["result"] == "ok"
-    for client, number in ((viewer, row.pk), (operator, row.pk + 1), (operator, 1 << 70)):
+    [audit_entry] = await audit_entries()
+    assert (await operator.browser.get(f"/api/actions/{audit_entry.pk}")).json()["result"] == "ok"
+    for client, number in ((viewer, audit_entry.pk), (operator, audit_entry.pk + 1), (operator, 1 << 70)):
         response = await client.browser.get(f"/api/actions/{number}")
         assert (response.status_code, problem(response)) == (404, "no-such-action")
 
@@ -362,7 +371,7 @@ async def test_action_outcome_is_visible_only_to_its_user(operator: SignedInUser
 async def test_read_masks_password_digests(viewer: SignedInUser, hub: FakeHub) -> None:
     hub.outcomes["znode.read"] = ZNODE
     response = await viewer.browser.get(ZNODE_URL)
-    assert BOB.encode() not in response.content
+    assert BOB_DIGEST.encode() not in response.content
     znode = response.json()
     assert (znode["data"], znode["length"], znode["stat"], znode["zxid"]) == ("aGk=", 2, STAT, "0x9")
     assert [entry["id"] for entry in znode["acl"]] == ["anyone", "bob:•••"]
@@ -416,20 +425,24 @@ async def test_passwords_are_hashed_and_not_stored(
 ) -> None:
     entry = {"scheme": "digest", "user": "bob", "password": "hunter2", "perms": "rc"}
     response = await set_acl(operator, entry)
-    assert hub.get_calls("znode.acl")[0]["acl"] == [{"scheme": "digest", "id": BOB, "perms": "cr"}]
+    assert hub.get_calls("znode.acl")[0]["acl"] == [{"scheme": "digest", "id": BOB_DIGEST, "perms": "cr"}]
     await operator.post("/api/znodes", {"path": "/a", "acl": [entry]})
-    assert hub.get_calls("znode.create")[0]["acl"] == [{"scheme": "digest", "id": BOB, "perms": "cr"}]
-    for row in await audit_entries():
-        for secret in ("hunter2", BOB):
-            assert secret not in str(row.parameters) and secret not in str(row.response) and secret not in caplog.text
+    assert hub.get_calls("znode.create")[0]["acl"] == [{"scheme": "digest", "id": BOB_DIGEST, "perms": "cr"}]
+    for audit_entry in await audit_entries():
+        for secret in ("hunter2", BOB_DIGEST):
+            assert (
+                secret not in str(audit_entry.parameters)
+                and secret not in str(audit_entry.response)
+                and secret not in caplog.text
+            )
             assert secret.encode() not in response.content
-        assert row.parameters["acl"][0]["id"] == "bob:•••"
+        assert audit_entry.parameters["acl"][0]["id"] == "bob:•••"
 
 
 async def test_masked_digest_keeps_existing_password(operator: SignedInUser, hub: FakeHub) -> None:
     hub.outcomes["znode.read"] = ZNODE
     await set_acl(operator, {"scheme": "digest", "id": "bob:•••", "perms": "rw"})
-    assert hub.get_calls("znode.acl")[0]["acl"] == [{"scheme": "digest", "id": BOB, "perms": "rw"}]
+    assert hub.get_calls("znode.acl")[0]["acl"] == [{"scheme": "digest", "id": BOB_DIGEST, "perms": "rw"}]
 
 
 @pytest.mark.parametrize(

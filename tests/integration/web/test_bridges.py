@@ -38,7 +38,7 @@ async def test_browser_fails_over_when_bridge_is_killed(stack: TwoBridges) -> No
 
 
 @pytest.mark.thorough
-async def test_quotas_presence_and_sign_out_span_web_processes(stack: TwoBridges) -> None:
+async def test_quotas_viewer_count_and_sign_out_span_web_processes(stack: TwoBridges) -> None:
     """Quotas, viewer counts and sign-outs take effect on all web processes within 2 s.
 
     A web process that starts after a failover connects to the same bridge as the others.

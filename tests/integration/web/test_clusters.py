@@ -38,6 +38,7 @@ zookeeper = "127.0.0.1:1"
 """
 
 
+# Two cluster entries for the same ensemble. Only the private one shows /hush.
 TWO_ENTRIES_CONFIG = """
 [clusters.prod]
 zookeeper = "{hosts}"
@@ -93,7 +94,7 @@ def read_environments(serve: Command) -> dict[str, str]:
 
 
 @pytest.mark.thorough
-async def test_each_cluster_has_own_bridge_and_urls_and_secrets_do_not_leak(serve: Command) -> None:
+async def test_clusters_and_their_secrets_are_isolated(serve: Command) -> None:
     await asyncio.to_thread(serve.wait_until_ready)
     await asyncio.to_thread(serve.wait_for_output, "prod     live", 60)
     await asyncio.to_thread(serve.wait_for_output, "gone     connecting: 127.0.0.1:1: nothing is listening", 60)
@@ -156,7 +157,7 @@ async def test_private_second_entry_shows_hidden_paths_without_duplicate_alerts(
         serve.destroy()
 
 
-def test_invalid_config_file_starts_nothing(tmp_path: Path) -> None:
+def test_serve_exits_if_config_file_is_invalid(tmp_path: Path) -> None:
     (tmp_path / "z.toml").write_text("[clusters.a]\nzookeeper = 'zk'\ndigest = 'ann:s3cret'")
     command = Command(tmp_path, "serve", "--config", str(tmp_path / "z.toml"))
     try:

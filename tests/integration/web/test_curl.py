@@ -42,6 +42,7 @@ SCOPES = (
 
 BLOCK_END = "\x1e"  # The shell prints this after each block.
 
+# Matches a Markdown "sh" block, and the optional "text" block with its output.
 _BLOCK_PATTERN = re.compile(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
 
 

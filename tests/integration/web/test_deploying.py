@@ -55,7 +55,7 @@ def work_dir() -> Iterator[Path]:
 @pytest.mark.thorough
 @pytest.mark.timeout(600 * TIMEOUT_SCALE)
 @pytest.mark.skipif(os.getuid() != 0 or sys.platform != "linux", reason="only root can become another user")
-def test_the_container_needs_to_write_only_its_volume(work_dir: Path, ensemble: RunningEnsemble) -> None:
+def test_container_runs_with_only_its_volume_writable(work_dir: Path, ensemble: RunningEnsemble) -> None:
     source = work_dir / "source"
     python = work_dir / "python"
     volume = work_dir / "data"
@@ -79,6 +79,7 @@ def test_the_container_needs_to_write_only_its_volume(work_dir: Path, ensemble: 
     origin = f"http://127.0.0.1:{port}"
 
     def localize(text: str) -> str:
+        """Replace the container's addresses and paths with those of this test."""
         if text in ("0.0.0.0", "8000"):
             return "127.0.0.1" if text == "0.0.0.0" else str(port)
         localized = text.replace("/data", str(volume)).replace("/etc/zooscope", str(work_dir / "etc"))

@@ -1,4 +1,4 @@
-"""A filtered delete on real servers: its dry run must predict what a restore from the history then does."""
+"""Test on real servers that the dry run of a filtered delete predicts both the deletion and a later restore."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from tests.support.stack import Stack
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(120 * TIMEOUT_SCALE)]
 
 URL = "/api/jobs/delete-filtered"
-# More than one page of the history, and more than one batch.
-COUNT = 600
+# Enough znodes to need several pages of the history and several delete batches.
+ZNODE_COUNT = 600
 
 
 @pytest.mark.parametrize("learner", ["", "plain"], ids=["watches", "learner"])
@@ -29,7 +29,7 @@ def test_dry_run_predicts_delete_and_restore(ensemble: RunningEnsemble, learner:
         api = ApiClient(stack)
         client.create("/ready")
         wait_for("the history is recording", lambda: "created" in str(api.get("/api/history", path="/ready")))
-        names = [f"n{number:03}" for number in range(COUNT)]
+        names = [f"n{number:03}" for number in range(ZNODE_COUNT)]
         create_znodes(client, [("/q", b""), *((f"/q/{name}", name.encode()) for name in names)])
         acl = [make_acl("ip", "127.0.0.1", all=True), make_acl("world", "anyone", read=True)]
         client.set_acls("/q/n001", acl)
@@ -37,7 +37,9 @@ def test_dry_run_predicts_delete_and_restore(ensemble: RunningEnsemble, learner:
         client.create("/q/n-live", ephemeral=True)
         client.create("/q/n-redacted")
         client.create("/q/n-secret")
-        wait_for("the mirror has the znodes", lambda: api.get("/api/subtree", path="/q").get("znodes") == COUNT + 4)
+        wait_for(
+            "the mirror has the znodes", lambda: api.get("/api/subtree", path="/q").get("znodes") == ZNODE_COUNT + 4
+        )
         client.set_acls("/q/n-secret", BOB_ONLY_ACL)  # No watch event reports this.
 
         too_recent = api.wait_for_job(api.post(URL, {"path": "/q", "older_than_seconds": 3_600, "dry_run": True}))
@@ -54,7 +56,7 @@ def test_dry_run_predicts_delete_and_restore(ensemble: RunningEnsemble, learner:
         client.create("/q/n004")
         client.create("/q/n-new")
         job = api.wait_for_job(api.post(URL, {**request, "confirm": "/q", "dry_run_id": dry_run["id"]}))
-        assert (job["state"], job["done"]) == ("done", COUNT - 2), job
+        assert (job["state"], job["done"]) == ("done", ZNODE_COUNT - 2), job
         client.sync("/q")
         assert set(client.get_children("/q")) == {"n003", "n004", "n-new", "n-live", "n-redacted", "n-secret"}
 
@@ -63,7 +65,7 @@ def test_dry_run_predicts_delete_and_restore(ensemble: RunningEnsemble, learner:
         if not learner:
             assert job["problem"]["code"] == "bad-acl"
             job = api.wait_for_job(api.post("/api/jobs/restore", {**restore, "acl": False}))
-        assert job["report"]["counts"]["create"] == COUNT - 2, job
+        assert job["report"]["counts"]["create"] == ZNODE_COUNT - 2, job
         client.sync("/q")
         assert (client.get("/q/n002")[0], client.get("/q/n599")[0]) == (b"rewritten", b"n599")
         assert (client.get_acls("/q/n001")[0] == acl) == bool(learner)

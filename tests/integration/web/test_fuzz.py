@@ -40,6 +40,7 @@ LAB_ROUTES = (
     "/api/phones",
     "/api/classroom",
 )
+# These operations need specific input, such as an existing ID, that the fuzzer rarely generates.
 UNLIKELY_TO_SUCCEED = {
     "GET /api/actions/{audit_id}",
     "GET /api/applications/table",
@@ -152,7 +153,7 @@ def fuzz_with_api_token(stack: Stack, admin: ApiClient, work_dir: Path, all_oper
             continue
         assert DURATION_SECONDS or count_successes(responses, operation), f"{operation}: {responses}"
     for operation in token_operations:
-        assert not count_successes(responses, operation), f"a token did {operation}"
+        assert not count_successes(responses, operation), f"an API token was allowed to call {operation}"
 
 
 def fuzz_as_viewer(stack: Stack, admin: ApiClient, work_dir: Path, all_operations: set[str]) -> None:
@@ -160,7 +161,9 @@ def fuzz_as_viewer(stack: Stack, admin: ApiClient, work_dir: Path, all_operation
     responses = fuzz(stack.origin, headers, work_dir, SEED, DURATION_SECONDS // 3, "--phases", "fuzzing,stateful")
     assert get_called_operations(responses) == all_operations
     for operation in all_operations - VIEWER_OPERATIONS:
-        assert operation.startswith("GET ") or not count_successes(responses, operation), f"a viewer did {operation}"
+        assert operation.startswith("GET ") or not count_successes(responses, operation), (
+            f"a viewer could call {operation}"
+        )
 
 
 def fuzz_token_routes(stack: Stack, admin: ApiClient, work_dir: Path, all_operations: set[str]) -> None:

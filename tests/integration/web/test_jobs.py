@@ -109,7 +109,7 @@ def test_export_and_import_round_trip(api: ApiClient, client: KazooClient, tmp_p
     assert dry_run["report"]["counts"]["create"] == len(before) - 1 and client.exists("/app") is None
     job = api.wait_for_job(api.upload("/api/jobs/import", file, path="/app"))
     assert job["state"] == "done", job
-    assert read_subtree(client, "/app") == {path: znode for path, znode in before.items() if not znode[2]}
+    assert read_subtree(client, "/app") == {path: znode for path, znode in before.items() if path != "/live"}
     file.write_bytes(gzip.compress(file.read_bytes()))
     assert api.wait_for_job(api.upload("/api/jobs/diff-file", file, path="/app"))["report"]["differences"] == [
         {"path": "live", "status": "only-right"}
@@ -252,7 +252,7 @@ def test_copy_move_and_rename(api: ApiClient, client: KazooClient) -> None:
 
 
 @pytest.mark.thorough
-def test_move_leaves_source_of_skipped_znodes(api: ApiClient, client: KazooClient) -> None:
+def test_move_leaves_skipped_znodes_at_the_source(api: ApiClient, client: KazooClient) -> None:
     for path, data in {"/app/db/host": b"db1", "/app/db/port": b"1", "/app/x": b"", "/there/db/host": b"other"}.items():
         client.create(path, data, makepath=True)
     client.create("/app/live", ephemeral=True)
@@ -297,7 +297,7 @@ def test_canceled_import_can_be_resumed(api: ApiClient, client: KazooClient, tmp
 
 
 @pytest.mark.thorough
-def test_truncated_file_imports_nothing(api: ApiClient, client: KazooClient, tmp_path: Path) -> None:
+def test_import_of_truncated_file_fails_without_changes(api: ApiClient, client: KazooClient, tmp_path: Path) -> None:
     create_tree(client, "/app", 100)
     wait_for_mirror(api, "/app", 100)
     file = tmp_path / "export"
@@ -420,7 +420,7 @@ def test_unlistable_znodes_are_reported(api: ApiClient, client: KazooClient, tmp
     assert sorted(client.get_children("/app/mid")) == ["hers", "open"]
 
 
-def test_warning_predicts_the_next_sequence_number(client: KazooClient, api: ApiClient) -> None:
+def test_counter_reset_warning_predicts_the_next_sequence_number(client: KazooClient, api: ApiClient) -> None:
     paths = [client.create("/queue/e-", sequence=True, makepath=True) for _ in range(10)]
     for path in paths[:7]:
         client.delete(path)
@@ -429,7 +429,7 @@ def test_warning_predicts_the_next_sequence_number(client: KazooClient, api: Api
         job = api.wait_for_job(api.post("/api/jobs/move", body))
         assert job["report"]["counter_resets"] == [{"path": "/moved", "next": 3, "highest": 9, "breaks_order": True}]
     assert client.create("/moved/e-", sequence=True) == "/moved/e-0000000003"
-    # An existing parent keeps its counter, including what its deleted children added.
+    # There is no warning if the destination exists and its counter is already high enough.
     for _ in range(7):
         client.delete(client.create("/ahead/e-", sequence=True, makepath=True))
     job = api.wait_for_job(api.post("/api/jobs/copy", {"path": "/moved", "to": "/ahead"}))

@@ -61,11 +61,11 @@ def test_json_logs_contain_no_invite_tokens() -> None:
 
 async def test_shutdown_closes_every_websocket_with_service_restart(stack: Stack) -> None:
     async with contextlib.AsyncExitStack() as cleanup:
-        pages = [await cleanup.enter_async_context(LiveClient(stack)) for _ in range(60)]
-        for page in pages:
-            await page.until("the client is accepted", lambda: page.frames_of_type("hello"))  # noqa: B023
+        browsers = [await cleanup.enter_async_context(LiveClient(stack)) for _ in range(60)]
+        for browser in browsers:
+            await browser.until("the client is accepted", lambda: browser.frames_of_type("hello"))  # noqa: B023
         stack.process("web").send_signal(signal.SIGTERM)
         assert await asyncio.to_thread(stack.process("web").wait, 20 * TIMEOUT_SCALE) is not None
-        for page in pages:
-            await page.until("the connection is closed", lambda: page.close_code)  # noqa: B023
-    assert {page.close_code for page in pages} == {1012}
+        for browser in browsers:
+            await browser.until("the connection is closed", lambda: browser.close_code)  # noqa: B023
+    assert {browser.close_code for browser in browsers} == {1012}

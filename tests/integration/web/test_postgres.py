@@ -66,7 +66,7 @@ def stack() -> Iterator[Stack]:
 
 
 def count_connections(stack: Stack, expression: str) -> int:
-    """Evaluate ``expression`` for each database connection of the web process, and return their number."""
+    """Evaluate ``expression`` for each database connection of the web process, and return the connection count."""
     password = Path(stack.environment["ZOOSCOPE_DATABASE_PASSWORD_FILE"]).read_text().strip()
     with psycopg.connect(stack.environment["DATABASE_URL"], password=password) as connection:
         cursor = connection.execute(
@@ -168,7 +168,7 @@ def test_commands_explain_database_errors_in_one_line(tmp_path: Path) -> None:
 @pytest.mark.thorough
 @needs_postgres
 def test_terminated_connections_are_replaced(stack: Stack) -> None:
-    """This simulates a database restart."""
+    """Terminating all connections simulates a database restart."""
     user = SignedInUser(stack.links["viewer"])
 
     def grow_pool() -> bool:
@@ -213,7 +213,7 @@ class DatabaseProxy:
 @pytest.mark.skipif(sys.platform != "linux", reason="requires Linux socket filters")
 @needs_postgres
 async def test_web_process_recovers_after_database_failover(stack: Stack, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The old host disappears without closing its connections."""
+    """Simulate a failover in which the old database host disappears without closing its connections."""
     proxy = DatabaseProxy(f"{stack.environment['DATABASE_URL'].partition('host=')[2]}/.s.PGSQL.5432")
     async with await asyncio.start_server(proxy.handle_connection, "127.0.0.1", 0) as server:
         address = "{}:{}".format(*server.sockets[0].getsockname())

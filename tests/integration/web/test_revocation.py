@@ -18,10 +18,11 @@ from tests.support.stack import LiveClient, Stack
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(180 * TIMEOUT_SCALE)]
 
-ZNODES = 30_000
+ZNODE_COUNT = 30_000
 
 
-# 1,500 values of this size overflow all buffers. Once they are sent, the server must have authorized the request.
+# The test sends 1,500 values of this size before it deactivates the user. That is more than the socket buffers hold, so
+# the server must have authorized the request and started reading it.
 LARGE_VALUE_BYTES = 10_000
 
 
@@ -73,7 +74,7 @@ def test_import_fails_when_its_user_is_deactivated(stack: Stack, ensemble: Runni
     assert job["state"] == "failed" and "not-authenticated" in job["problem"], job
     set_operator_active(stack, active=True)
 
-    body = build_export(ZNODES, 100)
+    body = build_export(ZNODE_COUNT, 100)
     connection = start_import(stack, api, len(body), "/under-way")
     connection.send(body)
     assert connection.getresponse().status == 202
@@ -84,26 +85,28 @@ def test_import_fails_when_its_user_is_deactivated(stack: Stack, ensemble: Runni
         wait_for("the job ends", lambda: last_job(stack)["state"] != "running")
         client.sync("/")
         job = last_job(stack)
-        created = len(client.get_children("/under-way"))
-        assert job["state"] == "failed" and "not-authenticated" in job["problem"] and 500 < created < ZNODES - 1, (
+        created_count = len(client.get_children("/under-way"))
+        assert (
+            job["state"] == "failed" and "not-authenticated" in job["problem"] and 500 < created_count < ZNODE_COUNT - 1
+        ), (
             job,
-            created,
+            created_count,
         )
-        assert f"Imported {created + 1:,} of {ZNODES:,} znodes" in job["message"]
+        assert f"Imported {created_count + 1:,} of {ZNODE_COUNT:,} znodes" in job["message"]
 
 
 async def test_websocket_follows_permission_changes_within_seconds(stack: Stack) -> None:
-    """`manage.py` runs in a different process than the WebSocket."""
+    """The changes are made by other processes than the one that serves the WebSocket."""
     operator = ApiClient(stack)
     stack.cookie = operator.cookie
-    async with LiveClient(stack, "status") as page:
-        await page.until(
+    async with LiveClient(stack, "status") as browser:
+        await browser.until(
             "the role is operator",
-            lambda: [frame["role"] for frame in page.frames_of_type("hello")][-1:] == ["operator"],
+            lambda: [frame["role"] for frame in browser.frames_of_type("hello")][-1:] == ["operator"],
         )
         stack.manage("users", "role", "operator", "viewer")
         changed_at = time.monotonic()
-        await page.until("the role is viewer", lambda: page.frames_of_type("hello")[-1]["role"] == "viewer", 2)
+        await browser.until("the role is viewer", lambda: browser.frames_of_type("hello")[-1]["role"] == "viewer", 2)
         set_operator_active(stack, active=False)
-        await page.until("the socket closes", lambda: page.close_code == 4401, 2)
+        await browser.until("the socket closes", lambda: browser.close_code == 4401, 2)
         assert time.monotonic() - changed_at < 4 * TIMEOUT_SCALE

@@ -116,7 +116,7 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
     if learner:
         stack.environment["ZOOSCOPE_LEARNER"] = learner
     root = f"/export-{learner}"
-    # The protected group sorts last, so it is not the main group, and its path is part of a topic name.
+    # The protected group sorts last so that it isn't the default group. Its path then appears in a topic name.
     public_group = f"{root}/a-registry"
     protected_group = f"{root}/z-{SECRET_NAME}-registry"
     deleted_group = f"{root}/b-registry"

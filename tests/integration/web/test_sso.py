@@ -111,7 +111,7 @@ async def test_unconfirmed_oidc_sign_in_is_rejected_with_reason(site: Site) -> N
         callback_url = f"/login/oidc/callback?state={state[1]}"
         assert "did not confirm the sign-in" in await get_text(browser, f"{callback_url}&code=expired")
         assert "not started in this browser" in await get_text(browser, f"{callback_url}&code=expired"), (
-            "a state works once"
+            "a state value can be used only once"
         )
         provider.issuer = "https://evil.example"
         assert "unexpected issuer" in await get_text(browser, "/login/oidc")
@@ -154,9 +154,9 @@ async def test_identity_headers_cannot_be_forged_through_nginx(site: Site, tmp_p
     await runner.setup()
     await web.TCPSite(runner, "127.0.0.1", 0).start()
     headers, locations = re.findall("```nginx\n(.*?)```", (ROOT / "docs/operations/sso.md").read_text(), re.DOTALL)
-    removed = re.findall(r' +proxy_set_header \S+ "";\n', (ROOT / "docs/deploy/nginx.conf").read_text())
+    header_clearing_lines = re.findall(r' +proxy_set_header \S+ "";\n', (ROOT / "docs/deploy/nginx.conf").read_text())
     changes = {
-        "".join(removed): headers,
+        "".join(header_clearing_lines): headers,
         "    location /zooscope/": locations.replace("127.0.0.1:4180", f"127.0.0.1:{runner.addresses[0][1]}")
         + "    location /zooscope/",
     }

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.timeout(180 * TIMEOUT_SCALE)
 MAX_UPLOAD_BYTES = 2_000_000
 
 STALLED_CONNECTIONS = 2_500
-STUDENTS = 100
+STUDENT_COUNT = 100
 
 
 @pytest.fixture(scope="module")
@@ -57,10 +57,10 @@ async def timed_get(stack: Stack, path: str) -> tuple[int, float]:
 async def test_stalled_requests_do_not_block_other_users(stack: Stack) -> None:
     link = urlsplit(stack.links["viewer"]).path
     async with unfinished_requests(stack.origin, STALLED_CONNECTIONS):
-        results = await asyncio.gather(*(timed_get(stack, link) for _ in range(STUDENTS)))
-    refused = sum(status != 200 for status, _ in results)
-    assert not refused, (
-        f"{refused} of {STUDENTS} failed; the slowest took {max(seconds for _, seconds in results):.1f} s"
+        results = await asyncio.gather(*(timed_get(stack, link) for _ in range(STUDENT_COUNT)))
+    failed_count = sum(status != 200 for status, _ in results)
+    assert not failed_count, (
+        f"{failed_count} of {STUDENT_COUNT} failed; the slowest took {max(seconds for _, seconds in results):.1f} s"
     )
 
 

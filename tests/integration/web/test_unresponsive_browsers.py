@@ -89,7 +89,7 @@ def count_sockets(web: psutil.Process) -> int:
 
 
 @pytest.mark.thorough
-async def test_stalled_browsers_use_bounded_memory_and_delay_no_others(stack: Stack, bridge: FakeBridge) -> None:
+async def test_stalled_browsers_use_bounded_memory_and_do_not_delay_others(stack: Stack, bridge: FakeBridge) -> None:
     web = psutil.Process(stack.process("web").pid)
     async with LiveClient(stack, *TOPICS) as healthy:
         await healthy.until("deltas arrive", lambda: len(get_delta_ages(healthy)) > 40)
@@ -117,6 +117,7 @@ async def test_stalled_browsers_use_bounded_memory_and_delay_no_others(stack: St
         browser.socket.close()
     buffered_bytes = len(msgspec.json.encode(frames[: get_frame_types(frames).index("snapshot")]))
     assert bytes_per_browser + buffered_bytes <= 1e6, f"{bytes_per_browser:.0f} bytes held, {buffered_bytes} in transit"
+    # For each topic, the resumed browser gets its backlog of deltas, then one new snapshot, and then new deltas.
     for topic in TOPICS:
         topic_frames = [frame for frame in frames if frame.get("topic") == topic]
         snapshot_index = get_frame_types(topic_frames).index("snapshot")
