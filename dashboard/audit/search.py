@@ -12,7 +12,7 @@ from django.db.models.functions import Cast, Coalesce, Left
 from django.utils.dateparse import parse_date, parse_datetime
 
 from dashboard.audit.models import AuditEntry
-from zkbridge.protocol.calls import HEALTH_SECURITY, PERMISSIONS, SCENARIO_CONTROL_METHODS, WORKLOAD_METHODS
+from zkbridge.protocol.calls import COMMANDS, HEALTH_SECURITY, PERMISSIONS, SCENARIO_CONTROL_METHODS, WORKLOAD_METHODS
 
 RESULTS = tuple(AuditEntry.Result.values)
 
@@ -20,6 +20,7 @@ ACTIONS = (
     *(name for name in PERMISSIONS if name not in ("audit.read", "users.manage", HEALTH_SECURITY)),
     *SCENARIO_CONTROL_METHODS,
     *WORKLOAD_METHODS,
+    *(name for name in COMMANDS if name.startswith("classroom.")),
     "alerts.test",
     "health.unsilence",
     "health.scan.cancel",

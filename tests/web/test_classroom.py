@@ -32,7 +32,7 @@ async def test_viewer_controls_own_participant_without_audit_entry(
 
 
 @pytest.mark.parametrize("method", LECTURER_CALLS)
-async def test_lecturer_actions_require_scenario_permission(
+async def test_lecturer_actions_require_permission_and_are_audited(
     operator: SignedInUser, viewer: SignedInUser, anonymous: Browser, hub: FakeHub, method: str
 ) -> None:
     path = "/api/" + method.replace(".", "/")
@@ -40,4 +40,5 @@ async def test_lecturer_actions_require_scenario_permission(
     assert (response.status_code, problem(response)) == (403, "not-permitted") and not hub.calls
     assert (await operator.post(path, LECTURER_CALLS[method])).json() == {"result": "ok"}
     assert [called for called, _, _ in hub.calls] == [method]
-    assert (await AuditEntry.objects.aget()).action == method
+    entries = (await operator.browser.get("/api/audit", {"action": method})).json()["entries"]
+    assert [entry["action"] for entry in entries] == [method]
