@@ -96,7 +96,7 @@ test-all: .venv/.curl .venv/.javac .venv/.jq .venv/.nginx .venv/.postgres .venv/
 	@$(MAKE) --no-print-directory test-python
 
 test-frontend: $(NODE)
-	@cd static && nice npm test --silent -- --silent=passed-only --reporter=dot
+	@cd static && nice npm test --silent -- --silent=passed-only --reporter=minimal
 
 # The captured logs of failed tests go to the report instead of the terminal. Only .ci/run sets RERUN_FAILURES.
 test-python: .venv/.classes .venv/.chromium $(DIST)
