@@ -22,7 +22,7 @@ class Measurement(NamedTuple):
         return self.elapsed_seconds <= self.target_seconds
 
     def __str__(self) -> str:
-        warning = "" if self.is_met else f" - MISSED, but allowed by ZOOSCOPE_TIMEOUT_SCALE={TIMEOUT_SCALE:g}"
+        warning = "" if self.is_met else f" - MISSED (ZOOSCOPE_TIMEOUT_SCALE={TIMEOUT_SCALE:g})"
         return f"{self.description}: {self.elapsed_seconds:.3f} s of {self.target_seconds:g} s{warning}"
 
 
