@@ -256,8 +256,10 @@ def collect_fan_out_metrics(count: int) -> list[Metric]:
     return [
         make_metric("frame p50", "ms", lambda run: run.get_latency_ms("sent", 0.5)),
         make_metric("frame p99", "ms", lambda run: run.get_latency_ms("sent", 0.99)),
-        make_metric("web process", "% of a core", lambda run: run.server_cpu_seconds / DURATION_SECONDS * 100),
-        # On a slow machine, the baseline saturates its core and delivers fewer frames, so compare the cost per frame.
+        make_metric(
+            "web process", "% of a core", lambda run: run.server_cpu_seconds / DURATION_SECONDS * 100, max_ratio=0.5
+        ),
+        # On a slow machine, the baseline saturates its core and drops frames, so also compare the cost per frame.
         make_metric(
             "CPU time per delivered frame",
             "µs",
