@@ -29,8 +29,16 @@ from http import HTTPStatus
 from io import BytesIO
 from typing import Any
 
-# daphne.server installs Twisted's asyncio reactor, so it must be imported before twisted.internet.reactor.
+import uvloop
+
+# Importing daphne.server creates the event loop and installs Twisted's asyncio reactor, so it must precede the import
+# of twisted.internet.reactor. With uvloop, sending a WebSocket frame takes a quarter less CPU time.
+# ruff: noqa: E402
+asyncio.set_event_loop_policy(uvloop.EventLoopPolicy())
 import daphne.server
+
+asyncio.set_event_loop_policy(None)
+
 from daphne.endpoints import build_endpoint_description_strings
 from daphne.http_protocol import WebRequest
 from daphne.ws_protocol import WebSocketProtocol

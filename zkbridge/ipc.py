@@ -37,7 +37,13 @@ def encode(message: object) -> bytes:
 
 
 async def send(writer: asyncio.StreamWriter, message: object) -> None:
-    """Write a message, and wait while the receiver is too far behind."""
+    """Write a message, and wait while the receiver is too far behind.
+
+    Raises:
+        ConnectionError: The stream is closed.
+    """
+    if writer.is_closing():  # uvloop would raise RuntimeError instead.
+        raise ConnectionResetError("The stream is closed.")
     writer.write(encode(message))
     await writer.drain()
 
