@@ -1,3 +1,4 @@
+import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { loadApplicationPage } from "../features/applications";
@@ -24,6 +25,11 @@ import type { ViewState } from "../live/view";
 import "../playback/time_bar";
 import type { TimeBarModel } from "../playback/time_bar_model";
 
+// Browsers cache a failed import, so only a reload can fix it.
+const PAGE_LOAD_FAILURE = html`<p class="render-failure" role="alert">
+  This page could not be loaded. Check that Zooscope is running, and reload the page.
+</p>`;
+
 /**
  * The page layout. It must be a direct child of `#app`, because it sets the `data-*` attributes that the style sheets
  * need on its parent.
@@ -32,13 +38,14 @@ import type { TimeBarModel } from "../playback/time_bar_model";
 export class Shell extends AppComponent {
   @property({ attribute: false }) tabs = NO_TABS;
 
+  /** Downloads the code of the current page, if it is loaded on demand. */
+  private readonly pageCode = new Task(this, {
+    args: () => [showsApplicationPage(this.view) ? loadApplicationPage : getPage(this.view.page).load] as const,
+    task: ([load]) => load?.(),
+  });
+
   constructor(private readonly timeBar: TimeBarModel) {
     super();
-  }
-
-  protected override willUpdate(): void {
-    void getPage(this.view.page).load?.();
-    if (showsApplicationPage(this.view)) void loadApplicationPage();
   }
 
   protected override render(): TemplateResult {
@@ -72,7 +79,9 @@ export class Shell extends AppComponent {
             <div class="slot-node-bar"><zs-node-bar></zs-node-bar></div>
           </div>
           <section class="slot-timeline" aria-label="Timeline">${renderPanel(renderTimeline, view)}</section>
-          <section class="slot-page">${renderPanel(renderPage, view)}</section>
+          <section class="slot-page">
+            ${this.pageCode.status === TaskStatus.ERROR ? PAGE_LOAD_FAILURE : renderPanel(renderPage, view)}
+          </section>
         </main>
         <aside class="slot-inspector inspector" aria-label="Inspector">
           ${showsInspector ? html`<zs-inspector .tabs=${this.tabs}></zs-inspector>` : nothing}

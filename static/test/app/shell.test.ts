@@ -1,7 +1,8 @@
 import { html } from "lit";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { sampleRecording } from "../../gallery/recording";
 import { NOW } from "../../gallery/samples";
+import { getPage } from "../../src/app/pages";
 import { Shell } from "../../src/app/shell";
 import { TopicStore } from "../../src/live/store";
 import { Player } from "../../src/playback/player";
@@ -30,6 +31,16 @@ it("makes the tree the main landmark on the znodes page", async () => {
   expect(page.root.dataset["page"]).toBe("znodes");
   expect(page.find("#tree").getAttribute("role")).toBe("main");
   expect(page.find(".skip-link").getAttribute("href")).toBe("#tree");
+});
+
+it("explains that a page failed to download, until another page opens", async () => {
+  const load = vi.spyOn(getPage("usage"), "load").mockRejectedValue(new TypeError("Failed to fetch"));
+  onTestFinished(() => load.mockRestore());
+  const page = await mountShell();
+  await page.setView({ page: "usage" });
+  await waitFor(() => expect(page.text(".slot-page")).toContain("This page could not be loaded."));
+  await page.setView({ page: "znodes" });
+  await waitFor(() => expect(page.text(".slot-page")).not.toContain("could not be loaded"));
 });
 
 it("advances the age of an outage without a new view state", async () => {
