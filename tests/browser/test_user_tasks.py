@@ -140,6 +140,7 @@ def client(demo: Demo) -> Iterator[KazooClient]:
         delete_subtree(client, ROOT_PATH)
 
 
+@pytest.mark.thorough
 def test_restore_deleted_subtree_from_export(operator: Page, client: KazooClient, tmp_path: Path) -> None:
     jobs = f"{ROOT_PATH}/app/jobs"
     dialog = operator.find("dialog[open]")
@@ -416,6 +417,7 @@ def multi_cluster_page(demo: Demo, client: KazooClient, chromium: Browser, tmp_p
         command.destroy()
 
 
+@pytest.mark.thorough
 def test_copy_subtree_to_another_cluster(multi_cluster_page: Page, client: KazooClient) -> None:
     multi_cluster_page.open(znode_url("/app"))
     user = StepCounter(multi_cluster_page)

@@ -113,6 +113,7 @@ def list_notifications(*bridges: Bridge) -> list[tuple[str, str, str]]:
     return sorted(result.values())
 
 
+@pytest.mark.thorough
 def test_standby_takes_over_when_the_sender_is_killed(ensemble: RunningEnsemble) -> None:
     with ensemble.client() as client, start_two_bridges(ensemble) as (first, second):
         client.create(f"{WORKERS}/a", ephemeral=True, makepath=True)

@@ -164,7 +164,8 @@ def test_slow_link_keeps_the_session(shared_lab: RunningLab) -> None:
     shared_lab.run(shared_lab.client.heal_all("ann"))
 
 
-@pytest.mark.parametrize("is_outbound", [pytest.param(True, marks=pytest.mark.thorough), False])
+@pytest.mark.thorough
+@pytest.mark.parametrize("is_outbound", [True, False])
 def test_partitioned_zab_leader_is_replaced_and_rejoins(shared_lab: RunningLab, is_outbound: bool) -> None:
     modes: list[str] = []
 

@@ -45,6 +45,7 @@ async def run_scenario(operator: SignedInUser) -> dict[str, Any]:
         return run
 
 
+@pytest.mark.thorough
 async def test_correct_client_passes_and_herd_client_fails(demo: Command, operator: SignedInUser) -> None:
     def read_tracing() -> dict[str, Any]:
         return operator.get("/api/tracing")

@@ -59,7 +59,8 @@ def test_watch_chain_stays_correct_through_failovers(tracing: TracingApi, join: 
     tracing.wait_for_verdict(candidates[2], "right", "leads")
 
 
-@pytest.mark.parametrize("behavior", [students.children, pytest.param(students.curious, marks=pytest.mark.thorough)])
+@pytest.mark.thorough
+@pytest.mark.parametrize("behavior", [students.children, students.curious])
 def test_alternative_ways_to_watch_the_predecessor_are_correct(
     tracing: TracingApi, join: Join, behavior: Callable[[Student], None]
 ) -> None:
