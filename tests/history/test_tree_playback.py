@@ -13,7 +13,7 @@ import pytest
 
 from tests.history.past_topics import PastTopics, row
 from zkbridge.applications.detector import OrderedGroupDetector
-from zkbridge.history.messages import GAP_NUMBER, ReadTreeAndChanges, Row, TreeAndChanges
+from zkbridge.history.messages import GAP_NUMBER, ReadTreeAndChanges, Reconcile, Row, SnapshotChunk, TreeAndChanges
 from zkbridge.history.tree_playback import CHANGES_TOPIC, TreePlaybackCommands
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode, join, pack
@@ -200,3 +200,29 @@ async def test_data_is_excluded_if_an_acl_change_may_have_been_missed(tmp_path: 
     tree = await exporter.export(25, 60)
     assert tree.scope.readable_paths == {"/", "/observed"}
     assert [change.path for change in tree.log if change.data] == ["/observed"]
+
+
+@pytest.mark.parametrize(
+    ("recorded_aversions", "current_aversion", "since_ms", "is_exported"),
+    [
+        pytest.param([0], 0, 300, True, id="never changed"),
+        pytest.param([2], 2, 300, True, id="changed before the baseline"),
+        pytest.param([2, 2], 2, 300, True, id="changed before the baseline, then restarted"),
+        pytest.param([2], 2, 50, False, id="range starts before the baseline"),
+        pytest.param([2], 3, 300, False, id="changed after the baseline"),
+        pytest.param([2, 3], 3, 300, False, id="changed again before a restart"),
+        pytest.param([0, 1], 1, 300, False, id="first changed before a restart"),
+    ],
+)
+async def test_watch_mode_exports_subtree_if_acl_is_unchanged_since_baseline(
+    tmp_path: Path, recorded_aversions: list[int], current_aversion: int, since_ms: int, is_exported: bool
+) -> None:
+    exporter = Exporter(tmp_path)
+    for number, aversion in enumerate(recorded_aversions, 1):
+        znodes = {"/": Znode(), "/app": Znode(aversion=aversion), "/app/config": Znode(data=b"public", data_length=6)}
+        exporter.store.stage_snapshot(SnapshotChunk({path: pack(znode) for path, znode in znodes.items()}))
+        exporter.store.reconcile(Reconcile(zxid=number, time_ms=100 * number))
+    exporter.acl_versions = {"/app": current_aversion}
+    tree = await exporter.export(since_ms, 400)
+    assert tree.scope.readable_paths == ({"/", "/app", "/app/config"} if is_exported else {"/"})
+    assert [change.path for change in tree.log if change.data] == (["/app/config"] if is_exported else [])

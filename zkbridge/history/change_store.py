@@ -334,11 +334,12 @@ _SELECT_RECONCILED_ROWS = (
         FROM comparison WHERE is_present AND existed AND NOT is_new AND acl_changed""",
 )
 
+# The root is always included, so that the earliest rows are those of the baseline.
 _INSERT_COUNTERS = f"""
 INSERT INTO counters BY NAME
 SELECT {_HASHES}, time_ms: $time_ms, parent, name, czxid, cversion, aversion, pzxid
 FROM snapshot ANTI JOIN counters USING (parent, name, czxid, cversion, aversion, pzxid)
-WHERE cversion <> 0 OR aversion <> 0
+WHERE cversion <> 0 OR aversion <> 0 OR name = ''
 """
 
 # Znodes whose creation was recorded without an ACL.

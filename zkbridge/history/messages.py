@@ -629,6 +629,8 @@ class TreeAndChanges(msgspec.Struct, frozen=True, tag=True):
     # Znodes that were given an ACL without a `world` entry in the 24 hours before the start time. Other topics may
     # still mention these znodes, even if they have been deleted.
     restricted_paths: list[Path] = []
+    # The ACL versions that znodes in `tree` had when the history began. Version 0 is omitted.
+    baseline_aversions: dict[Path, int] = {}
 
 
 Response = (

@@ -102,6 +102,12 @@ LEFT JOIN changes ON changes.parent = path AND changes.name <> '' AND changes.ki
 GROUP BY path
 """
 
+# Later reconciliations do not count: whatever was recorded before them may have had a different ACL.
+_SELECT_BASELINE_AVERSIONS = """
+SELECT path(parent, name), czxid, aversion FROM counters
+WHERE aversion > 0 AND time_ms <= $at AND time_ms = (SELECT min(time_ms) FROM counters)
+"""
+
 # For each given row, the session that owned its ephemeral znode at that time.
 _SELECT_OWNERS = """
 SELECT target.zxid, target.number, session, author FROM (
@@ -222,8 +228,14 @@ class PastTreeReader:
         rows = self._query_rows(f"SELECT {sized_columns} {from_range}", at=at_ms, last=request.last_ms)
         query = f"SELECT DISTINCT path(parent, name) {_FROM_CHANGES_UNTIL} AND time_ms > $at - {DAY_MS} AND acl <> ''"
         restricted_paths = [path for (path,) in self._query(f"{query} AND NOT contains(acl, '\"world\"')", at=at_ms)]
+        baseline_aversions = {
+            path: aversion
+            for path, czxid, aversion in self._query(_SELECT_BASELINE_AVERSIONS, at=at_ms)
+            if czxids.get(path) == czxid
+        }
+        preceding_log = self.build_log(preceding)
         return TreeAndChanges(
-            znode_count, change_count, tree, counters, self.build_log(preceding), rows, restricted_paths
+            znode_count, change_count, tree, counters, preceding_log, rows, restricted_paths, baseline_aversions
         )
 
     def _query_rows(self, query: str, **values: Any) -> list[Row]:

@@ -124,7 +124,7 @@ class TreePlaybackCommands:
         later = await self._recorder.read_tree_and_changes(
             ReadTreeAndChanges(until_ms, END_OF_TIME_MS, MAX_ZNODES, MAX_CHANGES, max_value_bytes=0, max_total_bytes=0)
         )
-        histories = _collect_acl_histories(recording.tree, (*recording.rows, *later.rows))
+        histories = _collect_acl_histories(recording.tree, (*recording.rows, *later.rows), recording.baseline_aversions)
         paths = list({_path_of(row) for row in (*recording.tree, *recording.rows) if row.kind != "gap"})
         verdicts: dict[Path, Verdict] = {}
         for start in range(0, len(paths), ACL_BATCH_SIZE):
@@ -196,7 +196,9 @@ class _AclHistory:
     deletion: Row | None = None
 
 
-def _collect_acl_histories(initial_rows: Iterable[Row], changes: Iterable[Row]) -> dict[Path, list[_AclHistory]]:
+def _collect_acl_histories(
+    initial_rows: Iterable[Row], changes: Iterable[Row], baseline_aversions: Mapping[Path, int]
+) -> dict[Path, list[_AclHistory]]:
     """Group the ACLs that applied at the start of a time range, and all later ones, by znode."""
     histories: dict[Path, list[_AclHistory]] = defaultdict(list)
     for is_initial, rows in ((True, initial_rows), (False, changes)):
@@ -205,7 +207,9 @@ def _collect_acl_histories(initial_rows: Iterable[Row], changes: Iterable[Row]) 
                 continue
             znodes = histories[_path_of(row)]
             if row.kind == "created":
-                znodes.append(_AclHistory(row, {0: row.acl}))
+                # Nothing was recorded under an ACL that had been replaced before the history began.
+                first_version = baseline_aversions.get(_path_of(row), 0) if is_initial and not row.acl else 0
+                znodes.append(_AclHistory(row, {first_version: row.acl}))
                 continue
             if not znodes:
                 znodes.append(_AclHistory(creation=None, acls={0: ""}))
