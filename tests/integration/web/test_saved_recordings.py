@@ -16,6 +16,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.security import ACL, Id, Permissions
 
+from dashboard.api.recording import STARTUP_MS
 from tests.integration.history.support import has_frames_after, is_recorded
 from tests.support.cli import MANAGE
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
@@ -58,7 +59,9 @@ def test_file_contains_only_world_readable_data(ensemble: RunningEnsemble, tmp_p
             stack.start()
             operator = SignedInUser(stack.links["operator"])
             wait_for("the history has the tree", lambda: is_recorded(operator, f"/closed/{SECRET_NAME}"), 60)
-            time.sleep(1.5)  # A file can only start once every topic has a recorded value.
+            wait_for("recording has started", lambda: has_frames_after(operator, 0), 60)
+            earliest_start = time.time() * 1000 + STARTUP_MS
+            wait_for("a file can start now", lambda: has_frames_after(operator, earliest_start), 60)
             begin = time.time() * 1000
             client.create("/app/new", b"seen by all")
             for member in (client, other):  # Two members form a group, which appears in the diagram.
@@ -136,6 +139,7 @@ def test_file_excludes_everything_derived_from_protected_znodes(ensemble: Runnin
                 )
 
             first.create(root)
+            first.set_acls(root, PUBLIC_ACL)  # A change before the history begins must not exclude the subtree.
             first.create(public_group)
             first.create(deleted_group)
             first.create(protected_group, acl=LOCAL_ONLY_ACL)
