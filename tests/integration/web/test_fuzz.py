@@ -100,6 +100,19 @@ def keep_fixture_znodes(ensemble: RunningEnsemble) -> Iterator[None]:
             thread.join()
 
 
+@pytest.fixture(scope="module")
+def fuzzed_ensemble(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningEnsemble]:
+    with RunningEnsemble(tmp_path_factory.mktemp("ensemble"), 3) as running:
+        yield running
+
+
+@pytest.fixture
+def ensemble(fuzzed_ensemble: RunningEnsemble) -> RunningEnsemble:
+    """Replace the shared ensemble. The fuzzer changes the root's data and ACL, and their versions cannot be reset."""
+    fuzzed_ensemble.clear()
+    return fuzzed_ensemble
+
+
 @pytest.fixture
 def admin(stack: Stack) -> ApiClient:
     client = ApiClient(stack)
