@@ -7,13 +7,14 @@ Most set data, and some create or delete a child near the visible rows.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
 
-from kazoo.client import KazooClient
+from kazoo.protocol.serialization import Connect
 from playwright.sync_api import Browser, Page, sync_playwright
 
 from tests.benchmarks.ensemble import temporary_ensemble
@@ -24,6 +25,9 @@ from tests.browser.conftest import CHROMIUM, CHROMIUM_ARGS, DESKTOP_VIEWPORT
 from tests.browser.scrolling import EMPTY_LIST_HTML, ScrollRecording, measure_expand, scroll, toggle_row
 from tests.support.ensemble import wait_for
 from tests.support.stack import ROOT, Stack
+from zkbridge.protocol.editing import OPEN_ACL
+from zkbridge.zookeeper.connection import WireConnection
+from zkbridge.zookeeper.requests import CreateRequest, DeleteRequest, SetDataRequest, ZooKeeperRequest
 
 CHILD_COUNT = 100_000
 CHANGES_PER_SECOND = 1_000
@@ -157,26 +161,39 @@ def write_load(hosts: str) -> Iterator[None]:
         writer.wait()
 
 
-def write_changes(hosts: str) -> None:
-    """Write for up to two minutes. Of every ten changes, eight set data, one creates a child and one deletes it."""
-    client = KazooClient(hosts)
-    client.start()
-    number = 0
+def build_change(number: int) -> ZooKeeperRequest:
+    """Of every ten changes, eight set data, one creates a child and one deletes it."""
+    path = f"/wide/n{number * 7 % CHANGING_CHILD_COUNT:06}"
+    if number % 10 == 8:
+        return CreateRequest(f"{path}-new", b"", OPEN_ACL)
+    if number % 10 == 9:
+        return DeleteRequest(f"/wide/n{(number - 1) * 7 % CHANGING_CHILD_COUNT:06}-new", -1)
+    return SetDataRequest(path, str(number).encode(), -1)
+
+
+async def write_changes(address: str) -> None:
+    """Write for up to two minutes, with one request and one transaction per change.
+
+    A `KazooClient` would take a quarter of a core from the browser that is being measured.
+    """
+    errors: list[int] = []
+
+    def on_reply(value: object, error: int) -> None:
+        if error:
+            errors.append(error)
+
+    host, _, port = address.rpartition(":")
+    connection = WireConnection(lambda: time.time() * 1000, lambda event: None)
+    await asyncio.get_running_loop().create_connection(lambda: connection, host, int(port))
+    await connection.handshake(Connect(0, 0, 10_000, 0, bytes(16), False))
+    batch_size = int(CHANGES_PER_SECOND * BATCH_INTERVAL_SECONDS)
     due = time.monotonic()
-    deadline = due + 120
-    while due < deadline:
-        for _ in range(int(CHANGES_PER_SECOND * BATCH_INTERVAL_SECONDS)):
-            number += 1
-            path = f"/wide/n{number * 7 % CHANGING_CHILD_COUNT:06}"
-            if number % 10 == 8:
-                client.create_async(f"{path}-new", b"")
-            elif number % 10 == 9:
-                client.delete_async(f"/wide/n{(number - 1) * 7 % CHANGING_CHILD_COUNT:06}-new")
-            else:
-                client.set_async(path, str(number).encode())
+    for first in range(1, 120 * CHANGES_PER_SECOND, batch_size):
+        assert not errors, f"ZooKeeper rejected changes with the error codes {errors}"
+        connection.send_all([(build_change(number), on_reply) for number in range(first, first + batch_size)])
         due += BATCH_INTERVAL_SECONDS
-        time.sleep(max(0.0, due - time.monotonic()))
+        await asyncio.sleep(due - time.monotonic())
 
 
 if __name__ == "__main__":
-    write_changes(sys.argv[1])
+    asyncio.run(write_changes(sys.argv[1]))
