@@ -34,7 +34,7 @@ const OVERSCAN_LINES = 12;
 const MIN_OVERSCAN_LINES = 8;
 /** Nobody can read a row that is moving, so data changes are applied less often during scrolling. */
 const SCROLLING_UPDATE_INTERVAL_MS = 250;
-/** Applying changes makes a frame several times as expensive, and fast scrolling leaves no time for that. */
+/** Applying changes can repaint every row, and fast scrolling leaves no time for that in a frame. */
 const FAST_SCROLLING_UPDATE_INTERVAL_MS = 1_000;
 const PREFETCH_STEP_LINES = 50;
 const TICK_INTERVAL_MS = 1_000;
