@@ -145,7 +145,7 @@ const navigateOnClick = (view: ViewState, page: PageName) => (event: MouseEvent)
 
 function renderZxid(view: ViewState): TemplateResult | typeof nothing {
   if (!view.status?.zxid) return nothing;
-  return html`<span class="header-stat" data-tooltip="Latest transaction ID. The upper 32 bits are the epoch">
+  return html`<span class="header-stat zxid" data-tooltip="Latest transaction ID. The upper 32 bits are the epoch">
     <small>zxid</small><b class="mono">${formatZxid(view.status.zxid)}</b>
   </span>`;
 }
