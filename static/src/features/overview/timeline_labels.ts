@@ -90,7 +90,7 @@ export function layoutTimelineLabels({ events, spans, scale }: TimelinePlacement
       // An event without a label still needs a request, so that other labels do not cover its symbol.
       return !burst && hasMoreImportantNeighbor(placed, events) ? { ...request, variants: [] } : request;
     });
-  const requests = [...eventRequests, ...spans.flatMap((span) => requestSpanLabel(span) ?? [])];
+  const requests = [...eventRequests, ...spans.flatMap((span) => requestSpanLabel(span, events) ?? [])];
   return placeLabels(requests, scale.left + LEFT_MARGIN_PX, scale.right - RIGHT_MARGIN_PX).map((label) => {
     const center = label.left + label.width / 2;
     return { ...label, isInBurst: scale.bursts.some(({ left, right }) => center >= left && center <= right) };
@@ -138,11 +138,14 @@ function getEventTexts(event: TimelineEvent, offsetMs: number, omitsName: boolea
 
 /**
  * Returns the label request for a span, or null if it needs no label. An unresponsive or paused span shows its
- * duration. A leader's span is labeled only if the election is out of view, because that event has its own label.
+ * duration. A leader's span is labeled only if its election is not shown, because that event has its own label.
  */
-function requestSpanLabel(span: PlacedSpan): StyledLabelRequest | null {
+function requestSpanLabel(span: PlacedSpan, events: readonly PlacedEvent[]): StyledLabelRequest | null {
   const isFailure = span.kind === "unresponsive" || span.kind === "paused";
-  if (!isFailure && !(span.kind === "leading" && span.startsBeforeRange)) return null;
+  const showsElection = events.some(
+    ({ event, x, y }) => event.kind === "leads" && y === span.y && x >= span.left && x <= span.right,
+  );
+  if (!isFailure && (span.kind !== "leading" || showsElection)) return null;
   const variant = measure(getSpanText(span), { bold: true });
   const symbolRadius = isFailure ? SYMBOL_RADIUS_PX.failure : SYMBOL_RADIUS_PX.event;
   const fitsInSpan = variant.width + symbolRadius + SPAN_LABEL_MARGIN_PX < span.right - span.left;

@@ -3,6 +3,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { classMap } from "lit/directives/class-map.js";
 import { ref } from "lit/directives/ref.js";
+import { formatCount } from "../../format/numbers";
 import { formatTimeOfDay } from "../../format/times";
 import type { Timeline, TimelineEvent } from "../../live/protocol";
 import { timeTravelLink } from "../../playback/point_in_time";
@@ -147,11 +148,11 @@ export class TimelinePanel extends AppComponent {
     return html`<button class="lanes-more" @click=${this.scrollToNextPage}>${label}</button>`;
   }
 
-  private renderOmittedNote({ omitted_count: omittedCount, events }: Timeline): TemplateResult {
+  private renderOmittedNote({ omitted_count: omittedCount = 0, events }: Timeline): TemplateResult {
     const oldestEventMs = Math.min(...Object.values(events).map(({ at }) => at));
     const link = timeTravelLink(this.view, oldestEventMs, "Time travel to them", { exact: true });
     return html`<p class="timeline-omitted">
-      ${omittedCount} older events are not shown. ${this.view.recording ? link : nothing}
+      ${formatCount(omittedCount)} older events are not shown. ${this.view.recording ? link : nothing}
     </p>`;
   }
 

@@ -21,7 +21,6 @@ export interface PlacedSpan {
   right: number;
   /** The whole duration. A span that has not ended counts up to the end of the range. */
   durationMs: number;
-  startsBeforeRange: boolean;
   endsAfterRange: boolean;
 }
 
@@ -120,7 +119,6 @@ function placeSpans(
       left,
       right: Math.max(left, toX(Math.min(end, scale.end))),
       durationMs: (span.end ?? scale.end) - start,
-      startsBeforeRange: start < scale.start,
       endsAfterRange: end > scale.end,
     };
   });

@@ -56,3 +56,12 @@ it("labels only the most important of several overlapping events", () => {
   const { labels } = layoutTimeline(timeline, { start: NOW - 600_000, end: NOW }, null, VIEWPORT);
   expect(labels.map(({ text }) => text)).toEqual(["event 2"]);
 });
+
+it("labels a leader's span only if its election is not shown", () => {
+  const getSpanLabel = ({ labels }: ReturnType<typeof layoutTimeline>) => labels.find(({ id }) => id === "span a5l");
+  expect(getSpanLabel(layoutSample("failover"))).toBeUndefined();
+
+  const timeline = { ...sample("failover").timeline!, events: {} };
+  const layout = layoutTimeline(timeline, { start: NOW - 14_000, end: NOW }, null, VIEWPORT);
+  expect(getSpanLabel(layout)?.text).toBe("leads");
+});
