@@ -153,9 +153,12 @@ export class SessionsPage extends AppComponent {
     if (!this.result)
       return html`<p class="explanation">${problem ? `${problem.message} ${problem.hint ?? ""}` : "Loading…"}</p>`;
     const { sessions } = this.result;
-    const note = this.view.status?.data_directory ? DATA_DIRECTORY_NOTE : formatChurn(sessions.churn);
-    return html`<p class="explanation">${formatSessionTotals(sessions)}</p>
-      <p class="explanation">${note}</p>`;
+    const totals = html`<p class="explanation">${formatSessionTotals(sessions)}</p>`;
+    const isDataDirectory = Boolean(this.view.status?.data_directory);
+    // Only a leader counts the sessions that end. Without one, the missing churn is not a configuration problem.
+    if (!isDataDirectory && !sessions.churn && sessions.has_leader === false) return totals;
+    return html`${totals}
+      <p class="explanation">${isDataDirectory ? DATA_DIRECTORY_NOTE : formatChurn(sessions.churn)}</p>`;
   }
 
   private renderTabs(): TemplateResult {

@@ -81,6 +81,15 @@ describe("sessions table", () => {
     expect(page.text(".sessions-header")).toContain("Session churn: no data.");
   });
 
+  it("does not blame the configuration for missing churn while there is no leader", async () => {
+    const backend = new SessionsBackend(3, "bare");
+    backend.topics.getOtherTopic = (name, query) =>
+      name === "sessions" ? { ...querySessions(backend.sessions, query, "bare"), has_leader: false } : null;
+    const page = await mount(PAGE, { ...backend.mountOptions, url: "/sessions" });
+    await waitForText(page, ".sessions-header", "ephemeral znodes");
+    expect(page.text(".sessions-header")).not.toContain("Session churn");
+  });
+
   it("paginates, sorts and filters on the bridge, and keeps the query in the URL", async () => {
     const backend = new SessionsBackend(120);
     const page = await mountPage(backend);
