@@ -175,6 +175,7 @@ MAX_NAMED_MEMBERS = 3
 _MAX_LISTED_NAMES = 4
 _MAX_LABEL_LENGTH = 200
 _MAX_USER_NAME_LENGTH = 40
+_MAX_ERROR_LENGTH = 120  # The explanations in `zkbridge.zookeeper.probes` are longer than a name.
 
 # A fencing token consists of '0x' and up to 16 hexadecimal digits.
 _MAX_TOKEN_LENGTH = 18
@@ -318,7 +319,7 @@ def format_detail(event: Event) -> str:
                 if mode in _CREATE_MODES
             )
         case ev.ServerDown() if event.error:
-            return f": {sanitize_name(event.error)}"
+            return f": {sanitize_name(event.error, _MAX_ERROR_LENGTH)}"
         case ev.ServerLeading() if event.epoch is not None:
             return f", in epoch {event.epoch}"
         case ev.EnsembleReconfigured():
