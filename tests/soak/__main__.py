@@ -37,7 +37,7 @@ async def soak(seconds: float, seed: int, rate: float, follow: bool) -> bool:
         log(line[:1_000])
     verdict = "passed"
     if violations:
-        verdict = "void" if any(line.startswith("void") for line in violations) else "FAILED"
+        verdict = "invalid" if any(line.startswith("invalid run") for line in violations) else "FAILED"
         log(f"The logs are in {directory}")
     else:
         shutil.rmtree(directory)

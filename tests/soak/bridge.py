@@ -6,7 +6,7 @@ SIGUSR1 writes the state to DUMP. SIGUSR2 enables the self-check. SIGHUP shifts 
 behind, then back to normal. ``--drop N`` drops every Nth watch event. With ``--history-dir``, the bridge records the
 transaction stream, and ``--drop N`` drops transactions instead.
 
-The change log is copied to a journal in the directory of DUMP (see `tests.soak.logbook`).
+The change log is copied to a journal in the directory of DUMP (see `tests.soak.change_log`).
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from typing import Any
 
 import msgspec
 
-from tests.soak.logbook import get_journal_path
+from tests.soak.change_log import get_journal_path
 from zkbridge.bridge import Bridge, BridgeConfig
 from zkbridge.history.change_recorder import RecordingState
 from zkbridge.model import connect_string
@@ -50,20 +50,20 @@ class Dump(msgspec.Struct):
     uses_transaction_stream: bool
     last_change_id: int
     # The number of znodes that the self-check compared, and how many of them differed.
-    checked: int
-    mismatches: int
+    checked_count: int
+    mismatch_count: int
     # The number of watch events or transactions that ``--drop`` discarded.
-    dropped: int
-    descriptors: int
-    threads: int
+    dropped_count: int
+    descriptor_count: int
+    thread_count: int
     # The number of memory blocks that Python has allocated.
-    blocks: int
-    # The fields of `zkbridge.model.znode.Znode` by path.
+    block_count: int
+    # Maps each path to the field values of its `zkbridge.model.znode.Znode`.
     znodes: dict[str, list[Any]]
 
 
 class LossyListener:
-    """Forward watch events to the mirror, dropping one in ``every``."""
+    """Forward watch events to the mirror, but drop every Nth event, where N is ``every``."""
 
     def __init__(self, listener: SessionListener, every: int) -> None:
         self.dropped = 0
@@ -83,7 +83,7 @@ class LossyListener:
 
 
 class LossyStream:
-    """Forward the transaction stream, dropping one item in ``every``."""
+    """Forward the transaction stream, but drop every Nth item, where N is ``every``."""
 
     def __init__(self, on_items: Callable[[Sequence[StreamItem]], None], every: int) -> None:
         self.dropped = 0
@@ -166,12 +166,12 @@ class BridgeInstrumentation:
             settled=self._mirror.is_settled,
             uses_transaction_stream=self._mirror.status.uses_transaction_stream and is_history_complete,
             last_change_id=self._log.last_id,
-            checked=self_check.checked,
-            mismatches=self_check.mismatches,
-            dropped=self._lossy.dropped if self._lossy is not None else 0,
-            descriptors=len(os.listdir("/proc/self/fd")),
-            threads=threading.active_count(),
-            blocks=blocks,
+            checked_count=self_check.checked,
+            mismatch_count=self_check.mismatches,
+            dropped_count=self._lossy.dropped if self._lossy is not None else 0,
+            descriptor_count=len(os.listdir("/proc/self/fd")),
+            thread_count=threading.active_count(),
+            block_count=blocks,
             znodes={path: list(msgspec.structs.astuple(znode)) for path, znode in self._tree.walk()},
         )
         temporary_path = self._dump.with_suffix(".new")
@@ -196,9 +196,10 @@ def main() -> None:
         config = BridgeConfig("soak", args.socket, connection_config, history=HistoryConfig(args.history, 1 << 30))
         bridge = Bridge(config, clock=clock)
         connection = bridge.services.connection
-        connection.resumes_stream = True  # As in the lab.
+        # Like the lab's bridge, always resume the transaction stream, however long the bridge was down.
+        connection.resumes_stream = True
         if connection.learner is not None:
-            connection.learner._max_replay_seconds = math.inf  # As in the lab.
+            connection.learner._max_replay_seconds = math.inf
         BridgeInstrumentation(bridge, args.dump, args.drop, not args.no_self_check).listen()
         await bridge.run()
 

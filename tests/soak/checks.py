@@ -1,14 +1,14 @@
 """The invariants of the soak test. Each check returns a list of violations.
 
-Each violation starts with the letter of its invariant (see docs/development/soak-test.md):
+Each violation starts with the name of its invariant (see docs/development/soak-test.md):
 
-- A and B: The mirrored tree equals a fresh read.
-- C: The topic values match the tree.
-- D: The change log is ordered, has no duplicates, and marks its gaps. Between gaps, it is complete.
-- E: The history equals the transaction logs.
-- H: Resource usage is stable.
+- tree: The mirrored tree equals the reference tree, which is read directly from ZooKeeper.
+- topic: The topic values match the reference tree.
+- change log: The change log is ordered, has no duplicates, and marks its gaps. Between gaps, it is complete.
+- history: The history equals the servers' transaction logs.
+- resources: Resource usage is stable.
 
-A violation that starts with "void" means that the run proves nothing.
+The prefix "invalid run" means that the test itself did not work as intended, so its result proves nothing.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from tests.soak.logbook import Run
+from tests.soak.change_log import BridgeRun
 from tests.soak.record import Op, is_ephemeral
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import Znode, join, name_of, parent_of
@@ -30,21 +30,21 @@ MAX_GROWTH_RATIO = 1.1
 _CHANGE_KINDS = ("created", "data", "deleted")
 
 
-def check_tree(truth: Mapping[str, Znode], shown: Mapping[str, Znode], source: str) -> list[str]:
-    """Check invariants A and B: ``shown`` has the same znodes as ``truth``, with equal fields."""
-    violations = [f"B: {source} has the phantom {path}" for path in sorted(shown.keys() - truth.keys())]
-    violations += [f"B: {source} misses {path}" for path in sorted(truth.keys() - shown.keys())]
-    for path in sorted(truth.keys() & shown.keys()):
-        if truth[path] != shown[path]:
-            violations.append(f"A: {source} has {path} as {shown[path]}, a fresh read as {truth[path]}")
+def check_tree(reference: Mapping[str, Znode], shown: Mapping[str, Znode], source: str) -> list[str]:
+    """Check that ``shown`` has the same znodes as ``reference``, with equal fields."""
+    violations = [f"tree: {source} has the nonexistent znode {path}" for path in sorted(shown.keys() - reference.keys())]
+    violations += [f"tree: {source} misses {path}" for path in sorted(reference.keys() - shown.keys())]
+    for path in sorted(reference.keys() & shown.keys()):
+        if reference[path] != shown[path]:
+            violations.append(f"tree: {source} has {path} as {shown[path]}, a fresh read as {reference[path]}")
     return violations
 
 
-def check_all_children(truth: Mapping[str, Znode], windows: Mapping[str, list[dict[str, Any]]]) -> list[str]:
-    """Check invariant C for the 'children' topic. ``windows`` maps every parent to its rows, sorted by name."""
-    parents = {path for path, znode in truth.items() if znode.num_children}
-    violations = [f"C: no window on {parent} was offered" for parent in sorted(parents - windows.keys())]
-    return violations + check_windows(truth, windows)
+def check_all_children(reference: Mapping[str, Znode], rows_by_parent: Mapping[str, list[dict[str, Any]]]) -> list[str]:
+    """Check that the 'children' topic lists every parent, and that its rows match the reference tree."""
+    parents = {path for path, znode in reference.items() if znode.num_children}
+    violations = [f"topic: the children of {parent} were not listed" for parent in sorted(parents - rows_by_parent.keys())]
+    return violations + check_children(reference, rows_by_parent)
 
 
 def _kind(row: Mapping[str, Any]) -> str:
@@ -52,30 +52,30 @@ def _kind(row: Mapping[str, Any]) -> str:
     return "persistent" if row["kind"] == "unknown" else str(row["kind"])
 
 
-def check_windows(truth: Mapping[str, Znode], windows: Mapping[str, Sequence[dict[str, Any]]]) -> list[str]:
-    """Check invariant C for the given windows only."""
+def check_children(reference: Mapping[str, Znode], rows_by_parent: Mapping[str, Sequence[dict[str, Any]]]) -> list[str]:
+    """Check the 'children' topic of some parents. ``rows_by_parent`` maps each of them to its rows, sorted by name."""
     violations = []
     children: dict[str, list[str]] = defaultdict(list)
-    for path in truth:
+    for path in reference:
         if path != "/":
             children[parent_of(path)].append(name_of(path))
-    for parent, rows in windows.items():
-        expected = [_row(name, truth[join(parent, name)]) for name in sorted(children[parent])]
+    for parent, rows in rows_by_parent.items():
+        expected = [_row(name, reference[join(parent, name)]) for name in sorted(children[parent])]
         shown = [_shown_row(row) for row in rows]
         if shown != expected:
             differences = [pair for pair in zip(shown, expected, strict=False) if pair[0] != pair[1]][:1]
             violations.append(
-                f"C: the window on {parent} has {len(shown)} rows, there are {len(expected)}; first: {differences}"
+                f"topic: {parent} lists {len(shown)} of {len(expected)} children; first difference: {differences}"
             )
     return violations
 
 
 def check_znode_topic(path: str, znode: Znode | None, shown: Mapping[str, Any]) -> list[str]:
-    """Check invariant C for the 'znode' topic. ``znode`` is the result of a fresh read."""
+    """Check that a value of the 'znode' topic matches ``znode``, the result of a fresh read."""
     data = b64decode(shown.get("data", ""))
     exists = znode is not None
     if shown["exists"] != exists:
-        return [f"C: topic 'znode' is wrong about whether {path} exists"]
+        return [f"topic: topic 'znode' is wrong about whether {path} exists"]
     if znode is None:
         return []
     stat = {
@@ -93,9 +93,9 @@ def check_znode_topic(path: str, znode: Znode | None, shown: Mapping[str, Any]) 
     }
     violations = []
     if shown["stat"] != stat:
-        violations.append(f"C: topic 'znode' shows {path} with {shown['stat']}, but a fresh read has {stat}")
+        violations.append(f"topic: topic 'znode' shows {path} with {shown['stat']}, but a fresh read has {stat}")
     if data != znode.data:
-        violations.append(f"C: topic 'znode' shows the wrong data for {path}")
+        violations.append(f"topic: topic 'znode' shows the wrong data for {path}")
     return violations
 
 
@@ -109,11 +109,11 @@ class MemoryUsage(NamedTuple):
 
 
 def check_memory(warm: MemoryUsage, now: MemoryUsage) -> list[str]:
-    """Check invariant H for memory. The tree must have about the same size in both measurements."""
+    """Check that memory usage has not grown since the warmup. The tree must have about the same size in both measurements."""
     if not warm.znodes / MAX_GROWTH_RATIO <= now.znodes <= warm.znodes * MAX_GROWTH_RATIO:
-        return [f"void: the tree had {warm.znodes} znodes when memory was measured, now it has {now.znodes}"]
+        return [f"invalid run: the tree had {warm.znodes} znodes when memory was measured, now it has {now.znodes}"]
     return [
-        f"H: {label} was {before:,.1f} after warm-up, now it is {after:,.1f}"
+        f"resources: {label} was {before:,.1f} after warm-up, now it is {after:,.1f}"
         for label, before, after in (
             ("the bridge's memory in MB", warm.bridge_mb, now.bridge_mb),
             ("the web process's memory in MB", warm.web_mb, now.web_mb),
@@ -142,10 +142,10 @@ def check_record(ops: Sequence[Op], logged: Sequence[Op]) -> list[str]:
     writer_record = _OpIndex(ops, is_writer_path)
     server_record = _OpIndex(logged, is_writer_path)
     violations = [
-        f"void: {op} of the writers' record is in no server's log" for op in ops if not server_record.matches(op)
+        f"invalid run: {op} of the writers' record is in no server's log" for op in ops if not server_record.matches(op)
     ]
     violations += [
-        f"void: {op} of the servers' logs is not in the writers' record"
+        f"invalid run: {op} of the servers' logs is not in the writers' record"
         for op in logged
         if op.certain and is_writer_path(op.path) and not writer_record.has(op.kind, op.path, op.zxid)
     ]
@@ -161,9 +161,9 @@ def check_history(recorded: Sequence[Op], logged: Sequence[Op]) -> list[str]:
         return []
     missing = Counter(expected) - Counter(recorded)
     unexpected = Counter(recorded) - Counter(expected)
-    violations = [f"E: the history misses {op}" for op in missing]
-    violations += [f"E: the history has the unexpected change {op}" for op in unexpected]
-    return violations or ["E: the history is in the wrong order"]
+    violations = [f"history: the history misses {op}" for op in missing]
+    violations += [f"history: the history has the unexpected change {op}" for op in unexpected]
+    return violations or ["history: the history is in the wrong order"]
 
 
 def is_writer_path(path: str) -> bool:
@@ -175,22 +175,22 @@ def is_transactional_path(path: str) -> bool:
     return not path.startswith("/zookeeper")
 
 
-def check_log(runs: Sequence[Run], ops: Sequence[Op], covers: Callable[[str], bool] = is_writer_path) -> list[str]:
-    """Check invariant D. ``covers`` selects the paths for which ``ops`` is complete."""
+def check_log(runs: Sequence[BridgeRun], ops: Sequence[Op], covers: Callable[[str], bool] = is_writer_path) -> list[str]:
+    """Check the change log against the committed ``ops``. ``covers`` selects the paths for which they are complete."""
     violations: list[str] = []
     record = _OpIndex(ops, covers)
     for run in runs:
-        missing = run.missing()
+        missing = run.list_missing_ids()
         if missing:
             violations.append(
-                f"D: run {run.name} has holes: {len(missing)} changes never came, the first is {missing[0]}"
+                f"change log: run {run.name} is missing {len(missing)} entries, starting with ID {missing[0]}"
             )
             continue
         violations += _check_unique(run)
         for segment in _split_segments(run):
             violations += (
                 segment.check_order()
-                + segment.check_no_phantoms(record)
+                + segment.check_no_spurious_changes(record)
                 + segment.check_sequence(record)
                 + segment.check_counts(record)
             )
@@ -211,7 +211,7 @@ class _OpIndex:
             if not op.zxid:
                 self._inexact[op.kind, op.path].append(op)
         self._ops = sorted(ops, key=lambda op: op.high)
-        self._widest = max((op.high - op.low for op in ops), default=0)
+        self._max_range_width = max((op.high - op.low for op in ops), default=0)
 
     def has(self, kind: str, path: str, zxid: int) -> bool:
         return (kind, path, zxid) in self._exact or any(
@@ -227,7 +227,7 @@ class _OpIndex:
     def between(self, min_zxid: int, max_zxid: int) -> Iterator[Op]:
         """Yield the changes that may have happened after ``min_zxid`` and up to ``max_zxid``."""
         for op in self._ops[bisect_right(self._ops, min_zxid, key=lambda op: op.high) :]:
-            if op.high > max_zxid + self._widest:
+            if op.high > max_zxid + self._max_range_width:
                 return
             if op.low <= max_zxid and self.covers(op.path):
                 yield op
@@ -254,7 +254,7 @@ class _LoggedChange(NamedTuple):
 
 
 def _is_prefix_of(logged: Sequence[_LoggedChange], ops: Sequence[Op]) -> bool:
-    """Return whether ``logged`` is a prefix of ``ops``, ignoring ops that may not have been committed."""
+    """Return whether ``logged`` is a prefix of ``ops``, ignoring any ops that may not have been committed."""
     matched_count = 0
     for op in ops:
         if matched_count == len(logged):
@@ -273,7 +273,7 @@ class _Segment:
     extend that range to ``min_zxid`` and ``max_zxid``.
     """
 
-    def __init__(self, run: Run, min_zxid: int, low: int) -> None:
+    def __init__(self, run: BridgeRun, min_zxid: int, low: int) -> None:
         self.name = f"run {run.name}, after zxid {low:#x}"
         self.min_zxid = min_zxid
         self.low = low
@@ -292,11 +292,11 @@ class _Segment:
             if entry.get("certain", True):
                 zxid = _zxid(entry)
                 if zxid < highest:
-                    violations.append(f"D: {self.name}: change {entry['id']} ({zxid:#x}) comes after {highest:#x}")
+                    violations.append(f"change log: {self.name}: change {entry['id']} ({zxid:#x}) comes after {highest:#x}")
                 highest = max(highest, zxid)
         return violations
 
-    def check_no_phantoms(self, record: _OpIndex) -> list[str]:
+    def check_no_spurious_changes(self, record: _OpIndex) -> list[str]:
         """Check that every logged change really happened."""
         violations = []
         for entry in self.entries:
@@ -306,7 +306,7 @@ class _Segment:
             if kind not in _CHANGE_KINDS or not record.covers(path) or not entry.get("certain", True):
                 continue
             if not record.has(kind, path, zxid):
-                violations.append(f"D: {self.name}: change {entry['id']} never happened: {entry}")
+                violations.append(f"change log: {self.name}: change {entry['id']} never happened: {entry}")
         return violations
 
     def check_sequence(self, record: _OpIndex) -> list[str]:
@@ -325,7 +325,7 @@ class _Segment:
             ops = committed[path]
             starts = range(len(ops) - len(changes) + 1)
             if record.covers(path) and not any(_is_prefix_of(changes, ops[start:]) for start in starts):
-                violations.append(f"D: {self.name}: {path} is logged as {changes}, which differs from: {ops}")
+                violations.append(f"change log: {self.name}: {path} is logged as {changes}, which differs from: {ops}")
         return violations
 
     def check_counts(self, record: _OpIndex) -> list[str]:
@@ -343,16 +343,16 @@ class _Segment:
         for (kind, path), count in required.items():
             if logged[kind, path] < count:
                 violations.append(
-                    f"D: {self.name}: {path} was {kind} {count} times, but logged {logged[kind, path]} times"
+                    f"change log: {self.name}: {path} was {kind} {count} times, but logged {logged[kind, path]} times"
                 )
         for (kind, path), count in logged.items():
             max_count = required[kind, path] + optional[kind, path]
             if record.covers(path) and count > max_count:
-                violations.append(f"D: {self.name}: {path} was {kind} {max_count} times, but logged {count} times")
+                violations.append(f"change log: {self.name}: {path} was {kind} {max_count} times, but logged {count} times")
         return violations
 
 
-def _split_segments(run: Run) -> list[_Segment]:
+def _split_segments(run: BridgeRun) -> list[_Segment]:
     current: _Segment | None = None
     segments: list[_Segment] = []
     for number in sorted(run.entries):
@@ -376,14 +376,14 @@ def _split_segments(run: Run) -> list[_Segment]:
     return segments
 
 
-def _check_unique(run: Run) -> list[str]:
+def _check_unique(run: BridgeRun) -> list[str]:
     observed: dict[tuple[str, str, str], int] = {}
     violations = []
     for number, entry in run.entries.items():
         if entry["kind"] in _CHANGE_KINDS and entry.get("certain", True):
             key = entry["kind"], entry["path"], entry["zxid"]
             if key in observed:
-                violations.append(f"D: changes {observed[key]} and {number} of run {run.name} are duplicates: {entry}")
+                violations.append(f"change log: changes {observed[key]} and {number} of run {run.name} are duplicates: {entry}")
             observed[key] = number
     return violations
 

@@ -11,13 +11,13 @@ from collections.abc import Callable, Iterator
 
 from kazoo.client import KazooClient
 
-from tests.soak.follower import Follower
+from tests.soak.topic_client import TopicClient
 from tests.soak.processes import InstrumentedStack
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.proxy import Proxy
 
-# The session timeout of the bridge in seconds. The invariants call it T.
+# The session timeout of the bridge.
 SESSION_TIMEOUT_SECONDS = 6.0
 
 
@@ -28,84 +28,84 @@ class FaultInjector:
 
     Attributes:
         proxies: The proxy between the bridge and each server, by server ID.
-        page: A client that subscribes to the status and ensemble topics.
+        client: A client that subscribes to the status and ensemble topics.
         outage_seconds: The minimum duration of the next quorum loss.
         downtime_seconds: The total time for which the faults have left the ensemble without a leader.
     """
 
     def __init__(
-        self, ensemble: RunningEnsemble, proxies: dict[str, Proxy], stack: InstrumentedStack, page: Follower
+        self, ensemble: RunningEnsemble, proxies: dict[str, Proxy], stack: InstrumentedStack, client: TopicClient
     ) -> None:
         self.ensemble = ensemble
         self.proxies = proxies
         self.stack = stack
-        self.page = page
+        self.client = client
         self.outage_seconds = 0.0
         self.downtime_seconds = 0.0
         self.violations: list[str] = []
 
-    async def resets(self, rng: random.Random) -> None:
-        """Reset the bridge's connection repeatedly. Some resets happen while the bridge is still reading the tree."""
+    async def reset_connections(self, rng: random.Random) -> None:
+        """Reset the bridge's connection repeatedly. Some resets happen while it is still reading the tree."""
         for _ in range(8):
             for proxy in self.proxies.values():
                 proxy.reset()
             await asyncio.sleep(rng.uniform(0.03, 0.4))
 
-    async def stopped_server(self, rng: random.Random) -> None:
+    async def pause_server(self, rng: random.Random) -> None:
         """Pause the server to which the bridge is connected, with SIGSTOP."""
         server = self._connected_server()
         self.ensemble.signal(server, signal.SIGSTOP)
         try:
-            await self._expect_server_loss_noticed("A: a stopped server is noticed", server)
-            await self.page.until("live on another server", self.page.is_live, 40)
+            await self._expect_server_loss_noticed("fault: a stopped server is noticed", server)
+            await self.client.until("live on another server", self.client.is_live, 40)
         finally:
             self.ensemble.signal(server, signal.SIGCONT)
 
-    async def killed_leader(self, rng: random.Random) -> None:
+    async def kill_leader(self, rng: random.Random) -> None:
         """Kill the ensemble's leader with SIGKILL."""
         leader = await self._find_leader()
         await asyncio.to_thread(self.ensemble.kill, leader)
-        await self._expect_new_leader("G: a dead leader is no longer shown", leader)
+        await self._expect_new_leader("fault: a dead leader is no longer shown", leader)
         await self._start(leader)
 
-    async def stopped_leader(self, rng: random.Random) -> None:
+    async def pause_leader(self, rng: random.Random) -> None:
         """Pause the leader with SIGSTOP until another is elected. The client checks that it never sees two leaders."""
         leader = await self._find_leader()
         self.ensemble.signal(leader, signal.SIGSTOP)
         try:
-            await self._expect_new_leader("G: a stopped leader is no longer shown", leader)
+            await self._expect_new_leader("fault: a stopped leader is no longer shown", leader)
         finally:
             self.ensemble.signal(leader, signal.SIGCONT)
         await asyncio.to_thread(self.ensemble.wait_until_serving, 60)
 
-    async def lost_quorum(self, rng: random.Random) -> None:
+    async def lose_quorum(self, rng: random.Random) -> None:
         """Kill two of three servers with SIGKILL."""
         started_at = time.monotonic()
         servers = rng.sample(sorted(self.ensemble.processes), 2)
         for server in servers:
             await asyncio.to_thread(self.ensemble.kill, server)
         await self._expect_within(
-            "G: 'no quorum' is shown",
-            lambda: self.page.status().get("state") == "no-quorum",
+            "fault: 'no quorum' is shown",
+            lambda: self.client.status().get("state") == "no-quorum",
             SESSION_TIMEOUT_SECONDS + 2,
         )
         outage_seconds = max(self.outage_seconds, rng.uniform(0.2, 1.0))
         self.outage_seconds = 0.0
         await asyncio.sleep(outage_seconds)
-        if self.page.status().get("state") != "no-quorum":
-            self.violations.append(f"G: {self.page.status()} is shown after {outage_seconds:.0f} s without a quorum")
+        if self.client.status().get("state") != "no-quorum":
+            self.violations.append(f"fault: {self.client.status()} is shown after {outage_seconds:.0f} s without a quorum")
         await self._start(*servers)
         self.downtime_seconds += time.monotonic() - started_at
 
-    async def ended_session(self, rng: random.Random) -> None:
+    async def close_session(self, rng: random.Random) -> None:
         """Close the bridge's session from another client."""
         session = self._session()
         for _ in range(20):
             await asyncio.to_thread(end_session, self.ensemble.hosts, int(session, 16))
             with contextlib.suppress(TimeoutError):
-                await self.page.until("a new session", lambda: self._session() not in ("", session), 3)
+                await self.client.until("a new session", lambda: self._session() not in ("", session), 3)
                 return
-        self.violations.append(f"H: the session {session} could not be ended")
+        self.violations.append(f"recovery: the session {session} could not be ended")
 
     async def partition(self, rng: random.Random) -> None:
         """Block the data between the bridge and its current server, in one or both directions."""
@@ -114,13 +114,13 @@ class FaultInjector:
         for direction in rng.choice([[proxy.requests], [proxy.replies], [proxy.requests, proxy.replies]]):
             direction.clear()
         try:
-            await self._expect_server_loss_noticed("A: a partition is noticed", server)
-            await self.page.until("live on another server", self.page.is_live, 40)
+            await self._expect_server_loss_noticed("fault: a partition is noticed", server)
+            await self.client.until("live on another server", self.client.is_live, 40)
         finally:
             proxy.requests.set()
             proxy.replies.set()
 
-    async def black_hole(self, rng: random.Random) -> None:
+    async def partition_all(self, rng: random.Random) -> None:
         """Block all data between the bridge and all servers until the bridge's session has expired."""
         session = self._session()
         started_at = time.monotonic()
@@ -129,7 +129,7 @@ class FaultInjector:
             proxy.replies.clear()
         try:
             await self._expect_within(
-                "A: a black hole is noticed", lambda: not self.page.is_live(), SESSION_TIMEOUT_SECONDS
+                "fault: a full partition is noticed", lambda: not self.client.is_live(), SESSION_TIMEOUT_SECONDS
             )
             await asyncio.sleep(started_at + SESSION_TIMEOUT_SECONDS + 2.5 - time.monotonic())
         finally:
@@ -137,59 +137,59 @@ class FaultInjector:
                 proxy.reset()
                 proxy.requests.set()
                 proxy.replies.set()
-        await self.page.until("live again", self.page.is_live, 40)
+        await self.client.until("live again", self.client.is_live, 40)
         if self._session() == session:
-            self.violations.append(f"H: the session {session} should have expired")
+            self.violations.append(f"recovery: the session {session} should have expired")
 
-    async def set_clock(self, rng: random.Random) -> None:
+    async def shift_clock(self, rng: random.Random) -> None:
         """Shift the clock of the bridge by one or two hours."""
         session = self._session()
         self.stack.process("bridge").send_signal(signal.SIGHUP)
         await asyncio.sleep(rng.uniform(0.5, 1.5))
         # On a busy machine, the status can truthfully be "catching-up" at any instant. A bridge that mistook the
         # shift for lag would report that for an hour.
-        await self._expect_within("C: live after a clock change", self.page.is_live, SESSION_TIMEOUT_SECONDS)
+        await self._expect_within("fault: live after a clock change", self.client.is_live, SESSION_TIMEOUT_SECONDS)
         if self._session() != session:
-            self.violations.append(f"H: the session {session} did not survive a clock change")
+            self.violations.append(f"recovery: the session {session} did not survive a clock change")
 
-    async def stopped_bridge(self, rng: random.Random) -> None:
+    async def pause_bridge(self, rng: random.Random) -> None:
         """Pause the bridge with SIGSTOP."""
         self.stack.process("bridge").send_signal(signal.SIGSTOP)
         try:
-            await self._expect_within("A: a stopped bridge is noticed", lambda: self.page.bridge == "unresponsive", 5)
+            await self._expect_within("fault: a stopped bridge is noticed", lambda: self.client.bridge == "unresponsive", 5)
             await asyncio.sleep(rng.uniform(0, 1))
         finally:
             self.stack.process("bridge").send_signal(signal.SIGCONT)
 
-    async def killed_bridge(self, rng: random.Random) -> None:
+    async def kill_bridge(self, rng: random.Random) -> None:
         """Kill the bridge with SIGKILL. Sometimes also kill the next one while it starts or reads the tree."""
-        await self._kill_bridge()
+        await self._restart_bridge()
         while rng.random() < 0.5:
             await asyncio.sleep(rng.uniform(0.3, 1.0))
-            await self._kill_bridge()
+            await self._restart_bridge()
 
-    async def killed_web(self, rng: random.Random) -> None:
+    async def kill_web(self, rng: random.Random) -> None:
         """Kill the web process with SIGKILL."""
-        before = self.page.connections
+        before = self.client.connection_count
         process = self.stack.process("web")
         process.kill()
         await asyncio.to_thread(process.wait)
         self.stack.launch_web()
-        await self._expect_within("H: the page reconnects", lambda: self.page.connections > before, 15)
+        await self._expect_within("recovery: the client reconnects", lambda: self.client.connection_count > before, 15)
 
     async def wait_until_live(self) -> None:
         """Wait until the client shows live data again, without intervention."""
         try:
-            await self.page.until("live again", self.page.is_live, 60)
+            await self.client.until("live again", self.client.is_live, 60)
         except TimeoutError as error:
-            self.violations.append(f"H: {error}")
+            self.violations.append(f"recovery: {error}")
             raise
 
-    async def _kill_bridge(self) -> None:
+    async def _restart_bridge(self) -> None:
         process = self.stack.process("bridge")
         process.kill()
         await asyncio.to_thread(process.wait)
-        await self._expect_within("A: a dead bridge is noticed", lambda: self.page.bridge == "down", 5)
+        await self._expect_within("fault: a dead bridge is noticed", lambda: self.client.bridge == "down", 5)
         self.stack.launch_bridge()
 
     async def _start(self, *servers: str) -> None:
@@ -198,7 +198,7 @@ class FaultInjector:
         await asyncio.to_thread(self.ensemble.wait_until_serving, 60)
 
     async def _find_leader(self) -> str:
-        """Return the leader once the page shows it, so that the page's reaction to its failure can be measured."""
+        """Return the leader once the client shows it, so that the client's reaction to its failure can be measured."""
         async with asyncio.timeout(60 * TIMEOUT_SCALE):
             while True:
                 leader = await asyncio.to_thread(self.ensemble.leader)
@@ -208,53 +208,53 @@ class FaultInjector:
 
     def _session(self) -> str:
         """Return the ID of the bridge's session, or '' if it has none."""
-        return str(self.page.status().get("session", ""))
+        return str(self.client.status().get("session", ""))
 
     def _connected_server(self) -> str:
-        port = int(self.page.status()["server"].rpartition(":")[2])
+        port = int(self.client.status()["server"].rpartition(":")[2])
         return next(server for server, proxy in self.proxies.items() if proxy.port == port)
 
     def _shown_leader(self) -> str:
-        return str(self.page.values.get("ensemble", {}).get("leader", ""))
+        return str(self.client.values.get("ensemble", {}).get("leader", ""))
 
     async def _expect_new_leader(self, description: str, old_leader: str) -> None:
         started_at = time.monotonic()
         await self._expect_within(description, lambda: self._shown_leader() != old_leader, SESSION_TIMEOUT_SECONDS)
-        await self.page.until("live under another leader", lambda: self._shown_leader() and self.page.is_live(), 40)
+        await self.client.until("live under another leader", lambda: self._shown_leader() and self.client.is_live(), 40)
         self.downtime_seconds += time.monotonic() - started_at
 
     async def _expect_server_loss_noticed(self, description: str, server: str) -> None:
-        """Expect the page to stop showing live data from ``server``.
+        """Expect the client to stop showing live data from ``server``.
 
-        Waiting for a status other than "live" is not enough. Updates are coalesced, so the page may see only the
+        Waiting for a status other than "live" is not enough. Updates are coalesced, so the client may see only the
         result of a quick failover.
         """
         await self._expect_within(
             description,
-            lambda: not self.page.is_live() or self._connected_server() != server,
+            lambda: not self.client.is_live() or self._connected_server() != server,
             SESSION_TIMEOUT_SECONDS,
         )
 
     async def _expect_within(self, description: str, predicate: Callable[[], object], seconds: float) -> None:
         try:
-            latency_targets.assert_within(description, await self.page.until(description, predicate, seconds), seconds)
+            latency_targets.assert_within(description, await self.client.until(description, predicate, seconds), seconds)
         except (TimeoutError, AssertionError) as error:
             self.violations.append(str(error))
 
 
 FAULTS = (
-    "resets",
+    "reset_connections",
     "partition",
-    "black_hole",
-    "stopped_server",
-    "stopped_leader",
-    "killed_leader",
-    "lost_quorum",
-    "ended_session",
-    "set_clock",
-    "stopped_bridge",
-    "killed_bridge",
-    "killed_web",
+    "partition_all",
+    "pause_server",
+    "pause_leader",
+    "kill_leader",
+    "lose_quorum",
+    "close_session",
+    "shift_clock",
+    "pause_bridge",
+    "kill_bridge",
+    "kill_web",
 )
 
 
@@ -271,10 +271,10 @@ def end_session(hosts: str, session: int) -> None:
     # The constant is ZooKeeperServer.superSecret.
     password = _java_bytes((session ^ 0xB3415C00) & 0xFFFFFFFFFFFFFFFF)
     signed_id = session - (1 << 64) if session >= 1 << 63 else session
-    impostor = KazooClient(hosts, client_id=(signed_id, password))
-    impostor.start(20)
-    impostor.stop()
-    impostor.close()
+    client = KazooClient(hosts, client_id=(signed_id, password))
+    client.start(20)
+    client.stop()
+    client.close()
 
 
 def _java_bytes(seed: int) -> bytes:

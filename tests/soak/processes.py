@@ -64,12 +64,12 @@ class InstrumentedStack(Stack):
         return int(pages) * os.sysconf("SC_PAGESIZE") / 1e6
 
 
-def znodes(dump: Dump) -> dict[str, Znode]:
+def get_znodes(dump: Dump) -> dict[str, Znode]:
     return {path: Znode(*fields) for path, fields in dump.znodes.items()}
 
 
 class Writers:
-    """The subprocess that runs `tests.soak.writers`. `finish` stops the writes, and `release` kills the process."""
+    """The subprocess that runs `tests.soak.writers`. `finish` stops the writes, but the process keeps its sessions."""
 
     def __init__(self, hosts: str, directory: Path, seed: int, rate: float) -> None:
         self.directory = directory
@@ -90,7 +90,7 @@ class Writers:
         wait_for("the writers have finished", lambda: self._has_file("summary"), 60)
         return msgspec.json.decode((self.directory / "summary").read_bytes(), type=Summary)
 
-    def release(self) -> None:
+    def kill(self) -> None:
         if self._process.poll() is None:
             self._process.kill()
         self._process.wait()

@@ -34,14 +34,14 @@ def is_ephemeral(path: str) -> bool:
 
 
 class Summary(msgspec.Struct, frozen=True):
-    """The writers' summary at the end: how much they wrote, and which znodes must exist."""
+    """The writers' final summary: how much they wrote, and which znodes must exist."""
 
     # Committed transactions. A multi counts once.
     writes: int
     seconds: float
     # All znodes of the writers that must exist now.
     paths: list[str]
-    # Errors in a writer's model of its own znodes. Any of these invalidates the record.
+    # Exceptions that stopped a writer, such as an unexpected change to its znodes. They invalidate the run.
     errors: list[str] = []
 
 

@@ -10,13 +10,13 @@ from pathlib import Path
 
 import msgspec
 
-from tests.soak import checks, history, record, transactions, truth, walk
+from tests.soak import checks, history, record, transactions, reference_tree, walk
 from tests.soak.bridge import Dump
 from tests.soak.checks import MemoryUsage
 from tests.soak.faults import FAULTS, FaultInjector, generate_schedule
-from tests.soak.follower import Follower
-from tests.soak.logbook import CHANGES_TOPIC, Logbook
-from tests.soak.processes import InstrumentedStack, Writers, scaled_seconds_since, znodes
+from tests.soak.topic_client import TopicClient
+from tests.soak.change_log import CHANGES_TOPIC, ChangeLogCollector
+from tests.soak.processes import InstrumentedStack, Writers, scaled_seconds_since, get_znodes
 from tests.soak.writers import DIRECTORIES, WRITERS
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
@@ -27,7 +27,7 @@ from zkbridge.protocol.topics import format_topic
 # A run with fewer writes proves nothing. The time for which the faults make writing impossible does not count.
 MIN_WRITES_PER_SECOND = 100 / TIMEOUT_SCALE
 
-# Seconds within which the tree must equal a fresh read.
+# After the last fault, the mirrored tree must equal a fresh read within this time.
 MAX_CONVERGENCE_SECONDS = 10.0
 
 # Only runs of at least this duration check for memory growth and include a one-minute quorum loss.
@@ -45,14 +45,14 @@ FIRST_PATH = "/first"
 
 WRITER_ROOTS = [f"/b/w{number}" for number in range(WRITERS)]
 # A client subscribes to the 'children' topic of these znodes for the whole run.
-FOLLOWED_PARENTS = [
+SUBSCRIBED_PARENTS = [
     "/",
     "/b",
     *WRITER_ROOTS,
     *(f"{root}/d{number}" for root in WRITER_ROOTS for number in range(DIRECTORIES)),
 ]
 # A client subscribes to the 'znode' topic of these znodes for the whole run.
-FOLLOWED_ZNODES = [
+SUBSCRIBED_ZNODES = [
     path for root in WRITER_ROOTS for path in (root, f"{root}/mark", *(f"{root}/d0/n{n:02}" for n in range(7)))
 ]
 
@@ -72,11 +72,11 @@ class RunStats(msgspec.Struct):
     # The number of znodes whose whole Stat was compared. The others were compared only as rows of their parent.
     compared_stats: int = 0
     # The number of changes in the servers' transaction logs.
-    logged: int = 0
+    committed_changes: int = 0
     # These three counters are copied from the bridge's `Dump`.
-    checked: int = 0
-    mismatches: int = 0
-    dropped: int = 0
+    checked_count: int = 0
+    mismatch_count: int = 0
+    dropped_count: int = 0
     # The memory usage after the warmup and at the end, or None if the run is too short to measure it.
     warm_memory: MemoryUsage | None = None
     final_memory: MemoryUsage | None = None
@@ -89,9 +89,10 @@ class SoakRun:
         self,
         injector: FaultInjector,
         writers: Writers,
-        page: Follower,
-        others: list[Follower],
-        logbook: Logbook,
+        status_client: TopicClient,
+        children_client: TopicClient,
+        znode_client: TopicClient,
+        collector: ChangeLogCollector,
         history_root: Path | None = None,
     ) -> None:
         self.injector = injector
@@ -99,14 +100,15 @@ class SoakRun:
         self.history_root = history_root
         self.violations: list[str] = []
         self._writers = writers
-        self._page = page
-        self._others = others
-        self._logbook = logbook
+        self._status_client = status_client
+        self._children_client = children_client
+        self._znode_client = znode_client
+        self._collector = collector
         self._baseline: tuple[Dump, int] | None = None
 
     async def begin(self) -> None:
         await asyncio.to_thread(self._writers.wait_until_writing)
-        await self._page.until("live", self._page.is_live, 60)
+        await self._status_client.until("live", self._status_client.is_live, 60)
         stack = self.injector.stack
         self._baseline = await asyncio.to_thread(stack.dump), stack.count_descriptors()
 
@@ -129,7 +131,7 @@ class SoakRun:
             if elapsed > seconds and number >= min_faults:
                 break
             if seconds >= LONG_RUN_SECONDS and elapsed > seconds / 2:
-                if name in ("killed_bridge", "killed_web"):
+                if name in ("kill_bridge", "kill_web"):
                     continue
                 late_faults += 1
                 is_warm = late_faults > len(FAULTS) and elapsed > seconds * 0.75
@@ -138,7 +140,7 @@ class SoakRun:
             await asyncio.sleep(pause)
             await self.injector.wait_until_live()  # A fault chooses its target from the current status.
             memory = f"{stack.read_resident_mb('bridge'):.0f} and {stack.read_resident_mb('web'):.0f} MB"
-            log(f"{time.monotonic() - started_at:6.1f} s  {name:16}{memory}")
+            log(f"{time.monotonic() - started_at:6.1f} s  {name:18}{memory}")
             self.stats.faults.append(name)
             await getattr(self.injector, name)(rng)
             await self.injector.wait_until_live()
@@ -152,16 +154,16 @@ class SoakRun:
         stats.seconds = summary.seconds
         uptime_seconds = summary.seconds - self.injector.downtime_seconds
         if summary.writes < MIN_WRITES_PER_SECOND * uptime_seconds:
-            self.violations.append(f"void: only {summary.writes} writes in {uptime_seconds:.1f} s with a leader")
-        self.violations += [f"void: {text}" for text in summary.errors]
+            self.violations.append(f"invalid run: only {summary.writes} writes in {uptime_seconds:.1f} s with a leader")
+        self.violations += [f"invalid run: {text}" for text in summary.errors]
         actual = await self._wait_for_convergence()
         writer_paths = {path for path in actual if checks.is_writer_path(path)}
         if writer_paths != set(summary.paths):
             self.violations.append(
-                f"void: the writers' record is wrong about {sorted(writer_paths ^ set(summary.paths))[:3]}"
+                f"invalid run: the writers' record is wrong about {sorted(writer_paths ^ set(summary.paths))[:3]}"
             )
         await self._compare_memory()
-        await self._compare_frames(actual)
+        await self._compare_topics(actual)
         await self._compare_log()
         await self._compare_resources()
         if self.history_root is not None:
@@ -176,13 +178,13 @@ class SoakRun:
         Returns:
             The fresh read, the remaining differences, and the elapsed time in scaled seconds.
         """
-        actual = await asyncio.to_thread(truth.read_tree, self.injector.ensemble.hosts)
+        actual = await asyncio.to_thread(reference_tree.read_tree, self.injector.ensemble.hosts)
         started_at = time.monotonic()
         while True:
             dump = await asyncio.to_thread(self.injector.stack.dump)
-            differences = checks.check_tree(actual, truth.comparable(znodes(dump)), "the bridge")
+            differences = checks.check_tree(actual, reference_tree.comparable(get_znodes(dump)), "the bridge")
             if not dump.settled:
-                differences.append("A: the bridge is still reading")
+                differences.append("tree: the bridge is still reading")
             if not differences or scaled_seconds_since(started_at) > timeout_seconds:
                 return actual, differences, scaled_seconds_since(started_at)
             await asyncio.sleep(0.1)
@@ -196,7 +198,7 @@ class SoakRun:
         self.violations += differences
         try:
             latency_targets.assert_within(
-                "A: the tree equals a fresh read", convergence_seconds, MAX_CONVERGENCE_SECONDS
+                "tree: the tree equals a fresh read", convergence_seconds, MAX_CONVERGENCE_SECONDS
             )
         except AssertionError as error:
             self.violations.append(str(error))
@@ -210,11 +212,11 @@ class SoakRun:
         dump = await asyncio.to_thread(stack.dump)
         await asyncio.sleep(1.0)
         return MemoryUsage(
-            stack.read_resident_mb("bridge"), stack.read_resident_mb("web"), dump.blocks, len(dump.znodes)
+            stack.read_resident_mb("bridge"), stack.read_resident_mb("web"), dump.block_count, len(dump.znodes)
         )
 
     async def _compare_memory(self) -> None:
-        """Check invariant H. The writers must have stopped, and the subscriptions must be unchanged."""
+        """Check for memory growth. The writers must have stopped, and the subscriptions must be unchanged."""
         stats = self.stats
         started_at = time.monotonic()
         if stats.warm_memory is None:
@@ -226,61 +228,60 @@ class SoakRun:
                 break
         self.violations += violations
 
-    async def _compare_frames(self, actual: dict[str, Znode]) -> None:
-        windows, violations = await walk.read_all_rows(self.injector.stack)
-        self.violations += violations + checks.check_all_children(actual, windows)
-        active = [path for path in actual if not path.startswith("/ballast/") and path != truth.CONFIG]
-        ballast = [path for path in actual if path.startswith("/ballast/")]
-        ballast_step = max(1, len(actual) // 200)  # Sample up to about 200 of the unchanging znodes.
-        sample = active + ballast[::ballast_step]
+    async def _compare_topics(self, actual: dict[str, Znode]) -> None:
+        rows_by_parent, violations = await walk.read_all_rows(self.injector.stack)
+        self.violations += violations + checks.check_all_children(actual, rows_by_parent)
+        active = [path for path in actual if not path.startswith("/static/") and path != reference_tree.CONFIG]
+        static = [path for path in actual if path.startswith("/static/")]
+        static_step = max(1, len(actual) // 200)  # Sample up to about 200 of the unchanging znodes.
+        sample = active + static[::static_step]
         self.stats.compared_stats = len(sample)
         self.violations += await walk.check_stats(self.injector.stack, actual, sample)
-        children_client, znode_client = self._others
-        followed_windows = {}
-        for path in FOLLOWED_PARENTS:
-            window = children_client.values[walk.window(path)]
-            if window["exists"]:
-                followed_windows[path] = [window["rows"][name] for name in window["order"]]
+        subscribed_rows = {}
+        for path in SUBSCRIBED_PARENTS:
+            listing = self._children_client.values[walk.format_children_topic(path)]
+            if listing["exists"]:
+                subscribed_rows[path] = [listing["rows"][name] for name in listing["order"]]
         self.violations += [
-            f"{text} (in a long-lived subscription)" for text in checks.check_windows(actual, followed_windows)
+            f"{text} (in a long-lived subscription)" for text in checks.check_children(actual, subscribed_rows)
         ]
-        for path in FOLLOWED_ZNODES:
-            shown = znode_client.values[format_topic("znode", path=path)]
+        for path in SUBSCRIBED_ZNODES:
+            shown = self._znode_client.values[format_topic("znode", path=path)]
             self.violations += checks.check_znode_topic(path, actual.get(path), shown)
-        for page in (self._page, *self._others):
-            self.violations += page.violations
+        for client in (self._status_client, self._children_client, self._znode_client):
+            self.violations += client.violations
 
     async def _compare_log(self) -> None:
         dump = await asyncio.to_thread(self.injector.stack.dump)
-        run = self._logbook.runs[-1]
+        run = self._collector.runs[-1]
         with contextlib.suppress(TimeoutError):
-            await self._page.until("the newest change arrives", lambda: run.last >= dump.last_change_id, 10)
-        if run.last != dump.last_change_id:
+            await self._status_client.until("the newest change arrives", lambda: run.last_id >= dump.last_change_id, 10)
+        if run.last_id != dump.last_change_id:
             self.violations.append(
-                f"D: the bridge's log has {dump.last_change_id} changes, but the client's ends at {run.last}"
+                f"change log: the bridge's log has {dump.last_change_id} changes, but the client's ends at {run.last_id}"
             )
-        self._logbook.merge_journals(self.injector.stack.directory)
-        self.violations += self._logbook.violations + await asyncio.to_thread(self._check_log)
+        self._collector.merge_journals(self.injector.stack.directory)
+        self.violations += self._collector.violations + await asyncio.to_thread(self._check_log)
         stats = self.stats
-        stats.changes = sum(len(run.entries) for run in self._logbook.runs)
-        stats.runs = len(self._logbook.runs)
-        stats.gaps = sum(entry["kind"] == "gap" for run in self._logbook.runs for entry in run.entries.values())
-        stats.checked = dump.checked
-        stats.mismatches = dump.mismatches
-        stats.dropped = dump.dropped
-        if dump.mismatches and not dump.dropped:
-            self.violations.append(f"A: the self-check found {dump.mismatches} mismatches")
+        stats.changes = sum(len(run.entries) for run in self._collector.runs)
+        stats.runs = len(self._collector.runs)
+        stats.gaps = sum(entry["kind"] == "gap" for run in self._collector.runs for entry in run.entries.values())
+        stats.checked_count = dump.checked_count
+        stats.mismatch_count = dump.mismatch_count
+        stats.dropped_count = dump.dropped_count
+        if dump.mismatch_count and not dump.dropped_count:
+            self.violations.append(f"tree: the self-check found {dump.mismatch_count} mismatches")
 
     def _check_log(self) -> list[str]:
         """Cross-check the change log, the writers' record and the servers' transaction logs."""
         ensemble = self.injector.ensemble
         logged = transactions.committed([ensemble.home(server) for server in ensemble.processes])
         ops = checks.complete_record(record.read(self._writers.directory / "record"), logged)
-        self.stats.logged = len(logged)
+        self.stats.committed_changes = len(logged)
         return [
             *checks.check_record(ops, logged),
-            *checks.check_log(self._logbook.runs, ops, checks.is_writer_path),
-            *checks.check_log(self._logbook.runs, logged, checks.is_transactional_path),
+            *checks.check_log(self._collector.runs, ops, checks.is_writer_path),
+            *checks.check_log(self._collector.runs, logged, checks.is_transactional_path),
         ]
 
     async def _compare_resources(self) -> None:
@@ -290,12 +291,12 @@ class SoakRun:
         after = await asyncio.to_thread(stack.dump)
         await asyncio.sleep(1.0)
         for label, initial, final in (
-            ("threads of the bridge", before.threads, after.threads),
-            ("open files of the bridge", before.descriptors, after.descriptors),
+            ("threads of the bridge", before.thread_count, after.thread_count),
+            ("open files of the bridge", before.descriptor_count, after.descriptor_count),
             ("open files of the web process", initial_web_descriptors, stack.count_descriptors()),
         ):
             if final > initial * 1.1 + 3:
-                self.violations.append(f"H: there were {initial} {label}, now there are {final}")
+                self.violations.append(f"resources: there were {initial} {label}, now there are {final}")
 
 
 def create_ensemble(directory: Path, size: int) -> RunningEnsemble:
@@ -316,7 +317,7 @@ async def start_soak_run(
 ) -> AsyncIterator[SoakRun]:
     """Start writers, a proxied bridge, a web process and three clients on a running ensemble.
 
-    With ``follow``, the bridge records the transaction stream. The logs are copied to ``directory`` afterwards.
+    With ``follow``, the bridge records the transaction stream. The logs are copied to ``directory`` afterward.
     """
     history_root = directory if follow else None
     if follow:
@@ -328,23 +329,23 @@ async def start_soak_run(
         stack = InstrumentedStack(",".join(f"127.0.0.1:{proxy.port}" for proxy in proxies.values()), *options)
         exit_stack.callback(stack.stop)
         exit_stack.callback(stack.keep_logs, directory)
-        await asyncio.to_thread(truth.create_ballast, ensemble.hosts, size)
+        await asyncio.to_thread(reference_tree.create_static_znodes, ensemble.hosts, size)
         await asyncio.to_thread(stack.start)
         if follow:
             await asyncio.to_thread(
                 wait_for, "the bridge uses the transaction stream", lambda: stack.dump().uses_transaction_stream, 60
             )
-            await asyncio.to_thread(truth.ensure_path, ensemble.hosts, FIRST_PATH)
+            await asyncio.to_thread(reference_tree.ensure_path, ensemble.hosts, FIRST_PATH)
         writers = Writers(ensemble.hosts, directory, seed, rate)
-        exit_stack.callback(writers.release)
-        logbook = Logbook()
-        page = Follower(stack, ["status", "ensemble", CHANGES_TOPIC], logbook)
-        children_client = Follower(stack, [walk.window(path) for path in FOLLOWED_PARENTS])
-        znode_client = Follower(stack, [format_topic("znode", path=path) for path in FOLLOWED_ZNODES])
-        for follower in (page, children_client, znode_client):
-            await exit_stack.enter_async_context(follower)
-        injector = FaultInjector(ensemble, proxies, stack, page)
-        run = SoakRun(injector, writers, page, [children_client, znode_client], logbook, history_root)
+        exit_stack.callback(writers.kill)
+        collector = ChangeLogCollector()
+        status_client = TopicClient(stack, ["status", "ensemble", CHANGES_TOPIC], collector)
+        children_client = TopicClient(stack, [walk.format_children_topic(path) for path in SUBSCRIBED_PARENTS])
+        znode_client = TopicClient(stack, [format_topic("znode", path=path) for path in SUBSCRIBED_ZNODES])
+        for client in (status_client, children_client, znode_client):
+            await exit_stack.enter_async_context(client)
+        injector = FaultInjector(ensemble, proxies, stack, status_client)
+        run = SoakRun(injector, writers, status_client, children_client, znode_client, collector, history_root)
         await run.begin()
         yield run
 
@@ -363,9 +364,9 @@ def format_stats(stats: RunStats) -> str:
         f"{len(stats.faults)} faults",
         f"{stats.znodes} znodes equal {stats.convergence_seconds:.1f} s after the last fault",
         f"{stats.changes} changes in {stats.runs} runs of the bridge with {stats.gaps} gaps",
-        f"{stats.logged} changes in the servers' transaction logs",
+        f"{stats.committed_changes} changes in the servers' transaction logs",
         f"{stats.compared_stats} Stats compared through frames",
-        f"self-check: {stats.checked} compared, {stats.mismatches} wrong",
+        f"self-check: {stats.checked_count} compared, {stats.mismatch_count} wrong",
         memory,
         f"timeouts x {TIMEOUT_SCALE:g}",
     ]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -11,10 +12,11 @@ import pytest
 
 from tests.soak import checks
 from tests.soak.faults import _java_bytes, generate_schedule
-from tests.soak.logbook import TOPIC_LIMIT, Logbook, Run, get_journal_path
+from tests.soak.change_log import TOPIC_LIMIT, ChangeLogCollector, BridgeRun, get_journal_path
 from tests.soak.record import Op
 from zkbridge.model.znode import Znode
 
+# The committed changes. Each has a kind, a path, and the lowest and highest zxid that it can have.
 OPS = [
     Op("created", "/b/w0/a", 10, 10),
     Op("data", "/b/w0/a", 11, 11, 1),
@@ -27,6 +29,7 @@ OPS = [
 
 
 def make_entries() -> list[dict[str, Any]]:
+    """Return a change log that correctly describes `OPS`."""
     return [
         {"id": 1, "kind": "created", "path": "/b", "zxid": "0x9"},
         {"id": 2, "kind": "created", "path": "/b/w0/a", "zxid": "0xa"},
@@ -39,10 +42,15 @@ def make_entries() -> list[dict[str, Any]]:
     ]
 
 
-def check_entries(entries: list[dict[str, Any]]) -> list[str]:
-    log_run = Run("r")
-    log_run.entries = {entry["id"]: entry for entry in entries}
-    return checks.check_log([log_run], OPS)
+def make_run(entries: Sequence[dict[str, Any]]) -> BridgeRun:
+    """Return a run with these log entries. If two have the same ID, the later one is used."""
+    run = BridgeRun("r")
+    run.entries = {entry["id"]: entry for entry in entries}
+    return run
+
+
+def check_entries(entries: Sequence[dict[str, Any]], ops: Sequence[Op] = OPS) -> list[str]:
+    return checks.check_log([make_run(entries)], ops)
 
 
 def test_complete_log_passes() -> None:
@@ -50,9 +58,8 @@ def test_complete_log_passes() -> None:
 
 
 @pytest.mark.parametrize(
-    ("number", "change", "expected"),
+    ("entry_id", "overrides", "expected"),
     [
-        (5, None, "holes"),
         (8, {"zxid": "0x1b"}, "never happened"),
         (8, {"kind": "acl"}, "but logged 0 times"),
         (3, {"writes": 1}, "but logged 1 times"),
@@ -62,14 +69,11 @@ def test_complete_log_passes() -> None:
         (7, {"path": "/b/w0/x"}, "never happened"),
     ],
 )
-def test_log_violations_are_described(number: int, change: dict[str, Any] | None, expected: str) -> None:
+def test_incorrect_log_entry_is_described(entry_id: int, overrides: dict[str, Any], expected: str) -> None:
     entries = make_entries()
-    if change is None:
-        del entries[number - 1]
-    else:
-        entries[number - 1] |= change
+    entries[entry_id - 1] |= overrides
     violations = check_entries(entries)
-    assert violations and all(line.startswith("D: ") for line in violations)
+    assert violations and all(line.startswith("change log: ") for line in violations)
     assert any(expected in line for line in violations), violations
 
 
@@ -83,54 +87,57 @@ def test_wrong_order_or_version_is_detected() -> None:
         {"id": 5, "kind": "created", "path": "/b/w0/a", "zxid": "0xe"},
     ]
 
-    def check(*changed: dict[str, Any]) -> list[str]:
-        log_run = Run("r")
-        log_run.entries = {entry["id"]: entry for entry in (*entries, *changed)}
-        return checks.check_log([log_run], ops, checks.is_transactional_path)
+    def check_with(*replacements: dict[str, Any]) -> list[str]:
+        return checks.check_log([make_run([*entries, *replacements])], ops, checks.is_transactional_path)
 
-    assert check() == []
-    assert "differs from" in check(entries[2] | {"version": 2})[0]
-    assert "differs from" in check(entries[2] | {"zxid": "0xa"})[0], "an inexact zxid is an upper bound"
-    assert "differs from" in check(entries[2] | {"id": 4}, entries[3] | {"id": 3})[0]
+    write, deletion = entries[2:4]
+    assert check_with() == []
+    assert "differs from" in check_with(write | {"version": 2})[0]
+    assert "differs from" in check_with(write | {"zxid": "0xa"})[0], "an inexact zxid must not precede the real one"
+    assert "differs from" in check_with(write | {"id": 4}, deletion | {"id": 3})[0], "the entries are swapped"
 
 
-def test_uncommitted_changes_may_be_missing() -> None:
-    log_run = Run("r")
-    log_run.entries = {entry["id"]: entry for entry in make_entries()}
-    lost = Op("created", "/b/w0/lost", 27, 27)
-    assert "but logged 0 times" in checks.check_log([log_run], [*OPS, lost])[0]
-    assert checks.check_log([log_run], [*OPS, msgspec.structs.replace(lost, certain=False)]) == []
-    dropped = Op("deleted", "/b/w0/a", 12, 12, certain=False)  # A dying leader logged this session close.
-    assert checks.check_log([log_run], [*OPS[:2], dropped, *OPS[2:]]) == []
-    assert (
-        "differs from"
-        in checks.check_log([log_run], [*OPS[:2], msgspec.structs.replace(dropped, certain=True), *OPS[2:]])[0]
-    )
+def test_log_may_omit_a_creation_only_if_its_commit_is_uncertain() -> None:
+    committed = Op("created", "/b/w0/lost", 27, 27)
+    uncertain = msgspec.structs.replace(committed, certain=False)
+    assert "but logged 0 times" in check_entries(make_entries(), [*OPS, committed])[0]
+    assert check_entries(make_entries(), [*OPS, uncertain]) == []
+
+
+def test_log_may_omit_a_deletion_between_writes_only_if_its_commit_is_uncertain() -> None:
+    """A leader can write a deletion to its transaction log, and then die before committing it."""
+    committed = Op("deleted", "/b/w0/a", 12, 12)
+    uncertain = msgspec.structs.replace(committed, certain=False)
+    assert "differs from" in check_entries(make_entries(), [*OPS[:2], committed, *OPS[2:]])[0]
+    assert check_entries(make_entries(), [*OPS[:2], uncertain, *OPS[2:]]) == []
 
 
 def merge_journal(directory: Path, received: list[dict[str, Any]], journal: list[dict[str, Any]]) -> list[str]:
-    """Return the violations of a run whose bridge was killed while it appended to ``journal``."""
-    logbook = Logbook()
-    logbook.begin("r")
-    logbook.runs[0].entries = {entry["id"]: entry for entry in received}
+    """Merge the entries that a client received with the bridge's journal, and return the violations.
+
+    The journal ends with an incomplete line, as if the bridge had been killed while writing it.
+    """
+    collector = ChangeLogCollector()
+    collector.begin("r")
+    collector.runs[0].entries = {entry["id"]: entry for entry in received}
     get_journal_path(directory, "r").write_bytes(msgspec.json.encode(journal) + b'\n[{"id":')
-    logbook.merge_journals(directory)
-    return logbook.violations + checks.check_log(logbook.runs, OPS)
+    collector.merge_journals(directory)
+    return collector.violations + checks.check_log(collector.runs, OPS)
 
 
 def test_journal_supplies_the_changes_that_the_client_missed(tmp_path: Path) -> None:
     assert merge_journal(tmp_path, make_entries()[5:], make_entries()) == []
 
 
-def test_hole_in_the_log_is_detected(tmp_path: Path) -> None:
+def test_entry_missing_from_both_client_and_journal_is_detected(tmp_path: Path) -> None:
     entries = [entry for entry in make_entries() if entry["id"] != 3]
-    assert merge_journal(tmp_path, entries, entries) == ["D: run r has holes: 1 changes never came, the first is 3"]
+    assert merge_journal(tmp_path, entries, entries) == ["change log: run r is missing 1 entries, starting with ID 3"]
 
 
 def test_received_change_must_match_the_journal(tmp_path: Path) -> None:
     first, *others = make_entries()
     (violation,) = merge_journal(tmp_path, [first | {"path": "/other"}, *others], make_entries())
-    assert violation.startswith("D: change 1 of run r was")
+    assert violation.startswith("change log: change 1 of run r was")
 
 
 @pytest.mark.parametrize(
@@ -144,14 +151,14 @@ def test_received_change_must_match_the_journal(tmp_path: Path) -> None:
     ],
 )
 def test_topic_must_list_exactly_the_newest_changes(ids: Sequence[int], last: int, is_valid: bool) -> None:
-    logbook = Logbook()
-    logbook.begin("r")
+    collector = ChangeLogCollector()
+    collector.begin("r")
     changes = {str(number): {"id": number} for number in ids}
-    logbook.add({"changes": changes, "last": last}, changes)
-    assert (not logbook.violations) == is_valid
+    collector.add({"changes": changes, "last": last}, changes)
+    assert (not collector.violations) == is_valid
 
 
-def test_disagreeing_records_void_the_run() -> None:
+def test_run_is_invalid_if_writers_and_servers_disagree() -> None:
     logged = [op if op.zxid else Op(op.kind, op.path, 14, 14) for op in OPS]
     assert checks.check_record(OPS, logged) == []
     assert "in no server's log" in checks.check_record(OPS, logged[:-1])[0]
@@ -161,60 +168,66 @@ def test_disagreeing_records_void_the_run() -> None:
 def test_unobserved_ephemeral_changes_are_taken_from_the_logs() -> None:
     lost = [Op("created", "/b/w0/d0/e1-", 40, 40), Op("data", "/b/w0/d0/e1-", 41, 41, 1)]
     completed = checks.complete_record(OPS, [*OPS, *lost])
-    assert completed == [*OPS, *lost] and checks.check_record(completed, [*OPS, *lost]) == checks.check_record(OPS, OPS)
-    assert checks.complete_record(OPS, [*OPS, Op("created", "/b/w0/d0/n01", 40, 40)]) == OPS
+    assert completed == [*OPS, *lost]
+    assert checks.check_record(completed, [*OPS, *lost]) == checks.check_record(OPS, OPS)
+    persistent_creation = Op("created", "/b/w0/d0/n01", 40, 40)
+    assert checks.complete_record(OPS, [*OPS, persistent_creation]) == OPS
 
 
 def test_memory_growth_is_detected() -> None:
-    warm = checks.MemoryUsage(50.0, 70.0, 300_000, 10_000)
-    assert checks.check_memory(warm, checks.MemoryUsage(54.9, 76.9, 329_000, 10_900)) == []
-    assert len(checks.check_memory(warm, checks.MemoryUsage(55.1, 70.0, 300_000, 9_900))) == 1
-    assert len(checks.check_memory(warm, checks.MemoryUsage(55.1, 77.1, 331_000, 9_900))) == 3
-    assert checks.check_memory(warm, checks.MemoryUsage(50.0, 70.0, 300_000, 12_000))[0].startswith("void: ")
+    warm = checks.MemoryUsage(bridge_mb=50.0, web_mb=70.0, blocks=300_000, znodes=10_000)
+    just_below_limits = checks.MemoryUsage(bridge_mb=54.9, web_mb=76.9, blocks=329_000, znodes=10_900)
+    just_above_limits = checks.MemoryUsage(bridge_mb=55.1, web_mb=77.1, blocks=331_000, znodes=9_900)
+    assert checks.check_memory(warm, just_below_limits) == []
+    assert len(checks.check_memory(warm, warm._replace(bridge_mb=55.1))) == 1
+    assert len(checks.check_memory(warm, just_above_limits)) == 3
+    assert checks.check_memory(warm, warm._replace(znodes=12_000))[0].startswith("invalid run: ")
 
 
 def test_killed_run_may_lack_its_last_changes() -> None:
-    log_run = Run("r")
-    log_run.entries = {entry["id"]: entry for entry in make_entries()[:4]}
-    assert any("/b/w0/b" in line for line in checks.check_log([log_run], OPS))
-    log_run.ended = True
-    assert checks.check_log([log_run], OPS) == []
+    run = make_run(make_entries()[:4])
+    assert any("/b/w0/b" in line for line in checks.check_log([run], OPS))
+    run.ended = True
+    assert checks.check_log([run], OPS) == []
 
 
 def test_tree_differences_are_detected() -> None:
     znode = Znode(czxid=1)
     other = Znode(czxid=2)
-    assert checks.check_tree({"/": znode}, {"/": znode}, "it") == []
-    assert checks.check_tree({"/": znode}, {"/": znode, "/a": znode}, "it") == ["B: it has the phantom /a"]
-    assert checks.check_tree({"/": znode, "/a": znode}, {"/": znode}, "it") == ["B: it misses /a"]
-    assert checks.check_tree({"/": znode}, {"/": other}, "it")[0].startswith("A: it has /")
+    root_only = {"/": znode}
+    with_child = {"/": znode, "/a": znode}
+    assert checks.check_tree(root_only, root_only, "the mirror") == []
+    assert checks.check_tree(root_only, with_child, "the mirror") == ["tree: the mirror has the nonexistent znode /a"]
+    assert checks.check_tree(with_child, root_only, "the mirror") == ["tree: the mirror misses /a"]
+    assert checks.check_tree(root_only, {"/": other}, "the mirror")[0].startswith("tree: the mirror has / as")
 
 
-def test_window_differences_are_detected() -> None:
-    truth = {"/": Znode(num_children=1), "/a": Znode(version=2)}
+def test_differences_in_the_children_topic_are_detected() -> None:
+    reference = {"/": Znode(num_children=1), "/a": Znode(version=2)}
     row = {"name": "a", "kind": "persistent", "version": 2}
-    assert checks.check_all_children(truth, {"/": [row]}) == []
-    assert checks.check_all_children(truth, {"/": [row | {"version": 1}]})[0].startswith("C: the window on /")
-    assert checks.check_all_children(truth, {}) == ["C: no window on / was offered"]
+    assert checks.check_all_children(reference, {"/": [row]}) == []
+    assert checks.check_all_children(reference, {"/": [row | {"version": 1}]})[0].startswith("topic: / lists")
+    assert checks.check_all_children(reference, {}) == ["topic: the children of / were not listed"]
 
 
 def test_conflicting_versions_of_a_change_are_detected() -> None:
-    logbook = Logbook()
-    logbook.begin("r")
-    logbook.add({"changes": {"1": {"id": 1, "kind": "data"}}, "last": 1}, ["1"])
-    assert not logbook.violations
-    logbook.add({"changes": {"1": {"id": 1, "kind": "created"}}, "last": 1}, ["1"])
-    assert logbook.violations
+    collector = ChangeLogCollector()
+    collector.begin("r")
+    collector.add({"changes": {"1": {"id": 1, "kind": "data"}}, "last": 1}, ["1"])
+    assert not collector.violations
+    collector.add({"changes": {"1": {"id": 1, "kind": "created"}}, "last": 1}, ["1"])
+    assert collector.violations
 
 
 def test_same_seed_gives_the_same_schedule() -> None:
-    def first(seed: int) -> list[tuple[float, str, float]]:
+    def list_first_faults(seed: int) -> list[tuple[float, str, float]]:
         faults = generate_schedule(seed)
         return [(pause, name, rng.random()) for pause, name, rng in (next(faults) for _ in range(24))]
 
-    assert first(7) == first(7)
-    assert first(7) != first(8)
+    assert list_first_faults(7) == list_first_faults(7)
+    assert list_first_faults(7) != list_first_faults(8)
 
 
 def test_java_bytes_match_java_util_random() -> None:
-    assert _java_bytes(42)[:8] == (-1170105035).to_bytes(4, "little", signed=True) + (234785527).to_bytes(4, "little")
+    first_java_ints = (-1170105035, 234785527)  # From new Random(42).nextInt().
+    assert _java_bytes(42)[:8] == struct.pack("<ii", *first_java_ints)

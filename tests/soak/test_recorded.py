@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.soak import checks, truth
+from tests.soak import checks, reference_tree
 from tests.soak.history import check_history
-from tests.soak.processes import InstrumentedStack, Writers, znodes
+from tests.soak.processes import InstrumentedStack, Writers, get_znodes
 from tests.soak.runner import create_ensemble
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
 from tests.support.mirror_harness import read_all_znodes
@@ -68,10 +68,10 @@ async def test_history_is_complete_despite_bridge_kills(tmp_path: Path) -> None:
                 wait_for(
                     "the bridge has the last write", lambda: "/last" in (dump := stack.dump()).znodes and dump.settled
                 )
-                actual = truth.comparable(read_all_znodes(client))
-                violations = checks.check_tree(actual, truth.comparable(znodes(stack.dump())), "the bridge")
+                actual = reference_tree.comparable(read_all_znodes(client))
+                violations = checks.check_tree(actual, reference_tree.comparable(get_znodes(stack.dump())), "the bridge")
             finally:
-                writers.release()
+                writers.kill()
         violations += check_history(ensemble, stack, tmp_path, "/first")
     assert not violations and summary.writes > 1_000, "\n".join([f"SEED={seed}", *violations[:20]])
 
@@ -80,12 +80,12 @@ def test_check_detects_one_lost_transaction_in_a_thousand(tmp_path: Path) -> Non
     with recording(tmp_path, 1, "--drop", "1000", "--no-self-check") as (ensemble, stack):
         with ensemble.client() as client:
             client.create("/first")
-            while stack.dump().dropped < 3:
+            while stack.dump().dropped_count < 3:
                 for result in [client.create_async("/first/", sequence=True) for _ in range(500)]:
                     result.get()
             wait_for("the mirror has settled", lambda: stack.dump().settled)
-            actual = truth.comparable(read_all_znodes(client))
+            actual = reference_tree.comparable(read_all_znodes(client))
         dump = stack.dump()
-        assert len(checks.check_tree(actual, truth.comparable(znodes(dump)), "the bridge")) >= 2
+        assert len(checks.check_tree(actual, reference_tree.comparable(get_znodes(dump)), "the bridge")) >= 2
         violations = check_history(ensemble, stack, tmp_path, "/first")
-        assert 2 <= len([line for line in violations if "misses" in line]) <= dump.dropped, violations
+        assert 2 <= len([line for line in violations if "misses" in line]) <= dump.dropped_count, violations

@@ -26,21 +26,21 @@ async def test_soak_test_detects_one_lost_event_in_a_thousand(tmp_path: Path, mo
         options = ("--drop", str(DROP_EVERY), "--no-self-check")
         async with start_soak_run(ensemble, tmp_path, 1, rate=500, size=0, options=options) as run:
             stack = run.injector.stack
-            await asyncio.to_thread(wait_for, "six events are lost", lambda: stack.dump().dropped >= 6, 60)
+            await asyncio.to_thread(wait_for, "six events are lost", lambda: stack.dump().dropped_count >= 6, 60)
             violations = await run.verify()
-            assert any(line.startswith("D: ") for line in violations), violations
+            assert any(line.startswith("change log: ") for line in violations), violations
 
             with ensemble.client() as client:
                 # Retry, because a connection loss on a busy machine reloads the tree, which repairs the lost event.
                 for _ in range(5):
-                    missed, differences = await lose_event(run, client)
-                    if missed:
+                    missing_paths, differences = await lose_event(run, client)
+                    if missing_paths:
                         break
-            assert missed, differences
+            assert missing_paths, differences
 
             def is_repaired() -> bool:
                 dump = stack.dump()
-                return dump.mismatches > 0 and all(path in dump.znodes for path in missed)
+                return dump.mismatch_count > 0 and all(path in dump.znodes for path in missing_paths)
 
             stack.process("bridge").send_signal(signal.SIGUSR2)
             await asyncio.to_thread(wait_for, "the self-check repairs and counts the missing znodes", is_repaired, 30)
@@ -49,9 +49,9 @@ async def test_soak_test_detects_one_lost_event_in_a_thousand(tmp_path: Path, mo
 async def lose_event(run: SoakRun, client: KazooClient) -> tuple[list[str], list[str]]:
     """Create znodes until an event is lost. Return the paths that the bridge lacks, and all differences."""
     stack = run.injector.stack
-    initial_dropped = (await asyncio.to_thread(stack.dump)).dropped
-    while (await asyncio.to_thread(stack.dump)).dropped == initial_dropped:
+    initial_dropped = (await asyncio.to_thread(stack.dump)).dropped_count
+    while (await asyncio.to_thread(stack.dump)).dropped_count == initial_dropped:
         for pending in [client.create_async("/b/late-", sequence=True) for _ in range(100)]:
             pending.get()
     _, differences, _ = await run.compare_tree(1.0)
-    return [line.split()[-1] for line in differences if line.startswith("B: the bridge misses /b/late-")], differences
+    return [line.split()[-1] for line in differences if line.startswith("tree: the bridge misses /b/late-")], differences

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from tests.soak import checks
-from tests.soak.follower import Follower
+from tests.soak.topic_client import TopicClient
 from tests.support.stack import Stack
 from zkbridge.model.znode import Znode, join
 from zkbridge.protocol.topics import format_topic
@@ -19,7 +19,7 @@ MAX_CONCURRENT_TOPICS = 60
 MAX_TOPICS_PER_CLIENT = 280
 
 
-def window(path: str) -> str:
+def format_children_topic(path: str) -> str:
     """Return the 'children' topic that lists the first 500 children of ``path``."""
     return format_topic("children", path=path, limit=500)
 
@@ -32,43 +32,46 @@ async def read_all_rows(stack: Stack) -> tuple[dict[str, list[dict[str, Any]]], 
     while pending:
         level = pending
         pending = []
-        values = await _read_values(stack, [window(path) for path in level], violations)
+        values = await _read_values(stack, [format_children_topic(path) for path in level], violations)
         for path in level:
-            value = values[window(path)]
+            value = values[format_children_topic(path)]
             rows_by_parent[path] = [value["rows"][name] for name in value["order"]]
             pending += [join(path, row["name"]) for row in rows_by_parent[path] if row.get("children", 0)]
     return rows_by_parent, violations
 
 
-async def check_stats(stack: Stack, truth: Mapping[str, Znode], paths: Sequence[str]) -> list[str]:
-    """Subscribe to the 'znode' topic of each path, and return the differences from ``truth``."""
+async def check_stats(stack: Stack, reference: Mapping[str, Znode], paths: Sequence[str]) -> list[str]:
+    """Subscribe to the 'znode' topic of each path, and return the differences from ``reference``."""
     violations: list[str] = []
     values = await _read_values(stack, [format_topic("znode", path=path) for path in paths], violations)
     for path in paths:
-        violations += checks.check_znode_topic(path, truth.get(path), values[format_topic("znode", path=path)])
+        violations += checks.check_znode_topic(path, reference.get(path), values[format_topic("znode", path=path)])
     return violations
 
 
 async def _read_values(stack: Stack, topics: Sequence[str], violations: list[str]) -> dict[str, Any]:
-    """Return the value of each topic. The topics are spread over several clients, two of which run at a time."""
-    parts = [topics[start : start + MAX_TOPICS_PER_CLIENT] for start in range(0, len(topics), MAX_TOPICS_PER_CLIENT)]
+    """Return the value of each topic, and append the clients' violations to ``violations``.
+
+    The topics are spread over several clients to stay within the server's limits. Two clients run at a time.
+    """
+    topic_groups = [topics[start : start + MAX_TOPICS_PER_CLIENT] for start in range(0, len(topics), MAX_TOPICS_PER_CLIENT)]
     values: dict[str, Any] = {}
     semaphore = asyncio.Semaphore(2)
 
-    async def read_part(part: Sequence[str]) -> None:
-        async with semaphore, Follower(stack, []) as page:
-            await page.until("the client is connected", lambda: page.connected)
-            for start in range(0, len(part), MAX_CONCURRENT_TOPICS):
-                batch = part[start : start + MAX_CONCURRENT_TOPICS]
+    async def read_with_new_client(group: Sequence[str]) -> None:
+        async with semaphore, TopicClient(stack, []) as client:
+            await client.until("the client is connected", lambda: client.connected)
+            for start in range(0, len(group), MAX_CONCURRENT_TOPICS):
+                batch = group[start : start + MAX_CONCURRENT_TOPICS]
                 for topic in batch:
-                    await page.subscribe(topic)
-                await page.until(
-                    "all values have arrived", lambda batch=batch: all(topic in page.values for topic in batch)
+                    await client.subscribe(topic)
+                await client.until(
+                    "all values have arrived", lambda batch=batch: all(topic in client.values for topic in batch)
                 )
                 for topic in batch:
-                    values[topic] = page.values[topic]
-                    await page.unsubscribe(topic)
-            violations.extend(page.violations)
+                    values[topic] = client.values[topic]
+                    await client.unsubscribe(topic)
+            violations.extend(client.violations)
 
-    await asyncio.gather(*map(read_part, parts))
+    await asyncio.gather(*map(read_with_new_client, topic_groups))
     return values

@@ -26,7 +26,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException, NoNodeError
 
 from tests.soak.record import Op, Summary
-from tests.soak.truth import ensure_path
+from tests.soak.reference_tree import ensure_path
 
 WRITERS = 6
 DIRECTORIES = 4
@@ -61,9 +61,9 @@ class Writer:
     """A client that makes one random write per call of `step`. ``versions`` maps its znodes to their data versions."""
 
     def __init__(self, hosts: str, number: int, seed: int, record: Record) -> None:
-        self.top = f"/b/w{number}"
+        self.root_path = f"/b/w{number}"
         self.versions: dict[str, int] = {}
-        # The session that owns each ephemeral znode, by path.
+        # Maps the path of each ephemeral znode to the session that owns it.
         self.ephemerals: dict[str, int] = {}
         self._rng = random.Random(f"{seed}/{number}")  # noqa: S311
         self._record = record
@@ -71,7 +71,7 @@ class Writer:
         self._count = 0
         self._hosts = hosts
         self.client = self._connect()
-        for path in (self.top, f"{self.top}/mark", *(f"{self.top}/d{number}" for number in range(DIRECTORIES))):
+        for path in (self.root_path, f"{self.root_path}/mark", *(f"{self.root_path}/d{number}" for number in range(DIRECTORIES))):
             while path not in self.versions:  # A request is lost if the connection breaks.
                 self._create(path)
 
@@ -124,14 +124,14 @@ class Writer:
         root = f"{self._directory()}/g{self._rng.randrange(3)}"
         paths = [root, f"{root}/a", f"{root}/b", f"{root}/c"]
         is_create = root not in self.versions
-        mark = f"{self.top}/mark"
+        mark = f"{self.root_path}/mark"
         expected_version = self.versions[mark] + 1
 
         def send() -> list[object]:
             transaction = self.client.transaction()
             for path in paths if is_create else reversed(paths):
                 if is_create:
-                    transaction.create(path, b"grove")
+                    transaction.create(path, b"multi")
                 else:
                     transaction.delete(path)
             transaction.set_data(mark, self._data())
@@ -168,7 +168,7 @@ class Writer:
         )
         if created is None:
             if sequence:
-                path = self._find(path)
+                path = self._find_sequential(path)
             stat = self._read_stat(path) if path else None
         else:
             path, stat = created
@@ -210,7 +210,7 @@ class Writer:
     def _read_stat(self, path: str) -> object:
         return self._read_after_sync(lambda: self.client.exists(path))
 
-    def _find(self, prefix: str) -> str:
+    def _find_sequential(self, prefix: str) -> str:
         parent, _, start = prefix.rpartition("/")
         names: list[str] = self._read_after_sync(lambda: self.client.get_children(parent))  # type: ignore[assignment]
         return next((f"{parent}/{name}" for name in names if name.startswith(start)), "")
@@ -219,7 +219,7 @@ class Writer:
         """Send a sync and call ``read``. Retry until a server responds."""
         while True:
             try:
-                self.client.sync(self.top)
+                self.client.sync(self.root_path)
                 return read()
             except (KazooException, self.client.handler.timeout_exception):
                 time.sleep(0.05)
@@ -241,6 +241,7 @@ class Writer:
         self._commit([Op("deleted", path, low, high) for path in lost])
 
     def _commit(self, ops: list[Op]) -> None:
+        """Apply committed changes to the writer's model of its znodes, and append them to the record."""
         for op in ops:
             if op.kind == "deleted":
                 del self.versions[op.path]
@@ -271,10 +272,11 @@ class Writer:
         return max(self._zxid + 1, self.client.last_zxid)
 
     def _directory(self) -> str:
-        return f"{self.top}/d{self._rng.randrange(DIRECTORIES)}"
+        return f"{self.root_path}/d{self._rng.randrange(DIRECTORIES)}"
 
     def _leaves(self) -> list[str]:
-        permanent = {f"{self.top}/d{number}" for number in range(DIRECTORIES)} | {self.top, f"{self.top}/mark"}
+        """Return the znodes that may be deleted individually. Those under ``g<number>`` belong to `_multi`."""
+        permanent = {f"{self.root_path}/d{number}" for number in range(DIRECTORIES)} | {self.root_path, f"{self.root_path}/mark"}
         return [path for path in sorted(self.versions) if path not in permanent and "/g" not in path]
 
     def _next_number(self) -> int:
@@ -301,8 +303,9 @@ def main(hosts: str, directory: Path, seed: int, rate: float) -> None:
             try:
                 writer.step()
             except Exception as error:
-                errors.append(f"{writer.top}: {error!r}")
+                errors.append(f"{writer.root_path}: {error!r}")
                 return
+            # After a stall, catch up on at most half a second of writes.
             due = max(due + WRITERS / rate, time.monotonic() - 0.5)
             time.sleep(max(0.0, due - time.monotonic()))
 

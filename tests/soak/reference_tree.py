@@ -19,7 +19,7 @@ from zkbridge.model.znode import Znode
 
 CONFIG = "/zookeeper/config"
 
-BALLAST_DIRECTORY_SIZE = 100
+STATIC_DIRECTORY_SIZE = 100
 RETRY_TIMEOUT_SECONDS = 60 * TIMEOUT_SCALE
 
 T = TypeVar("T")
@@ -39,12 +39,12 @@ def ensure_path(hosts: str, path: str) -> None:
     _run_with_retries(hosts, lambda client: client.ensure_path(path))
 
 
-def create_ballast(hosts: str, count: int) -> None:
+def create_static_znodes(hosts: str, count: int) -> None:
     """Create ``count`` znodes that never change, so that reading the tree takes some time."""
-    paths = ["/ballast"]
+    paths = ["/static"]
     for number in range(count):
-        directory = f"/ballast/{number // BALLAST_DIRECTORY_SIZE}"
-        if number % BALLAST_DIRECTORY_SIZE == 0:
+        directory = f"/static/{number // STATIC_DIRECTORY_SIZE}"
+        if number % STATIC_DIRECTORY_SIZE == 0:
             paths.append(directory)
         paths.append(f"{directory}/{number}")
 

@@ -14,7 +14,7 @@ import msgspec
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidMessage
 
-from tests.soak.logbook import CHANGES_TOPIC, Logbook
+from tests.soak.change_log import CHANGES_TOPIC, ChangeLogCollector
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import Stack
 from zkbridge.protocol.patch import apply_patch
@@ -22,19 +22,24 @@ from zkbridge.protocol.patch import apply_patch
 _CONNECTION_ERRORS = (OSError, TimeoutError, ConnectionClosed, InvalidHandshake, InvalidMessage, EOFError)
 
 
-class Follower:
-    """An async context manager that subscribes to topics and collects violations of invariants C, F and G."""
+class TopicClient:
+    """An async context manager that subscribes to topics and keeps their current values in ``values``.
 
-    def __init__(self, stack: Stack, topics: list[str], logbook: Logbook | None = None) -> None:
+    It adds to ``violations`` if a delta is missing, if a sequence number, zxid or epoch decreases, or if two servers
+    are shown as the leader.
+    """
+
+    def __init__(self, stack: Stack, topics: list[str], collector: ChangeLogCollector | None = None) -> None:
         self.topics = list(topics)
         self.values: dict[str, Any] = {}
         self.violations: list[str] = []
-        self.connections = 0
+        self.connection_count = 0
         self.connected = False
         # The state of the bridge in the last heartbeat.
         self.bridge = ""
         self._stack = stack
-        self._logbook = logbook
+        self._collector = collector
+        # Both map a topic to the (epoch, seq) of its last frame. Only the second survives a reconnection.
         self._positions: dict[str, tuple[int, int]] = {}
         self._min_positions: dict[str, tuple[int, int]] = {}
         self._run = ""
@@ -46,7 +51,7 @@ class Follower:
         self._socket: ClientConnection | None = None
         self._task: asyncio.Task[None] | None = None
 
-    async def __aenter__(self) -> Follower:
+    async def __aenter__(self) -> TopicClient:
         self._task = asyncio.create_task(self._run_forever())
         return self
 
@@ -84,7 +89,7 @@ class Follower:
         return value
 
     def is_live(self) -> bool:
-        """Return whether a page would show everything as live (docs/reference/protocol.md, Liveness)."""
+        """Return whether a browser would show everything as live (docs/reference/protocol.md, Liveness)."""
         is_recent = time.monotonic() - self._last_frame_at < 2.5
         # After the web process or the bridge has restarted, the previous status remains until a snapshot replaces it.
         has_current_status = self.connected and "status" in self._positions
@@ -106,17 +111,17 @@ class Follower:
                     compression=None,
                     open_timeout=5,
                 ) as socket:
-                    await self._follow(socket)
+                    await self._receive_frames(socket)
             self._socket = None
             self.connected = False
             await asyncio.sleep(random.uniform(0.1, 0.3))  # noqa: S311
 
-    async def _follow(self, socket: ClientConnection) -> None:
+    async def _receive_frames(self, socket: ClientConnection) -> None:
         self._socket = socket
         self._received_count = 0
         self._acked_count = 0
         self._positions.clear()
-        self.connections += 1
+        self.connection_count += 1
         self.connected = True
         for topic in self.topics:
             await self._send({"op": "subscribe", "topic": topic})
@@ -138,26 +143,26 @@ class Follower:
                 self._zxid = 0
                 self._positions.clear()
                 self._min_positions.clear()
-                if self._logbook is not None:
-                    self._logbook.begin(frame["run"])
+                if self._collector is not None:
+                    self._collector.begin(frame["run"])
         elif kind == "heartbeat":
             self.bridge = frame.get("bridge", "up")
         elif kind == "error":
-            self.violations.append(f"C: error in topic {topic!r}: {frame['problem']}")
+            self.violations.append(f"topic: error in topic {topic!r}: {frame['problem']}")
         elif topic in self.topics:
             self._apply_update(topic, frame)
 
     def _apply_update(self, topic: str, frame: dict[str, Any]) -> None:
         position = frame["epoch"], frame["seq"]
         if position < self._min_positions.get(topic, position):
-            self.violations.append(f"F: {topic} went back from (epoch, seq) {self._min_positions[topic]} to {position}")
+            self.violations.append(f"ordering: {topic} went back from (epoch, seq) {self._min_positions[topic]} to {position}")
         self._min_positions[topic] = position
         if frame["type"] == "snapshot":
             self.values[topic] = update = frame["data"]
         else:
             before = self._positions.get(topic)
             if before is None or position != (before[0], before[1] + 1):
-                self.violations.append(f"C: a delta of {topic} at {position} after {before}")
+                self.violations.append(f"topic: a delta of {topic} at {position} after {before}")
                 return
             update = frame["patch"]
             self.values[topic] = apply_patch(self.values[topic], update)
@@ -165,18 +170,18 @@ class Follower:
         if topic == "status":
             zxid = int(self.values[topic].get("zxid") or "0", 16)
             if zxid < self._zxid:
-                self.violations.append(f"F: the zxid shown went back from {self._zxid:#x} to {zxid:#x}")
+                self.violations.append(f"ordering: the zxid shown went back from {self._zxid:#x} to {zxid:#x}")
             self._zxid = zxid
         elif topic == "ensemble":
             self._check_leaders(self.values[topic])
-        elif topic == CHANGES_TOPIC and self._logbook is not None:
-            self._logbook.add(self.values[topic], update.get("changes", {}))
+        elif topic == CHANGES_TOPIC and self._collector is not None:
+            self._collector.add(self.values[topic], update.get("changes", {}))
 
     def _check_leaders(self, ensemble: dict[str, Any]) -> None:
         leading = [server_id for server_id, server in ensemble["servers"].items() if server["role"] == "leading"]
         if len(leading) > 1:
-            self.violations.append(f"G: {leading} are shown as leading at the same time")
+            self.violations.append(f"leader: {leading} are shown as leading at the same time")
         epoch = ensemble.get("epoch") or self._epoch
         if epoch < self._epoch:
-            self.violations.append(f"G: epoch {epoch} is shown after epoch {self._epoch}")
+            self.violations.append(f"leader: epoch {epoch} is shown after epoch {self._epoch}")
         self._epoch = epoch

@@ -21,8 +21,13 @@ CHANGES_TOPIC = format_topic("changes", limit=TOPIC_LIMIT)
 Entry = dict[str, Any]
 
 
-class Run:
-    """The changes of one run of the bridge. If it was killed (``ended``), its log can stop before the last write."""
+class BridgeRun:
+    """The change log of one bridge process.
+
+    Attributes:
+        ended: Whether the process was killed, in which case its log can stop before the last write.
+        entries: Maps change IDs to log entries.
+    """
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -30,25 +35,25 @@ class Run:
         self.entries: dict[int, Entry] = {}
 
     @property
-    def last(self) -> int:
+    def last_id(self) -> int:
         return max(self.entries, default=0)
 
-    def missing(self) -> list[int]:
-        return [number for number in range(1, self.last + 1) if number not in self.entries]
+    def list_missing_ids(self) -> list[int]:
+        return [number for number in range(1, self.last_id + 1) if number not in self.entries]
 
 
-class Logbook:
+class ChangeLogCollector:
     """Collect the change log from `CHANGES_TOPIC`, and check each value of that topic."""
 
     def __init__(self) -> None:
-        self.runs: list[Run] = []
+        self.runs: list[BridgeRun] = []
         self.violations: list[str] = []
 
     def begin(self, name: str) -> None:
         """Record that the bridge was started or restarted."""
         if self.runs:
             self.runs[-1].ended = True
-        self.runs.append(Run(name))
+        self.runs.append(BridgeRun(name))
 
     def add(self, value: dict[str, Any], updated_ids: Iterable[str]) -> None:
         """Check a value of the topic, and store the entries that its snapshot or patch contained."""
@@ -56,12 +61,12 @@ class Logbook:
         changes = value["changes"]
         newest_ids = range(1, value["last"] + 1)[-TOPIC_LIMIT:]
         if wrong_ids := set(map(int, changes)).symmetric_difference(newest_ids):
-            self.violations.append(f"D: the topic does not list exactly {newest_ids}: see change {min(wrong_ids)}")
+            self.violations.append(f"change log: the topic does not list exactly {newest_ids}: see change {min(wrong_ids)}")
         for key in changes.keys() & updated_ids:
             number = int(key)
             entry = changes[key]
             if entry["id"] != number:
-                self.violations.append(f"D: change {number} has the id {entry['id']}")
+                self.violations.append(f"change log: change {number} has the id {entry['id']}")
             if number in run.entries:
                 self._check_unchanged(run, run.entries[number], entry)
             run.entries[number] = entry
@@ -72,13 +77,13 @@ class Logbook:
             for entry in _read_journal(get_journal_path(directory, run.name)):
                 self._check_unchanged(run, entry, run.entries.setdefault(entry["id"], entry))
 
-    def _check_unchanged(self, run: Run, earlier: Entry, later: Entry) -> None:
+    def _check_unchanged(self, run: BridgeRun, earlier: Entry, later: Entry) -> None:
         """Check that the entries differ only in what can be added later: names, the author and an exact zxid."""
         mutable_fields = {"session", "session_name", "owner_name"}
         if not earlier.get("certain", True):
             mutable_fields |= {"zxid", "certain"}
         if any(earlier.get(field) != later.get(field) for field in {*earlier, *later} - mutable_fields):
-            self.violations.append(f"D: change {earlier['id']} of run {run.name} was {earlier}, then {later}")
+            self.violations.append(f"change log: change {earlier['id']} of run {run.name} was {earlier}, then {later}")
 
 
 def get_journal_path(directory: Path, run_name: str) -> Path:
