@@ -50,7 +50,7 @@ def generate_kafka(topic_count: int) -> dict[str, Znode]:
 
 
 async def measure_ms(request: Awaitable[object]) -> tuple[float, float]:
-    """Return the CPU time of a request, and the most that one iteration of the event loop took."""
+    """Return the CPU time of a request, and of the longest iteration of the event loop during it."""
     task = asyncio.ensure_future(request)
     started_at = time.thread_time()
     previous_at = started_at

@@ -1,7 +1,7 @@
 """Measure a classroom of 300 participants on real sockets.
 
-The metrics are the time to join, to learn of the leader's crash, and to recover when 100 participants disconnect, and
-the frame rate of the projector view during that recovery.
+It measures how long the participants take to join, to learn of the leader's crash, and to recover when 100 of them
+disconnect. It also measures the frame rate of the projector view during that recovery.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ class Classroom:
     def __init__(self, link: str) -> None:
         self.link = link
         self.value: dict[str, Any] = {}
-        # When each socket first received a frame that contains `expected_leader_json`.
+        # Maps each socket's file descriptor to the time when it first received `expected_leader_json`.
         self.notified_at_ms: dict[int, float] = {}
         self.expected_leader_json = b""
         self.participants: dict[int, Participant] = {}

@@ -31,11 +31,11 @@ def main(count: int) -> None:
             client = Client()
             client.force_login(user, "django.contrib.auth.backends.ModelBackend")
             session = client.session
-            # Without a seed, the first page load would also have to store one.
+            # Store a CSRF seed now, so that the measured page load does not have to create one.
             session[csrf.SEED_SESSION_KEY] = "known"
             session.save()
             cookies.append("; ".join(f"{name}={cookie.value}" for name, cookie in client.cookies.items()))
-        # The users must not appear to have just signed in.
+        # Backdate the logins, so that the benchmark measures returning users.
         get_user_model().objects.update(last_login=timezone.now() - timedelta(hours=1))
     print(json.dumps(cookies))
 

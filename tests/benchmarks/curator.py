@@ -27,7 +27,7 @@ def make_curator_command(program: Path, *arguments: str) -> list[str]:
 
 
 def make_cache_commands(hosts: str) -> dict[str, list[str]]:
-    """Return the command for each cache by name, or nothing if Curator is not installed."""
+    """Map the name of each cache to its command. The result is empty if Curator is not installed."""
     commands_by_name = {
         f"Curator's {kind}": make_curator_command(PROGRAM, kind, hosts, str(TIMEOUT_SECONDS)) for kind in CACHE_CLASSES
     }

@@ -1,6 +1,6 @@
 """Compare ``zooscope datadir check`` with ZooKeeper's own tools, on a million znodes and a million transactions.
 
-ZNODES sets both numbers. DATA_DIRECTORY names a directory in which to keep the generated files for later runs.
+The environment variable ZNODES overrides both numbers. Set DATA_DIRECTORY to keep the generated files for later runs.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Measure how users who consume as much as they can affect the latency and the rejection rate of others.
+"""Measure how users who generate maximum load affect the latency and the rejection rate of other users.
 
 All users share one address, as in a classroom or behind a proxy, so the server cannot distinguish them by address.
 """
@@ -153,23 +153,23 @@ async def create_probe_client(stack: Stack) -> LiveClient:
     return LiveClient(await asyncio.to_thread(SignedInUser, stack.links["viewer"]), "status", PROBE_TOPIC)  # type: ignore[arg-type]
 
 
-async def measure_latencies(page: LiveClient, client: KazooClient) -> list[float]:
-    """Return the milliseconds from each write of the probe to its arrival, while other znodes change too."""
-    times = [await measure_wait_ms(lambda: PROBE_TOPIC in page.values)]
+async def measure_latencies(live_client: LiveClient, client: KazooClient) -> list[float]:
+    """Return the latency in milliseconds from each write of /probe to its frame, while other znodes change too."""
+    times = [await measure_wait_ms(lambda: PROBE_TOPIC in live_client.values)]
     end = time.monotonic() + DURATION_SECONDS
-    while PROBE_TOPIC in page.values and time.monotonic() < end:
+    while PROBE_TOPIC in live_client.values and time.monotonic() < end:
         for child in range(5):
             client.set_async(f"/wide/n{child:05}", ZNODE_DATA + b"%d" % len(times))
         version = (await asyncio.to_thread(client.set, "/probe", b"")).version
-        times.append(await measure_wait_ms(lambda: page.values[PROBE_TOPIC]["stat"]["version"] >= version))  # noqa: B023
+        times.append(await measure_wait_ms(lambda: live_client.values[PROBE_TOPIC]["stat"]["version"] >= version))  # noqa: B023
         await asyncio.sleep(0.02)
     # The first value is the wait for the snapshot. It counts only if no write could be measured.
     return times[1:] or times
 
 
 async def measure_new_client_latencies(stack: Stack, client: KazooClient) -> list[float]:
-    async with await create_probe_client(stack) as page:
-        return await measure_latencies(page, client)
+    async with await create_probe_client(stack) as live_client:
+        return await measure_latencies(live_client, client)
 
 
 async def measure_wait_ms(condition: Callable[[], bool]) -> float:
@@ -189,11 +189,11 @@ async def count_rejected_users(stack: Stack, *topics: str) -> int:
     async def try_to_connect() -> bool:
         try:
             user = await asyncio.to_thread(SignedInUser, stack.links["viewer"])
-            async with LiveClient(user, *required_topics) as page:  # type: ignore[arg-type]
+            async with LiveClient(user, *required_topics) as live_client:  # type: ignore[arg-type]
                 await measure_wait_ms(
-                    lambda: page.values.keys() >= set(required_topics) or bool(page.frames_of_type("error"))
+                    lambda: live_client.values.keys() >= set(required_topics) or bool(live_client.frames_of_type("error"))
                 )
-                return page.values.keys() >= set(required_topics)
+                return live_client.values.keys() >= set(required_topics)
         except (OSError, ConnectionClosed):
             return False
 
@@ -291,10 +291,10 @@ async def measure_invite_flood(stack: Stack, client: KazooClient) -> list[Metric
 async def measure_unfinished_requests(stack: Stack, client: KazooClient) -> list[Metric]:
     """Measure the effect of 2,500 unfinished anonymous requests, and then of three maximum-size uploads."""
     prefix = "2,500 unfinished anonymous requests"
-    async with await create_probe_client(stack) as page:
-        baseline = percentile(await measure_latencies(page, client), 0.99)
+    async with await create_probe_client(stack) as live_client:
+        baseline = percentile(await measure_latencies(live_client, client), 0.99)
         async with unfinished_requests(stack.origin, 2_500):
-            times = await measure_latencies(page, client)
+            times = await measure_latencies(live_client, client)
             rejected_count = await count_rejected_users(stack)
     await measure_wait_ms(stack.is_responding)
     operator = ApiClient(stack)

@@ -1,4 +1,4 @@
-"""Measure what the tree's health checks add to the initial sync and to a stream of changes, and how soon they report.
+"""Measure the CPU and memory overhead of the tree's health checks, and how soon they report a finding.
 
 The ZNODES environment variable sets the size of the tree, which defaults to a million.
 """
@@ -36,7 +36,7 @@ TIMEOUT_SECONDS = 300.0
 
 
 class TimedMonitor:
-    """A monitor on a live mirror, and the CPU time that it uses."""
+    """Run a `TreeMonitor` on a live mirror, and measure the CPU time that it uses."""
 
     def __init__(self, harness: MirrorHarness) -> None:
         self.cpu_seconds = 0.0

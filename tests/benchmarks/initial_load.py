@@ -25,7 +25,7 @@ ZNODE_COUNT = 100_000
 # Pairs of znode count and data size in bytes.
 LARGE_ZNODE_SETS = ((2_000, 100_000), (50, 1_000_000))
 
-# Runs of the mirror and of the bare loop per round.
+# How often the mirror and the bare loop each run per round.
 REPETITIONS = 5
 
 # How long the other client is measured without any load.
@@ -114,7 +114,7 @@ def compare_caches(hosts: str, znode_count: int) -> list[Metric]:
 def make_interference_metrics(
     idle: ReadLatency, busy: ReadLatency, cache_results: dict[str, ReadLatency]
 ) -> list[Metric]:
-    """Return the other client's latency metrics. The time in slow reads is per load of the tree."""
+    """Return the other client's latency metrics. The time spent in slow reads is averaged per load of the tree."""
     metrics = [
         Metric("another client's read, p99, idle", idle.p99, "ms"),
         Metric("  while the mirror reads, p50", busy.p50, "ms", idle.p50, "idle"),

@@ -24,7 +24,7 @@ from tests.support.ensemble import RunningEnsemble, wait_for
 ZNODE_COUNT = 1_000_000
 SERVER_HEAP_MB = 1_800
 
-# For the servers and the readers together.
+# The free memory that the servers and the readers need together.
 REQUIRED_MEMORY_GB = 7.0
 
 

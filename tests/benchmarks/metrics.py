@@ -23,10 +23,10 @@ class Metric:
     they have no target. A metric has at most one target.
 
     Attributes:
-        baseline: The value of a peer in the same round, or a configured timeout.
+        baseline: The value to compare with: another implementation's result in the same round, or a configured timeout.
         max_ratio: The highest acceptable ratio of the value to the baseline.
         min_ratio: The lowest acceptable ratio of the value to the baseline.
-        limit: The highest acceptable value. Only for counts and sizes that do not rise on a slower machine.
+        limit: The highest acceptable value. Use it only for counts and sizes that do not depend on the machine.
     """
 
     name: str

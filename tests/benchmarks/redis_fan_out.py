@@ -30,7 +30,7 @@ TOPICS = ("status", "ensemble", "groups", "summary", "timeline")
 VALUES = dict.fromkeys(map(str, range(100)), 0)
 
 DURATION_SECONDS = 5.0
-# Half of the bridge's frame rate, so that each change gets its own frame.
+# This is half of the bridge's frame rate, so that each change gets its own frame.
 CHANGES_PER_SECOND = 10
 
 
@@ -38,10 +38,10 @@ def run_rounds() -> Rounds:
     redis = RedisServer()
     try:
         while True:
-            direct = asyncio.run(measure_cpu_fraction(""))
-            published = asyncio.run(measure_cpu_fraction(redis.address))
+            direct_cpu = asyncio.run(measure_cpu_fraction(""))
+            redis_cpu = asyncio.run(measure_cpu_fraction(redis.address))
             name = f"bridge CPU with {WEB_PROCESS_COUNT} web processes, through Redis"
-            yield [Metric(name, published * 100, "% of a core", direct * 100, "direct connections", max_ratio=0.5)]
+            yield [Metric(name, redis_cpu * 100, "% of a core", direct_cpu * 100, "direct connections", max_ratio=0.5)]
     finally:
         redis.stop()
 

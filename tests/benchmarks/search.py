@@ -197,7 +197,7 @@ async def measure_stream_latency(tree: Tree, is_searching: bool) -> tuple[float,
         async def publish_changes() -> None:
             due = time.monotonic()
             while True:
-                # This interval drifts relative to the search steps, and exceeds the minimum frame interval of 40 ms.
+                # The interval exceeds the minimum frame interval of 40 ms, and avoids lockstep with the search steps.
                 due += 0.043
                 await asyncio.sleep(max(0.0, due - time.monotonic()))
                 source.sent = due

@@ -1,7 +1,11 @@
 """Measure the transaction stream from the leader.
 
-The metrics are the losses at the highest write rate, the CPU usage, how long a snapshot blocks the event loop, and how
-long clients wait while the leader replays a minute of its log.
+The metrics are:
+
+- The number of transactions lost at the highest write rate.
+- The CPU usage of the learner.
+- How long a snapshot blocks the event loop.
+- How long other clients wait while the leader replays a minute of its log.
 """
 
 from __future__ import annotations

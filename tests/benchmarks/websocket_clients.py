@@ -19,7 +19,7 @@ from collections.abc import Callable, Sequence
 from urllib.parse import urlsplit
 
 FRAMES_PER_SECOND = 20
-# Brings a frame to about 500 bytes.
+# This padding makes a frame about 500 bytes long.
 PADDING = "x" * 400
 
 MAX_CONCURRENT_HANDSHAKES = 25
@@ -49,8 +49,8 @@ def get_send_latency(payload: bytes) -> tuple[str, float] | None:
 def get_change_latency(payload: bytes) -> tuple[str, float] | None:
     """Return the kind and the latency in seconds of a change, or None for other frames.
 
-    "received" counts from when the bridge observed the frame's newest change. "written" counts from the timestamp in
-    the probe znode.
+    The kind "received" is measured from the time when the bridge observed the frame's newest change. The kind "written"
+    is measured from the timestamp that the writer stored in the probe znode.
     """
     if b'"topic":"changes' in payload[:60]:
         offset = payload.rfind(b'"at":')

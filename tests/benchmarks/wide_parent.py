@@ -1,4 +1,4 @@
-"""Measure how long the bridge takes to open and to update a window on 100,000 children.
+"""Measure how long the bridge takes to build and update one page of the ``children`` topic for 100,000 children.
 
 All durations are CPU time, so other load on the machine has little effect.
 """
@@ -21,7 +21,7 @@ from zkbridge.znodes.children_topic import ORDERS
 
 CHILD_COUNT = 100_000
 REPETITIONS = 300
-# The sort orders in which every change of this benchmark affects the window.
+# The sort orders in which every change of this benchmark affects the subscribed page.
 UPDATED_ORDERS = ("name", "newest")
 
 # The number of changes that one frame covers at 1,000 changes per second.
@@ -59,7 +59,7 @@ class BridgeHarness:
         """Return the milliseconds it takes to build the frames that are due."""
         start = time.process_time()
         frames, _ = self.subscriptions.step(self.now, 1)
-        assert frames, "the change did not affect the window"
+        assert frames, "the change did not affect the subscribed page"
         return (time.process_time() - start) * 1000
 
     def apply_changes(self, count: int, number: int) -> float:

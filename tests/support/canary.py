@@ -1,4 +1,4 @@
-"""Search everything that Zooscope serves or stores for marked strings.
+"""Detect leaks of secret data: search everything that Zooscope serves or stores for marker strings (canaries).
 
 Endpoints come from the OpenAPI schema and topics from the protocol, so a new read path is covered automatically.
 """
@@ -32,16 +32,17 @@ from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from zkbridge.protocol.topics import TOPIC_PARAMETERS, format_topic
 
-# The received content, by URL, topic or file name.
+# Maps a URL, topic or file name to its content.
 Outputs = dict[str, bytes]
 
-# The values to try, by parameter name. None omits the parameter.
+# Maps a parameter name to the values to try. The value None omits the parameter.
 Arguments = Mapping[str, Sequence[object]]
 
 PAGES_OUTSIDE_THE_SCHEMA = ("/metrics", "/healthz", "/audit", "/")
 STREAM = "/api/history/stream"
 TOPICS_PER_CONNECTION = 20
 
+# "H4sI" is the Base64 encoding of the first three bytes of a gzip file.
 _GZIP_IN_BASE64 = re.compile(rb"H4sI[A-Za-z0-9+/]+=*")
 
 
@@ -57,7 +58,7 @@ def find_markers(markers: Iterable[str], outputs: Outputs) -> dict[str, list[str
 
 def _encodings(marker: str) -> list[bytes]:
     raw = marker.encode()
-    # Base64 has three alignments, and the characters at both ends depend on the neighboring bytes.
+    # The Base64 form depends on the marker's offset modulo 3. Its ends depend on the adjacent bytes, so they are cut.
     aligned = [base64.b64encode(bytes(offset) + raw)[4:-4] for offset in range(3)]
     percent_encoded = "".join(f"%{byte:02X}" for byte in raw)
     return [raw, *aligned, *(text.encode() for text in (raw.hex(), raw.hex().upper(), raw.hex(" "), percent_encoded))]
@@ -88,7 +89,7 @@ def list_topics(arguments: Arguments) -> list[str]:
 
 def list_urls(arguments: Arguments) -> dict[str, list[str]]:
     """Return URLs for every GET endpoint, with every combination of the arguments that it takes."""
-    urls = {page: [page] for page in PAGES_OUTSIDE_THE_SCHEMA}
+    urls = {path: [path] for path in PAGES_OUTSIDE_THE_SCHEMA}
     for endpoint, operations in json.loads(api.get_openapi_json(""))["paths"].items():
         if "get" not in operations:
             continue
@@ -150,14 +151,14 @@ async def read_topics(user: SignedInUser, topics: Sequence[str]) -> Outputs:
 
 
 async def _read_batch(user: SignedInUser, topics: Sequence[str]) -> Outputs:
-    async with LiveClient(user, *topics) as page:  # type: ignore[arg-type]
+    async with LiveClient(user, *topics) as client:  # type: ignore[arg-type]
 
         def is_complete(topic: str) -> bool:
-            return topic in page.values and (not topic.startswith("search") or page.values[topic].get("done"))
+            return topic in client.values and (not topic.startswith("search") or client.values[topic].get("done"))
 
-        await page.until("every topic has a value", lambda: all(map(is_complete, topics)))
+        await client.until("every topic has a value", lambda: all(map(is_complete, topics)))
         return {
-            topic: json.dumps([frame for frame in page.frames if frame.get("topic") == topic]).encode()
+            topic: json.dumps([frame for frame in client.frames if frame.get("topic") == topic]).encode()
             for topic in topics
         }
 

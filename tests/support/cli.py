@@ -131,13 +131,13 @@ class Command:
 
     @property
     def path(self) -> Path:
-        """The command's run directory, which exists once it has printed something."""
+        """The command's run directory, which exists once the command has printed something."""
         (lock,) = (lock for lock in self.home.glob("*/lock") if lock.read_text() == f"{self.process.pid}\n")
         return lock.parent
 
     def running(self) -> dict[str, int]:
-        """Return the PIDs of the command's running child processes, by name."""
-        return {started.name: started.pid for started in self.alive()}
+        """Map the name of each running child process to its PID."""
+        return {child.name: child.pid for child in self.alive()}
 
     def alive(self) -> list[ProcessIdentity]:
         return ProcessRegistry(self.path / "processes").list_alive()

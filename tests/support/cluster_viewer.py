@@ -1,4 +1,4 @@
-"""A viewer of one of the clusters of ``zooscope serve``."""
+"""An HTTP and WebSocket client that has the viewer role in a running ``zooscope serve``."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Viewer:
             with build_opener(HTTPCookieProcessor(self.jar)).open(Request(self.origin + path), timeout=20) as response:
                 self.received_text += response.read().decode()
                 return int(response.status)
-        except HTTPError as error:  # The front end may not have been built.
+        except HTTPError as error:  # For example, if the front end has not been built.
             self.received_text += error.read().decode()
             return error.code
 

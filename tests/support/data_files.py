@@ -1,4 +1,4 @@
-"""Encode and locate the records of a transaction log, independently of the code under test."""
+"""Write, inspect and corrupt transaction logs and snapshots, independently of the code under test."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def encode_acl() -> bytes:
 
 
 def encode_record(zxid: int, kind: int, body: bytes) -> bytes:
-    """Encode a record without a digest. Its time is one second per zxid of the epoch after `START_TIME_MS`."""
+    """Encode a record without a digest. Its time is `START_TIME_MS` plus the zxid's counter in seconds."""
     payload = struct.pack("!qiqqi", SESSION, 1, zxid, START_TIME_MS + 1000 * (zxid & 0xFFFFFFFF), kind) + body
     return struct.pack("!q", zlib.adler32(payload)) + encode_buffer(payload) + b"B"
 
@@ -58,6 +58,7 @@ def list_records(log: Path) -> list[Record]:
     content = log.read_bytes()
     records = []
     offset = len(LOG_HEADER)
+    # A record has an 8-byte checksum, a 4-byte length, the payload (with the zxid at byte 12) and a 1-byte terminator.
     while length := int.from_bytes(content[offset + 8 : offset + 12]):
         records.append(Record(offset, offset + 13 + length, int.from_bytes(content[offset + 24 : offset + 32])))
         offset = records[-1].end
@@ -87,12 +88,12 @@ def encode_znode(path: str, acl_id: int = -1, zxid: int = 0) -> bytes:
 def encode_snapshot(*znodes: bytes, end_zxid: int | None = None) -> bytes:
     """Encode a snapshot with ZooKeeper's own znodes, but no sessions or ACLs. With ``end_zxid``, it has a trailer."""
 
-    def seal(content: bytes) -> bytes:
+    def append_checksum(content: bytes) -> bytes:
         return content + struct.pack("!q", zlib.adler32(content)) + encode_buffer(b"/")
 
     own_znodes = map(encode_znode, ("", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"))
-    content = seal(SNAPSHOT_HEADER + bytes(8) + b"".join((*own_znodes, *znodes)) + encode_buffer(b"/"))
-    return content if end_zxid is None else seal(content + struct.pack("!qiq", end_zxid, 2, 0))
+    content = append_checksum(SNAPSHOT_HEADER + bytes(8) + b"".join((*own_znodes, *znodes)) + encode_buffer(b"/"))
+    return content if end_zxid is None else append_checksum(content + struct.pack("!qiq", end_zxid, 2, 0))
 
 
 def write_data_dir(data_dir: Path, files: dict[str, bytes]) -> Path:

@@ -39,16 +39,16 @@ def find_violations(
 
 
 def _check_tree(client: KazooClient, expected_tasks: range, violations: list[str]) -> dict[int, TaskResult]:
-    """Check the tree, and return the results that it still contains, by task number."""
+    """Check the tree, and return a map from task numbers to the results that still have their own znode."""
     client.sync(STATUS_PATH)
     unfinished = client.get_children(TASKS_PATH)
     unfinished += [
         name for worker in client.get_children(ASSIGN_PATH) for name in client.get_children(join(ASSIGN_PATH, worker))
     ]
     violations += [f"tree: {name} is not done" for name in unfinished]
-    ledger = decode_json(client.get(STATUS_PATH)[0], CompletedTasks)
-    if ledger.twice:
-        violations.append(f"tree: {ledger.twice} tasks were added to the ledger twice")
+    completed = decode_json(client.get(STATUS_PATH)[0], CompletedTasks)
+    if completed.twice:
+        violations.append(f"tree: {completed.twice} tasks were added to the completed tasks twice")
     results: dict[int, TaskResult] = {}
     for name in client.get_children(STATUS_PATH):
         data, stat = client.get(join(STATUS_PATH, name))
@@ -57,13 +57,13 @@ def _check_tree(client: KazooClient, expected_tasks: range, violations: list[str
         results[number] = decode_json(data, TaskResult)
         if stat.version:
             violations.append(f"tree: the result of task {number} was written {stat.version + 1} times")
-        if ledger.contains(number):
-            violations.append(f"tree: task {number} is in the ledger and still has a result")
+        if completed.contains(number):
+            violations.append(f"tree: task {number} is among the completed tasks, but still has a result znode")
     for number in expected_tasks:
-        if not (ledger.contains(number) or number in results):
+        if not (completed.contains(number) or number in results):
             violations.append(f"tree: task {number} has no result")
-    if ledger.done + len(results) != len(expected_tasks):
-        violations.append(f"tree: {ledger.done + len(results)} tasks are done, of {len(expected_tasks)}")
+    if completed.done + len(results) != len(expected_tasks):
+        violations.append(f"tree: {completed.done + len(results)} tasks are done, of {len(expected_tasks)}")
     return results
 
 

@@ -19,7 +19,7 @@ from tests.jobs.support import make_zip
 PATHS = ("/", "/app", "/app/a", "/app/b", "/app/b/c", "/copy", "/missing", "/zookeeper", "/zookeeper/config")
 CREATE_OPERATION = "POST /api/znodes"
 OPEN_ACL = [{"scheme": "world", "id": "anyone", "perms": "cdrwa"}]
-# A random version is almost never the current one, and ZooKeeper rejects almost all random ACLs.
+# Replacements for generated fields, which would almost always be rejected, such as random versions and ACLs.
 VALID_VALUES: dict[str, Any] = {
     "acl": OPEN_ACL,
     "data": {"encoding": "text", "value": "x"},

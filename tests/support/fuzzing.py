@@ -13,7 +13,8 @@ from typing import Any
 from tests.support.ensemble import TIMEOUT_SCALE
 from tests.support.stack import ROOT
 
-# `ignored_auth` is omitted: it sends invalid tokens until it is rate-limited, and does not expect status 429.
+# The Schemathesis checks to run. The `ignored_auth` check is omitted, because it sends so many invalid tokens that
+# Zooscope responds with status 429, which the check treats as a failure.
 CHECKS = (
     "not_a_server_error",
     "status_code_conformance",
@@ -25,26 +26,35 @@ CHECKS = (
 
 SCHEMATHESIS = Path(sys.executable).with_name("schemathesis")
 
-# Random requests per route when there is no time limit, in addition to the schema's examples.
+# The number of random requests per route if there is no time limit. The schema's examples are sent as well.
 EXAMPLES_PER_ROUTE = 2
 
 
 def fuzz(
     origin: str, headers: dict[str, str], work_dir: Path, seed: int, seconds: int, *extra_arguments: str
 ) -> Counter[str]:
-    """Run Schemathesis, assert that all checks pass, and count the responses by keys such as 'GET /api/me 200'.
+    """Run Schemathesis, and assert that all checks pass.
 
-    ``headers`` authenticate the user, so they are passed in a private file. If ``seconds`` is 0, each route gets only
-    `EXAMPLES_PER_ROUTE` random requests.
+    Args:
+        origin: The base URL of the running Zooscope.
+        headers: The headers of every request. They contain credentials, so Schemathesis receives them in a private
+            file rather than on the command line.
+        work_dir: A directory to create for the configuration and the results.
+        seed: The seed of the random requests.
+        seconds: The time limit. If it is 0, each route gets `EXAMPLES_PER_ROUTE` random requests instead.
+        *extra_arguments: Additional arguments for ``schemathesis run``.
+
+    Returns:
+        The number of responses for each combination of method, route and status, such as 'GET /api/me 200'.
     """
     limit_arguments = ("--max-time", str(seconds)) if seconds else ("--max-examples", str(EXAMPLES_PER_ROUTE))
     work_dir.mkdir(mode=0o700)
     settings = work_dir / "schemathesis.toml"
     report = work_dir / "report.json"
     response_log = work_dir / "responses"
-    lines = "\n".join(f"{json.dumps(name)} = {json.dumps(value)}" for name, value in headers.items())
+    header_lines = "\n".join(f"{json.dumps(name)} = {json.dumps(value)}" for name, value in headers.items())
     # By default, Schemathesis would send random tokens along with the session cookie, and get rate-limited.
-    settings.write_text(f"[headers]\n{lines}\n[generation]\nwith-security-parameters = false\n")
+    settings.write_text(f"[headers]\n{header_lines}\n[generation]\nwith-security-parameters = false\n")
     process = subprocess.run(
         [
             SCHEMATHESIS,

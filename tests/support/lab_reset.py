@@ -23,7 +23,7 @@ TOPICS = ("status", "ensemble", "lab", "scenario", "workload", "classroom", "dia
 
 
 class LabReset:
-    """Undo what tests did to the demo in ``run_dir``. Create it while the demo is in its initial state.
+    """Undo what tests did to the demo in ``run_dir``. Create this object before any test has changed the demo.
 
     The history, the users and the ensemble's membership are not restored. A test that replaces servers needs a demo of
     its own. Nodes are replaced rather than restarted, so tests must not assume their names.
@@ -44,7 +44,7 @@ class LabReset:
             delete_recursively(client, [f"/{name}" for name in set(client.get_children("/")) - self._initial_names])
 
     def restore_processes(self) -> None:
-        """End any scenario, workload, class and fault, restore the number of nodes, and wait for the lab to settle."""
+        """End any scenario, workload, classroom session and fault, restore the nodes, and wait until all is stable."""
         deadline = time.monotonic() + RESET_TIMEOUT_SECONDS
         while True:
             try:
@@ -72,7 +72,7 @@ class LabReset:
             return "a workload exists"
         if difference := self._repair_classroom(topics["classroom"]) or self._repair_nodes(topics["diagram"]):
             return difference
-        # An open entry would absorb the events of the next test.
+        # Wait until the summary's entries are final, or the next test's events would be merged into an open one.
         if open_entries := [entry for entry in topics["summary"].get("entries", {}).values() if entry.get("open")]:
             return f"the summary has open entries: {open_entries}"
         return ""

@@ -135,10 +135,10 @@ def _normalize_server_specific_fields(states: dict[str, Znode]) -> None:
 
 
 def _as_mirrored(real: Znode, znode: Znode) -> Znode:
-    """Return ``real`` as the mirror would store it, given the mirror's copy ``znode``.
+    """Return ``real`` with the two expected differences that the mirror's copy, ``znode``, can have.
 
-    The mirror has no data for an unreadable znode. It also knows the owner value of containers and TTL znodes from the
-    transaction stream, which clients cannot see.
+    The mirror has no data for an unreadable znode. For containers and TTL znodes, the transaction stream gives the
+    mirror a special owner value that is hidden from ordinary clients such as kazoo.
     """
     if znode.is_unreadable:
         real = msgspec.structs.replace(real, data=b"", is_unreadable=True)

@@ -1,4 +1,4 @@
-"""A data directory that a real server wrote during an incident, and ``zooscope datadir open`` on it."""
+"""Simulate an incident on a real server, and open the resulting data directory with ``zooscope datadir open``."""
 
 from __future__ import annotations
 
@@ -34,12 +34,13 @@ class Checkpoint:
 
 @dataclass(frozen=True)
 class Incident:
-    """The files of a killed server, from which the oldest were purged.
+    """The data directory of a killed server. The oldest snapshots and logs have been purged.
 
     Attributes:
         directory: The ``version-2`` directory.
-        culprit: The session that deleted /app/database, whose value is in no remaining log.
-        middle_log: A log that is older than the newest snapshot. In it, /app/lost is deleted and /app/found created.
+        culprit: The session that deleted /app/database. The deleted value remains only in snapshots.
+        middle_log: The name of the log that deletes /app/lost and creates /app/found. It predates the newest snapshot.
+        checkpoints: Maps the name of each stage of the incident to the znodes at that time.
     """
 
     directory: Path
@@ -126,7 +127,7 @@ def _take_checkpoint(client: KazooClient) -> Checkpoint:
 
 
 class OpenedDirectory:
-    """A running ``zooscope datadir open``, for a `tests.support.api_client.ApiClient`."""
+    """A running ``zooscope datadir open``. It can be passed to `tests.support.api_client.ApiClient`."""
 
     def __init__(self, command: Command) -> None:
         self.command = command

@@ -18,7 +18,7 @@ MAX_DELIVERY_DELAY_MS = 2_000
 
 
 def read_segments(user: SignedInUser, since: float) -> Iterator[Value]:
-    """Yield the segments from the one that contains ``since`` up to the open one."""
+    """Yield the segments from the one that contains ``since`` up to the one that is still being recorded."""
     while True:
         result = user.get(f"/api/recording?at={since}")
         yield result
@@ -42,11 +42,11 @@ def read_live_values(client: LiveClient) -> Iterator[tuple[float, str, Value]]:
     """Yield the arrival time, topic and full value of each frame that the client received."""
     values: dict[str, Value] = {}
     offset = time.time() - time.monotonic()
-    for frame, arrived in zip(client.frames, client.arrival_times, strict=False):
+    for frame, arrived_at in zip(client.frames, client.arrival_times, strict=False):
         if frame["type"] in ("snapshot", "delta"):
             topic = frame["topic"]
             values[topic] = frame["data"] if frame["type"] == "snapshot" else apply_patch(values[topic], frame["patch"])
-            yield (arrived + offset) * 1000, topic, values[topic]
+            yield (arrived_at + offset) * 1000, topic, values[topic]
 
 
 def without_metrics(value: Any) -> Any:
@@ -57,7 +57,7 @@ def without_metrics(value: Any) -> Any:
 
 
 def assert_recorded(client: LiveClient, user: SignedInUser, since: float) -> int:
-    """Assert that every value the client received was recorded, in order and on time. Return their number."""
+    """Assert that every value the client received was recorded, in order and on time. Return the value count."""
     user.get(f"/api/recording?at={time.time() * 1000}")  # This flushes the latest frames.
     recorded: dict[str, list[tuple[float, Value]]] = {topic: [] for topic in client.topics}
     for at, topic, value in read_recorded_values(user, since):
@@ -68,18 +68,18 @@ def assert_recorded(client: LiveClient, user: SignedInUser, since: float) -> int
         if not is_repeat:
             recorded[topic].append((at, value))
     count = 0
-    for arrived, topic, value in read_live_values(client):
+    for arrived_at, topic, value in read_live_values(client):
         expected = without_metrics(value)
         remaining = recorded[topic]
         # Each recorded value is current until the next one is recorded.
-        ends = [*(at for at, _ in remaining[1:]), arrived]
+        ends = [*(at for at, _ in remaining[1:]), arrived_at]
         matches = (
             number
             for number, ((at, item), end) in enumerate(zip(remaining, ends, strict=True))
-            if item == expected and at - 1 <= arrived <= end + MAX_DELIVERY_DELAY_MS * TIMEOUT_SCALE
+            if item == expected and at - 1 <= arrived_at <= end + MAX_DELIVERY_DELAY_MS * TIMEOUT_SCALE
         )
         index = next(matches, None)
-        assert index is not None, f"{topic} at {arrived:.0f}: {expected}; recorded since: {remaining[:3]}"
+        assert index is not None, f"{topic} at {arrived_at:.0f}: {expected}; recorded since: {remaining[:3]}"
         del remaining[:index]
         count += 1
     return count

@@ -14,7 +14,7 @@ from zkbridge.lab import java
 from zkbridge.lab.servers import HOST, JVM_FLAGS, MAIN_CLASS
 from zkbridge.launcher.readiness import free_ports
 
-# The parts of Netty that Debian's zookeeper.jar does not reference. A ZooKeeper release includes them all.
+# TLS needs these Netty jars, which the class path of Debian's zookeeper.jar omits. Apache's releases include them.
 NETTY_JARS = tuple(
     java.DEBIAN_JAR_DIR / f"netty-{part}.jar" for part in ("codec", "resolver", "transport-native-unix-common")
 )

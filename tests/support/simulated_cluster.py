@@ -145,7 +145,7 @@ class SimulatedCluster:
         )
 
     def join(self, node_id: str, *, candidate_only: bool = False) -> str:
-        """Create the node's candidate. The first node leads; the others watch their predecessor and register."""
+        """Create the node's election znode. The first node leads; the others watch their predecessor and register."""
         queue = self.election_queue()
         path = self.candidates[node_id] = self.create_sequential("/election", "c_", b"", self.sessions[node_id])
         self.report(node_id, "joined", path=path)

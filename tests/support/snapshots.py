@@ -8,6 +8,8 @@ from pathlib import Path
 
 # The Stat in a snapshot: czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, pzxid.
 _STAT = struct.Struct("!qqqqiiiqq")
+_VERSION_INDEX = 4
+_CVERSION_INDEX = 5
 
 # These bytes follow the checksum at the end of a snapshot.
 _TRAILER = struct.pack("!i", 1) + b"/"
@@ -15,12 +17,12 @@ _TRAILER = struct.pack("!i", 1) + b"/"
 
 def set_version(home: Path, path: str, version: int) -> None:
     """Set a znode's version in the newest snapshot under ``home``. The server must have digests disabled."""
-    _set_stat_field(home, path, 4, version)
+    _set_stat_field(home, path, _VERSION_INDEX, version)
 
 
 def set_sequence_number(home: Path, path: str, number: int) -> None:
-    """Like `set_version`, but set the next sequence number, which servers store in place of the cversion."""
-    _set_stat_field(home, path, 5, number)
+    """Set a znode's next sequence number in the newest snapshot, which stores it in the cversion field."""
+    _set_stat_field(home, path, _CVERSION_INDEX, number)
 
 
 def _set_stat_field(home: Path, path: str, index: int, value: int) -> None:

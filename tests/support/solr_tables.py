@@ -1,4 +1,4 @@
-"""Derive the rows that Solr's tables must have from a response to CLUSTERSTATUS."""
+"""Compute the expected rows of Zooscope's Solr tables from Solr's own CLUSTERSTATUS response."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ Rows = set[tuple[object, ...]]
 
 
 def to_comparable(table: str, rows: Iterable[Mapping[str, Any]]) -> Rows:
-    """Convert rows of the REST API."""
+    """Convert a table's rows from the format of Zooscope's REST API to `Rows`."""
     return {(row["state"], *map(row["cells"].get, COLUMNS[table])) for row in rows}
 
 
 def list_expected_rows(cluster: Mapping[str, Any], *, has_crashed: bool) -> dict[str, Rows]:
     tables: dict[str, Rows] = {table: set() for table in COLUMNS}
     for name, collection in cluster["collections"].items():
-        ratings = []
+        shard_healths = []
         for shard_name, shard in collection["shards"].items():
             leader = None
             active_count = 0
@@ -39,11 +39,11 @@ def list_expected_rows(cluster: Mapping[str, Any], *, has_crashed: bool) -> dict
                 details = (node, replica["state"], "leader" if is_leader else None, replica["type"], replica["core"])
                 tables["replicas"].add(("ok" if is_active else "attention", name, shard_name, replica_name, *details))
             health = derive_health(shard) if has_crashed else shard["health"]
-            ratings.append(health)
+            shard_healths.append(health)
             counts = (len(shard["replicas"]), active_count)
             tables["shards"].add((STATES[health], name, shard_name, health, shard["state"], leader, *counts))
-        health = max(ratings, key=list(STATES).index) if has_crashed else collection["health"]
-        tables["collections"].add((STATES[health], name, health, len(ratings)))
+        health = max(shard_healths, key=list(STATES).index) if has_crashed else collection["health"]
+        tables["collections"].add((STATES[health], name, health, len(shard_healths)))
     return tables
 
 

@@ -37,7 +37,7 @@ class Stack(Running):
 
     def __init__(self, hosts: str) -> None:
         self.hosts = hosts
-        # The history process of a killed bridge may keep writing for a moment.
+        # Cleanup errors are ignored, because the history process of a killed bridge may keep writing for a moment.
         self._temporary_directory = tempfile.TemporaryDirectory(prefix="zs", ignore_cleanup_errors=True)
         self.directory = Path(self._temporary_directory.name)
         (self.port,) = free_ports(1)
@@ -92,7 +92,7 @@ class Stack(Running):
         assert self.process("web").poll() is None, f"the web process exited: {self.log('web')[-2000:]}"
         try:
             urlopen(f"{self.origin}/healthz", timeout=5).close()
-        except HTTPError as error:  # Without a bridge, the health check fails.
+        except HTTPError as error:  # The health check fails without a bridge, but the process has responded.
             error.close()
         except OSError:
             return False
@@ -106,7 +106,8 @@ class Stack(Running):
         self._temporary_directory.cleanup()
 
     def _launch(self, name: str, *command: str) -> subprocess.Popen[bytes]:
-        with_file_limit = ["sh", "-c", 'ulimit -Sn 1024 && exec "$@"', "sh"]  # The default on most systems.
+        # Limit the process to 1,024 open files, which is the default on most systems.
+        with_file_limit = ["sh", "-c", 'ulimit -Sn 1024 && exec "$@"', "sh"]
         with (self.directory / f"{name}.log").open("ab") as log:
             process = subprocess.Popen(
                 [*with_file_limit, *command],

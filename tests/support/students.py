@@ -2,7 +2,8 @@
 
     python -m tests.support.students STRATEGY ADDRESS PATH NAME
 
-STRATEGY is the name of a function in this module. `herd` and the functions after it each make one mistake.
+STRATEGY is the name of a function in this module. The strategies from `chain` to `shared` are correct. Those from
+`herd` to `again` each make one typical mistake.
 """
 
 from __future__ import annotations
@@ -94,7 +95,7 @@ def children(student: Student) -> None:
 
 
 def curious(student: Student) -> None:
-    """Follow the chain, and also watch the leader without reacting to it."""
+    """Watch the predecessor correctly, and also watch the leader without reacting to it."""
     chain(student)
     if predecessors := student.list_predecessors():
         student.client.get(f"{student.path}/{predecessors[0]}", lambda event: None)
