@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives.serialization import (
 )
 from cryptography.x509.oid import NameOID
 
-# How long before its expiry a certificate becomes valid.
+# The length of a certificate's validity period, which ends at its expiry time.
 VALIDITY = timedelta(days=3)
 
 

@@ -130,8 +130,9 @@ class DroppingServer:
 
 MD5 = Sasl("DIGEST-MD5", "ann", password_env="PASSWORD")  # noqa: S106 - names a variable
 
-# Takes the request's number and its token. Returns an error code and a token (None for Java's null), or None to
-# disconnect.
+# Decides how `auth_server` answers a request. It receives the request's number, starting at 1, and its token.
+# It returns (error code, token), where a token of None is sent as Java's null. If it returns None, the server
+# disconnects.
 Responder = Callable[[int, bytes], tuple[int, bytes | None] | None]
 
 

@@ -191,6 +191,7 @@ def test_kerberos_errors_and_required_security_layers_are_reported() -> None:
     exchange.respond(None)
     with pytest.raises(SaslError, match="^Kerberos error: Server not found in Kerberos database$"):
         exchange.respond(b"bad")
+    # The first offer does not allow "no security layer" (bit 1). The others have the wrong length.
     for offer in (b"\6\0\1\0", b"", b"\1\0\0\0\0"):
         exchange = KerberosExchange("zookeeper", "host", FakeKerberos(offer))
         exchange.respond(None)

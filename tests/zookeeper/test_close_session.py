@@ -1,4 +1,4 @@
-"""Closing another client's session: its password, and that no other session is ever closed."""
+"""Closing another client's session computes the right password and never closes a different session."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ async def allow(paths: list[str]) -> None:
     pass
 
 
-async def close_through(
+async def close_on_fake_server(
     handler: Handler, before_close: Callable[[list[str]], Awaitable[None]] = allow
 ) -> close_session.CloseResult:
     async with fake_server(handler) as port:
@@ -102,7 +102,7 @@ async def close_through(
 
 async def test_granted_session_is_closed() -> None:
     server = FakeServer(77, 6_000)
-    result = await close_through(server)
+    result = await close_on_fake_server(server)
     assert server.connect_requests == [(77, compute_session_password(77))]
     assert server.close_count == 1
     assert result.duration_ms > 0
@@ -116,7 +116,7 @@ async def test_expired_or_different_session_is_not_closed(session: int, timeout_
     server = FakeServer(session, timeout_ms)
     before_close = AsyncMock()
     with pytest.raises(SessionNotClosedError, match=message):
-        await close_through(server, before_close)
+        await close_on_fake_server(server, before_close)
     assert server.close_count == 0 and not before_close.called
 
 
@@ -128,28 +128,28 @@ async def test_failing_before_close_callback_cancels_close() -> None:
         raise OSError("the disk is full")
 
     with pytest.raises(OSError, match="disk"):
-        await close_through(server, refuse)
+        await close_on_fake_server(server, refuse)
     assert server.close_count == 0
 
 
 async def test_unacknowledged_close_is_unconfirmed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(close_session, "CLOSE_TIMEOUT_SECONDS", 0.2)
     with pytest.raises(CloseUnconfirmedError, match="did not acknowledge"):
-        await close_through(FakeServer(77, 6_000, "hang"))
+        await close_on_fake_server(FakeServer(77, 6_000, "hang"))
     with pytest.raises(CloseUnconfirmedError, match="lost before"):
-        await close_through(FakeServer(77, 6_000, "drop"))
+        await close_on_fake_server(FakeServer(77, 6_000, "drop"))
 
 
 async def test_rejected_close_is_reported() -> None:
     with pytest.raises(SessionNotClosedError, match="rejected closeSession"):
-        await close_through(FakeServer(77, 6_000, "refuse"))
+        await close_on_fake_server(FakeServer(77, 6_000, "refuse"))
 
 
-async def test_hostile_or_unreachable_server_closes_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_hostile_or_unreachable_server_raises_session_not_closed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(close_session, "STEP_TIMEOUT_SECONDS", 0.2)
     for handler in (never_respond, respond_with(b"<html>no</html>"), respond_with(b"")):
         with pytest.raises(SessionNotClosedError):
-            await close_through(handler)
+            await close_on_fake_server(handler)
     with pytest.raises(SessionNotClosedError, match="unreachable"):
         await close_other_session(77, "127.0.0.1", 1, 6_000, lambda: 0.0, allow)
 

@@ -71,6 +71,7 @@ class Harness:
         self.session.admission_check = self.discovery.check_admission
 
     async def step(self) -> int:
+        """Run one round of discovery, and return the number of addresses that it tried to identify."""
         return len(await asyncio.gather(*self.discovery.step()))
 
     @property
@@ -124,7 +125,7 @@ async def test_no_session_is_opened_if_the_connect_string_matches_the_configurat
         assert await harness.step() == 0
 
 
-async def test_load_balancer_is_attributed_to_no_server() -> None:
+async def test_load_balancer_address_is_not_assigned_to_a_server() -> None:
     async with connected(STATIC_CONFIG, round_robin(*map(Installation().server, (1, 2, 3)))) as harness:
         await harness.step()
         assert (harness.known_ports, harness.discovery.foreign_addresses) == ({}, ())
@@ -157,7 +158,7 @@ async def test_advertised_address_of_a_foreign_server_is_not_used() -> None:
 
 
 @pytest.mark.parametrize("other_zxid", [0, 1, 500])
-async def test_other_standalone_server_is_foreign_but_an_alias_is_not(other_zxid: int) -> None:
+async def test_other_standalone_server_is_foreign_but_second_address_of_own_server_is_not(other_zxid: int) -> None:
     own = Installation().server(1)
     async with connected("", own, Installation(other_zxid).server(1), own) as harness:
         await harness.step()
@@ -216,7 +217,7 @@ async def test_leader_check_starts_when_woken() -> None:
     leader_check = LeaderCheck(lambda: followers, results.put_nowait)
     task = asyncio.create_task(leader_check.run())
     async with fake_server(Installation().server(1)) as port:
-        await asyncio.sleep(0)  # Let the task find that there is nothing to test.
+        await asyncio.sleep(0)  # Let the task find no followers and start waiting.
         followers.append(Member("1", HOST, port))
         leader_check.wake()
         assert await results.get()

@@ -150,7 +150,7 @@ def test_redirect_does_not_enlarge_large_request(data: bytes | None) -> None:
     assert len(server.received[-1].serialize()) <= max(len(request.serialize()), 200)
 
 
-def test_redaction_exempts_only_configuration_request() -> None:
+def test_only_the_config_request_bypasses_redaction() -> None:
     server = FakeServer(["/keys/one", "/zookeeper/config"])
     session_filter = SessionFilter(PathFilter([], ["/"]), ConnectString(()))
     assert server.request_through(session_filter, GetDataRequest("/keys/one")) == (None, NO_AUTH)
@@ -168,16 +168,16 @@ def test_nested_hidden_paths_are_merged() -> None:
 
 def test_counts_that_include_hidden_znodes_are_removed() -> None:
     probe = Probe(Member("1", "h", 1), 1.0, "standalone", zxid=1, znodes=7)
-    details = ServerMetricsReport("1", 1.0, "mntr", 71, 72, 73, open_files=74)
+    report = ServerMetricsReport("1", 1.0, "mntr", watches=71, ephemerals=72, data_size=73, open_files=74)
     redacting = PathFilter([], ["/keys"])
     hiding = PathFilter(["/app/hush"])
-    assert redacting.filter_probes((probe,)) == (probe,) and redacting.filter_details(details) == details
+    assert redacting.filter_probes((probe,)) == (probe,) and redacting.filter_details(report) == report
     assert hiding.filter_probes((probe,))[0].znodes is None
-    filtered_details = hiding.filter_details(details)
+    filtered_report = hiding.filter_details(report)
     assert (
-        filtered_details.watches,
-        filtered_details.ephemerals,
-        filtered_details.data_size,
-        filtered_details.open_files,
+        filtered_report.watches,
+        filtered_report.ephemerals,
+        filtered_report.data_size,
+        filtered_report.open_files,
     ) == (None, None, None, 74)
-    assert [missing.source for missing in filtered_details.missing_metrics] == ["hidden"]
+    assert [missing.source for missing in filtered_report.missing_metrics] == ["hidden"]

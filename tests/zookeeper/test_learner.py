@@ -1,4 +1,4 @@
-"""The transaction parser, and the learner against fake leaders that exercise rare cases."""
+"""Parsing transactions, and the learner's handling of rare cases, which fake leaders simulate."""
 
 from __future__ import annotations
 
@@ -247,7 +247,7 @@ async def test_restore_from_backup_is_reported_as_gap(symptom: str, monkeypatch:
         encode_record(second_zxid, OpCode.SET_DATA, encode_set_data("/a", 2)),
     )
     after_restore = encode_snapshot(9) + finish_sync()
-    # The same zxid, but written by another session.
+    # After the restore, the same zxid belongs to a transaction of another session.
     other_history = encode_packet(PacketType.DIFF, second_zxid) + finish_sync(
         encode_record(second_zxid, OpCode.SET_DATA, encode_set_data("/a", 2), session=8)
     )

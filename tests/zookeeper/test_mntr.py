@@ -1,4 +1,4 @@
-"""Both metrics providers yield the same details."""
+"""ZooKeeper's default and Prometheus metrics providers name metrics differently, but yield the same report."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pytest
 from zkbridge.model.observations import MetricSummary, SessionCounters
 from zkbridge.zookeeper import mntr
 
-DEFAULT_PROVIDER = {
+DEFAULT_PROVIDER_METRICS = {
     "cnt_readlatency": "600",
     "sum_readlatency": "12000000",
     "cnt_updatelatency": "22",
@@ -18,8 +18,8 @@ DEFAULT_PROVIDER = {
     "connection_revalidate_count": "1",
 }
 
-# As written by PrometheusMetricsProvider.dump: every value is a Java double.
-PROMETHEUS_PROVIDER = {
+# The same metrics in the format of PrometheusMetricsProvider.dump, which writes every value as a Java double.
+PROMETHEUS_PROVIDER_METRICS = {
     'readlatency{quantile="0.5"}': "NaN",
     "readlatency_count": "600.0",
     "readlatency_sum": "1.2E7",
@@ -31,7 +31,7 @@ PROMETHEUS_PROVIDER = {
 }
 
 
-@pytest.mark.parametrize("metrics", [DEFAULT_PROVIDER, PROMETHEUS_PROVIDER])
+@pytest.mark.parametrize("metrics", [DEFAULT_PROVIDER_METRICS, PROMETHEUS_PROVIDER_METRICS])
 @pytest.mark.parametrize("source", ["mntr", "AdminServer"])
 def test_latency_and_session_counters_are_read(metrics: dict[str, str], source: str) -> None:
     if source == "mntr":
@@ -40,6 +40,6 @@ def test_latency_and_session_counters_are_read(metrics: dict[str, str], source: 
     else:
         fields = {name: msgspec.Raw(value) for name, value in {"server_state": '"leader"', **metrics}.items()}
         values = mntr.parse_monitor(fields)
-    details = mntr.build_report("1", 0, source, values)
-    assert details.requests == MetricSummary(622, 12_000_050)
-    assert details.session_counters == SessionCounters(True, opened=11, closed=22, global_count=0, local_count=0)
+    report = mntr.build_report("1", 0, source, values)
+    assert report.requests == MetricSummary(600 + 22, 12_000_000 + 50), "reads and updates are added up"
+    assert report.session_counters == SessionCounters(True, opened=11, closed=22, global_count=0, local_count=0)

@@ -22,7 +22,16 @@ from zkbridge.zookeeper.srvr import SrvrReply, parse_srvr
 
 def test_srvr_response_is_parsed() -> None:
     assert parse_srvr(SRVR % (b"3.8.0", b"follower")) == SrvrReply(
-        "follower", "3.8.0", 0x100000007, 0.5, 2, 3, 5, 0.0, 9.0, 1
+        mode="follower",
+        version="3.8.0",
+        zxid=0x100000007,
+        latency=0.5,
+        connections=2,
+        outstanding=3,
+        znodes=5,
+        latency_min=0.0,
+        latency_max=9.0,
+        received=1,
     )
     assert parse_srvr(b"This ZooKeeper instance is not currently serving requests\n").mode == "looking"
     assert parse_srvr(SRVR % (b"3.5.9", b"leader")).is_too_old
@@ -95,7 +104,7 @@ class FakeSession:
         return self.is_responsive
 
 
-async def test_server_of_own_session_keeps_role_when_srvr_fails() -> None:
+async def test_server_keeps_its_role_if_srvr_fails_but_the_bridge_session_responds() -> None:
     responses = [SRVR % (b"3.8.0", b"leader")]
 
     async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -108,14 +117,14 @@ async def test_server_of_own_session_keeps_role_when_srvr_fails() -> None:
         server_probes = ServerProbes(lambda: (Member("1", "127.0.0.1", port),), clock, session=session)
         await server_probes.probe_all()
         responses[0] = b""
-        (full,) = await server_probes.probe_all()
+        (at_limit,) = await server_probes.probe_all()
         session.epoch = 2
         (reconnected,) = await server_probes.probe_all()
         session.is_responsive = False
         (closing,) = await server_probes.probe_all()
         await server_probes.close()
-    assert (full.mode, full.version, full.zxid) == ("leader", "3.8.0", session.zxid)
-    assert full.reason.startswith("it has reached its connection limit")
+    assert (at_limit.mode, at_limit.version, at_limit.zxid) == ("leader", "3.8.0", session.zxid)
+    assert at_limit.reason.startswith("it has reached its connection limit")
     assert reconnected.mode == "mute", "after a reconnect, the server may have a different role"
     assert closing.mode == ""
 
@@ -192,7 +201,7 @@ async def test_missing_admin_port_is_mentioned() -> None:
 
 
 @pytest.mark.parametrize("host", ["a..b", "x" * 70, "a\0b"])
-async def test_invalid_host_name_does_not_break_round(host: str) -> None:
+async def test_invalid_host_name_does_not_affect_other_probes(host: str) -> None:
     """ZooKeeper accepts unresolvable host names in its configuration."""
     async with fake_server(respond_with(SRVR % (b"3.8.0", b"leader"))) as port:
         members = (Member("1", "127.0.0.1", port), Member("2", host, 2181, admin_port=8080))

@@ -30,8 +30,10 @@ from zkbridge.zookeeper import mntr, server_metrics
 from zkbridge.zookeeper.server_metrics import QUERY_TIMEOUT_SECONDS, REJECTED_RETRY_SECONDS, MetricsReader
 
 NOW = 1_800_000_000_000.0
-SHORT_TIMEOUT_SECONDS = 0.5 * TIMEOUT_SCALE  # For servers that are expected to time out.
-MAX_PEAK_MEMORY_BYTES = 12 * 1024 * 1024  # While one server is queried, whatever it sends.
+# The query timeout in tests that expect a server to time out.
+SHORT_TIMEOUT_SECONDS = 0.5 * TIMEOUT_SCALE
+# Upper bound on the memory used to query one server, regardless of its response.
+MAX_PEAK_MEMORY_BYTES = 12 * 1024 * 1024
 
 MONITOR = msgspec.json.encode(
     {
@@ -60,21 +62,21 @@ MONITOR = msgspec.json.encode(
 )
 SNAPSHOT = http_response(b'{"zxid": "100000007", "timestamp": 1795715054, "command": "last_snapshot", "error": null}')
 EXPECTED_REPORT = ServerMetricsReport(
-    "1",
-    NOW,
-    "mntr",
-    7,
-    3,
-    293,
-    NOW - 60_000,
-    46,
-    20_000,
-    2,
-    0,
-    NOW - 59_000,
-    MetricSummary(2, 569.0),
-    MetricSummary(1, 553.0),
-    MetricSummary(824, 10_486.0),
+    server="1",
+    at=NOW,
+    source="mntr",
+    watches=7,
+    ephemerals=3,
+    data_size=293,
+    serving_since=NOW - 60_000,
+    open_files=46,
+    max_files=20_000,
+    followers=2,
+    observers=0,
+    leading_since=NOW - 59_000,
+    elections=MetricSummary(count=2, total_ms=569.0),
+    outages=MetricSummary(count=1, total_ms=553.0),
+    requests=MetricSummary(count=602 + 222, total_ms=73.0 + 10_413.0),
 )
 
 
@@ -137,7 +139,7 @@ async def test_missing_metrics_name_the_required_settings() -> None:
 
 @pytest.mark.parametrize(("zxid", "timestamp"), [("-1", -1), ("100000000", 0)])
 async def test_server_without_snapshot_is_not_an_error(zxid: str, timestamp: int) -> None:
-    """The second case is a follower that received its initial state from the leader."""
+    """A follower that received its initial state from the leader reports a zxid, but a timestamp of 0."""
     no_snapshot = http_response(
         msgspec.json.encode({"zxid": zxid, "timestamp": timestamp, "command": "last_snapshot", "error": None})
     )
@@ -150,9 +152,10 @@ async def test_server_that_stopped_serving_has_no_report() -> None:
         assert await metrics_reader.fetch_report(member) is None
 
 
+# Maps each test ID to the response to mntr and the expected reason for the missing metrics.
 HOSTILE_MNTR: dict[str, tuple[Handler | bytes, str]] = {
     "hangs": (hostile.hang, f"no response within {SHORT_TIMEOUT_SECONDS:g} s"),
-    "drips": (hostile.drip, f"no response within {SHORT_TIMEOUT_SECONDS:g} s"),
+    "sends one byte at a time": (hostile.drip, f"no response within {SHORT_TIMEOUT_SECONDS:g} s"),
     "sends nothing": (b"", "connection closed without a response"),
     "sends garbage": (bytes(range(256)) * 20, "invalid response"),
     "sends HTML": (WEB_PAGE, "the response is a web page"),
@@ -176,12 +179,13 @@ async def test_hostile_mntr_response_is_reported(kind: str) -> None:
     assert missing.source == "mntr" and reason in missing.reason and "whitelist" not in missing.setting
 
 
+# Maps each test ID to AdminServer's handler and the expected reason for the missing metrics ('' to skip that check).
 HOSTILE_ADMIN_SERVERS: dict[str, tuple[Handler, str]] = {
     "hangs": (hostile.hang, "timed out"),
-    "drips": (hostile.drip_body, "timed out"),
-    "closes": (respond_with(b""), "connection closed without a response"),
-    "is not HTTP": (respond_with(b"garbage\r\n\r\n"), "the response is not HTTP"),
-    "is a web page": (http_response(WEB_PAGE), "not AdminServer: it returned a web page"),
+    "sends the body one byte at a time": (hostile.drip_body, "timed out"),
+    "closes the connection": (respond_with(b""), "connection closed without a response"),
+    "does not speak HTTP": (respond_with(b"garbage\r\n\r\n"), "the response is not HTTP"),
+    "sends a web page": (http_response(WEB_PAGE), "not AdminServer: it returned a web page"),
     "returns 404": (http_response(WEB_PAGE, "404 Not Found"), "HTTP 404"),
     "returns 500": (http_response(WEB_PAGE, "500 Server Error"), "HTTP 500"),
     "redirects": (http_response(b"", "302 Found", "Location: http://127.0.0.1:1/elsewhere\r\n"), "HTTP 302"),
@@ -190,21 +194,21 @@ HOSTILE_ADMIN_SERVERS: dict[str, tuple[Handler, str]] = {
     "sends headers forever": (hostile.ENDLESS_HEADERS, "AdminServer on port"),
     "sends one header forever": (hostile.ENDLESS_HEADER, "not HTTP"),
     "sends huge JSON": (http_response(hostile.HUGE_JSON), "exceeds"),
-    "nests deeply": (http_response(hostile.DEEP_JSON), "not AdminServer"),
-    "is a packed bomb": (
+    "sends deeply nested JSON": (http_response(hostile.DEEP_JSON), "not AdminServer"),
+    "sends a gzip bomb": (
         http_response(hostile.GZIP_BOMB, extra_headers="Content-Encoding: gzip\r\n"),
         "it returned compressed data",
     ),
-    "is a bomb that does not say so": (http_response(hostile.GZIP_BOMB), "not AdminServer"),
-    "is a list": (http_response(b"[1, 2]"), "not AdminServer"),
-    "breaks off": (respond_with(b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{"), "truncated response"),
+    "sends a gzip bomb without Content-Encoding": (http_response(hostile.GZIP_BOMB), "not AdminServer"),
+    "sends a JSON array": (http_response(b"[1, 2]"), "not AdminServer"),
+    "truncates the body": (respond_with(b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{"), "truncated response"),
     "sets cookies": (hostile.ENDLESS_COOKIES, ""),
 }
 
 
 @pytest.mark.parametrize("kind", HOSTILE_ADMIN_SERVERS)
 async def test_hostile_admin_server_response_is_reported(kind: str) -> None:
-    """Both commands get the same response. The reason shown to users comes from last_snapshot."""
+    """The monitor and last_snapshot commands both fail. The report gives the reason why last_snapshot failed."""
     handler, reason = HOSTILE_ADMIN_SERVERS[kind]
     timeout_seconds = SHORT_TIMEOUT_SECONDS if reason == "timed out" else QUERY_TIMEOUT_SECONDS
     report = await fetch_report(
@@ -239,16 +243,16 @@ async def test_redirects_are_not_followed() -> None:
     ['"watch_count": []', '"watch_count": {"a": 1}', '"uptime": [[]]', '"server_state": 7', '"server_state": null'],
 )
 async def test_metric_of_wrong_type_invalidates_response(field: str) -> None:
-    answer = b'{"server_state": "leader", "watch_count": 1, ' + field.encode() + b"}"
+    body = b'{"server_state": "leader", "watch_count": 1, ' + field.encode() + b"}"
     report = await fetch_report(
         four_letter_word_server(mntr=NOT_WHITELISTED),
-        admin_server(monitor=http_response(answer), last_snapshot=SNAPSHOT),
+        admin_server(monitor=http_response(body), last_snapshot=SNAPSHOT),
     )
     assert (report.source, report.watches) == ("", None)
 
 
 @pytest.mark.parametrize(
-    "answer",
+    "body",
     [
         b'{"zxid": 7, "timestamp": 1}',
         b'{"zxid": "zz", "timestamp": 1}',
@@ -258,8 +262,8 @@ async def test_metric_of_wrong_type_invalidates_response(field: str) -> None:
         b'{"error": "no such command"}',
     ],
 )
-async def test_invalid_snapshot_information_is_rejected(answer: bytes) -> None:
-    report = await fetch_report(four_letter_word_server(mntr=MNTR), admin_server(last_snapshot=http_response(answer)))
+async def test_invalid_snapshot_information_is_rejected(body: bytes) -> None:
+    report = await fetch_report(four_letter_word_server(mntr=MNTR), admin_server(last_snapshot=http_response(body)))
     assert report.source == "mntr" and report.snapshot_zxid is None
     assert [missing.source for missing in report.missing_metrics] == ["AdminServer"]
 
@@ -292,11 +296,11 @@ def test_impossible_values_are_omitted(metrics: dict[str, object]) -> None:
 
 async def test_hanging_server_does_not_delay_others() -> None:
     durations: dict[str, float] = {}
-    async with fake_server(four_letter_word_server(mntr=MNTR)) as good, fake_server(hostile.hang) as bad:
-        members = {Member(str(n), "127.0.0.1", bad if n == 2 else good): "follower" for n in range(1, 6)}
+    async with fake_server(four_letter_word_server(mntr=MNTR)) as healthy_port, fake_server(hostile.hang) as hanging_port:
+        members = {Member(str(n), "127.0.0.1", hanging_port if n == 2 else healthy_port): "follower" for n in range(1, 6)}
         metrics_reader = MetricsReader(lambda: members, lambda: NOW, timeout_seconds=2 * SHORT_TIMEOUT_SECONDS)
         started_at = time.monotonic()
-        await metrics_reader.poll(lambda details: durations.update({details.server: time.monotonic() - started_at}))
+        await metrics_reader.poll(lambda report: durations.update({report.server: time.monotonic() - started_at}))
         await metrics_reader.close()
     assert durations.keys() == {"1", "2", "3", "4", "5"}
     assert (
@@ -323,7 +327,7 @@ async def test_rejected_mntr_is_retried_only_after_delay_or_restart() -> None:
         for _ in range(3):
             await metrics_reader.poll(reports.append)
         assert request_count == 1
-        assert len({details.missing_metrics for details in reports}) == 1
+        assert len({report.missing_metrics for report in reports}) == 1
         assert reports[2].missing_metrics[0].setting
         now += REJECTED_RETRY_SECONDS + 1
         await metrics_reader.poll(reports.append)
@@ -336,7 +340,7 @@ async def test_rejected_mntr_is_retried_only_after_delay_or_restart() -> None:
         await metrics_reader.close()
 
 
-async def test_timestamps_are_relative_to_midpoint_of_query() -> None:
+async def test_uptime_is_subtracted_from_the_midpoint_of_the_query() -> None:
     now = NOW
 
     async def respond_slowly(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -1,4 +1,4 @@
-"""Settings are polled rarely, from the first source that allows it."""
+"""A server's settings are cached until the poll interval has passed or the server has restarted."""
 
 from __future__ import annotations
 

@@ -99,7 +99,7 @@ async def test_problem_has_highest_priority_code_and_lists_all_servers() -> None
         assert f"127.0.0.1:{port}" in problem.message and "127.0.0.1:1" in problem.message
 
 
-async def test_request_without_connection_fails_as_lost() -> None:
+async def test_request_fails_with_connection_loss_if_disconnected() -> None:
     session = Session(parse_connect_string("127.0.0.1:1"), clock)
     errors: list[int] = []
     session.send(Sync("/"), lambda value, error: errors.append(error))
@@ -143,7 +143,7 @@ async def test_request_timeout_starts_at_previous_reply() -> None:
     for xid in (1, 2, 3):
         connection.check_liveness(1.9, 6.0)
         connection.data_received(reply_frame(xid))
-        assert not connection.close_reason.done(), "a slow link or a busy server answers one request at a time"
+        assert not connection.close_reason.done(), "each reply restarts the timeout of the next request"
 
 
 async def test_server_that_sends_only_events_is_dropped_before_session_expires() -> None:
@@ -241,7 +241,7 @@ async def test_garbage_aborts_connection_and_fails_requests(garbage: bytes) -> N
     assert transport.aborted and errors == [CONNECTION_LOSS] and events == []
 
 
-async def test_stalled_event_loop_does_not_count_against_server() -> None:
+async def test_connection_survives_a_stalled_event_loop() -> None:
     async with fake_server(old_server()) as port:
         session = Session(parse_connect_string(f"127.0.0.1:{port}"), clock)
         task = asyncio.create_task(session.run())

@@ -57,7 +57,7 @@ async def grant_sessions(reader: asyncio.StreamReader, writer: asyncio.StreamWri
 
 
 @contextlib.contextmanager
-def alerting_server(context: ssl.SSLContext) -> Iterator[int]:
+def tls_alert_server(context: ssl.SSLContext) -> Iterator[int]:
     """Run a TLS server that grants sessions, and yield its port.
 
     Unlike an asyncio server, this one sends a TLS alert when it refuses a handshake.
@@ -106,7 +106,7 @@ async def connected_session(hosts: str, tls: Tls | None) -> AsyncIterator[Sessio
 
 async def first_problem(hosts: str, tls: Tls | None) -> Problem:
     async with connected_session(hosts, tls) as session:
-        assert session.problem is not None, "it connected"
+        assert session.problem is not None, "the session connected unexpectedly"
         return session.problem
 
 
@@ -118,7 +118,7 @@ async def test_trusted_server_is_accepted(authority: CertificateAuthority) -> No
 
 
 @pytest.mark.parametrize("allows_tls13", [True, False])
-@pytest.mark.parametrize("password", ["", "opens it"])
+@pytest.mark.parametrize("password", ["", "key password"])
 async def test_client_certificate_is_presented_and_its_errors_are_explained(
     authority: CertificateAuthority, allows_tls13: bool, password: str
 ) -> None:
@@ -126,14 +126,14 @@ async def test_client_certificate_is_presented_and_its_errors_are_explained(
     password_file = authority.directory / "password"
     password_file.write_text(f"{password}\n")
     settings = Tls(str(authority.ca), str(certificate), str(key), str(password_file) if password else "")
-    with alerting_server(
+    with tls_alert_server(
         authority.server_context("127.0.0.1", requires_client_certificate=True, allows_tls13=allows_tls13)
     ) as port:
         async with connected_session(f"127.0.0.1:{port}", settings) as session:
             assert session.connected, session.problem
         problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))
         assert problem.code == "client-certificate" and "requires a client certificate" in problem.message, problem
-        untrusted = CertificateAuthority(authority.directory, "stranger").issue("other")
+        untrusted = CertificateAuthority(authority.directory, "untrusted").issue("other")
         problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca), *map(str, untrusted)))
         assert problem.code == "client-certificate" and "rejected Zooscope's client certificate" in problem.message, (
             problem
@@ -210,7 +210,7 @@ async def test_tls_1_1_is_rejected(authority: CertificateAuthority) -> None:
     context = authority.server_context("127.0.0.1")
     context.set_ciphers("ALL:@SECLEVEL=0")
     context.minimum_version = context.maximum_version = ssl.TLSVersion.TLSv1_1
-    with alerting_server(context) as port:
+    with tls_alert_server(context) as port:
         problem = await first_problem(f"127.0.0.1:{port}", Tls(str(authority.ca)))
         assert problem.code == "tls-version", problem
 
@@ -274,7 +274,7 @@ async def test_renewed_files_are_reloaded_and_broken_ones_ignored(authority: Cer
     tls_context = TlsContext(Tls(str(ca)))
     before = tls_context.context
     assert tls_context.context is before
-    ca.write_text("half of it")
+    ca.write_text("not a certificate")
     os.utime(ca, ns=(1, 1))
     assert tls_context.context is before
     ca.write_bytes(authority.ca.read_bytes())

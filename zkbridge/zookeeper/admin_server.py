@@ -9,7 +9,7 @@ import msgspec
 
 from zkbridge.model.observations import format_address
 from zkbridge.zookeeper.mntr import InvalidMetricsError, parse_monitor
-from zkbridge.zookeeper.srvr import MODES, SrvrReply
+from zkbridge.zookeeper.srvr import MODES, SrvrReply, parse_version
 
 T = TypeVar("T")
 
@@ -43,7 +43,7 @@ class ConnectionsResponse(msgspec.Struct, frozen=True):
 
 
 class DumpResponse(msgspec.Struct, frozen=True):
-    """Session ids by expiry time, in ms on the server's clock. It is empty except on the leader."""
+    """Maps expiry times, in ms on the server's clock, to session IDs. Only the leader lists any sessions."""
 
     expiry_time_to_session_ids: dict[str, list[int]] = {}
 
@@ -66,7 +66,10 @@ class ServerStatsResponse(msgspec.Struct, frozen=True):
 
 
 class LastSnapshotResponse(msgspec.Struct, frozen=True):
-    """``timestamp`` is Unix time in seconds on the server's clock, and -1 or 0 if there is no snapshot."""
+    """The server's most recent snapshot.
+
+    ``timestamp`` is Unix time in seconds on the server's clock, or -1 or 0 if there is no snapshot.
+    """
 
     zxid: str = ""
     timestamp: int = -1
@@ -110,14 +113,13 @@ class AdminServerClient:
             raise AdminServerError(f"AdminServer on port {port} returned an unknown server state")
         return SrvrReply(
             mode,
-            reply.version.split("-")[0].split(",")[0].strip()[:40],
-            stats.last_processed_zxid,
-            stats.avg_latency,
-            None,
-            stats.outstanding_requests,
-            reply.node_count,
-            stats.min_latency,
-            stats.max_latency,
+            version=parse_version(reply.version),
+            zxid=stats.last_processed_zxid,
+            latency=stats.avg_latency,
+            outstanding=stats.outstanding_requests,
+            znodes=reply.node_count,
+            latency_min=stats.min_latency,
+            latency_max=stats.max_latency,
         )
 
     async def get_metrics(self, host: str, port: int) -> dict[str, Any]:
@@ -148,7 +150,7 @@ class AdminServerClient:
         return zxid, reply.timestamp * 1000.0
 
     async def run_command(self, host: str, port: int, command: str, response_type: type[T]) -> T:
-        """Run any other command and decode its response."""
+        """Run an AdminServer command and decode its response."""
         reply: T = await self._get(host, port, command, response_type)
         return reply
 

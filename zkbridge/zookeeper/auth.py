@@ -16,12 +16,12 @@ from zkbridge.zookeeper.requests import Authenticate, ExistsRequest, SaslToken, 
 from zkbridge.zookeeper.sasl import SaslError, SaslExchange, start_exchange
 from zkbridge.zookeeper.secret_files import SettingError, read_secret_file, read_secret_variable
 
-# Long enough for a request to the Kerberos KDC, and short enough that the session survives without a ping.
+# The timeout must allow for a request to the Kerberos KDC, but end before the session expires for lack of pings.
 LOGIN_TIMEOUT_SECONDS = 4.0
 
 MAX_SASL_ROUNDS = 10
 
-# In FIPS mode a server creates no SASL server for DIGEST-MD5 (ZOOKEEPER-5043), and replies as if it had no SASL at all.
+# In FIPS mode, a server disables DIGEST-MD5 (ZOOKEEPER-5043) and replies as if SASL were not configured.
 DIGEST_MD5_HINT = (
     "Check sasl.user, the password and the server's JAAS configuration. Since 3.9.6, ZooKeeper refuses DIGEST-MD5 in "
     "FIPS mode, which is the default: start the servers with -Dzookeeper.fips-mode=false, or use GSSAPI or a "
@@ -137,7 +137,7 @@ class DigestCredentials:
         self._digest = digest
 
     async def authenticate(self, connection: WireConnection, host: str) -> None:
-        """Log in, like `ClusterCredentials.authenticate`."""
+        """Log in with the user and password. Raise `AuthenticationError` if that fails."""
         try:
             async with asyncio.timeout(LOGIN_TIMEOUT_SECONDS):
                 await _send_credentials(connection, Authenticate("digest", self._digest), "this user and password")
@@ -165,7 +165,7 @@ async def check_admitted(connection: WireConnection) -> None:
 async def _send_credentials(
     connection: WireConnection, request: ZooKeeperRequest, credentials: str, hint: str = ""
 ) -> bytes:
-    """Send an authentication request and return the server's token. ``credentials`` describes it in errors."""
+    """Send an authentication request and return the server's token. ``credentials`` is the name used in errors."""
     value, error = await _request(connection, request)
     if error == CONNECTION_LOSS:
         raise AuthenticationError(f"the server closed the connection after receiving {credentials}", hint)

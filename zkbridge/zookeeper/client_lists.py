@@ -17,6 +17,7 @@ from zkbridge.zookeeper.tls import TlsContext
 MAX_RESPONSE_BYTES = 4 * 1024 * 1024
 MAX_LINES = 100_000
 
+# Matches a line such as " /127.0.0.1:60308[1](queued=0,recved=5,sid=0x1...)". Captures the address and the fields.
 _CONS_LINE = re.compile(r"^ ?/?(\[?[\w.:%-]{2,80}\]?:\d{1,5})\[\d+\]\((.{0,600})\)$")
 
 
@@ -73,7 +74,7 @@ def parse_cons(text: str) -> list[ConnectionInfo]:
 
 
 def parse_wchp(text: str) -> dict[str, list[int]]:
-    """Return the watching sessions by znode path."""
+    """Return a map from each znode path to the sessions that watch it."""
     watchers: dict[str, list[int]] = {}
     path = ""
     for line in text.split("\n")[:MAX_LINES]:

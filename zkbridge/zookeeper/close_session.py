@@ -23,7 +23,7 @@ from zkbridge.zookeeper.errors import CONNECTION_LOSS, format_error_code
 from zkbridge.zookeeper.requests import CloseSession, GetEphemerals, Sync
 from zkbridge.zookeeper.tls import TlsContext
 
-# Applies separately to connecting, attaching to the session, logging in, and listing ephemeral znodes.
+# The timeout of each step: connecting, attaching to the session, logging in, and listing ephemeral znodes.
 STEP_TIMEOUT_SECONDS = 1.5
 CLOSE_TIMEOUT_SECONDS = 3.0
 
@@ -49,7 +49,7 @@ class CloseUnconfirmedError(Exception):
 
 
 class CloseResult(msgspec.Struct, frozen=True):
-    """The server that closed the session, and the time from connecting to its confirmation."""
+    """The address of the server that closed the session, and how long the whole operation took."""
 
     server: str
     duration_ms: float
@@ -141,8 +141,8 @@ async def _authenticate(connection: WireConnection, host: str, credentials: Clus
         async with asyncio.timeout(STEP_TIMEOUT_SECONDS):
             await credentials.authenticate(connection, host)
             await check_admitted(connection)
-    except AuthenticationError as denied:
-        raise SessionNotClosedError(str(denied)) from None
+    except AuthenticationError as error:
+        raise SessionNotClosedError(str(error)) from None
     except (ConnectionLostError, TimeoutError):
         raise SessionNotClosedError("the server closed the connection before the session could be closed") from None
 

@@ -1,6 +1,7 @@
 """Send users' requests over the bridge's session. Reads may be retried, but a write is sent at most once.
 
-The timeouts of all steps add up to less than the web process's timeout, so it always learns whether a write was sent.
+The timeouts of all steps add up to less than the web process's timeout. The web process therefore always learns
+whether a write was sent.
 """
 
 from __future__ import annotations
@@ -34,10 +35,10 @@ from zkbridge.zookeeper.tls import TlsContext
 
 READ_TIMEOUT_SECONDS = 2.5
 WRITE_TIMEOUT_SECONDS = 4.5
-FOLLOW_UP_TIMEOUT_SECONDS = 1.0  # For the reads that explain why a write failed.
+FOLLOW_UP_TIMEOUT_SECONDS = 1.0  # The timeout of the reads that find out why a write failed.
 SIZE_PROBE_TIMEOUT_SECONDS = 1.5
 
-# The mirror sends requests of this size, so every server must accept them.
+# Requests up to this size are sent without checking jute.maxbuffer. The mirror already depends on this size.
 ALWAYS_ACCEPTED_BYTES = 65_536
 
 # The size assumed for an expanded "auth" ACL entry on ZooKeeper 3.6, which does not report identities.
@@ -51,7 +52,7 @@ WRITABLE_STATES = SERVED_STATES - {"read-only", "data-directory"}
 # The user on whose behalf the current task runs, or "".
 CURRENT_USER = ContextVar("CURRENT_USER", default="")
 
-# After these errors, the write may have been applied, or may still be.
+# After these errors, the write may have been applied already, or may be applied later.
 UNKNOWN_OUTCOME_ERRORS = frozenset({CONNECTION_LOSS, OPERATION_TIMEOUT, REQUEST_TIMEOUT})
 
 
@@ -71,7 +72,7 @@ class CommandClient:
     Args:
         get_status: Returns the connection status that the UI shows.
         servers: Returns the addresses of servers beyond those in the connect string.
-        tls: The TLS settings for connecting to them.
+        tls: The TLS settings for connecting to any of the servers.
         on_write: Called with the user and the zxid after each write on behalf of a user.
     """
 
@@ -90,7 +91,8 @@ class CommandClient:
         self._get_status = get_status
         self._servers = servers
         self._tls = tls
-        # The request size that all servers have accepted. It is valid only for the epoch and servers in the key.
+        # The largest request size that all servers are known to accept. It must be probed again if the session's epoch
+        # or the set of servers differs from `_size_probe_key`.
         self._accepted_bytes = ALWAYS_ACCEPTED_BYTES
         self._size_probe_key: tuple[int, frozenset[Address]] = (0, frozenset())
         self._auth_entry_bytes = 0
@@ -101,7 +103,7 @@ class CommandClient:
         return CommandClient(session, self._get_status, self.clock)
 
     def require_connection(self, *, reading: bool = False) -> None:
-        """Raise `CommandError` unless the ensemble accepts writes, or with ``reading``, serves reads."""
+        """Raise `CommandError` unless the ensemble accepts writes. If ``reading`` is true, reads are enough."""
         status = self._get_status()
         if self.session.connected and status.state in (SERVED_STATES if reading else WRITABLE_STATES):
             return
@@ -193,6 +195,7 @@ class CommandClient:
         )
 
     async def _auth_expansion_bytes(self, request: ZooKeeperRequest) -> int:
+        """Return how much the request grows when the server replaces each "auth" ACL entry with our identities."""
         acls = (
             operation.acl for operation in _operations(request) if isinstance(operation, CreateRequest | SetAclRequest)
         )
@@ -210,7 +213,10 @@ class CommandClient:
         return auth_entries * self._auth_entry_bytes
 
     async def check_size(self, length: int) -> None:
-        """Raise `CommandError` if ``length`` exceeds ``jute.maxbuffer`` on any server, since all receive each write."""
+        """Raise `CommandError` if ``length`` exceeds ``jute.maxbuffer`` on any server.
+
+        All servers are checked, because each write is replicated to all of them.
+        """
         if length <= ALWAYS_ACCEPTED_BYTES:
             return
         servers = frozenset({*self.session.hosts.servers, *self._servers()})

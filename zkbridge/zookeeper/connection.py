@@ -24,7 +24,7 @@ from zkbridge.zookeeper.requests import Authenticate, MalformedReplyError, ZooKe
 # Longer frames are treated as invalid. For comparison, the names of a million children take 40 MB.
 MAX_FRAME_BYTES = 256 * 1024 * 1024
 
-# Called once per request, in reply order: with (value, 0), or with (None, a negative error code).
+# Receives the reply to one request: (value, 0) on success, or (None, negative error code) on failure.
 ReplyCallback = Callable[[Any, int], None]
 
 _LENGTH = struct.Struct("!i")
@@ -51,8 +51,8 @@ class GrantedSession(msgspec.Struct, frozen=True):
 class Traffic(msgspec.Struct):
     """The traffic of one session across all its connections."""
 
-    watches: int = 0  # Set on the current connection.
-    requests: int = 0  # Including pings.
+    watches: int = 0  # The number of watches set on the current connection.
+    requests: int = 0  # The number of requests sent, including pings.
     received_bytes: int = 0
 
 
@@ -84,7 +84,7 @@ class WireConnection(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._handshake: asyncio.Future[GrantedSession] = asyncio.get_running_loop().create_future()
         self._buffer = bytearray()
-        # The xid, request, callback, and event loop time when it was sent.
+        # The requests that await a reply. Each is (xid, request, callback, time sent on the event loop's clock).
         self._pending: deque[tuple[int, ZooKeeperRequest, ReplyCallback, float]] = deque()
         self._last_latency_seconds = 0.0
         self._xid = 0
@@ -97,7 +97,7 @@ class WireConnection(asyncio.Protocol):
     def latency_seconds(self) -> float:
         """The latency of the last reply, or the age of the oldest pending request if that is greater.
 
-        This bounds how outdated the server's messages, including watch events, can be.
+        This is an upper bound on how outdated the server's messages, including watch events, can be.
         """
         if not self._pending:
             return self._last_latency_seconds
@@ -258,7 +258,7 @@ class WireConnection(asyncio.Protocol):
         self._transport.write(frames)
 
     def _restart_silence_timer_if_idle(self) -> None:
-        """Do not count time without pending requests as unresponsiveness."""
+        """Restart the timer that detects a silent server if nothing is pending, because no data was expected."""
         if not self._pending and not self._pending_pings:
             self._seconds_since_receive = 0.0
 

@@ -1,4 +1,4 @@
-"""Client connections from the four-letter word ``cons``, for servers without a reachable AdminServer."""
+"""List client connections with the four-letter word ``cons``, for servers without a reachable AdminServer."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from zkbridge.zookeeper.admin_server import ConnectionInfo
 from zkbridge.zookeeper.client_lists import ListingError
 from zkbridge.zookeeper.tls import TlsContext
 
-# The command is expensive for a server with many connections.
+# Responses are cached, because ``cons`` is expensive for a server with many connections.
 CACHE_SECONDS = 2.5
 
 UNSUPPORTED_RETRY_SECONDS = 60.0
@@ -26,6 +26,7 @@ class ConsCache:
         self._timeout_seconds = timeout_seconds
         self._tls = tls
         self._monotonic = monotonic
+        # Maps (host, port) to the expiry time of the entry and the connections, which are None after a failure.
         self._cache: dict[tuple[str, int], tuple[float, list[ConnectionInfo] | None]] = {}
 
     async def get_connections(self, member: Member) -> list[ConnectionInfo] | None:

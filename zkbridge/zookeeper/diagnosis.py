@@ -1,4 +1,4 @@
-"""Diagnose why there is no session, based on how the servers behave."""
+"""Diagnose why the bridge cannot open a ZooKeeper session, based on how the servers behave."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ DiagnosisCode = Literal[
     "does-not-resolve",
 ]
 
-# The advice for each code, in order of priority.
+# Maps each code to its advice. If servers fail in different ways, the code that comes first here is reported.
 HINTS: dict[DiagnosisCode | tls.TlsErrorCode, str] = {
     "auth-refused": "Configure credentials that the ensemble accepts: digest_file, sasl, or a client certificate.",
     "certificate-expired": "Renew the server's certificate, or correct the clock of this machine.",
@@ -87,10 +87,10 @@ STANDALONE_STALLED_HINT = (
     "fsync warnings in the server's log. Zooscope keeps retrying."
 )
 
-# Symptoms with many possible causes.
+# These codes describe a symptom that has many possible causes.
 GENERIC_CODES = frozenset({"tls-failed", "session-refused", "connection-closed", "no-answer", "connection-lost"})
 
-# Causes that usually last until an operator acts. The remaining codes describe states that change by themselves.
+# These codes identify a cause that usually lasts until an operator acts. Temporary states are excluded.
 PRECISE_CODES = frozenset(HINTS) - GENERIC_CODES - {"no-quorum", "nothing-listening", "does-not-resolve"}
 
 REJECTED_CREDENTIALS_CODES = frozenset({"auth-refused", "client-certificate"})
@@ -105,7 +105,7 @@ class Attempt(msgspec.Struct, frozen=True):
     port: int
     code: DiagnosisCode | tls.TlsErrorCode
     message: str
-    hint: str = ""  # Replaces the general hint for the code.
+    hint: str = ""  # If set, this is shown instead of the code's entry in `HINTS`.
 
 
 class NoSessionGranted(msgspec.Struct, frozen=True):
@@ -334,6 +334,7 @@ async def _speaks_http(address: str, port: int) -> bool:
 
 
 def _format_names(names: Sequence[str]) -> str:
+    """Join names as in 'a, b and c'. A long list is shortened to 'a, b, c and 2 more'."""
     if len(names) > 4:
         return f"{', '.join(names[:3])} and {len(names) - 3} more"
     return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))

@@ -1,6 +1,10 @@
 """Discover which server answers at which address, and keep that mapping up to date.
 
-Identifying a server requires opening a session, so it is done only when there is a reason to.
+A server is identified by opening a short probe session, because the session ID contains the server's ID. The result of
+one probe session is a *sample*. Sessions cost the ensemble transactions, so servers are identified only when necessary.
+
+An *installation* is one ensemble or one standalone server. A server is *foreign* if it does not belong to the
+installation that Zooscope shows.
 """
 
 from __future__ import annotations
@@ -41,14 +45,15 @@ REIDENTIFY_INTERVAL_SECONDS = 60.0
 # How long a round of probes waits for an identification.
 CONFIRM_TIMEOUT_SECONDS = 1.0
 
-# Detecting a load balancer takes several connections, and one that picks at random may repeat a server for a while.
+# An address is sampled several times to detect a load balancer. Older samples are kept as well, because a load balancer
+# that picks servers at random may return the same one several times in a row.
 SAMPLES_PER_CHANGE = 3
 MAX_SAMPLES = 12
 
 LEADER_CHECK_TIMEOUT_SECONDS = 1.5
 LEADER_CHECK_INTERVAL_SECONDS = 5.0
 
-_GRANTS_SESSIONS = frozenset({"leader", "follower", "observer", "standalone"})
+_SESSION_GRANTING_MODES = frozenset({"leader", "follower", "observer", "standalone"})
 
 logger = logging.getLogger(__name__)
 
@@ -69,11 +74,14 @@ class _AddressState:
 
     @property
     def server(self) -> int:
+        """The value of the samples if they all agree, and otherwise `MULTIPLE_SERVERS`."""
         return self.samples[0] if len(set(self.samples)) == 1 else MULTIPLE_SERVERS
 
 
 class Discovery:
-    """Map the servers of the shown installation to addresses. Without `run`, only the configuration is used.
+    """Map the servers of the shown installation to addresses.
+
+    Until `run` is called, the mapping is based only on the ensemble's configuration.
 
     Args:
         config: Returns the text of ``/zookeeper/config``, or None until it has been read.
@@ -177,7 +185,7 @@ class Discovery:
         state = self._state(address)
         previous = state.last_reply
         state.last_reply = reply
-        if reply is None or reply.mode not in _GRANTS_SESSIONS or not member.has_final_id:
+        if reply is None or reply.mode not in _SESSION_GRANTING_MODES or not member.has_final_id:
             return member
         if previous is None or not reply.continues(previous):
             state.is_suspect = (
@@ -227,6 +235,7 @@ class Discovery:
         return FOREIGN_SERVER in self._state(address).samples
 
     def _is_direct(self) -> bool:
+        """Return whether the connect string has the configured address of every server, so that none needs probing."""
         return self._tls is None and lists_every_server(self._config() or "", self._hosts().servers)
 
     def _suggests_other_installation(self, address: Address, reply: SrvrReply) -> bool:
@@ -279,11 +288,11 @@ class Discovery:
             state.samples.clear()
         state.samples.extend(samples)
         if state.server == FOREIGN_SERVER and self._session_address is not None and self._session_address[0] == address:
-            # The session reached the shown installation through this very address.
+            # The bridge's session reached the shown installation through this address, so it leads to both.
             state.samples.append(MULTIPLE_SERVERS)
 
     async def _collect_samples(self, address: Address, state: _AddressState) -> list[int]:
-        """Open one session if that confirms the previous result, and several otherwise."""
+        """Sample the address several times, or only once if the first sample confirms the previous result."""
         try:
             async with asyncio.timeout(IDENTIFY_TIMEOUT_SECONDS):
                 address_infos = await asyncio.get_running_loop().getaddrinfo(*address, proto=socket.IPPROTO_TCP)
@@ -328,10 +337,12 @@ class Discovery:
 
 
 class LeaderCheck:
-    """Test whether followers still have a leader while it does not answer Zooscope.
+    """Test whether the followers can still reach their leader when Zooscope cannot.
+
+    The test opens a session on each follower and syncs it, which succeeds only if the leader responds.
 
     Args:
-        followers: Returns the servers to test, or nothing while the leader answers.
+        followers: Returns the servers to test, or an empty list while the leader answers Zooscope.
         on_result: Receives whether there is a leader.
         on_probe_session: Called after each session that was opened and closed.
     """

@@ -35,7 +35,7 @@ Change = CreateZnode | SetData | DeleteZnode | SetAcl
 # The (scheme, name) identities of a session, or None if the servers do not report them.
 Identities = Sequence[tuple[str, str]] | None
 
-# The create and delete permissions are checked on the parent.
+# Maps each change to the ACL permission that it needs. ZooKeeper checks "create" and "delete" on the parent.
 REQUIRED_PERMISSIONS = {CreateZnode: "create", SetData: "write", DeleteZnode: "delete", SetAcl: "admin"}
 
 ENABLE_TTL_HINT = "Or set extendedTypesEnabled=true in zoo.cfg (-Dzookeeper.extendedTypesEnabled=true) of every server."
@@ -50,7 +50,10 @@ class StateAfterError(msgspec.Struct, frozen=True):
 
 
 def explain_error(error: int, change: Change, path: str, state: StateAfterError) -> CommandError:
-    """Explain an error about ``path``, which can be a missing ancestor that was to be created along the way."""
+    """Explain why ZooKeeper rejected ``change``.
+
+    ``path`` is the znode that the error is about. It differs from ``change.path`` if creating a missing ancestor failed.
+    """
     parent = parent_of(path)
     display_path = shorten_path(path)
     if error == NO_AUTH:

@@ -1,7 +1,8 @@
 """Keep hidden znodes out of the bridge by filtering the session's requests and replies.
 
 A request for a hidden znode is redirected to a path that cannot exist, so it has the same result and timing as any
-request for a missing znode. Replies for other znodes omit the names and number of hidden children, and redacted data.
+request for a missing znode. In replies for other znodes, hidden children are neither listed nor counted, and redacted
+data is removed.
 
 Some traces remain: changes to hidden znodes increase their parent's ``cversion`` and ``pzxid``, and the ensemble's
 zxid.
@@ -101,7 +102,10 @@ class SessionFilter:
             self._existing_hidden.discard(path)
 
     def _redirect_request(self, request: ZooKeeperRequest) -> ZooKeeperRequest:
-        """Replace hidden paths. Data is trimmed to offset the longer path, so the request stays within size limits."""
+        """Replace each hidden path in the request with a nonexistent one.
+
+        The new path is longer, so the data is trimmed by the same amount to keep the request within size limits.
+        """
         if isinstance(request, MultiRead):
             data = [self._redirect_path(path) for path in request.data]
             children = [self._redirect_path(path) for path in request.children]

@@ -16,8 +16,8 @@ KEEPER_BANNER = b"ClickHouse Keeper version"
 _WEB_PAGE = re.compile(rb"\s*(<|HTTP/\d)", re.IGNORECASE)
 _RESET_ERRORS = (ConnectionResetError, BrokenPipeError)
 
-# By host and port: the probes of this process that were closed without a response. A server counts them among its
-# rejected connections, so the health checks subtract them.
+# Maps (host, port) to the number of this process's probes that the server closed without a response. The server counts
+# them as rejected connections, so the health checks subtract them.
 rejected_probes: Counter[tuple[str, int]] = Counter()
 
 
@@ -26,7 +26,8 @@ class FourLetterWordError(Exception):
 
     Attributes:
         response: The bytes that the server sent instead.
-        was_closed: The server accepted the connection and closed it without a response, as at ``maxClientCnxns``.
+        was_closed: The server accepted the connection and closed it without a response. ZooKeeper does this when a
+            client exceeds ``maxClientCnxns``.
         timed_out: The server was too slow or unreachable, so it may still be serving other clients.
     """
 

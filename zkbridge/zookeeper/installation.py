@@ -1,7 +1,8 @@
 """Decide whether a server belongs to the installation whose tree is shown.
 
 An *installation* is one ensemble or one standalone server. ZooKeeper has no cluster id, and nothing stops a connect
-string or a load balancer from combining unrelated installations, so this has to be inferred. Nothing is written.
+string or a load balancer from combining unrelated installations. Membership is therefore inferred from zxids, the
+configuration and the znodes. No znodes are written.
 """
 
 from __future__ import annotations
@@ -47,11 +48,11 @@ async def synced_zxid(session: Session) -> int:
 
 
 async def shares_zxids(session: Session, zxid_before: int, sample: SessionSample) -> bool:
-    """Return whether a sample that was just taken on another connection is from the installation of ``session``.
+    """Return whether the probe session that produced ``sample`` ran on the same installation as ``session``.
 
-    An installation orders all transactions, so the sampled zxids lie between those that ``session`` sees before and
-    after. Closing the sampled session is a transaction, so another installation fails the test even if it started at
-    the same zxid.
+    If it did, its zxids lie between ``zxid_before``, which ``session`` saw before the probe, and the zxid that
+    ``session`` sees now. Closing the probe session advances the zxid, so another installation fails the test even if
+    it started at the same zxid.
 
     Raises:
         ProbeSessionError: If the session cannot sync with a leader.
@@ -92,7 +93,7 @@ async def has_same_znodes(connection: WireConnection, hosts: ConnectString, tree
             return True
     if znodes:
         return False
-    # An empty tree has only the counters of its root.
+    # The tree has no anchors, so the only evidence is the zxid of the last change to the root's children.
     root = tree.get("/")
     packed = await request(connection, ExistsRequest(hosts.to_absolute("/")))
     if root is None or packed is None:

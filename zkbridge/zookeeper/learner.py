@@ -50,7 +50,7 @@ MAX_PENDING_BYTES = 256 * 1024 * 1024
 # Processing yields to the event loop after this long.
 TIME_SLICE_SECONDS = 0.005
 
-# A shorter interruption is not reported, because an election can take this long.
+# An interruption of the stream is reported only after this long, to allow for a leader election.
 PROBLEM_GRACE_SECONDS = 5.0
 
 # The leader sends a ping every tickTime / 2.
@@ -127,14 +127,15 @@ class Learner:
         on_items: Receives the stream. It runs on the event loop and must not block.
         may_read: Returns whether an ACL lets Zooscope read the data.
         on_problem: Receives the reason when the stream is interrupted, and None when it resumes.
-        max_replay_seconds: After a longer absence, the learner requests a snapshot, which does not delay clients. To
-            replay more than its last 500 transactions, the leader reads its log files and blocks all commits until it
-            is done. For one minute at 1,000 transactions a second, clients waited up to 1.2 s (`make bench`).
+        max_replay_seconds: If the learner was disconnected for longer than this, it requests a snapshot instead of a
+            replay of the missed transactions. A snapshot does not delay other clients, but a replay can: to replay more
+            than 500 transactions, the leader reads its log files and blocks all commits meanwhile. Replaying 60,000
+            transactions delayed clients by up to 1.2 s (`make bench`).
 
     Attributes:
         last_zxid: The last transaction delivered, or 0.
-        complete_zxid: The stream is complete up to here. After an election, this is the start of the epoch, which is
-            not a transaction.
+        complete_zxid: The zxid up to which the stream is complete. After an election, it is the first zxid of the new
+            epoch, which does not belong to a transaction.
         is_streaming: Whether a leader is sending commits. The leader counts the learner as an observer.
     """
 
@@ -168,7 +169,7 @@ class Learner:
         self._last_received_at = time.monotonic()
         self._has_lost_transactions = False
         self._needs_snapshot = False
-        # Delivered once the leader has agreed to continue from a checkpoint.
+        # An empty gap that carries the state passed to `resume`. It is delivered when the learner has synchronized.
         self._resume_gap: TransactionGap | None = None
         self._problem: Problem | None = None
 
@@ -361,7 +362,7 @@ class Learner:
         deadline = time.monotonic() + TIME_SLICE_SECONDS
         size = 0
         items: list[StreamItem] = []
-        # Read the clock only once per 16 transactions.
+        # To save time, check the deadline only after every 16 transactions.
         while records and (len(items) % 16 or time.monotonic() < deadline):
             record = records.popleft()
             size += len(record)
@@ -398,10 +399,11 @@ class _SnapshotParseState:
         self._is_readable_by_acl_id: dict[int, bool] = {}
 
     def add_concurrent_commit(self, record: bytes) -> None:
-        """Distrust the snapshot's ACL for each znode that a commit before UPTODATE deletes or gives another ACL.
+        """Mark the znodes that this commit deletes or gives a new ACL as unreadable.
 
-        The snapshot is fuzzy, so it may lack such a znode, or have a later ACL than the one that protected the writes
-        before this commit. The tracker knows the ACL again once it has processed the commit.
+        The commit arrived before UPTODATE, so the fuzzy snapshot may already reflect it. The snapshot then lacks the
+        ACL that protected earlier writes to those znodes, so their data must be withheld. The tracker learns the
+        correct ACL when it processes the commit.
         """
         if self.tracker.may_read(UNKNOWN_ACL):
             return
@@ -563,7 +565,7 @@ class _Connection(asyncio.Protocol):
             if self._epoch < self._learner.last_zxid >> 32:
                 self._learner.on_lost_transactions()
                 self._after_zxid = 0
-            # With -1, the leader does not count this acknowledgment toward the quorum for its epoch.
+            # The data is the learner's current epoch. If it is -1, the leader does not count the learner toward its quorum.
             self._send(_ACKEPOCH, self._after_zxid, _INT.pack(-1))
         elif kind == _SNAP:
             self._snapshot = _SnapshotParseState(zxid, self._learner.tracker.may_read)

@@ -12,6 +12,7 @@ import msgspec
 from zkbridge.model.observations import FaultCounters, MetricSummary, ServerMetricsReport, SessionCounters
 from zkbridge.protocol.base import Ms
 
+# Matches a line such as "zk_watch_count<TAB>7".
 _LINE = re.compile(r"^zk_([a-z_]{1,60})\t([^\n\r]{1,400})\r?$", re.MULTILINE)
 _GAUGES = (
     "server_state",
@@ -26,7 +27,7 @@ _GAUGES = (
     "leader_uptime",
     "global_sessions",
     "local_sessions",
-    # PrometheusMetricsProvider reports no maximums.
+    # PrometheusMetricsProvider does not report these two.
     "max_fsynctime",
     "max_jvm_pause_time_ms",
 )
@@ -125,23 +126,23 @@ def build_report(server: str, at: Ms, source: Any, metrics: Mapping[str, Any]) -
             local_count=get_int("local_sessions") or 0,
         )
 
-    # Pings count as reads. The server's internal requests count as neither reads nor updates.
     return ServerMetricsReport(
         server,
         at,
         source,
-        get_int("watch_count"),
-        get_int("ephemerals_count"),
-        get_int("approximate_data_size"),
-        get_start_time("uptime"),
-        get_int("open_file_descriptor_count"),
-        get_int("max_file_descriptor_count"),
-        get_int("synced_followers"),
-        get_int("synced_observers"),
-        get_start_time("leader_uptime"),
-        get_summary("election_time"),
-        get_summary("leader_unavailable_time"),
-        _merge_summaries(get_summary("readlatency"), get_summary("updatelatency")),
+        watches=get_int("watch_count"),
+        ephemerals=get_int("ephemerals_count"),
+        data_size=get_int("approximate_data_size"),
+        serving_since=get_start_time("uptime"),
+        open_files=get_int("open_file_descriptor_count"),
+        max_files=get_int("max_file_descriptor_count"),
+        followers=get_int("synced_followers"),
+        observers=get_int("synced_observers"),
+        leading_since=get_start_time("leader_uptime"),
+        elections=get_summary("election_time"),
+        outages=get_summary("leader_unavailable_time"),
+        # Pings count as reads. The server's internal requests count as neither reads nor updates.
+        requests=_merge_summaries(get_summary("readlatency"), get_summary("updatelatency")),
         session_counters=get_session_counters(),
         connection_requests=get_int("connection_request_count"),
         faults=FaultCounters(

@@ -58,7 +58,7 @@ class MultiReadSplitter:
                 self._largest_accepted = max(self._largest_accepted, size)
             callback(results, error)
         elif size == 1:
-            # Plain reads are not subject to maxResponseBytes.
+            # A single operation cannot be split. Send it as a plain read, which maxResponseBytes does not limit.
             read = (
                 GetDataRequest(request.data[0], request.preview)
                 if request.data
@@ -67,7 +67,8 @@ class MultiReadSplitter:
             self._send_all([(read, partial(_on_plain_reply, callback))])
         else:
             half = (size + 1) // 2
-            # If the server has accepted this many operations before, only this reply was too large.
+            # Lower the limit for future requests, unless the server has accepted this many operations before. In that
+            # case, it rejected the request for the size of its reply.
             if size > self._largest_accepted:
                 self._max_operations = min(self._max_operations, max(half, self._largest_accepted))
             self._send_all(self._split(request, callback, min(half, self._max_operations)))

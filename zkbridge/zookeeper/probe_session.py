@@ -17,11 +17,12 @@ from zkbridge.zookeeper.errors import CONNECTION_LOSS
 from zkbridge.zookeeper.requests import CloseSession, Sync, ZooKeeperRequest
 from zkbridge.zookeeper.tls import TlsContext
 
-# Short, so that the session expires soon if its close request is lost.
+# The timeout is short, so that the session expires soon if its close request is lost.
 SESSION_TIMEOUT_MS = 4_000
 CLOSE_TIMEOUT_SECONDS = 0.5
 
-# A leader answers sync at once, possibly before it has applied a commit that it already sent to its followers.
+# How long to wait before repeating a sync. A leader answers a sync immediately, possibly before it has applied a
+# commit that it already sent to its followers.
 COMMIT_DELAY_SECONDS = 0.25
 
 
@@ -34,6 +35,8 @@ class ProbeSessionTimeoutError(ProbeSessionError):
 
 
 class SessionSample(msgspec.Struct, frozen=True):
+    """What one probe session revealed about the server."""
+
     # The low byte of the server's id, which is the high byte of the session id (SessionTrackerImpl).
     server_byte: int
     # The server's zxid after the sync and after closing the session, or 0 if it reported none.

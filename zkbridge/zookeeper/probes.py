@@ -21,7 +21,7 @@ from zkbridge.zookeeper.tls import TlsContext
 
 PROBE_INTERVAL_SECONDS = 1.0
 
-# Used while a server or a client is unresponsive, or the bridge has no live connection.
+# The interval while a server or a client is unresponsive, or the bridge has no live connection.
 FAST_PROBE_INTERVAL_SECONDS = 0.5
 
 PROBE_TIMEOUT_SECONDS = 1.0
@@ -94,7 +94,7 @@ class ServerProbes:
         self._admin = AdminServerClient(PROBE_TIMEOUT_SECONDS)
         self._cons = ConsCache(PROBE_TIMEOUT_SECONDS, tls)
         self._clock_offsets: dict[str, float] = {}
-        # By server id: the session's epoch at the time of the last reply, and that reply.
+        # Maps each server ID to (the session's epoch when the server last answered ``srvr``, that reply).
         self._last_replies: dict[str, tuple[int, SrvrReply]] = {}
         self._has_unresponsive_peer = False
         self._last_probes: tuple[Probe, ...] = ()
@@ -106,7 +106,7 @@ class ServerProbes:
 
     @property
     def leader(self) -> Member | None:
-        """The leader in the last round. A deposed leader that has not noticed yet loses because of its lower zxid."""
+        """The leader in the last round. If two servers claim to lead, it is the one with the higher zxid."""
         leaders = [probe for probe in self._last_probes if probe.mode == "leader"]
         return max(leaders, key=lambda probe: probe.zxid or 0).member if leaders else None
 
@@ -194,15 +194,15 @@ class ServerProbes:
             return Probe(member, self._clock(), last_reply.mode, reason, last_reply.version, session.zxid)
         self._clock_offsets.pop(member.id, None)
         if error.was_closed:
-            return await self._probe_closing(member)
+            return await self._probe_closing_peer(member)
         is_foreign = isinstance(error, ForeignServiceError)
         return Probe(member, self._clock(), reason=str(error), timed_out=error.timed_out, is_foreign_service=is_foreign)
 
-    async def _probe_closing(self, member: Member) -> Probe:
-        """Distinguish a server at its connection limit from a proxy without a backend, by sending nothing.
+    async def _probe_closing_peer(self, member: Member) -> Probe:
+        """Find out whether a peer that closes connections is a server at its limit or a proxy without a backend.
 
-        ZooKeeper resets such a connection (NIOServerCnxnFactory.fastCloseSock), while most proxies close it normally.
-        Both would reset the connection if a request had been sent.
+        The probe connects and sends nothing. ZooKeeper resets such a connection (NIOServerCnxnFactory.fastCloseSock),
+        while most proxies close it normally. Both would reset the connection if a request had been sent.
         """
         rejected_probes[member.host, member.port] += 1
         writer: asyncio.StreamWriter | None = None

@@ -21,12 +21,13 @@ _ZXID_COUNTER_MASK = 0xFFFFFFFF
 
 
 class Replicas:
-    """The servers that can be read. Results are by server ID, and paths are relative to the chroot.
+    """Send the same read to every reachable server.
 
+    Paths are relative to the chroot, and each result maps a server ID to that server's reply.
     All methods raise `ScanError` if a connection is lost.
 
     Attributes:
-        unavailable: Why each of the other servers cannot be read.
+        unavailable: Maps the ID of each server that cannot be read to the reason.
     """
 
     def __init__(self, sessions: Mapping[str, Session], unavailable: Mapping[str, str]) -> None:
@@ -43,14 +44,14 @@ class Replicas:
         return await self._request(MultiRead(children=self._to_absolute(paths)))
 
     async def stat(self, server: str, paths: Sequence[Path]) -> list[MultiReadResult]:
-        """Return the packed Stats on one server, or error codes. Before 3.8.4, this needs no permission."""
+        """Return the packed Stats on one server, or error codes. Before 3.8.4, ACLs do not restrict this."""
         return await request_all(self._sessions[server], [ExistsRequest(path) for path in self._to_absolute(paths)])
 
     async def synchronize(self) -> None:
         """Wait until every server has applied all transactions that any earlier reply reflects.
 
         One sync is not enough: the leader answers it at once, possibly before it has applied a commit that a follower
-        has already shown. The zxids in the reply headers show when it has.
+        has already shown. The sync is therefore repeated until the zxid in every reply header has caught up.
         """
         # A zxid with counter 0 is not a transaction. A new leader reports one, but its followers never do.
         zxids = (session.zxid for session in self._sessions.values())

@@ -1,8 +1,8 @@
 """ZooKeeper requests and the parsers of their replies.
 
-As in kazoo, a request has a ``type``, ``serialize()`` and ``deserialize(body, offset)``. kazoo encodes the requests
-that it supports, except those with an ACL (see `encode_acl`). It encodes an empty string as null, so a path must not be
-empty.
+As in kazoo, a request has a ``type``, ``serialize()`` and ``deserialize(body, offset)``. Requests are encoded with
+kazoo, unless kazoo lacks them or they contain an ACL (see `encode_acl`). kazoo encodes an empty string as null, so a
+path must not be empty.
 
 Replies are parsed here, because kazoo accepts truncated data, fails on names that are not UTF-8, and unpacks every
 Stat. A truncated reply raises `MalformedReplyError` or `struct.error`.
@@ -294,7 +294,7 @@ PERMISSION_BITS: dict[str, int] = {
 
 _LONG = struct.Struct("!q")
 
-# ZooKeeper's CreateMode by (kind, is sequential). Containers cannot be sequential.
+# Maps (kind, is_sequential) to the flag of ZooKeeper's CreateMode. Containers cannot be sequential.
 _CREATE_MODES: dict[tuple[ZnodeKind, bool], int] = {
     ("persistent", False): 0,
     ("ephemeral", False): 1,

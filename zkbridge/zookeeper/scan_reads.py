@@ -1,4 +1,4 @@
-"""Bulk reads for the health scans, at a limited rate."""
+"""Send the bulk reads of the health scans, and limit their rate."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_AUTH, NO_NODE, format_
 from zkbridge.zookeeper.requests import ZooKeeperRequest
 from zkbridge.zookeeper.session import Session
 
-# Both limits apply to each server. The initial sync reads more than ten times as fast.
+# Both limits apply per server. For comparison, the mirror's initial load reads more than ten times as fast.
 MAX_READS_PER_SECOND = 10_000
 MAX_BYTES_PER_SECOND = 10_000_000
 
@@ -26,7 +26,7 @@ class ScanError(CommandError):
 
 
 class Throttle:
-    """Space out batches of reads. A slow batch earns no credit, so no burst follows it."""
+    """Limit the rate of reads by delaying each batch. Unlike a token bucket, it allows no burst after a pause."""
 
     def __init__(
         self,

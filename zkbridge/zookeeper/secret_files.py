@@ -9,9 +9,11 @@ MAX_FILE_BYTES = 65_536
 
 
 class SettingError(ValueError):
-    """The file or variable named by the setting ``key``, such as 'tls.ca', is unusable.
+    """A setting refers to a file or an environment variable that cannot be used.
 
-    ``reason`` never contains a secret.
+    Attributes:
+        key: The name of the setting, such as 'tls.ca'.
+        reason: What is wrong. It never contains a secret.
     """
 
     def __init__(self, key: str, reason: str) -> None:

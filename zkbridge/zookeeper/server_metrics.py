@@ -1,5 +1,6 @@
-"""Poll the metrics beyond ``srvr``: ``mntr`` or AdminServer's ``monitor``, the last snapshot, and the settings.
+"""Poll each server for its detailed metrics, its last snapshot and its settings.
 
+The metrics come from ``mntr`` or, if that fails, from AdminServer's ``monitor`` command.
 Each server is polled independently, so that a slow one does not delay the others.
 """
 
@@ -28,12 +29,12 @@ from zkbridge.zookeeper.server_settings import SettingsCache
 from zkbridge.zookeeper.tls import TlsContext
 
 POLL_INTERVAL_SECONDS = 5.0
-MIN_POLL_INTERVAL_SECONDS = 2.0  # Applies after a server has changed its role.
+MIN_POLL_INTERVAL_SECONDS = 2.0  # Limits the early polls that follow a change of a server's role.
 
-# The timeout applies to each query. At most two run in sequence for one server, unless its settings are due.
+# The timeout of each query. Polling a server takes up to two consecutive queries, or more if it also reads the settings.
 QUERY_TIMEOUT_SECONDS = 2.0
 
-# The server logs every rejected four-letter word, so retries are rare.
+# The delay before retrying ``mntr`` if it is not whitelisted. It is long, because the server logs every rejection.
 REJECTED_RETRY_SECONDS = 60.0
 
 # Servers report metrics for every top-level znode that was ever written, about 320 bytes each (measured on 3.8).
@@ -64,7 +65,7 @@ class _MntrNotWhitelistedError(_MntrUnavailableError):
 
 
 class MetricsReader:
-    """Poll the servers that answer ``srvr``. ``get_modes`` returns them with their modes."""
+    """Poll the servers for metrics. ``get_modes`` maps each server that answers ``srvr`` to its mode."""
 
     def __init__(
         self,
@@ -82,6 +83,7 @@ class MetricsReader:
         self._timeout_seconds = timeout_seconds
         self._admin = AdminServerClient(timeout_seconds)
         self._settings = SettingsCache(self._admin, clock, timeout_seconds, tls)
+        # Maps server IDs to the time when they last rejected ``mntr``.
         self._mntr_rejections: dict[str, float] = {}
         self._has_probed = asyncio.Event()
 

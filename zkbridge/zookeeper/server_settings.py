@@ -19,7 +19,7 @@ from zkbridge.zookeeper.four_letter_words import (
 )
 from zkbridge.zookeeper.tls import TlsContext
 
-# Settings change only with a restart, and the server lists its data directories for each query.
+# Polls are rare, because settings change only with a restart, and each query makes the server scan its data directories.
 POLL_INTERVAL_MS = 300_000
 RETRY_INTERVAL_MS = 30_000
 
@@ -30,8 +30,8 @@ MAX_RESPONSE_BYTES = 65_536
 
 MAX_VALUE_LENGTH = 500
 
-# The settings to show, by their names in ``conf`` and in AdminServer's response. The membership is left out, because it
-# is the content of /zookeeper/config, which can be hidden or unreadable.
+# The settings to show. Maps each name in ``conf`` to the name in AdminServer's response, or to '' if there is no other
+# name. The membership is left out, because it is the content of /zookeeper/config, which can be hidden or unreadable.
 _SETTING_NAMES = {
     "tickTime": "tick_time",
     "initLimit": "",
@@ -53,6 +53,7 @@ _SETTING_NAMES = {
 # These should be the same on all servers.
 _SHARED_SETTINGS = ("tickTime", "initLimit", "syncLimit", "minSessionTimeout", "maxSessionTimeout", "maxClientCnxns")
 _SIZE_NAMES = ("dataDirSize", "dataLogSize", "datadir_size", "logdir_size")
+# Matches a line such as "tickTime=2000" or "logdir_size: 457".
 _FIELD_LINE = re.compile(r"^(\w{1,40})(?:=|: )([^\r\n]+)", re.MULTILINE)
 _NUMBER = re.compile(r"-?[0-9]{1,18}")
 
@@ -62,7 +63,7 @@ _CONF_NOT_WHITELISTED = MissingMetrics(
 
 
 def parse_fields(response: bytes) -> dict[str, str]:
-    """Return the fields in a response to ``conf`` or ``dirs``. A rejected word has none."""
+    """Return the fields in a response to ``conf`` or ``dirs``. If the word was rejected, the result is empty."""
     return dict(_FIELD_LINE.findall(response.decode(errors="replace")))
 
 
@@ -74,8 +75,9 @@ def build_settings(fields: Mapping[str, Any], at: Ms, missing: tuple[MissingMetr
         if (value := texts.get(name) or (admin_name and texts.get(admin_name)))
     }
     numbers = {name: int(value) for name, value in (texts | configuration).items() if _NUMBER.fullmatch(value)}
-    # The sizes cannot be added, because both directories are often the same one. They cannot be told apart either,
-    # because servers before 3.8.4 and 3.9.2 swap them (ZOOKEEPER-4730).
+    # Only the larger of the two directory sizes is reported. They cannot be added, because dataDir and dataLogDir are
+    # often the same directory. Nor can they be labeled, because servers before 3.8.4 and 3.9.2 swap them
+    # (ZOOKEEPER-4730).
     return ServerSettings(
         at,
         {name: numbers[name] for name in _SHARED_SETTINGS if name in numbers},
@@ -92,7 +94,7 @@ class _CacheEntry(NamedTuple):
 
 
 class SettingsCache:
-    """Query each server rarely, and again when it may have restarted."""
+    """Cache each server's settings until the poll interval has passed or the server may have restarted."""
 
     def __init__(
         self, admin: AdminServerClient, clock: Callable[[], Ms], timeout_seconds: float, tls: TlsContext | None

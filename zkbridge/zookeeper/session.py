@@ -2,8 +2,8 @@
 
 Each TCP connection is an *epoch*. The listener is called on the event loop in arrival order, and must not block.
 
-This uses kazoo's serialization but not its client. The client runs callbacks on two threads, which loses the relative
-order of events and replies, and it does not detect a dead server while requests are sent steadily.
+This module uses kazoo's serialization but not its client, for two reasons. kazoo runs callbacks on two threads, which
+loses the relative order of events and replies. It also fails to detect a dead server while requests are sent steadily.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ log = logging.getLogger(__name__)
 
 LIVENESS_INTERVAL_SECONDS = 0.2
 
-# Applies separately to connecting and to opening the session.
+# The timeout of each step, such as connecting or opening the session.
 CONNECT_TIMEOUT_SECONDS = 2.0
 
 # The delay between rounds over all servers. It doubles after each failed round.
@@ -47,7 +47,7 @@ MAX_BACKOFF_SECONDS = 1.0
 
 NEXT_SERVER_DELAY_SECONDS = 0.04
 
-# A shorter connection does not reset the backoff, because some peers grant a session and drop it immediately.
+# A connection must last this long to reset the backoff, because some peers grant a session and drop it immediately.
 STABLE_CONNECTION_SECONDS = 1.0
 
 # The delay before the next round after a server rejected the credentials or failed the admission check.
@@ -97,7 +97,7 @@ class Session:
         round_trip_seconds: How long connecting took, which is at least one network round trip.
         pings_enabled: Clear this to imitate a suspended client. The session then expires after its timeout.
         problem: Why there is no connection, or what is wrong with it. The listener clears it with `set_problem`.
-        failed_round_started_at: When the latest round in which no server opened a session began, or 0 after a success.
+        failed_round_started_at: The start time of the last round of connection attempts if they all failed, or else 0.
     """
 
     def __init__(
@@ -308,8 +308,8 @@ class Session:
 
         addresses_by_server = await asyncio.gather(*(resolve(host, port) for host, port in self.hosts.servers))
         addresses = [address for resolved in addresses_by_server for address in sorted(resolved)]
-        # The first connection selects the installation, so it is not random. If the connect string names several
-        # installations, the history would otherwise mix them across restarts.
+        # The first connection determines which installation is shown, so it follows the order of the connect string.
+        # A random order could select another installation after each restart, and mix their histories.
         if self.epoch or self.admission_check is None:
             random.shuffle(addresses)
         addresses.sort(key=lambda address: address[1:] == self._last_address)
@@ -348,9 +348,9 @@ class Session:
                     )
             except SessionExpiredError:
                 return await self._try_server(host, address, port)
-            except AuthenticationError as denied:
+            except AuthenticationError as error:
                 self._retry_delay_seconds = REJECTED_RETRY_SECONDS
-                return Attempt(host, port, "auth-refused", str(denied), denied.hint)
+                return Attempt(host, port, "auth-refused", str(error), error.hint)
             except (ConnectionLostError, TimeoutError) as error:
                 return NoSessionGranted(
                     host, address, port, cause=connection.transport_error, timed_out=isinstance(error, TimeoutError)
@@ -379,7 +379,7 @@ class Session:
         async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
             granted = await connection.handshake(connect)
         if granted.timeout_ms <= 0:
-            # If even a new session is refused, an immediate retry would loop.
+            # `SessionExpiredError` causes an immediate retry, which would never end if new sessions are refused too.
             error = SessionExpiredError() if self.id else ConnectionLostError("the server did not open a session")
             self._discard_session()
             raise error
@@ -404,7 +404,7 @@ class Session:
                 )
         finally:
             if not is_admitted:
-                # Resuming this session later would pass as proof that the server belongs to the installation.
+                # Forget the session, because the admission check trusts any server on which a session is resumed.
                 self._discard_session()
         return is_admitted
 
@@ -485,9 +485,9 @@ def build_session_status(
     """Return the current status.
 
     Args:
-        behind_since: When the tree fell behind, if that was too long ago to count as live.
+        behind_since: When the tree fell behind the server, or None if it is recent enough to count as live.
         has_published: Whether a complete tree has ever been shown.
-        znodes_read: The progress of the current walk.
+        znodes_read: The number of znodes read so far in the current load of the tree.
     """
     state = previous.state
     if is_live and session.read_only:

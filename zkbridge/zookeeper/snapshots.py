@@ -22,7 +22,7 @@ StoredZnode = bytes
 STORED_FIELDS = struct.Struct("!qqqqqiiiqq")
 SESSION = struct.Struct("!qi")  # Id and timeout in ms.
 
-# Servers do not write the ACL that has this id.
+# This ID stands for the open ACL, which a snapshot never lists explicitly.
 OPEN_ACL_ID = -1
 
 _INT = struct.Struct("!i")
@@ -52,10 +52,10 @@ class SnapshotParser:
     """An incremental parser, which retains the sessions and the ACLs, and passes each znode to ``on_znode``.
 
     Attributes:
-        sessions: The timeout in ms of each session.
-        acls: The ACLs by id. A fuzzy snapshot can lack the ACL of a znode that was written while it was taken.
+        sessions: Maps each session ID to its timeout in ms.
+        acls: Maps IDs to ACLs. The ACL of a znode can be missing if the znode was written during the snapshot.
         record_count: The number of sessions, ACLs and znodes so far.
-        offset: The position in the last buffer up to which it has been parsed, also after an error.
+        offset: How far the last buffer has been parsed. This is valid even after an error.
     """
 
     def __init__(self, on_znode: Callable[[Path, StoredZnode], None], max_field_bytes: int) -> None:
@@ -110,7 +110,7 @@ class SnapshotParser:
             for _ in range(entry_count):
                 end = skip_field(buffer, end + _INT.size, self._max_field_bytes)  # The permissions and the scheme.
                 end = skip_field(buffer, end, self._max_field_bytes)  # The id.
-                if end - self.offset > self._max_field_bytes:  # An ACL arrives in a single request.
+                if end - self.offset > self._max_field_bytes:  # A real ACL fits into a single request.
                     raise FieldLengthError(end - self.offset)
             self.acls[acl_id] = tuple(read_acl(bytes(buffer[self.offset + 8 : end]), 0)[0])
             self.offset = end

@@ -28,6 +28,7 @@ MODES: dict[str, Mode] = {
     "standalone": "standalone",
     "read-only": "read-only",
 }
+# Matches a line such as "Node count: 5".
 _FIELD = re.compile(r"^([A-Za-z/ ]{3,40}): ?(.*)$", re.MULTILINE)
 
 
@@ -40,13 +41,13 @@ class SrvrReply(msgspec.Struct, frozen=True):
     mode: Mode
     version: str = ""
     zxid: int | None = None
-    latency: float | None = None  # The average.
+    latency: float | None = None  # The average request latency.
     connections: int | None = None
     outstanding: int | None = None
     znodes: int | None = None
     latency_min: float | None = None
     latency_max: float | None = None
-    received: int | None = None  # Packets.
+    received: int | None = None  # The number of packets received.
 
     def continues(self, previous: SrvrReply) -> bool:
         """Return whether this reply can come from the same server as ``previous``, without a restart or an election."""
@@ -96,7 +97,7 @@ def parse_srvr(response: bytes) -> SrvrReply:
     latency = fields.get("Latency min/avg/max", "").split("/")
     return SrvrReply(
         mode,
-        version=fields["Zookeeper version"].split("-")[0].split(",")[0].strip()[:40],
+        version=parse_version(fields["Zookeeper version"]),
         zxid=_parse_int(fields.get("Zxid", ""), 16),
         latency=_parse_float(latency[1]) if len(latency) == 3 else None,
         latency_min=_parse_float(latency[0]) if len(latency) == 3 else None,
@@ -106,6 +107,11 @@ def parse_srvr(response: bytes) -> SrvrReply:
         znodes=_parse_int(fields.get("Node count", "")),
         received=_parse_int(fields.get("Received", "")),
     )
+
+
+def parse_version(text: str) -> str:
+    """Extract the version number from a string such as '3.8.0-abc, built on 2020'."""
+    return text.split("-")[0].split(",")[0].strip()[:40]
 
 
 def _parse_int(text: str, base: int = 10) -> int | None:
@@ -121,6 +127,7 @@ def _parse_float(text: str) -> float | None:
 
 
 async def any_server_accepts_writes(servers: Sequence[tuple[str, int]], tls: TlsContext | None) -> bool:
+    """Return whether any of the servers is standalone or part of a quorum."""
 
     async def accepts_writes(host: str, port: int) -> bool:
         try:

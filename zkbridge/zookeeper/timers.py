@@ -8,6 +8,6 @@ import time
 
 
 def aligned_delay(interval_seconds: float) -> float:
-    """Return the seconds until the multiple of the interval that is closest to one interval from now."""
+    """Return a delay of about ``interval_seconds`` that ends when the clock is at a multiple of that interval."""
     now = time.monotonic()
     return round(now / interval_seconds + 1) * interval_seconds - now

@@ -40,7 +40,7 @@ class TlsContext:
 
     Attributes:
         client_certificate: The validity of the loaded client certificate, or None if there is none.
-        server_certificates: By host and port, the validity of the certificate that a server last presented.
+        server_certificates: Maps (host, port) to the validity of the certificate that the server last presented.
 
     Raises:
         SettingError: If the files are unusable at startup.
@@ -114,7 +114,7 @@ def _explain_certificate_error(error: ssl.SSLCertVerificationError) -> tuple[Tls
 
 
 def _read_validity(path: str) -> CertificateValidity | None:
-    """Return the validity of the certificate in a chain file that expires first, or None if there is none."""
+    """Return the validity of the earliest-expiring certificate in a chain file, or None if there is none."""
     if not path:
         return None
     from cryptography import x509  # Imported here to save memory in bridges that have no client certificate.

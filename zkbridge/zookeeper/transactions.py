@@ -54,7 +54,7 @@ def zxid_of(record: bytes) -> int:
 def parse_transaction(record: bytes) -> Transaction:
     """Parse one record. A failed request yields a transaction without writes.
 
-    A closeSession transaction has only the deletions that the record lists, which is none before ZooKeeper 3.6.
+    A closeSession transaction has only the deletions that the record lists. Before ZooKeeper 3.6, records list none.
 
     Raises:
         MalformedReplyError: If the record is truncated or has an unknown type.
@@ -63,7 +63,7 @@ def parse_transaction(record: bytes) -> Transaction:
 
 
 def parse_transaction_and_digest(record: bytes) -> tuple[Transaction, int | None]:
-    """Like `parse_transaction`, but also return the leader's digest of the tree after it, if the record has one."""
+    """Parse one record. Return the transaction, and the leader's digest of the resulting tree (None if absent)."""
     try:
         session, cxid, zxid, time_ms, kind = _TXN_HEADER.unpack_from(record)
         if kind == _CREATE_SESSION:
@@ -73,7 +73,7 @@ def parse_transaction_and_digest(record: bytes) -> tuple[Transaction, int | None
         elif kind == _CLOSE_SESSION:
             paths, end = _parse_closed_ephemerals(record, TXN_HEADER_BYTES)
             deletes = tuple(Write("deleted", path) for path in paths)
-            # A client's request always has a nonzero cxid.
+            # A cxid of 0 means that the leader expired the session, because a client's request never has that cxid.
             transaction = Transaction(zxid, time_ms, session, deletes, closes_session=True, is_expiry=cxid == 0)
         else:
             writes, end = _parse_writes(kind, record, TXN_HEADER_BYTES)
@@ -160,7 +160,7 @@ def _parse_path(record: bytes, offset: int) -> tuple[Path, int]:
 
 
 def _parse_acl(record: bytes, offset: int) -> tuple[tuple[AclEntry, ...], int]:
-    if record.startswith(_ENCODED_OPEN_ACL, offset):  # The usual case, and several times faster.
+    if record.startswith(_ENCODED_OPEN_ACL, offset):  # Fast path for the most common ACL.
         return OPEN_ACL, offset + len(_ENCODED_OPEN_ACL)
     acl, offset = read_acl(record, offset)
     return tuple(acl), offset
@@ -202,7 +202,11 @@ class ZnodeTracker:
         self._ephemerals.setdefault(session, {})[path] = None
 
     def process(self, transaction: Transaction) -> Transaction:
-        """Update the state, and return the transaction with all ephemeral deletions and without unreadable data."""
+        """Update the state, and return the transaction as Zooscope should see it.
+
+        Unreadable data is removed. If the transaction closes a session, the deletions of any ephemeral znodes that it
+        does not list are added.
+        """
         writes = transaction.writes
         if transaction.closes_session:
             listed_paths = {write.path for write in writes}

@@ -19,7 +19,7 @@ from zkbridge.zookeeper.admin_server import AdminServerClient, AdminServerError
 from zkbridge.zookeeper.client_lists import ListingError
 from zkbridge.zookeeper.tls import TlsContext
 
-QUERY_TIMEOUT_SECONDS = 3.0  # For each of the two queries to a server.
+QUERY_TIMEOUT_SECONDS = 3.0  # Per query. Each server gets two: one to count the watches, and one to list them.
 DEFAULT_MAX_AGE_MS = 3_000.0
 
 # Listing more watches than this would slow down the server's clients.
@@ -30,7 +30,10 @@ _WHITELIST_HINT = "wchs and wchp in 4lw.commands.whitelist"
 
 
 class ServerWatches(msgspec.Struct, frozen=True):
-    """One server's watching sessions by absolute path. If ``watchers`` is None, ``problem`` has the reason."""
+    """The watches on one server.
+
+    ``watchers`` maps absolute paths to the sessions that watch them. If it is None, ``problem`` has the reason.
+    """
 
     member: Member
     watchers: dict[str, list[int]] | None = None

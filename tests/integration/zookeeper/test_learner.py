@@ -29,7 +29,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.thorough, pytest.mark.timeout(18
 
 
 def read_transaction_logs(ensemble: RunningEnsemble) -> dict[int, tuple[int, int, list[Op]]]:
-    """Return the session, time and changes of every committed transaction, by zxid."""
+    """Map the zxid of every committed transaction to its session, time and changes."""
     homes = [ensemble.home(server) for server in ensemble.processes]
     certain = {op.zxid: op.certain for op in committed(homes)}
     transactions: dict[int, tuple[int, int, list[Op]]] = {}
@@ -54,7 +54,7 @@ def to_log_format(transaction: Transaction) -> tuple[int, int, list[Op]]:
 
 
 def test_every_transaction_is_streamed_once_across_leader_changes(make_ensemble: Factory) -> None:
-    """The leader is killed under load, then all servers are."""
+    """Under load, the leader is killed and restarted, and then the whole ensemble."""
     ensemble = make_ensemble(3)
 
     async def main() -> LearnerHarness:
@@ -119,8 +119,8 @@ async def test_changes_and_history_name_the_writing_session(ensemble: RunningEns
         stack = Stack(f"{ensemble.hosts}/app")
         stack.environment |= {"ZOOSCOPE_LEARNER": "plain", "ZOOSCOPE_HISTORY_DIR": str(stack.directory / "kept")}
         with stack:
-            async with LiveClient(stack, "changes", "status") as page:
-                await page.until("live", lambda: page.values.get("status", {}).get("state") == "live", 40)
+            async with LiveClient(stack, "changes", "status") as live_client:
+                await live_client.until("live", lambda: live_client.values.get("status", {}).get("state") == "live", 40)
 
                 def change() -> None:
                     client.create("/app/a", b"1")
@@ -128,7 +128,7 @@ async def test_changes_and_history_name_the_writing_session(ensemble: RunningEns
                     client.delete("/app/a")
 
                 def listed_changes() -> list[tuple[str, str]]:
-                    changes = page.values["changes"]["changes"]
+                    changes = live_client.values["changes"]["changes"]
                     return [
                         (item["kind"], item.get("session", "")) for item in changes.values() if item["path"] == "/a"
                     ]
@@ -140,7 +140,7 @@ async def test_changes_and_history_name_the_writing_session(ensemble: RunningEns
                 await asyncio.to_thread(change)
                 assert client.client_id is not None
                 session = format_hex(client.client_id[0])
-                await page.until("all changes have an author", lambda: listed_changes()[-1:] == [("deleted", session)])
+                await live_client.until("all changes have an author", lambda: listed_changes()[-1:] == [("deleted", session)])
                 assert {author for _, author in listed_changes()} == {session}
 
                 def recorded() -> list[tuple[str, str]]:

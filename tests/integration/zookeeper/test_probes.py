@@ -80,26 +80,26 @@ async def test_metrics_are_read_from_mntr_and_admin_server(make_ensemble: Factor
             client.get("/seen", watch=lambda event: None)
             await server_probes.probe_all()
             deadline = time.monotonic() + 20 * TIMEOUT_SCALE
-            while len(reports) < 3 or any(details.missing_metrics for details in reports.values()):
+            while len(reports) < 3 or any(report.missing_metrics for report in reports.values()):
                 assert time.monotonic() < deadline, reports
-                await metrics_reader.poll(lambda details: reports.update({details.server: details}))
-            assert all(details.source == "mntr" for details in reports.values())
-            assert sum(details.watches or 0 for details in reports.values()) >= 1
-            assert [details.ephemerals for details in reports.values()] == [1, 1, 1]
-            assert all(details.data_size and details.open_files and details.max_files for details in reports.values())
-            assert all(details.serving_since and details.serving_since < clock() for details in reports.values())
-            (leader_report,) = [details for details in reports.values() if details.leading_since is not None]
+                await metrics_reader.poll(lambda report: reports.update({report.server: report}))
+            assert all(report.source == "mntr" for report in reports.values())
+            assert sum(report.watches or 0 for report in reports.values()) >= 1
+            assert [report.ephemerals for report in reports.values()] == [1, 1, 1]
+            assert all(report.data_size and report.open_files and report.max_files for report in reports.values())
+            assert all(report.serving_since and report.serving_since < clock() for report in reports.values())
+            (leader_report,) = [report for report in reports.values() if report.leading_since is not None]
             assert leader_report.followers == 2
             assert leader_report.outages is not None
             assert leader_report.outages.count >= 1
-            assert all(details.elections is not None and details.elections.count for details in reports.values())
+            assert all(report.elections is not None and report.elections.count for report in reports.values())
             assert leader_report.snapshot_at is not None and leader_report.snapshot_at < clock() + 1_000
             # The server that received the requests counts them, with their latencies.
-            before = {server: details.requests for server, details in reports.items()}
+            before = {server: report.requests for server, report in reports.items()}
             for _ in range(50):
                 client.get("/seen")
                 client.set("/seen", b"")
-            await metrics_reader.poll(lambda details: reports.update({details.server: details}))
+            await metrics_reader.poll(lambda report: reports.update({report.server: report}))
             increases = []
             for server, first in before.items():
                 last = reports[server].requests
@@ -161,13 +161,13 @@ async def test_admin_server_replaces_missing_four_letter_words(make_ensemble: Fa
     stack = Stack(ensemble.hosts)
     stack.environment["ZOOSCOPE_ADMIN_PORT"] = str(ensemble.plan.members[0].admin_port)
     with stack:
-        async with LiveClient(stack, "ensemble", "servers") as page:
+        async with LiveClient(stack, "ensemble", "servers") as live_client:
 
-            def detail() -> dict[str, Any]:
-                details: dict[str, dict[str, Any]] = page.values.get("servers", {}).get("details", {})
-                return next(iter(details.values()), {})
+            def server_details() -> dict[str, Any]:
+                by_server: dict[str, dict[str, Any]] = live_client.values.get("servers", {}).get("details", {})
+                return next(iter(by_server.values()), {})
 
-            await page.until("AdminServer is the source", lambda: detail().get("source") == "AdminServer", 30)
-            assert "missing" not in detail() and detail()["max_files"] > 0 and detail()["snapshot_at"] > 0
-            assert "{status}: {verdict}".format_map(page.values["servers"]["quorum"]) == "1 of 1 up: can lose none"
-            assert page.values["ensemble"].get("missing", "") == ""
+            await live_client.until("AdminServer is the source", lambda: server_details().get("source") == "AdminServer", 30)
+            assert "missing" not in server_details() and server_details()["max_files"] > 0 and server_details()["snapshot_at"] > 0
+            assert "{status}: {verdict}".format_map(live_client.values["servers"]["quorum"]) == "1 of 1 up: can lose none"
+            assert live_client.values["ensemble"].get("missing", "") == ""

@@ -165,21 +165,21 @@ async def test_closing_other_session_requires_credentials(server: SecuredServer,
     port_number = server.secure_port if port == "secure" else server.plain_port
     async with running_mirror(cluster.zookeeper, **session_options(cluster)) as harness:
         await harness.wait_until_live()
-        before = harness.session.id
+        session_id = harness.session.id
         with pytest.raises(SessionNotClosedError):
             # Without credentials, the server does not close the session.
             await close_other_session(
-                before, HOST, port_number, 6_000, clock, AsyncMock(), TlsContext(cluster.tls) if cluster.tls else None
+                session_id, HOST, port_number, 6_000, clock, AsyncMock(), TlsContext(cluster.tls) if cluster.tls else None
             )
         tls = TlsContext(cluster.tls) if cluster.tls else None
         for _ in range(5):
             # The session's own client can reconnect to this server at any time and take the session back.
             with contextlib.suppress(CloseUnconfirmedError, SessionNotClosedError):
                 result = await close_other_session(
-                    before, HOST, port_number, 6_000, clock, AsyncMock(), tls, ClusterCredentials(cluster)
+                    session_id, HOST, port_number, 6_000, clock, AsyncMock(), tls, ClusterCredentials(cluster)
                 )
                 assert result.server == f"{HOST}:{port_number}"
                 break
         await harness.wait_until(
-            "the mirror has a new session", lambda: harness.mirror.is_live and harness.session.id != before
+            "the mirror has a new session", lambda: harness.mirror.is_live and harness.session.id != session_id
         )

@@ -49,7 +49,7 @@ def test_every_kind_of_change_is_parsed_with_its_zxid(ensemble: RunningEnsemble)
 
 @pytest.mark.thorough
 def test_server_with_outdated_epoch_file_is_recovered_and_its_log_parsed(make_ensemble: Factory) -> None:
-    """A long soak test once failed with 'The current epoch, 1c, is older than the last zxid'."""
+    """`RunningEnsemble` repairs a server that exits with 'The current epoch ... is older than the last zxid'."""
     ensemble = make_ensemble(3)
     with ensemble.client() as client:
         client.create("/log")

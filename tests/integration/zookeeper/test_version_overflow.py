@@ -19,6 +19,7 @@ def test_znodes_can_be_saved_and_deleted_at_any_version(
 ) -> None:
     monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.digest.enabled=false")
     ensemble = make_ensemble(1)
+    # The highest and the lowest 32-bit version, and the version that means "any" in a request.
     versions = {"/last": (1 << 31) - 1, "/first": -(1 << 31), "/any": -1}
     with ensemble.client() as client:
         for path in versions:
