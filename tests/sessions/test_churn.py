@@ -23,7 +23,10 @@ def cluster() -> MonitoredCluster:
 def poll(
     cluster: MonitoredCluster, servers: str = LEADER, *, closed: int, opened: int = 0, local: int = 0, start: int = 0
 ) -> None:
-    """Report the counters of ``servers``, then advance by one polling period."""
+    """Report the session counters of some servers, then advance by one polling period.
+
+    Each character of ``servers`` is a server ID, and ``start`` is the time when those servers started.
+    """
     for server in servers:
         is_leader = server == LEADER
         counters = SessionCounters(is_leader, opened, closed if is_leader else 0, 0, local)
@@ -63,7 +66,7 @@ def test_counters_fire_and_resolve_the_rule(cluster: MonitoredCluster) -> None:
     assert cluster.alerts.rules["churn"].state == "inactive"
 
 
-def test_counters_of_different_processes_are_not_subtracted(cluster: MonitoredCluster) -> None:
+def test_count_restarts_when_the_server_restarts(cluster: MonitoredCluster) -> None:
     poll(cluster, closed=10)
     poll(cluster, closed=9_000, start=1_000_000)
     assert cluster.value("sessions").churn == SessionChurn(0, complete=False)
@@ -91,7 +94,7 @@ def test_replayed_transactions_are_not_counted(cluster: MonitoredCluster) -> Non
     assert cluster.value("sessions").churn == SessionChurn(1, complete=False)
 
 
-def test_both_sources_count_a_session_once(cluster: MonitoredCluster) -> None:
+def test_session_reported_by_both_sources_is_counted_once(cluster: MonitoredCluster) -> None:
     start_streaming(cluster)
     poll(cluster, closed=0)
     close_sessions(cluster, 70)

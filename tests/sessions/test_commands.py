@@ -67,9 +67,9 @@ class FakeClient:
 
     async def check_size(self, length: int) -> None: ...
 
-    def require_connection(self, *, watch_commands: bool = False) -> None:
+    def require_connection(self, *, reading: bool = False) -> None:
         if not self.live:
-            raise CommandError("no-quorum", "The ensemble takes no changes now.")
+            raise CommandError("no-quorum", "The ensemble cannot accept writes now.")
 
 
 class FakeTree:
@@ -105,7 +105,10 @@ class FakeRegistry:
 
 
 class ExpiryHarness:
-    """`SessionExpiryCommands` with fake dependencies. Each close attempt raises the next of ``outcomes``, if any."""
+    """`SessionExpiryCommands` with fake dependencies. 
+
+    Each attempt to close a session raises the next exception in ``outcomes``. When none is left, attempts succeed.
+    """
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, *outcomes: object, hidden: PathFilter = NO_FILTER) -> None:
         self.attempts: list[tuple[int, str, int]] = []
@@ -117,7 +120,7 @@ class ExpiryHarness:
         self.on_catch_up: Callable[[], None] = lambda: None
         remaining = list(outcomes)
 
-        async def end(
+        async def fake_close(
             session: int, host: str, port: int, timeout_ms: int, clock: Any, before: Any, *params: Any
         ) -> CloseResult:
             self.attempts.append((session, f"{host}:{port}", timeout_ms))
@@ -135,7 +138,7 @@ class ExpiryHarness:
         def members() -> tuple[Member, ...]:
             return tuple(Member(str(number), host, number) for number, host in enumerate("abc", 1))
 
-        monkeypatch.setattr(session_commands, "close_other_session", end)
+        monkeypatch.setattr(session_commands, "close_other_session", fake_close)
         self.commands = SessionExpiryCommands(
             self.client, self.registry, self.tree, self.record_action, catch_up, members, hidden=hidden
         )  # type: ignore[arg-type]
@@ -190,7 +193,7 @@ async def test_expire_tries_the_clients_server_last(monkeypatch: pytest.MonkeyPa
         (A, {"colour": "red"}, "bad-request"),
     ],
 )
-async def test_rejected_request_reaches_no_server(
+async def test_rejected_request_is_not_sent_to_a_server(
     monkeypatch: pytest.MonkeyPatch, session: int, params: dict[str, Any], code: str
 ) -> None:
     harness = ExpiryHarness(monkeypatch)
@@ -201,7 +204,7 @@ async def test_rejected_request_reaches_no_server(
 async def test_expire_is_rejected_if_the_session_changed_since_the_preview(monkeypatch: pytest.MonkeyPatch) -> None:
     """The number of ephemeral znodes alone does not detect replaced znodes or new leader roles."""
     harness = ExpiryHarness(monkeypatch)
-    previewed = harness.registry.fingerprint
+    original = harness.registry.fingerprint
     with_newer_znode = preview_fingerprint([4, 6], [])
     with_leader_role = preview_fingerprint([5], [LEADER_IMPACT])
     for current, message in (
@@ -209,11 +212,11 @@ async def test_expire_is_rejected_if_the_session_changed_since_the_preview(monke
         (with_leader_role, "leader roles have changed"),
     ):
         harness.registry.fingerprint = current
-        problem = await harness.expect_error(A, ephemeral_count=2, fingerprint=previewed)
+        problem = await harness.expect_error(A, ephemeral_count=2, fingerprint=original)
         assert problem.code == "wrong-version" and message in problem.message and "was not expired" in problem.message
     assert harness.attempts == [] and harness.records == []
     harness.registry.fingerprint = preview_fingerprint([4], [])  # Owning less than in the preview is acceptable.
-    assert (await harness.expire(A, ephemeral_count=2, fingerprint=previewed)).ephemeral_count == 2
+    assert (await harness.expire(A, ephemeral_count=2, fingerprint=original)).ephemeral_count == 2
     assert (await harness.expect_error(B, fingerprint="nonsense")).code == "wrong-version"
 
 
@@ -315,7 +318,7 @@ async def test_unacknowledged_expiry_is_applied_once_the_session_and_its_znodes_
 
 
 @pytest.mark.parametrize(
-    ("coverage", "owned", "immediately", "after_settling"),
+    ("coverage", "ephemeral_count", "early_verdict", "late_verdict"),
     [
         ("all", 0, "applied", "applied"),
         ("connected", 0, "", "applied"),
@@ -324,21 +327,22 @@ async def test_unacknowledged_expiry_is_applied_once_the_session_and_its_znodes_
     ],
 )
 async def test_verdict_depends_on_how_completely_servers_list_sessions(
-    monkeypatch: pytest.MonkeyPatch, coverage: SessionCoverage, owned: int, immediately: str, after_settling: str
+    monkeypatch: pytest.MonkeyPatch, coverage: SessionCoverage, ephemeral_count: int, early_verdict: str, late_verdict: str
 ) -> None:
+    """The late verdict applies once the close can no longer take effect. An empty verdict means "try again"."""
     harness = ExpiryHarness(monkeypatch)
     harness.registry.coverage = coverage
     harness.registry.existing.discard(A)
     del harness.tree.owners[A]
-    request = ResolveExpiryOutcome(id=format_hex(A), at=harness.client.now, ephemeral_count=owned)
-    if immediately:
-        assert (await harness.commands.resolve_outcome(request)).verdict == immediately
+    request = ResolveExpiryOutcome(id=format_hex(A), at=harness.client.now, ephemeral_count=ephemeral_count)
+    if early_verdict:
+        assert (await harness.commands.resolve_outcome(request)).verdict == early_verdict
     else:
         with pytest.raises(CommandError) as raised:
             await harness.commands.resolve_outcome(request)
         assert raised.value.problem.code == "invalid-state"
     harness.client.now += 11_000
-    assert (await harness.commands.resolve_outcome(request)).verdict == after_settling
+    assert (await harness.commands.resolve_outcome(request)).verdict == late_verdict
 
 
 # Watches

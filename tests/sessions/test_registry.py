@@ -74,6 +74,7 @@ class RegistryHarness:
         has_quorum: bool = True,
         lists_sessions: bool = True,
     ) -> SessionRegistry:
+        """Apply a polling round. ``first`` and ``second`` list each server's (session, time of last contact) pairs."""
         probes = (
             probe("1", *first, lists_sessions=lists_sessions, now=self.now),
             probe("2", *(second or []), mode="leader", expiries=expiries, now=self.now),
@@ -199,6 +200,7 @@ def test_clock_jitter_does_not_change_timestamps() -> None:
     assert (tracked.last_seen_at, tracked.expires_at) == (START_MS - 500, START_MS + 4_000)
 
 
+# Each round is (connected sessions, owners of ephemerals, lists_sessions, lists_expiries, has_quorum, delay in ms).
 polling_rounds = st.lists(
     st.tuples(
         st.sets(st.sampled_from([A, B, C])),
@@ -292,12 +294,12 @@ def test_list_is_sorted_filtered_and_paged() -> None:
             cluster.put(f"/other/{number}", owner=A + number)
     cluster.advance(500)
     names = [session_list(cluster).sessions[hex_id].name for hex_id in session_list(cluster).order]
-    assert names == [f"host-{number}" for number in range(12)], "9 before 10"
+    assert names == [f"host-{number}" for number in range(12)], "host-9 sorts before host-10"
     assert session_list(cluster, "sessions?order=ephemeral_count&limit=4").order == [
         format_hex(A + n) for n in (0, 3, 6, 9)
     ]
-    window = session_list(cluster, "sessions?offset=10&limit=5")
-    assert len(window.order) == 2 and window.matching == 12
+    last_page = session_list(cluster, "sessions?offset=10&limit=5")
+    assert len(last_page.order) == 2 and last_page.matching == 12
     assert session_list(cluster, "sessions?filter=HOST-7").order == [format_hex(A + 7)]
     assert session_list(cluster, "sessions?filter=%2Fother%2F9").order == [format_hex(A + 9)]
     assert session_list(cluster, "sessions?reverse=yes&limit=1").order == [format_hex(A + 11)]
@@ -339,20 +341,20 @@ def test_fingerprint_detects_new_ephemerals_and_leader_roles() -> None:
     for number, session in enumerate((A, B)):
         cluster.put(f"/election/c_{number:010d}", owner=session)
     cluster.advance(500)
-    previewed = expiry_preview(cluster, B).fingerprint
+    original = expiry_preview(cluster, B).fingerprint
     cluster.put("/elsewhere", owner=A)
     cluster.advance(500)
-    assert describe_fingerprint_change(previewed, expiry_preview(cluster, B).fingerprint) == ""
+    assert describe_fingerprint_change(original, expiry_preview(cluster, B).fingerprint) == ""
     cluster.delete("/election/c_0000000000")
     cluster.advance(500)
     assert "leader roles have changed" in describe_fingerprint_change(
-        previewed, expiry_preview(cluster, B).fingerprint
-    ), "with the same znodes"
-    previewed = expiry_preview(cluster, B).fingerprint
+        original, expiry_preview(cluster, B).fingerprint
+    ), "B has become the leader, although it owns the same znodes"
+    original = expiry_preview(cluster, B).fingerprint
     cluster.put("/mine", owner=B)
     cluster.advance(500)
     newer = expiry_preview(cluster, B).fingerprint
-    assert "created ephemeral znodes" in describe_fingerprint_change(previewed, newer)
+    assert "created ephemeral znodes" in describe_fingerprint_change(original, newer)
     cluster.delete("/mine")
     cluster.advance(500)
     assert describe_fingerprint_change(newer, expiry_preview(cluster, B).fingerprint) == "", (
@@ -386,7 +388,7 @@ def test_preview_names_no_successor_for_a_read_lock() -> None:
     assert [impact.successor for impact in expiry_preview(cluster, A).impacts] == [""]
 
 
-def test_preview_of_an_unknown_session() -> None:
+def test_preview_reports_that_an_unknown_session_does_not_exist() -> None:
     assert expiry_preview(SimulatedCluster(), A) == ExpiryPreview(format_hex(A), False)
 
 
@@ -474,7 +476,7 @@ def test_timeline_is_updated_when_polling_reveals_the_end_cause() -> None:
 
 def test_request_rate_is_averaged_over_a_window() -> None:
     """``cons`` is polled every 2.5 s, so some samples are repeats."""
-    rate = RequestRate("1", START_MS, 1_000, 1_000)
+    rate = RequestRate("1", since=START_MS, start_count=1_000, last_count=1_000)
     for second, count in ((1, 1_000), (2, 1_250), (5, 1_250)):
         rate.update(count, START_MS + second * 1_000)
         assert rate.per_second is None

@@ -70,11 +70,11 @@ def test_frames_are_parsed_regardless_of_fragmentation(sizes: list[int], data: b
 @pytest.mark.parametrize(
     "data",
     [
-        framed(struct.pack("!ii", 9, 110) + b"of a newer version"),
-        framed(struct.pack("!iii", 9, 1, 1 << 30)),
-        struct.pack("!i", -5),
-        request_frame(9, create(b"")) * 2,
-        request_frame(9, Exists("/" + "x" * MAX_PATH_CHARS, None)),
+        pytest.param(framed(struct.pack("!ii", 9, 110) + b"request body"), id="unknown opcode"),
+        pytest.param(framed(struct.pack("!iii", 9, 1, 1 << 30)), id="truncated path"),
+        pytest.param(struct.pack("!i", -5), id="negative frame length"),
+        pytest.param(request_frame(9, create(b"")) * 2, id="duplicate xid"),
+        pytest.param(request_frame(9, Exists("/" + "x" * MAX_PATH_CHARS, None)), id="path too long"),
     ],
 )
 def test_invalid_request_makes_the_client_untraceable(data: bytes) -> None:

@@ -1,4 +1,4 @@
-"""Tests of how the tracing proxy forwards and closes connections, in front of a server that the test controls."""
+"""The tracing proxy forwards data with backpressure, and closes connections cleanly."""
 
 from __future__ import annotations
 

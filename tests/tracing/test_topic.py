@@ -178,8 +178,8 @@ def ensemble() -> FakeEnsemble:
 
 
 @pytest.fixture
-def faultless(ensemble: FakeEnsemble) -> Iterator[FakeEnsemble]:
-    """An ensemble in which no client may ever get a 'wrong' verdict."""
+def strict_ensemble(ensemble: FakeEnsemble) -> Iterator[FakeEnsemble]:
+    """An ensemble that fails the test if any client ever gets a 'wrong' verdict."""
     yield ensemble
     assert not ensemble.reported_mistakes
 
@@ -199,27 +199,27 @@ def create_candidates(
 # Correct clients
 
 
-def test_client_may_delay_listing_the_candidates(faultless: FakeEnsemble) -> None:
+def test_client_may_delay_listing_the_candidates(strict_ensemble: FakeEnsemble) -> None:
     """The delay can follow a join, a watch event or a reconnection."""
-    (first, candidate), (second, second_candidate) = create_candidates(faultless, 2)
-    slow = Client(faultless)
-    own_name = slow.join()
-    faultless.wait(6)
-    slow.assert_verdict("unknown", f"Unless it polls, it will not notice when {second_candidate} is deleted")
-    slow.watch_predecessor(own_name)
-    slow.assert_verdict("right", second_candidate)
+    (first, candidate), (second, second_candidate) = create_candidates(strict_ensemble, 2)
+    slow_client = Client(strict_ensemble)
+    own_name = slow_client.join()
+    strict_ensemble.wait(6)
+    slow_client.assert_verdict("unknown", f"Unless it polls, it will not notice when {second_candidate} is deleted")
+    slow_client.watch_predecessor(own_name)
+    slow_client.assert_verdict("right", second_candidate)
     second.leave(second_candidate)
-    faultless.wait(6)
-    slow.assert_verdict("unknown", "has not listed the candidates yet")
-    slow.watch_predecessor(own_name)
-    slow.assert_verdict("right", candidate)
-    slow.connect()
-    faultless.wait(6)
-    slow.watch_predecessor(own_name)
+    strict_ensemble.wait(6)
+    slow_client.assert_verdict("unknown", "has not listed the candidates yet")
+    slow_client.watch_predecessor(own_name)
+    slow_client.assert_verdict("right", candidate)
+    slow_client.connect()
+    strict_ensemble.wait(6)
+    slow_client.watch_predecessor(own_name)
     first.leave(candidate)
-    faultless.wait(6)
-    slow.watch_predecessor(own_name)
-    slow.assert_verdict("right", "leads")
+    strict_ensemble.wait(6)
+    slow_client.watch_predecessor(own_name)
+    slow_client.assert_verdict("right", "leads")
 
 
 @pytest.mark.parametrize("pause", [2, 10, 14])
@@ -231,7 +231,7 @@ def test_polling_client_is_not_reported_as_wrong(ensemble: FakeEnsemble, pause: 
         client.list_candidates()
         ensemble.wait(pause)
     if pause > 10:
-        ensemble.reported_mistakes.clear()  # Polling this slow looks like a mistake until the second poll.
+        ensemble.reported_mistakes.clear()  # Polling this slowly looks like a mistake until the second poll.
     for _ in range(5):
         client.list_candidates()
         client.assert_verdict(
@@ -244,124 +244,124 @@ def test_polling_client_is_not_reported_as_wrong(ensemble: FakeEnsemble, pause: 
     assert not ensemble.reported_mistakes
 
 
-def test_session_may_have_several_candidates(faultless: FakeEnsemble) -> None:
+def test_session_may_have_several_candidates(strict_ensemble: FakeEnsemble) -> None:
     """Threads that share a client each create a candidate. The verdict must also stay correct after a reconnection."""
-    create_candidates(faultless, 1)
-    client = Client(faultless)
+    create_candidates(strict_ensemble, 1)
+    client = Client(strict_ensemble)
     names = [client.join(), client.join()]
     for _ in range(2):
         for own_name in names:
             client.watch_predecessor(own_name)
-        faultless.wait(10)
+        strict_ensemble.wait(10)
         client.assert_verdict("right")
         client.connect()
         names.append(client.join())
-    faultless.wait(4)
+    strict_ensemble.wait(4)
 
 
-def test_another_session_may_watch_on_behalf_of_a_candidate(faultless: FakeEnsemble) -> None:
-    ((first, candidate),) = create_candidates(faultless, 1)
-    holder = Client(faultless)
-    watcher = Client(faultless)
+def test_another_session_may_watch_on_behalf_of_a_candidate(strict_ensemble: FakeEnsemble) -> None:
+    ((first, candidate),) = create_candidates(strict_ensemble, 1)
+    holder = Client(strict_ensemble)
+    watcher = Client(strict_ensemble)
     own_name = holder.join()
     holder.list_candidates()
     watcher.watch_predecessor(own_name)
-    faultless.wait(20)
+    strict_ensemble.wait(20)
     holder.assert_verdict("unknown", f"another session from the same host watches {candidate}")
     first.leave(candidate)
     watcher.list_candidates()
-    faultless.wait(20)
+    strict_ensemble.wait(20)
 
 
 @pytest.mark.parametrize(
     ("path", "write_prefix", "read_prefix"), [("/a/lock", "w_", "r_"), ("/x", "write-", "read-"), ("/x", "W", "S")]
 )
 def test_readers_wait_only_for_a_writer(
-    faultless: FakeEnsemble, path: str, write_prefix: str, read_prefix: str
+    strict_ensemble: FakeEnsemble, path: str, write_prefix: str, read_prefix: str
 ) -> None:
     """Only the znode names show that this is a read-write lock."""
-    ((writer, candidate),) = create_candidates(faultless, 1, path, write_prefix)
-    readers = [Client(faultless, path, read_prefix) for _ in range(3)]
+    ((writer, candidate),) = create_candidates(strict_ensemble, 1, path, write_prefix)
+    readers = [Client(strict_ensemble, path, read_prefix) for _ in range(3)]
     for reader in readers:
         reader.join()
         reader.list_candidates()
         reader.exists(candidate)
-    faultless.wait(20)
+    strict_ensemble.wait(20)
 
 
-def test_additional_child_watch_for_membership_is_correct(faultless: FakeEnsemble) -> None:
+def test_additional_child_watch_for_membership_is_correct(strict_ensemble: FakeEnsemble) -> None:
     """The client's election code lists the children without a watch, so the child watch must serve another purpose."""
-    for client, _ in create_candidates(faultless, 3):
+    for client, _ in create_candidates(strict_ensemble, 3):
         client.list_candidates(watch=True)
-        faultless.wait(4)
+        strict_ensemble.wait(4)
         client.assert_verdict("right", "It also watches all children")
 
 
-def test_registry_is_not_an_election(faultless: FakeEnsemble) -> None:
+def test_registry_is_not_an_election(strict_ensemble: FakeEnsemble) -> None:
     """A registry is not mistaken for an election even if one member watches the data of all others."""
-    clients = [Client(faultless, "/app/workers", "worker-") for _ in range(3)]
+    clients = [Client(strict_ensemble, "/app/workers", "worker-") for _ in range(3)]
     names = [client.join() for client in clients]
     for name in clients[2].list_candidates(watch=True):
         clients[2].exists(name)
-    faultless.wait(20)
+    strict_ensemble.wait(20)
     clients[0].assert_verdict("unknown", "do not look like an election")
     clients[2].assert_verdict("unknown", "That is a mistake in an election")
     assert len(names) == 3
 
 
 @pytest.mark.parametrize(("path", "prefix"), [("/chat", "n_"), ("/master/tasks", "task-"), ("/leaderboard", "n_")])
-def test_queue_is_not_an_election(faultless: FakeEnsemble, path: str, prefix: str) -> None:
-    client = Client(faultless, path, prefix)
+def test_queue_is_not_an_election(strict_ensemble: FakeEnsemble, path: str, prefix: str) -> None:
+    client = Client(strict_ensemble, path, prefix)
     for _ in range(3):
         client.join(flags=PERSISTENT)
     client.list_candidates(watch=True)
-    faultless.wait(12)
+    strict_ensemble.wait(12)
     client.assert_verdict("unknown")
 
 
-def test_ttl_znode_is_not_reported_as_persistent(faultless: FakeEnsemble) -> None:
-    create_candidates(faultless, 1)
-    client = Client(faultless)
+def test_ttl_znode_is_not_reported_as_persistent(strict_ensemble: FakeEnsemble) -> None:
+    create_candidates(strict_ensemble, 1)
+    client = Client(strict_ensemble)
     client.watch_predecessor(client.join(flags=TTL))
-    faultless.wait(4)
+    strict_ensemble.wait(4)
     client.assert_verdict("right")
 
 
-def test_data_shared_by_several_clients_does_not_prove_a_stale_znode(faultless: FakeEnsemble) -> None:
-    clients = [Client(faultless) for _ in range(3)]
+def test_data_shared_by_several_clients_does_not_prove_a_stale_znode(strict_ensemble: FakeEnsemble) -> None:
+    clients = [Client(strict_ensemble) for _ in range(3)]
     for client in clients:
         client.watch_predecessor(client.join(b"host-7"))
     clients[1].crash()
-    late = Client(faultless)
+    late = Client(strict_ensemble)
     late.watch_predecessor(late.join(b"host-7"))
-    faultless.wait(4)
+    strict_ensemble.wait(4)
     late.assert_verdict("unknown", "may be its own stale znode")
 
 
-def test_deleting_the_stale_znode_after_a_restart_is_correct(faultless: FakeEnsemble) -> None:
-    create_candidates(faultless, 1)
-    crashed = Client(faultless)
-    old = crashed.join(b"ann")
+def test_deleting_the_stale_znode_after_a_restart_is_correct(strict_ensemble: FakeEnsemble) -> None:
+    create_candidates(strict_ensemble, 1)
+    crashed = Client(strict_ensemble)
+    stale_name = crashed.join(b"ann")
     crashed.crash()
-    restarted = Client(faultless)
+    restarted = Client(strict_ensemble)
     own_name = restarted.join(b"ann")
-    restarted.leave(old)
+    restarted.leave(stale_name)
     restarted.watch_predecessor(own_name)
-    faultless.wait(4)
+    strict_ensemble.wait(4)
     restarted.assert_verdict("right")
 
 
-def test_client_may_walk_its_original_list_instead_of_listing_again(faultless: FakeEnsemble) -> None:
-    candidates = create_candidates(faultless, 3)
-    client = Client(faultless)
+def test_client_may_walk_its_original_list_instead_of_listing_again(strict_ensemble: FakeEnsemble) -> None:
+    candidates = create_candidates(strict_ensemble, 3)
+    client = Client(strict_ensemble)
     client.join()
     client.list_candidates()
     for other, name in reversed(candidates):
         client.exists(name)
-        faultless.wait(4)
+        strict_ensemble.wait(4)
         client.assert_verdict("right", name)
         other.leave(name)
-    faultless.wait(20)
+    strict_ensemble.wait(20)
     client.assert_verdict("unknown", "That is correct if it had seen no other candidate ahead")
 
 
@@ -426,18 +426,18 @@ class SlowClient:
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_correct_clients_are_never_reported_under_random_faults(faultless: FakeEnsemble, seed: int) -> None:
+def test_correct_clients_are_never_reported_under_random_faults(strict_ensemble: FakeEnsemble, seed: int) -> None:
     random = Random(seed)
-    slow_clients = [SlowClient(faultless, random.choice(["/election", "/app/x"]), random) for _ in range(4)]
+    slow_clients = [SlowClient(strict_ensemble, random.choice(["/election", "/app/x"]), random) for _ in range(4)]
     for now in range(0, 60, 2):
         for slow_client in slow_clients:
             slow_client.act(now)
             slow_client.maybe_inject_fault(now)
-        faultless.wait(2)
+        strict_ensemble.wait(2)
     for now in range(60, 120, 2):
         for slow_client in slow_clients:
             slow_client.act(now)
-        faultless.wait(2)
+        strict_ensemble.wait(2)
     for slow_client in slow_clients:
         slow_client.client.assert_verdict("right")
 
@@ -597,14 +597,14 @@ def test_sorting_names_as_text_is_reported(
 def test_stale_znode_is_attributed_by_unique_data(ensemble: FakeEnsemble) -> None:
     candidates = create_candidates(ensemble, 1)
     crashed = Client(ensemble)
-    old = crashed.join(b"ann")
-    crashed.watch_predecessor(old)
+    stale_name = crashed.join(b"ann")
+    crashed.watch_predecessor(stale_name)
     crashed.crash()
     restarted = Client(ensemble)
     restarted.watch_predecessor(restarted.join(b"ann"))
     ensemble.wait(4)
-    restarted.assert_verdict("wrong", f"left its stale znode {old} in the election")
-    crashed.leave(old)
+    restarted.assert_verdict("wrong", f"left its stale znode {stale_name} in the election")
+    crashed.leave(stale_name)
     restarted.list_candidates()
     restarted.exists(candidates[0][1])
     restarted.assert_verdict("right", candidates[0][1])

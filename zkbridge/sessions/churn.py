@@ -17,7 +17,7 @@ from zkbridge.protocol.sessions import SessionChurn
 
 WINDOW_MS = 60_000
 
-# Counters are polled every 5 s, so this tolerates two failed polls.
+# Counters are polled every 5 s, so this gap between samples tolerates two failed polls.
 MAX_SAMPLE_GAP_MS = 20_000
 
 # The start time is derived from the uptime and the time of the reply, so it varies between samples.
@@ -41,7 +41,7 @@ class _Sample(NamedTuple):
 
 
 class _Interval(NamedTuple):
-    """The counters of one server at both ends of the window, or of the part that was observed."""
+    """A server's counters at the start and end of the last minute, or of a shorter time if it has fewer samples."""
 
     first: SessionCounters
     last: SessionCounters
@@ -50,7 +50,10 @@ class _Interval(NamedTuple):
 
 
 class ChurnTracker:
-    """Combine the leader's transactions and the servers' counters into `value`, which is None without either."""
+    """Count ended sessions from the leader's transactions and the servers' counters.
+
+    The result is in `value`, which is None if neither source is available.
+    """
 
     def __init__(self) -> None:
         self.value: SessionChurn | None = None
@@ -60,7 +63,7 @@ class ChurnTracker:
         self._probe_times_ms: deque[Ms] = deque()
 
     def set_streaming(self, is_streaming: bool, now_ms: Ms) -> None:
-        """Record whether transactions arrive as they are committed, as opposed to being replayed or not at all."""
+        """Record whether transactions are arriving in real time. Replayed transactions are not counted."""
         if not is_streaming:
             self._streaming_since_ms = None
         elif self._streaming_since_ms is None:
@@ -80,11 +83,11 @@ class ChurnTracker:
         """Exclude a session that Zooscope itself has just closed after probing a server."""
         self._probe_times_ms.append(now_ms)
 
-    def add_counters(self, details: ServerMetricsReport) -> None:
-        if details.session_counters is None or details.serving_since is None:
+    def add_counters(self, report: ServerMetricsReport) -> None:
+        if report.session_counters is None or report.serving_since is None:
             return
-        sample = _Sample(details.at, details.serving_since, details.session_counters)
-        samples = self._samples.setdefault(details.server, deque())
+        sample = _Sample(report.at, report.serving_since, report.session_counters)
+        samples = self._samples.setdefault(report.server, deque())
         if samples and not sample.continues(samples[-1]):
             samples.clear()
         samples.append(sample)
@@ -125,7 +128,7 @@ class ChurnTracker:
             is_complete = now_ms - self._streaming_since_ms >= WINDOW_MS
             probe_sessions = self._count_probe_sessions(max(self._streaming_since_ms, now_ms - WINDOW_MS), now_ms)
             counts.append(SessionChurn(max(0, sum(self._closed_by_second.values()) - probe_sessions), is_complete))
-        # If both counts are complete, prefer the one from the transactions, which is last and exact to the second.
+        # If both counts are complete, prefer the one from the transactions (the last in the list), which is more exact.
         complete_counts = [count for count in counts if count.complete]
         return complete_counts[-1] if complete_counts else max(counts, key=lambda count: count.ended, default=None)
 
@@ -142,7 +145,7 @@ class ChurnTracker:
 
 
 def _estimate_ended_sessions(intervals: list[_Interval]) -> int:
-    """Return the sessions opened minus the growth in live sessions.
+    """Estimate the number of ended sessions as the number opened minus the growth in live sessions.
 
     A local session (``localSessionsEnabled``) ends without a transaction, and no counter records that. The result is an
     estimate because servers are sampled at different times and refused session requests count as opened.

@@ -1,4 +1,4 @@
-"""Handle ``session.preview``, ``session.expire`` and ``session.outcome``.
+"""Expire another client's session: the commands ``session.preview``, ``session.expire`` and ``session.outcome``.
 
 A session is closed at most once. A second server is tried only if the first server certainly did not close the session.
 """
@@ -47,7 +47,7 @@ from zkbridge.zookeeper.tls import TlsContext
 CLOSE_SETTLE_MS = 10_000.0  # After this time, a closeSession request that was sent can no longer take effect.
 MAX_SERVERS_TRIED = 3
 
-# Polling for the disappearance of a session whose close was not acknowledged.
+# If a server does not acknowledge a close, the bridge polls this often to see whether the session has disappeared.
 MAX_EXPIRY_POLLS = 20
 EXPIRY_POLL_INTERVAL_SECONDS = 0.1
 
@@ -243,8 +243,8 @@ class SessionExpiryCommands:
                     session, host, port, timeout_ms, self._client.clock, before_close, self._tls, self._identity
                 )
             except NoSuchSessionError:
-                # A global session has ended in this case. A local session (localSessionsEnabled) may still exist,
-                # because only its own server knows it.
+                # If the session is global, it has ended. If it is local (localSessionsEnabled), it may still exist,
+                # because only its home server knows about it.
                 is_unknown_somewhere = True
                 unchecked_home_servers = [server for server in unchecked_home_servers if server != (host, port)]
             except SessionNotClosedError as error:
@@ -277,14 +277,18 @@ class SessionExpiryCommands:
         )
 
     def _home_servers(self, session: int, server_id: str) -> list[tuple[str, int]]:
-        """Return the server that holds ``session`` if it is a local session, or all servers if that one is unknown."""
+        """Return the session's home server, which is the only one that knows a local session.
+
+        If the home server cannot be determined, return all servers.
+        """
         server_id = server_id or _creating_server_id(session)
         home = [(member.host, member.port) for member in self._members() if member.id == server_id]
         return home or list(self._client.session.hosts.servers)
 
     def _servers_to_try(self, session: int, server_id: str) -> list[tuple[str, int]]:
-        """Order the servers: first the bridge's own, which is known to be serving, and last the target client's.
+        """Return the servers through which to close the session, in order of preference.
 
+        The bridge's own server comes first, because it is known to be serving. The client's server comes last.
         On the client's server, attaching to the session closes the client's connection. The client could then reconnect
         and displace our connection before the close is acknowledged.
         """

@@ -108,7 +108,7 @@ def _describe_role_impact(
 
 
 def _is_led_by_sequence_order(group: Group) -> bool:
-    """Return whether the next member in line takes over, which is not so with shared locks or a leader znode."""
+    """Return whether the next member in line takes over. This is false for shared locks and leader znodes."""
     return group.line and bool(group.leader) and is_succession_order(group.members, group.leader)
 
 

@@ -1,4 +1,4 @@
-"""Wire the ``sessions`` and ``session`` topics, and the commands on sessions and watches."""
+"""Set up session tracking: the ``sessions`` and ``session`` topics, session expiry, and the listing of watches."""
 
 from __future__ import annotations
 

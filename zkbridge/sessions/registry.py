@@ -61,7 +61,7 @@ ENDED_RETENTION_MS = 8_000.0
 MAX_ENDED_SESSIONS = 100
 RATE_WINDOW_MS = 5_000.0
 
-# Two readings of the same point in time may differ by this much.
+# Timestamps converted from a server's clock vary by up to this much between polls.
 CLOCK_JITTER_MS = 50.0
 
 # A session that disappears at most this long (1.5 polling rounds) before its expiry time is assumed to have expired.
@@ -73,8 +73,8 @@ class RequestRate(msgspec.Struct):
 
     server: str
     since: Ms
-    count: int  # The cumulative count at the start of the window.
-    last: int  # The most recent cumulative count.
+    start_count: int  # The cumulative count at the start of the window.
+    last_count: int  # The most recent cumulative count.
     per_second: float | None = None  # None until the first window is complete.
 
     def update(self, count: int, at: Ms) -> None:
@@ -84,12 +84,12 @@ class RequestRate(msgspec.Struct):
         unchanged count therefore completes the window only after twice the usual time.
         """
         elapsed_ms = at - self.since
-        has_changed = count != self.last
-        self.last = count
+        has_changed = count != self.last_count
+        self.last_count = count
         if elapsed_ms >= (RATE_WINDOW_MS if has_changed else 2 * RATE_WINDOW_MS):
-            self.per_second = round((count - self.count) * 1_000 / elapsed_ms, 1)
+            self.per_second = round((count - self.start_count) * 1_000 / elapsed_ms, 1)
             self.since = at
-            self.count = count
+            self.start_count = count
 
 
 class TrackedSession(msgspec.Struct):
@@ -139,7 +139,7 @@ class SessionRegistry:
     Attributes:
         lists_connections: Whether every serving server lists its connections.
         lists_expiries: Whether the leader reports when sessions expire.
-        missing: Why either of these is unavailable.
+        missing: Why the connections or the expiry times are unavailable, or '' if both are available.
         has_responded: Whether any server has responded yet.
     """
 
@@ -152,7 +152,7 @@ class SessionRegistry:
         self.server_ids_by_address: dict[str, str] = {}
         self._ensemble = ensemble
         self._correlator = correlator
-        # By server: the time of its latest report, and the connections in that report.
+        # Maps each server ID to (the time of its latest report, the connections in that report).
         self._connections_by_server: dict[str, tuple[Ms, tuple[ClientConnection, ...]]] = {}
         # The expiry time of each session according to the leader, or None without a recent report.
         self._expiries: dict[int, Ms] | None = None
@@ -365,8 +365,8 @@ def _update_rate(rate: RequestRate | None, count: int | None, server: str, at: M
     """Add a sample to ``rate``, or start a new rate if the session has a new connection."""
     if count is None:
         return None
-    if rate is None or rate.server != server or count < rate.last:
-        return RequestRate(server, since=at, count=count, last=count)
+    if rate is None or rate.server != server or count < rate.last_count:
+        return RequestRate(server, since=at, start_count=count, last_count=count)
     rate.update(count, at)
     return rate
 
@@ -378,7 +378,7 @@ def _suppress_jitter(before: Ms | None, after: Ms | None) -> Ms | None:
     return None if after is None else round(after)
 
 
-# Per session in the list.
+# How many ephemeral znodes and roles the session list shows for each session.
 MAX_LISTED_EPHEMERALS = 3
 MAX_LISTED_ROLES = 3
 
@@ -388,7 +388,8 @@ MAX_SORTED_EPHEMERALS = 1_000
 MAX_PREVIEW_EPHEMERALS = 200
 MAX_PREVIEW_IMPACTS = 50
 
-# Above this, the fingerprint omits the newest czxid, and only the number of ephemeral znodes is compared.
+# If a session has more ephemeral znodes than this, its fingerprint omits their newest czxid. An expiry then compares
+# only their number with the preview.
 MAX_FINGERPRINT_EPHEMERALS = 5_000
 
 GROUP_COUNT_WARNING_THRESHOLD = 3
@@ -404,7 +405,7 @@ OWN_SESSION_PROBLEM = Problem(
 
 
 def too_large_to_close(size_bytes: int, *, is_lower_bound: bool = False) -> Problem:
-    """Explain why a session is not expired, and how to end it safely."""
+    """Explain that a session has too many ephemeral znodes to be expired, and how to end it safely."""
     return Problem(
         "too-large",
         "Expiring this session could take the ensemble down. Its closeSession transaction lists every ephemeral "
@@ -508,7 +509,7 @@ class SessionTopics:
 
     @property
     def coverage(self) -> SessionCoverage:
-        """How much the servers report about sessions without ephemeral znodes."""
+        """Which sessions the servers list: "all", only the "connected" ones, or none ("")."""
         if self._registry.lists_expiries:
             return "all"
         if self._registry.lists_connections and self._registry.has_responded:

@@ -16,10 +16,10 @@ from zkbridge.sessions.registry import SessionTopics, WatchCounts
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.watches import WatchListing, WatchReader
 
-MAX_ENTRIES = 1_000  # Applies to both the list of znodes and the list of sessions.
+MAX_ENTRIES = 1_000  # The maximum number of znodes in the result, and of sessions.
 MAX_ITEMS_PER_ENTRY = 200  # Sessions per znode, and znodes per session.
 MAX_TOTAL_PATH_CHARACTERS = 300_000  # Keeps the result within one WebSocket frame.
-YIELD_EVERY_PATHS = 100  # Servers may list hundreds of thousands of paths.
+YIELD_EVERY_PATHS = 100  # Long listings must not block the event loop.
 
 # The approximate size of a session ID, and of a session's other fields, in the encoded result.
 _SESSION_ID_CHARACTERS = 20
@@ -50,14 +50,14 @@ class WatchCommands:
         if request.path:
             validate_path(request.path)
         session_filter = parse_session_id(request.session) if request.session else 0
-        poll = await self._reader.get_listing()
-        by_path = await self._merge_servers(poll, request.path, session_filter)
-        return await self._build_result(poll, by_path, is_unfiltered=not (request.path or session_filter))
+        listing = await self._reader.get_listing()
+        by_path = await self._merge_servers(listing, request.path, session_filter)
+        return await self._build_result(listing, by_path, is_unfiltered=not (request.path or session_filter))
 
-    async def _merge_servers(self, poll: WatchListing, path_filter: Path, session_filter: int) -> dict[Path, set[int]]:
+    async def _merge_servers(self, listing: WatchListing, path_filter: Path, session_filter: int) -> dict[Path, set[int]]:
         """Merge the watches of all servers into the sessions per path. An empty filter matches everything."""
         sessions_by_path: dict[Path, set[int]] = {}
-        for server in poll.servers:
+        for server in listing.servers:
             for index, (absolute_path, sessions) in enumerate((server.watchers or {}).items()):
                 if index % YIELD_EVERY_PATHS == 0:
                     await asyncio.sleep(0)
@@ -69,7 +69,7 @@ class WatchCommands:
                     sessions_by_path.setdefault(path, set()).update(watchers)
         return sessions_by_path
 
-    async def _build_result(self, poll: WatchListing, by_path: dict[Path, set[int]], *, is_unfiltered: bool) -> Watches:
+    async def _build_result(self, listing: WatchListing, by_path: dict[Path, set[int]], *, is_unfiltered: bool) -> Watches:
         """Build the result. An unfiltered query also updates the watch counts in the session list."""
         by_session: dict[int, list[Path]] = {}
         for index, path in enumerate(sorted(by_path)):
@@ -78,9 +78,9 @@ class WatchCommands:
             for session in by_path[path]:
                 by_session.setdefault(session, []).append(path)
         if is_unfiltered:
-            reporting_server_ids = frozenset(server.member.id for server in poll.servers if server.watchers is not None)
+            reporting_server_ids = frozenset(server.member.id for server in listing.servers if server.watchers is not None)
             counts = {session: len(watched) for session, watched in by_session.items()}
-            self._registry.on_watches(WatchCounts(poll.at, reporting_server_ids, counts))
+            self._registry.on_watches(WatchCounts(listing.at, reporting_server_ids, counts))
         known_sessions = self._registry.known_sessions(set(by_session))
         paths = {}
         remaining_characters = MAX_TOTAL_PATH_CHARACTERS
@@ -91,9 +91,9 @@ class WatchCommands:
                 break
             paths[path] = Watchers(len(sessions), [format_hex(session) for session in sessions[:MAX_ITEMS_PER_ENTRY]])
         return Watches(
-            poll.at,
-            poll.duration_ms,
-            self._list_sources(poll),
+            listing.at,
+            listing.duration_ms,
+            self._list_sources(listing),
             paths,
             self._list_sessions(by_session, known_sessions),
             len(by_path),
@@ -125,7 +125,7 @@ class WatchCommands:
             )
         return entries
 
-    def _list_sources(self, poll: WatchListing) -> list[WatchSource]:
+    def _list_sources(self, listing: WatchListing) -> list[WatchSource]:
         return [
             WatchSource(
                 server.member.id,
@@ -133,7 +133,7 @@ class WatchCommands:
                 sum(len(sessions) for path, sessions in (server.watchers or {}).items() if self._is_visible(path)),
                 server.problem,
             )
-            for server in poll.servers
+            for server in listing.servers
         ]
 
     def _is_visible(self, absolute_path: str) -> bool:

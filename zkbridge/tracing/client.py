@@ -1,7 +1,7 @@
 """Track what one client does, from the bytes of its connections.
 
 A `SessionTracker` follows a session, which can span several connections, and a `ConnectionTracer` parses one
-connection. Input that cannot be parsed makes the client's state unknown, never wrong.
+connection. If the input cannot be parsed, the client is marked as untraceable, so that no incorrect state is shown.
 """
 
 from __future__ import annotations
@@ -16,19 +16,20 @@ from zkbridge.protocol.znodes import get_sequence_number
 from zkbridge.tracing import parser
 from zkbridge.tracing.parser import EncryptedConnectionError, Request, UntraceableError
 
-# The total length of the paths in one connection's pending requests.
+# The maximum total length of the paths in one connection's pending requests.
 MAX_PENDING_PATH_CHARS = 1_000_000
-# The total length of one client's watched paths. The proxy and the bridge each store these for up to 1,000 clients.
+# The maximum total length of one client's watched paths. The proxy and the bridge store them for up to 1,000 clients.
 MAX_WATCHED_PATH_CHARS = 100_000
 # Limits both the elections that are tracked per client, and its znodes in each of them.
 MAX_ELECTIONS = 50
-# A reconnecting client restores its watches before the connect response arrives.
+# How many requests may precede the connect response. A reconnecting client sends some to restore its watches.
 MAX_EARLY_REQUESTS = 100
 MAX_STEPS = 40
-# Paths are retained even for failed requests, and a client's state must fit into one message of the feed.
+# Path lengths are limited so that a client's state fits into one message of the feed. Even the paths of failed
+# requests are retained.
 MAX_PATH_CHARS = 1_000
 MAX_STEP_PATH_CHARS = 300
-# What a pending request counts toward `MAX_PENDING_PATH_CHARS`, in addition to its paths.
+# Each pending request adds this much to the total that `MAX_PENDING_PATH_CHARS` limits, in addition to its paths.
 _REQUEST_OVERHEAD_CHARS = 50
 
 NO_NODE = -101
@@ -44,7 +45,7 @@ _ERROR_NAMES = {
     -115: "AuthFailed",
 }
 
-# Pings, auth and setWatches requests also have negative xids. Their replies are ignored.
+# The xid of a watch event. The other negative xids belong to pings, auth and setWatches, whose replies are ignored.
 _WATCH_EVENT_XID = -1
 
 # The watcher types of removeWatches. Any other type removes all watches.
@@ -98,7 +99,7 @@ class SessionTracker:
             election.pending_requests = 0
             election.reads_since = now
             election.read_count = 0
-            _record_activity(election, now, is_targeted=True)
+            _record_activity(election, now, is_direct=True)
         self._add_step(ClientStep(now, "connected"))
 
     def on_disconnected(self, address: str, now: Ms) -> None:
@@ -123,7 +124,7 @@ class SessionTracker:
                 self._on_sequential_create(parent_of(operation.path), now)
             for parent, election in self._elections_for(operation.path):
                 election.pending_requests += 1
-                _record_activity(election, now, is_targeted=operation.path != parent)
+                _record_activity(election, now, is_direct=operation.path != parent)
         if request.opcode in parser.SET_WATCHES_OPCODES:
             data_paths, exists_paths, child_paths, *setwatches2_lists = request.watch_lists
             state.data_watches.update(data_paths)
@@ -146,7 +147,7 @@ class SessionTracker:
         for operation in (request, *request.operations):
             for parent, election in self._elections_for(operation.path):
                 election.pending_requests = max(0, election.pending_requests - 1)
-                _record_activity(election, now, is_targeted=operation.path != parent)
+                _record_activity(election, now, is_direct=operation.path != parent)
                 _record_check(parent, election, operation, error, body, now)
         if not error:
             for operation, path in parser.parse_affected_paths(request, body):
@@ -184,7 +185,7 @@ class SessionTracker:
         if event_type in (_DELETED, _CHILDREN):
             state.child_watches.discard(path)
         for parent, election in self._elections_for(path):
-            _record_activity(election, now, is_targeted=path != parent)
+            _record_activity(election, now, is_direct=path != parent)
             election.reads_since = now
             election.read_count = 0
             if event_type == _DELETED and path != parent:
@@ -261,10 +262,10 @@ class SessionTracker:
         del self.state.steps[:-MAX_STEPS]
 
 
-def _record_activity(election: QueueActivity, now: Ms, *, is_targeted: bool) -> None:
-    """Record activity in an election. It is targeted unless it concerns only the election's parent znode."""
+def _record_activity(election: QueueActivity, now: Ms, *, is_direct: bool) -> None:
+    """Record activity in an election. ``is_direct`` is false if it concerns only the election's parent znode."""
     election.last_activity_at = now
-    if is_targeted:
+    if is_direct:
         election.last_direct_activity_at = now
 
 

@@ -1,4 +1,4 @@
-"""Wire the ``tracing`` topic, and the feed from the tracing proxy."""
+"""Set up client tracing: receive traces from the tracing proxy, and publish them in the ``tracing`` topic."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class TracingFeature:
     """Track the clients that connect through the tracing proxy.
 
     Attributes:
-        client_traced: The input from the proxy.
+        client_traced: Sent with each trace that the proxy reports.
         changed: Sent when the assessment of a client has changed, or the proxy has reconnected.
     """
 

@@ -53,7 +53,7 @@ class ClientFeed:
     Beyond `MAX_CLIENTS`, clients are still published but not retained.
 
     Args:
-        publishes_pings: Whether to publish a client if only its ``last_seen`` has changed. Only verdicts need that.
+        publishes_pings: Whether to publish a client if only its ``last_seen`` has changed. Verdicts depend on it.
     """
 
     def __init__(

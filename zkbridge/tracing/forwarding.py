@@ -15,7 +15,7 @@ from zkbridge.model.observations import format_address
 from zkbridge.tracing.client import ConnectionTracer
 from zkbridge.tracing.feed import ClientFeed
 
-# Per direction. Beyond this, the proxy stops reading from the sender.
+# If more than this is buffered in one direction, the proxy stops reading from the sender.
 MAX_BUFFERED_BYTES = 1 << 18
 
 
@@ -37,7 +37,7 @@ class Link:
         return False
 
     def split(self, data: bytes) -> Iterable[bytes]:
-        """Return the segments in which the data travels."""
+        """Split the data into segments, each of which gets its own arrival time."""
         return [data]
 
     def transmit(self, size_bytes: int, now: float) -> float:
@@ -246,7 +246,7 @@ class ProxiedConnection(ABC):
         self._close_finished_sides()
 
     def on_server_lost(self, end: StreamEnd) -> None:
-        """Handle the loss of the server side. The client notices as soon as the link allows it."""
+        """Handle the loss of the server's connection. The client notices after any delay that the link adds."""
         self.on_server_eof(end)
         self.upstream.drop()
         self._server_transport = None

@@ -12,7 +12,7 @@ from typing import NamedTuple, TypeVar
 from zkbridge.protocol.znodes import ZnodeKind
 from zkbridge.zookeeper.requests import MalformedReplyError, read_string
 
-# The prefix of a frame that is retained. Clients split their setWatches requests at this size.
+# Only this many bytes at the start of a frame are retained. Clients split their setWatches requests at this size.
 MAX_RETAINED_BYTES = 1 << 17
 
 # The end of a frame is always retained, because a create request has its flags there, after the data.
@@ -115,7 +115,7 @@ class FrameSplitter:
 
 # Opcodes, from ZooDefs.OpCode
 
-# create, create2, createContainer and createTTL, with the offset of the flags from the end of the request.
+# Maps create, create2, createContainer and createTTL to the offset of their flags from the end of the request.
 CREATE_OPCODES = {1: 4, 15: 4, 19: 4, 21: 12}
 DELETE_OPCODES = frozenset((2, 20))
 CREATE = 1
@@ -128,7 +128,7 @@ MULTI = 14
 MULTI_READ = 22
 REMOVE_WATCHES = 18
 ADD_WATCH = 106
-# setWatches and setWatches2, with their number of path lists.
+# Maps setWatches and setWatches2 to the number of path lists that they contain.
 SET_WATCHES_OPCODES = {101: 3, 105: 5}
 PING = 11
 CLOSE_SESSION = -11

@@ -28,7 +28,7 @@ MAX_CLIENTS = 1_000
 
 MAX_CONCEALED_PATHS = 50_000
 
-# Larger elections are not assessed.
+# Elections with more candidates than this are not assessed.
 MAX_CANDIDATES = 5_000
 
 _NO_ELECTION = Assessment("unknown", "Is not in an election.")
@@ -65,14 +65,14 @@ class TracingTopic:
         # Traced paths that Zooscope was not allowed to list. Deleting and recreating their parent must not reveal them.
         self._concealed: dict[Path, None] = {}
         self.address = ""
-        # By session ID and address. The address is '' unless the session ID is unknown (0).
+        # The key is (session ID, ''), or (0, address) if the session ID is unknown.
         self.clients: dict[tuple[int, str], ClientTrace] = {}
         self._results: dict[tuple[int, str], _ClientResult] = {}
         # Lab nodes trace themselves. They appear in the diagram but are not assessed.
         self.lab_nodes: dict[int, ClientTrace] = {}
-        # Znodes under which a client has watched its predecessor.
+        # Parent znodes that are known to be elections, because a client has watched its predecessor there.
         self._elections: set[Path] = set()
-        # Disconnected sessions that still own ephemerals.
+        # Maps each disconnected session that still owns ephemeral znodes to the time when it disconnected.
         self._disconnected_at: dict[int, Ms] = {}
         # Sessions on whose behalf another session has set a watch.
         self._helped_sessions: dict[int, None] = {}
@@ -185,7 +185,10 @@ class TracingTopic:
         )
 
     def _redact(self, client: ClientTrace) -> ClientTrace:
-        """Drop paths that Zooscope's credentials cannot list. ACLs change, so this cannot be done on arrival."""
+        """Drop the paths that Zooscope's credentials cannot list.
+
+        This is done each time a trace is shown, because ACLs can change after it has arrived.
+        """
         # A request often fails because a parent is missing. Its path can be shown, since it reveals no existing znode.
         absent = client.exists_watches | {step.path for step in client.steps if step.error == NO_NODE_NAME}
         visibility = self._visibility
@@ -308,9 +311,13 @@ class TracingTopic:
     def _find_stale_znodes(
         self, client: ClientTrace, path: Path, queue: verdict.CandidateQueue
     ) -> tuple[list[Path], list[Path]]:
-        """Return the stale candidates that a client left ahead of its own, and those that it may have left.
+        """Find the candidates ahead of ``path`` that the same client created earlier and then abandoned.
 
-        A new session is attributed to the same client only if its znode has data that no other live candidate shares.
+        A candidate of an earlier session is attributed to this client only if its data identifies the client: it must
+        equal the data at ``path``, and no other live candidate may look the same.
+
+        Returns:
+            The candidates that the client certainly abandoned, and those that it may have abandoned.
         """
         if verdict.LIBRARY_ZNODE_NAME.match(name_of(path)):
             return [], []
@@ -320,7 +327,7 @@ class TracingTopic:
             stale_paths = [
                 znode
                 for znode in self._candidates_ahead(client.session, path, queue)
-                if not self._still_waits_with(client, znode, queue)
+                if not self._is_still_in_use(client, znode, queue)
             ]
         suspects = [
             znode
@@ -344,7 +351,7 @@ class TracingTopic:
         owned = self._tree.owners.get(session, ())
         return [znode for znode in owned if znode in queue.positions and queue.positions[znode] < own_position]
 
-    def _still_waits_with(self, client: ClientTrace, own_path: Path, queue: verdict.CandidateQueue) -> bool:
+    def _is_still_in_use(self, client: ClientTrace, own_path: Path, queue: verdict.CandidateQueue) -> bool:
         """Return whether the client still uses ``own_path``, as shown by a watch on its predecessor."""
         position = queue.positions[own_path]
         return position > 0 and verdict.is_notified_of_deletion(client, queue.candidates[position - 1].path)

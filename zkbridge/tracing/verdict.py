@@ -1,8 +1,9 @@
 """Assess whether a traced client implements leader election correctly.
 
-Mistakes in a client's znode or watches are reported as soon as the client is idle. An omission shows only over time,
-because the client may be waiting on purpose or polling. It is reported once the client has sent only pings for much
-longer than its earlier pauses. Until then, the verdict is unknown and its message says what is missing.
+A wrong znode or watch is reported as soon as the client is idle. A missing step, such as a watch that was never set,
+takes longer to detect, because the client may be waiting on purpose or polling. It is reported once the client has sent
+only pings for much longer than its earlier pauses. Until then, the verdict is 'unknown', and its message names the
+missing step.
 """
 
 from __future__ import annotations
@@ -30,14 +31,18 @@ IDLE_TIMEOUT_MS: Ms = 11_000
 # A longer interval between checks is too slow to count as polling.
 MAX_POLL_INTERVAL_MS: Ms = 30_000
 
-# Curator's and kazoo's recipes can wait for a znode other than the predecessor, as semaphores do. They also find their
-# own znode again after a lost reply.
+# Matches the znode names of Curator's and kazoo's recipes, which are never reported as wrong. Some of these recipes,
+# such as semaphores, correctly wait for a znode other than the predecessor. They also find their own znode again after
+# a lost reply.
 LIBRARY_ZNODE_NAME = re.compile(r"_c_[0-9a-f-]{32,36}-|[0-9a-f]{32}__r?lock__")
 
+# Words that suggest an election or lock. The lookarounds exclude "electric", "leaderboard", "block" and "clock".
 _ELECTION_NAME = re.compile(
     r"elect(?!r)|leader(?!board)|latch|(?<![bc])lock|mutex|candidate|master|primary|chief", re.IGNORECASE
 )
+# Matches a name prefix whose last word is "read", "reader", "readlock", "share", "shared" or just "r".
 _READER_NAME = re.compile(r"(?:^|[^a-z])(?:read(?:er|lock)?|shared?|(?P<short>r))[^a-z]*$", re.IGNORECASE)
+# Words that suggest another use of sequential znodes.
 _NON_ELECTION_NAME = re.compile(
     r"queue|barrier|semaphore|permit|ticket|token|slot|lease|registry|member|service|instance|task|job|entr(?:y|ies)",
     re.I,
@@ -52,7 +57,7 @@ class Candidate(NamedTuple):
 
     path: Path
     session: int
-    # A reader waits only for writers.
+    # Whether this is a reader in a read-write lock. A reader waits only for writers.
     is_reader: bool = False
 
 
@@ -83,14 +88,14 @@ _SORT_NUMERICALLY = "Sort by the ten-digit sequence number."
 def is_election_by_name(parent: Path, names: Collection[str]) -> bool | None:
     """Return whether the names suggest an election or lock under ``parent``, or None if they are inconclusive."""
     parent_name = name_of(parent)
-    has_other_names = any(_NON_ELECTION_NAME.search(name) for name in names)
+    has_non_election_names = any(_NON_ELECTION_NAME.search(name) for name in names)
     if _ELECTION_NAME.search(parent_name):
         return True
     if _NON_ELECTION_NAME.search(parent_name):
         return False
     if _ELECTION_NAME.search(parent):
-        return None if has_other_names else True
-    if has_other_names or _NON_ELECTION_NAME.search(parent):
+        return None if has_non_election_names else True
+    if has_non_election_names or _NON_ELECTION_NAME.search(parent):
         return False
     if names and all(re.match(r"[cn]_|candidate", name) or _ELECTION_NAME.search(name) for name in names):
         return True
@@ -242,7 +247,7 @@ def _assess(
 
 
 def _assess_first(client: ClientTrace, activity: QueueActivity, herd_note: str, has_helper: bool) -> Assessment | None:
-    """Assess whether the first candidate can know that it leads."""
+    """Assess the first candidate, based on whether it has verified that it is the leader."""
     if activity.last_read_at and not activity.deleted_sibling and activity.predecessor_count <= 0:
         return Assessment("right", f"Has the lowest sequence number, so it leads.{herd_note}")
     if _is_busy(client, activity):

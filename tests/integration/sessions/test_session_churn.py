@@ -1,4 +1,4 @@
-"""Short-lived sessions on real servers are counted by each source."""
+"""Short-lived sessions on real servers are counted, both from the servers' counters and from their transactions."""
 
 from __future__ import annotations
 
@@ -59,12 +59,12 @@ async def test_sessions_topic_shows_churn(
     stack = Stack(ensemble.hosts)
     stack.environment |= environment
     with stack:
-        async with LiveClient(stack, "sessions") as page:
+        async with LiveClient(stack, "sessions") as live_client:
 
             def churn() -> dict[str, Any]:
-                value: dict[str, Any] = page.values.get("sessions", {}).get("churn", {})
+                value: dict[str, Any] = live_client.values.get("sessions", {}).get("churn", {})
                 return value
 
-            await page.until("a source is available", churn)
+            await live_client.until("a source is available", churn)
             await asyncio.to_thread(open_and_close_sessions, ensemble.hosts, SESSION_COUNT)
-            await page.until("every session is counted", lambda: churn().get("ended") == SESSION_COUNT)
+            await live_client.until("every session is counted", lambda: churn().get("ended") == SESSION_COUNT)

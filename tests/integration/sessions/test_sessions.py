@@ -30,7 +30,7 @@ from zkbridge.zookeeper.watches import WatchReader
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(90 * TIMEOUT_SCALE)]
 
-MAX_CLOSE_LATENCY_MS = 1_000  # Until the ephemeral znodes are deleted.
+MAX_CLOSE_LATENCY_MS = 1_000  # From the close request until the session's ephemeral znodes are deleted.
 
 
 def clock() -> float:
@@ -171,23 +171,23 @@ async def test_diagram_shows_watches_of_external_clients_after_a_watch_query(mak
             (session_clients[0], persistent),
         ):
             client.kazoo.exists(path, watch=print)
-        async with LiveClient(stack, "diagram") as page:
+        async with LiveClient(stack, "diagram") as live_client:
 
             def diagram() -> dict[str, Any]:
-                return dict(page.values.get("diagram", {}))
+                return dict(live_client.values.get("diagram", {}))
 
             def watches() -> dict[str, list[str]]:
                 return {name: node["watches"] for name, node in diagram()["nodes"].items() if "watches" in node}
 
-            await page.until("all candidates are shown", lambda: len(diagram().get("nodes", {})) == 4)
+            await live_client.until("all candidates are shown", lambda: len(diagram().get("nodes", {})) == 4)
             assert (diagram().get("leader", ""), diagram()["blocked_by"], watches()) == ("", persistent, {})
             await asyncio.to_thread(SignedInUser(stack.links["operator"]).get, "/api/watches")
             first = format_hex(session_clients[0].session)
             expected_watches = {first: [persistent], second: [first], third: [first]}
-            await page.until("the watches are shown", lambda: watches() == expected_watches)
-            await page.until("the watch list is marked as old", lambda: "watches_listed_at" in diagram())
+            await live_client.until("the watches are shown", lambda: watches() == expected_watches)
+            await live_client.until("the watch list is marked as old", lambda: "watches_listed_at" in diagram())
             await asyncio.to_thread(session_clients[0].kazoo.delete, persistent)
-            await page.until("the first candidate leads", lambda: diagram().get("leader") == first)
+            await live_client.until("the first candidate leads", lambda: diagram().get("leader") == first)
 
 
 async def test_connections_are_listed_with_cons_without_an_admin_server(ensemble: RunningEnsemble) -> None:
@@ -196,9 +196,9 @@ async def test_connections_are_listed_with_cons_without_an_admin_server(ensemble
     try:
         with clients(ensemble, "2") as (target,):
             probes = {probe.member.id: probe for probe in await server_probes.probe_all()}
-            (seen,) = [seen for seen in probes["2"].sessions or () if seen.session == target.session]
-            assert seen.timeout_ms == 6_000 and seen.client.startswith("127.0.0.1:")
-            assert seen.last_seen is not None and abs(clock() - seen.last_seen) < 10_000
+            (connection,) = [connection for connection in probes["2"].sessions or () if connection.session == target.session]
+            assert connection.timeout_ms == 6_000 and connection.client.startswith("127.0.0.1:")
+            assert connection.last_seen is not None and abs(clock() - connection.last_seen) < 10_000
             assert all("Exact expiry times are unavailable" in probe.missing_hint for probe in probes.values())
     finally:
         await server_probes.close()
@@ -211,19 +211,19 @@ def stack(shared_ensemble: RunningEnsemble) -> Iterator[Stack]:
 
 
 @pytest.fixture
-async def page(stack: Stack, ensemble: RunningEnsemble) -> AsyncIterator[LiveClient]:
-    async with LiveClient(stack, "sessions", "status", "summary") as page:
+async def live_client(stack: Stack, ensemble: RunningEnsemble) -> AsyncIterator[LiveClient]:
+    async with LiveClient(stack, "sessions", "status", "summary") as live_client:
 
         def has_sessions() -> bool:
-            value = page.values.get("sessions", {})
+            value = live_client.values.get("sessions", {})
             return bool(value.get("connections", True) and value.get("total"))
 
-        await page.until("the sessions are listed", has_sessions)
-        yield page
+        await live_client.until("the sessions are listed", has_sessions)
+        yield live_client
 
 
 async def test_expiry_is_previewed_applied_and_attributed_to_the_user(
-    stack: Stack, ensemble: RunningEnsemble, page: LiveClient
+    stack: Stack, ensemble: RunningEnsemble, live_client: LiveClient
 ) -> None:
     user = SignedInUser(stack.links["operator"])
     name = (await asyncio.to_thread(user.get, "/api/me"))["user"]
@@ -232,17 +232,17 @@ async def test_expiry_is_previewed_applied_and_attributed_to_the_user(
             client.kazoo.create("/election/c_", f"node {number}".encode(), ephemeral=True, sequence=True, makepath=True)
         first = session_clients[0]
         hex_id = format_hex(first.session)
-        await page.until(
-            "the session is listed", lambda: page.values["sessions"]["sessions"].get(hex_id, {}).get("server")
+        await live_client.until(
+            "the session is listed", lambda: live_client.values["sessions"]["sessions"].get(hex_id, {}).get("server")
         )
-        listed = page.values["sessions"]["sessions"][hex_id]
+        listed = live_client.values["sessions"]["sessions"][hex_id]
         assert listed["name"] == "node 0" and listed["server"] == "1" and listed["timeout"] == 6_000
         assert listed["connected"] and listed["expiry"] == "estimated" and listed["ephemeral_count"] == 1
-        own = page.values["status"]["session"]
-        assert page.values["sessions"]["sessions"][own]["own"]
+        own = live_client.values["status"]["session"]
+        assert live_client.values["sessions"]["sessions"][own]["own"]
 
         # The bridge may not have seen the others' znodes yet.
-        await page.until("all ephemeral znodes are listed", lambda: page.values["sessions"].get("ephemerals") == 3)
+        await live_client.until("all ephemeral znodes are listed", lambda: live_client.values["sessions"].get("ephemerals") == 3)
         preview = await asyncio.to_thread(user.get, f"/api/sessions/{hex_id}")
         assert preview["impacts"][0]["led"] and preview["impacts"][0]["successor_name"] == "node 1"
         _, rejection = await asyncio.to_thread(user.post, f"/api/sessions/{own}/expire", {})
@@ -254,14 +254,14 @@ async def test_expiry_is_previewed_applied_and_attributed_to_the_user(
         assert response["result"] == "ok"
         assert response["ephemeral_count"] == 1
         assert response["duration_ms"] < MAX_CLOSE_LATENCY_MS * TIMEOUT_SCALE
-        await page.until("the session is listed as ended", lambda: page.values["sessions"].get("ended", {}).get(hex_id))
-        assert page.values["sessions"]["ended"][hex_id]["cause"] == "ended"
-        assert page.values["sessions"]["ended"][hex_id]["user"] == name
+        await live_client.until("the session is listed as ended", lambda: live_client.values["sessions"].get("ended", {}).get(hex_id))
+        assert live_client.values["sessions"]["ended"][hex_id]["cause"] == "ended"
+        assert live_client.values["sessions"]["ended"][hex_id]["user"] == name
         wait_for("the client reconnects", lambda: "LOST" in first.states() and first.kazoo.connected)
         _, repeated = await asyncio.to_thread(user.post, f"/api/sessions/{hex_id}/expire", {})
         assert repeated["problem"]["code"] == "no-such-session"
-        await page.until(
-            "the summary reports the expiry", lambda: f"was expired by {name}" in str(page.values.get("summary"))
+        await live_client.until(
+            "the summary reports the expiry", lambda: f"was expired by {name}" in str(live_client.values.get("summary"))
         )
         for client in session_clients[1:]:
             assert "LOST" not in client.states(), client.states()

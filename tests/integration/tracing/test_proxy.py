@@ -111,16 +111,16 @@ def test_unusual_but_correct_clients_are_not_flagged(tracing: TracingApi, ensemb
 def test_recreated_candidate_is_not_attributed_to_its_previous_owner(
     tracing: TracingApi, join: Join, ensemble: RunningEnsemble
 ) -> None:
-    before = join(students.chain)
-    tracing.wait_for_verdict(before, "right", "leads")
+    previous_owner = join(students.chain)
+    tracing.wait_for_verdict(previous_owner, "right", "leads")
     with ensemble.client() as client:
         client.delete(PATH, recursive=True)
-    after = Student(tracing.address, PATH)
-    students.chain(after)
-    assert after.candidate == before.candidate
-    tracing.wait_for_verdict(after, "right", "leads")
-    tracing.wait_for_verdict(before, "unknown", "not in an election")
-    after.close()
+    new_owner = Student(tracing.address, PATH)
+    students.chain(new_owner)
+    assert new_owner.candidate == previous_owner.candidate
+    tracing.wait_for_verdict(new_owner, "right", "leads")
+    tracing.wait_for_verdict(previous_owner, "unknown", "not in an election")
+    new_owner.close()
 
 
 @pytest.mark.parametrize(
