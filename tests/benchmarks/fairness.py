@@ -191,7 +191,9 @@ async def count_rejected_users(stack: Stack, *topics: str) -> int:
             user = await asyncio.to_thread(SignedInUser, stack.links["viewer"])
             async with LiveClient(user, *required_topics) as live_client:  # type: ignore[arg-type]
                 await measure_wait_ms(
-                    lambda: live_client.values.keys() >= set(required_topics) or bool(live_client.frames_of_type("error"))
+                    lambda: (
+                        live_client.values.keys() >= set(required_topics) or bool(live_client.frames_of_type("error"))
+                    )
                 )
                 return live_client.values.keys() >= set(required_topics)
         except (OSError, ConnectionClosed):

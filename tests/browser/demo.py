@@ -10,12 +10,12 @@ import psutil
 from kazoo.client import KazooClient
 
 from tests.support.cli import Command, manage
-from tests.support.ensemble import Running, connected
+from tests.support.ensemble import ManagedService, connected
 from zkbridge.lab import description
 from zkbridge.launcher.readiness import free_ports
 
 
-class Demo(Running):
+class Demo(ManagedService):
     """``manage.py demo`` with its run directory under ``home``.
 
     It is served under a path prefix, so that the tests detect any URL that ignores the prefix.

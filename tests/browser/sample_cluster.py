@@ -15,7 +15,7 @@ from kazoo.security import make_acl, make_digest_acl
 
 from tests.applications.cases import hbase_master as hbase_server_record
 from tests.applications.cases import protobuf as protobuf
-from tests.support.ensemble import Running
+from tests.support.ensemble import ManagedService
 
 CONFIG_PATH = "/config/production/checkout"
 CHECKOUT_CONFIG = {
@@ -33,7 +33,7 @@ def encode(value: object) -> bytes:
     return value if isinstance(value, bytes) else json.dumps(value).encode()
 
 
-class SampleCluster(Running):
+class SampleCluster(ManagedService):
     """Fill an ensemble with application znodes and configuration, and keep a light write load on it."""
 
     def __init__(self, hosts: str) -> None:

@@ -105,7 +105,7 @@ class FakeRegistry:
 
 
 class ExpiryHarness:
-    """`SessionExpiryCommands` with fake dependencies. 
+    """`SessionExpiryCommands` with fake dependencies.
 
     Each attempt to close a session raises the next exception in ``outcomes``. When none is left, attempts succeed.
     """
@@ -327,7 +327,11 @@ async def test_unacknowledged_expiry_is_applied_once_the_session_and_its_znodes_
     ],
 )
 async def test_verdict_depends_on_how_completely_servers_list_sessions(
-    monkeypatch: pytest.MonkeyPatch, coverage: SessionCoverage, ephemeral_count: int, early_verdict: str, late_verdict: str
+    monkeypatch: pytest.MonkeyPatch,
+    coverage: SessionCoverage,
+    ephemeral_count: int,
+    early_verdict: str,
+    late_verdict: str,
 ) -> None:
     """The late verdict applies once the close can no longer take effect. An empty verdict means "try again"."""
     harness = ExpiryHarness(monkeypatch)

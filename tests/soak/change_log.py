@@ -61,7 +61,9 @@ class ChangeLogCollector:
         changes = value["changes"]
         newest_ids = range(1, value["last"] + 1)[-TOPIC_LIMIT:]
         if wrong_ids := set(map(int, changes)).symmetric_difference(newest_ids):
-            self.violations.append(f"change log: the topic does not list exactly {newest_ids}: see change {min(wrong_ids)}")
+            self.violations.append(
+                f"change log: the topic does not list exactly {newest_ids}: see change {min(wrong_ids)}"
+            )
         for key in changes.keys() & updated_ids:
             number = int(key)
             entry = changes[key]

@@ -32,7 +32,9 @@ _CHANGE_KINDS = ("created", "data", "deleted")
 
 def check_tree(reference: Mapping[str, Znode], shown: Mapping[str, Znode], source: str) -> list[str]:
     """Check that ``shown`` has the same znodes as ``reference``, with equal fields."""
-    violations = [f"tree: {source} has the nonexistent znode {path}" for path in sorted(shown.keys() - reference.keys())]
+    violations = [
+        f"tree: {source} has the nonexistent znode {path}" for path in sorted(shown.keys() - reference.keys())
+    ]
     violations += [f"tree: {source} misses {path}" for path in sorted(reference.keys() - shown.keys())]
     for path in sorted(reference.keys() & shown.keys()):
         if reference[path] != shown[path]:
@@ -43,7 +45,9 @@ def check_tree(reference: Mapping[str, Znode], shown: Mapping[str, Znode], sourc
 def check_all_children(reference: Mapping[str, Znode], rows_by_parent: Mapping[str, list[dict[str, Any]]]) -> list[str]:
     """Check that the 'children' topic lists every parent, and that its rows match the reference tree."""
     parents = {path for path, znode in reference.items() if znode.num_children}
-    violations = [f"topic: the children of {parent} were not listed" for parent in sorted(parents - rows_by_parent.keys())]
+    violations = [
+        f"topic: the children of {parent} were not listed" for parent in sorted(parents - rows_by_parent.keys())
+    ]
     return violations + check_children(reference, rows_by_parent)
 
 
@@ -75,7 +79,7 @@ def check_znode_topic(path: str, znode: Znode | None, shown: Mapping[str, Any]) 
     data = b64decode(shown.get("data", ""))
     exists = znode is not None
     if shown["exists"] != exists:
-        return [f"topic: topic 'znode' is wrong about whether {path} exists"]
+        return [f"topic: 'znode' is wrong about whether {path} exists"]
     if znode is None:
         return []
     stat = {
@@ -93,9 +97,9 @@ def check_znode_topic(path: str, znode: Znode | None, shown: Mapping[str, Any]) 
     }
     violations = []
     if shown["stat"] != stat:
-        violations.append(f"topic: topic 'znode' shows {path} with {shown['stat']}, but a fresh read has {stat}")
+        violations.append(f"topic: 'znode' shows {path} with {shown['stat']}, but a fresh read has {stat}")
     if data != znode.data:
-        violations.append(f"topic: topic 'znode' shows the wrong data for {path}")
+        violations.append(f"topic: 'znode' shows the wrong data for {path}")
     return violations
 
 
@@ -109,7 +113,7 @@ class MemoryUsage(NamedTuple):
 
 
 def check_memory(warm: MemoryUsage, now: MemoryUsage) -> list[str]:
-    """Check that memory usage has not grown since the warmup. The tree must have about the same size in both measurements."""
+    """Check that memory usage has not grown since the warmup. The tree must have about the same size as then."""
     if not warm.znodes / MAX_GROWTH_RATIO <= now.znodes <= warm.znodes * MAX_GROWTH_RATIO:
         return [f"invalid run: the tree had {warm.znodes} znodes when memory was measured, now it has {now.znodes}"]
     return [
@@ -161,9 +165,9 @@ def check_history(recorded: Sequence[Op], logged: Sequence[Op]) -> list[str]:
         return []
     missing = Counter(expected) - Counter(recorded)
     unexpected = Counter(recorded) - Counter(expected)
-    violations = [f"history: the history misses {op}" for op in missing]
-    violations += [f"history: the history has the unexpected change {op}" for op in unexpected]
-    return violations or ["history: the history is in the wrong order"]
+    violations = [f"history: it misses {op}" for op in missing]
+    violations += [f"history: it has the unexpected change {op}" for op in unexpected]
+    return violations or ["history: the changes are in the wrong order"]
 
 
 def is_writer_path(path: str) -> bool:
@@ -175,7 +179,9 @@ def is_transactional_path(path: str) -> bool:
     return not path.startswith("/zookeeper")
 
 
-def check_log(runs: Sequence[BridgeRun], ops: Sequence[Op], covers: Callable[[str], bool] = is_writer_path) -> list[str]:
+def check_log(
+    runs: Sequence[BridgeRun], ops: Sequence[Op], covers: Callable[[str], bool] = is_writer_path
+) -> list[str]:
     """Check the change log against the committed ``ops``. ``covers`` selects the paths for which they are complete."""
     violations: list[str] = []
     record = _OpIndex(ops, covers)
@@ -292,7 +298,9 @@ class _Segment:
             if entry.get("certain", True):
                 zxid = _zxid(entry)
                 if zxid < highest:
-                    violations.append(f"change log: {self.name}: change {entry['id']} ({zxid:#x}) comes after {highest:#x}")
+                    violations.append(
+                        f"change log: {self.name}: change {entry['id']} ({zxid:#x}) comes after {highest:#x}"
+                    )
                 highest = max(highest, zxid)
         return violations
 
@@ -348,7 +356,9 @@ class _Segment:
         for (kind, path), count in logged.items():
             max_count = required[kind, path] + optional[kind, path]
             if record.covers(path) and count > max_count:
-                violations.append(f"change log: {self.name}: {path} was {kind} {max_count} times, but logged {count} times")
+                violations.append(
+                    f"change log: {self.name}: {path} was {kind} {max_count} times, but logged {count} times"
+                )
         return violations
 
 
@@ -383,7 +393,9 @@ def _check_unique(run: BridgeRun) -> list[str]:
         if entry["kind"] in _CHANGE_KINDS and entry.get("certain", True):
             key = entry["kind"], entry["path"], entry["zxid"]
             if key in observed:
-                violations.append(f"change log: changes {observed[key]} and {number} of run {run.name} are duplicates: {entry}")
+                violations.append(
+                    f"change log: changes {observed[key]} and {number} of run {run.name} are duplicates: {entry}"
+                )
             observed[key] = number
     return violations
 

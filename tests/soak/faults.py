@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterator
 
 from kazoo.client import KazooClient
 
-from tests.soak.topic_client import TopicClient
 from tests.soak.processes import InstrumentedStack
+from tests.soak.topic_client import TopicClient
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble
 from tests.support.proxy import Proxy
@@ -93,7 +93,9 @@ class FaultInjector:
         self.outage_seconds = 0.0
         await asyncio.sleep(outage_seconds)
         if self.client.status().get("state") != "no-quorum":
-            self.violations.append(f"fault: {self.client.status()} is shown after {outage_seconds:.0f} s without a quorum")
+            self.violations.append(
+                f"fault: {self.client.status()} is shown after {outage_seconds:.0f} s without a quorum"
+            )
         await self._start(*servers)
         self.downtime_seconds += time.monotonic() - started_at
 
@@ -156,7 +158,9 @@ class FaultInjector:
         """Pause the bridge with SIGSTOP."""
         self.stack.process("bridge").send_signal(signal.SIGSTOP)
         try:
-            await self._expect_within("fault: a stopped bridge is noticed", lambda: self.client.bridge == "unresponsive", 5)
+            await self._expect_within(
+                "fault: a stopped bridge is noticed", lambda: self.client.bridge == "unresponsive", 5
+            )
             await asyncio.sleep(rng.uniform(0, 1))
         finally:
             self.stack.process("bridge").send_signal(signal.SIGCONT)
@@ -237,7 +241,9 @@ class FaultInjector:
 
     async def _expect_within(self, description: str, predicate: Callable[[], object], seconds: float) -> None:
         try:
-            latency_targets.assert_within(description, await self.client.until(description, predicate, seconds), seconds)
+            latency_targets.assert_within(
+                description, await self.client.until(description, predicate, seconds), seconds
+            )
         except (TimeoutError, AssertionError) as error:
             self.violations.append(str(error))
 

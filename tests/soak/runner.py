@@ -10,13 +10,13 @@ from pathlib import Path
 
 import msgspec
 
-from tests.soak import checks, history, record, transactions, reference_tree, walk
+from tests.soak import checks, history, record, reference_tree, transactions, walk
 from tests.soak.bridge import Dump
+from tests.soak.change_log import CHANGES_TOPIC, ChangeLogCollector
 from tests.soak.checks import MemoryUsage
 from tests.soak.faults import FAULTS, FaultInjector, generate_schedule
+from tests.soak.processes import InstrumentedStack, Writers, get_znodes, scaled_seconds_since
 from tests.soak.topic_client import TopicClient
-from tests.soak.change_log import CHANGES_TOPIC, ChangeLogCollector
-from tests.soak.processes import InstrumentedStack, Writers, scaled_seconds_since, get_znodes
 from tests.soak.writers import DIRECTORIES, WRITERS
 from tests.support import latency_targets
 from tests.support.ensemble import TIMEOUT_SCALE, RunningEnsemble, wait_for
@@ -258,7 +258,7 @@ class SoakRun:
             await self._status_client.until("the newest change arrives", lambda: run.last_id >= dump.last_change_id, 10)
         if run.last_id != dump.last_change_id:
             self.violations.append(
-                f"change log: the bridge's log has {dump.last_change_id} changes, but the client's ends at {run.last_id}"
+                f"change log: the bridge has {dump.last_change_id} changes, but the client's log ends at {run.last_id}"
             )
         self._collector.merge_journals(self.injector.stack.directory)
         self.violations += self._collector.violations + await asyncio.to_thread(self._check_log)

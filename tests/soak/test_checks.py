@@ -11,8 +11,8 @@ import msgspec
 import pytest
 
 from tests.soak import checks
+from tests.soak.change_log import TOPIC_LIMIT, BridgeRun, ChangeLogCollector, get_journal_path
 from tests.soak.faults import _java_bytes, generate_schedule
-from tests.soak.change_log import TOPIC_LIMIT, ChangeLogCollector, BridgeRun, get_journal_path
 from tests.soak.record import Op
 from zkbridge.model.znode import Znode
 

@@ -69,7 +69,9 @@ async def test_history_is_complete_despite_bridge_kills(tmp_path: Path) -> None:
                     "the bridge has the last write", lambda: "/last" in (dump := stack.dump()).znodes and dump.settled
                 )
                 actual = reference_tree.comparable(read_all_znodes(client))
-                violations = checks.check_tree(actual, reference_tree.comparable(get_znodes(stack.dump())), "the bridge")
+                violations = checks.check_tree(
+                    actual, reference_tree.comparable(get_znodes(stack.dump())), "the bridge"
+                )
             finally:
                 writers.kill()
         violations += check_history(ensemble, stack, tmp_path, "/first")

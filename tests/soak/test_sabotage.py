@@ -54,4 +54,5 @@ async def lose_event(run: SoakRun, client: KazooClient) -> tuple[list[str], list
         for pending in [client.create_async("/b/late-", sequence=True) for _ in range(100)]:
             pending.get()
     _, differences, _ = await run.compare_tree(1.0)
-    return [line.split()[-1] for line in differences if line.startswith("tree: the bridge misses /b/late-")], differences
+    missing_paths = [line.split()[-1] for line in differences if line.startswith("tree: the bridge misses /b/late-")]
+    return missing_paths, differences

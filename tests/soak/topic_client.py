@@ -155,7 +155,9 @@ class TopicClient:
     def _apply_update(self, topic: str, frame: dict[str, Any]) -> None:
         position = frame["epoch"], frame["seq"]
         if position < self._min_positions.get(topic, position):
-            self.violations.append(f"ordering: {topic} went back from (epoch, seq) {self._min_positions[topic]} to {position}")
+            self.violations.append(
+                f"ordering: {topic} went back from (epoch, seq) {self._min_positions[topic]} to {position}"
+            )
         self._min_positions[topic] = position
         if frame["type"] == "snapshot":
             self.values[topic] = update = frame["data"]

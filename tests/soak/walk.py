@@ -54,7 +54,9 @@ async def _read_values(stack: Stack, topics: Sequence[str], violations: list[str
 
     The topics are spread over several clients to stay within the server's limits. Two clients run at a time.
     """
-    topic_groups = [topics[start : start + MAX_TOPICS_PER_CLIENT] for start in range(0, len(topics), MAX_TOPICS_PER_CLIENT)]
+    topic_groups = [
+        topics[start : start + MAX_TOPICS_PER_CLIENT] for start in range(0, len(topics), MAX_TOPICS_PER_CLIENT)
+    ]
     values: dict[str, Any] = {}
     semaphore = asyncio.Semaphore(2)
 

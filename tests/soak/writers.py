@@ -71,7 +71,9 @@ class Writer:
         self._count = 0
         self._hosts = hosts
         self.client = self._connect()
-        for path in (self.root_path, f"{self.root_path}/mark", *(f"{self.root_path}/d{number}" for number in range(DIRECTORIES))):
+        directories = [f"{self.root_path}/d{number}" for number in range(DIRECTORIES)]
+        self._permanent_paths = (self.root_path, f"{self.root_path}/mark", *directories)
+        for path in self._permanent_paths:
             while path not in self.versions:  # A request is lost if the connection breaks.
                 self._create(path)
 
@@ -276,8 +278,7 @@ class Writer:
 
     def _leaves(self) -> list[str]:
         """Return the znodes that may be deleted individually. Those under ``g<number>`` belong to `_multi`."""
-        permanent = {f"{self.root_path}/d{number}" for number in range(DIRECTORIES)} | {self.root_path, f"{self.root_path}/mark"}
-        return [path for path in sorted(self.versions) if path not in permanent and "/g" not in path]
+        return [path for path in sorted(self.versions) if path not in self._permanent_paths and "/g" not in path]
 
     def _next_number(self) -> int:
         self._count += 1

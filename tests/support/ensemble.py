@@ -76,7 +76,7 @@ def delete_recursively(client: KazooClient, roots: list[str]) -> None:
                 request.get(20 * TIMEOUT_SCALE)
 
 
-class Running:
+class ManagedService:
     """A context manager that calls ``start`` and ``stop``. It also calls ``stop`` if ``start`` fails."""
 
     def start(self) -> None:
@@ -97,7 +97,7 @@ class Running:
         self.stop()
 
 
-class RunningEnsemble(Running):
+class RunningEnsemble(ManagedService):
     """An ensemble of ``size`` servers with the IDs '1', '2' and so on, and their files under ``directory``.
 
     ``settings`` are appended to each zoo.cfg and override the lab's defaults.

@@ -24,7 +24,7 @@ import msgspec
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed
 
-from tests.support.ensemble import TIMEOUT_SCALE, Running, wait_for
+from tests.support.ensemble import TIMEOUT_SCALE, ManagedService, wait_for
 from zkbridge.launcher.readiness import free_ports
 from zkbridge.protocol.patch import apply_patch
 
@@ -32,7 +32,7 @@ ROOT = Path(__file__).resolve().parents[2]
 MANAGE = [sys.executable, str(ROOT / "manage.py")]
 
 
-class Stack(Running):
+class Stack(ManagedService):
     """A bridge and a web process with its database. Each process can also be killed and launched separately."""
 
     def __init__(self, hosts: str) -> None:

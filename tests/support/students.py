@@ -2,8 +2,8 @@
 
     python -m tests.support.students STRATEGY ADDRESS PATH NAME
 
-STRATEGY is the name of a function in this module. The strategies from `chain` to `shared` are correct. Those from
-`herd` to `again` each make one typical mistake.
+STRATEGY is the name of a function in this module. The strategies from `chain` to `own_several_candidates` are correct.
+Those from `herd` to `duplicate_candidate` each make one typical mistake.
 """
 
 from __future__ import annotations
@@ -87,28 +87,28 @@ def chain(student: Student) -> None:
             return
 
 
-def children(student: Student) -> None:
+def set_child_watch_on_predecessor(student: Student) -> None:
     """Set a child watch on the predecessor, which also fires when it is deleted."""
     student.join()
     if predecessors := student.list_predecessors():
         student.client.get_children(f"{student.path}/{predecessors[-1]}", student.in_thread(student.list_predecessors))
 
 
-def curious(student: Student) -> None:
+def also_watch_leader(student: Student) -> None:
     """Watch the predecessor correctly, and also watch the leader without reacting to it."""
     chain(student)
     if predecessors := student.list_predecessors():
         student.client.get(f"{student.path}/{predecessors[0]}", lambda event: None)
 
 
-def slow(student: Student) -> None:
+def delay_listing(student: Student) -> None:
     """Wait before listing the candidates."""
     student.join()
     time.sleep(DELAY_SECONDS)
     chain(student)
 
 
-def polling(student: Student) -> None:
+def poll_then_watch(student: Student) -> None:
     """Poll for a while before setting a watch."""
     student.join()
     for _ in range(3):
@@ -117,7 +117,7 @@ def polling(student: Student) -> None:
     chain(student)
 
 
-def shared(student: Student) -> None:
+def own_several_candidates(student: Student) -> None:
     """Own several candidates, like threads that share a client, and add another after a reconnection."""
     names = []
     for _ in range(2):
@@ -137,34 +137,34 @@ def herd(student: Student) -> None:
     student.list_predecessors(student.in_thread(lambda: herd(student)))
 
 
-def first(student: Student) -> None:
+def watch_leader(student: Student) -> None:
     """Watch the leader instead of the predecessor."""
     student.join()
     if predecessors := student.list_predecessors():
         student.watch(predecessors[0], student.in_thread(lambda: None))
 
 
-def no_watch(student: Student) -> None:
+def set_no_watch(student: Student) -> None:
     """Set no watch."""
     student.join()
     student.list_predecessors()
 
 
-def blind(student: Student) -> None:
+def assume_leadership(student: Student) -> None:
     """Assume leadership as soon as the predecessor is deleted, without checking."""
     student.join()
     if predecessors := student.list_predecessors():
         student.watch(predecessors[-1], lambda event: student.is_leader.set())
 
 
-def persistent(student: Student) -> None:
+def create_persistent_candidate(student: Student) -> None:
     """Create a persistent candidate instead of an ephemeral one."""
     student.join(ephemeral=False)
     if predecessors := student.list_predecessors():
         student.watch(predecessors[-1], student.in_thread(lambda: None))
 
 
-def again(student: Student) -> None:
+def duplicate_candidate(student: Student) -> None:
     """Create a second candidate after a reconnection."""
     chain(student)
     student.drop_connection()

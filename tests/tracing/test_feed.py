@@ -25,7 +25,9 @@ async def test_command_is_delivered_during_a_large_snapshot(tmp_path: Path, monk
     server_task.cancel()
 
 
-async def test_ping_is_not_published_if_publishes_pings_is_false(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_ping_is_not_published_if_publishes_pings_is_false(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)
     feed = ClientFeed(lambda: 0, publishes_pings=False)
     session = feed.get_or_create(1, "127.0.0.1:1")

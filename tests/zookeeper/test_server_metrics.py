@@ -296,8 +296,13 @@ def test_impossible_values_are_omitted(metrics: dict[str, object]) -> None:
 
 async def test_hanging_server_does_not_delay_others() -> None:
     durations: dict[str, float] = {}
-    async with fake_server(four_letter_word_server(mntr=MNTR)) as healthy_port, fake_server(hostile.hang) as hanging_port:
-        members = {Member(str(n), "127.0.0.1", hanging_port if n == 2 else healthy_port): "follower" for n in range(1, 6)}
+    async with (
+        fake_server(four_letter_word_server(mntr=MNTR)) as healthy_port,
+        fake_server(hostile.hang) as hanging_port,
+    ):
+        members = {
+            Member(str(n), "127.0.0.1", hanging_port if n == 2 else healthy_port): "follower" for n in range(1, 6)
+        }
         metrics_reader = MetricsReader(lambda: members, lambda: NOW, timeout_seconds=2 * SHORT_TIMEOUT_SECONDS)
         started_at = time.monotonic()
         await metrics_reader.poll(lambda report: durations.update({report.server: time.monotonic() - started_at}))

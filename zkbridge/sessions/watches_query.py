@@ -54,7 +54,9 @@ class WatchCommands:
         by_path = await self._merge_servers(listing, request.path, session_filter)
         return await self._build_result(listing, by_path, is_unfiltered=not (request.path or session_filter))
 
-    async def _merge_servers(self, listing: WatchListing, path_filter: Path, session_filter: int) -> dict[Path, set[int]]:
+    async def _merge_servers(
+        self, listing: WatchListing, path_filter: Path, session_filter: int
+    ) -> dict[Path, set[int]]:
         """Merge the watches of all servers into the sessions per path. An empty filter matches everything."""
         sessions_by_path: dict[Path, set[int]] = {}
         for server in listing.servers:
@@ -69,7 +71,9 @@ class WatchCommands:
                     sessions_by_path.setdefault(path, set()).update(watchers)
         return sessions_by_path
 
-    async def _build_result(self, listing: WatchListing, by_path: dict[Path, set[int]], *, is_unfiltered: bool) -> Watches:
+    async def _build_result(
+        self, listing: WatchListing, by_path: dict[Path, set[int]], *, is_unfiltered: bool
+    ) -> Watches:
         """Build the result. An unfiltered query also updates the watch counts in the session list."""
         by_session: dict[int, list[Path]] = {}
         for index, path in enumerate(sorted(by_path)):
@@ -78,7 +82,9 @@ class WatchCommands:
             for session in by_path[path]:
                 by_session.setdefault(session, []).append(path)
         if is_unfiltered:
-            reporting_server_ids = frozenset(server.member.id for server in listing.servers if server.watchers is not None)
+            reporting_server_ids = frozenset(
+                server.member.id for server in listing.servers if server.watchers is not None
+            )
             counts = {session: len(watched) for session, watched in by_session.items()}
             self._registry.on_watches(WatchCounts(listing.at, reporting_server_ids, counts))
         known_sessions = self._registry.known_sessions(set(by_session))

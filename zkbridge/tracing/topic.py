@@ -314,7 +314,7 @@ class TracingTopic:
         """Find the candidates ahead of ``path`` that the same client created earlier and then abandoned.
 
         A candidate of an earlier session is attributed to this client only if its data identifies the client: it must
-        equal the data at ``path``, and no other live candidate may look the same.
+        equal the data at ``path``, and differ from that of every other live candidate on its host.
 
         Returns:
             The candidates that the client certainly abandoned, and those that it may have abandoned.

@@ -52,7 +52,7 @@ class StateAfterError(msgspec.Struct, frozen=True):
 def explain_error(error: int, change: Change, path: str, state: StateAfterError) -> CommandError:
     """Explain why ZooKeeper rejected ``change``.
 
-    ``path`` is the znode that the error is about. It differs from ``change.path`` if creating a missing ancestor failed.
+    ``path`` is the znode that the error is about. It is an ancestor of ``change.path`` if creating that failed.
     """
     parent = parent_of(path)
     display_path = shorten_path(path)

@@ -565,7 +565,7 @@ class _Connection(asyncio.Protocol):
             if self._epoch < self._learner.last_zxid >> 32:
                 self._learner.on_lost_transactions()
                 self._after_zxid = 0
-            # The data is the learner's current epoch. If it is -1, the leader does not count the learner toward its quorum.
+            # The data is the learner's epoch. If it is -1, the leader does not count the learner toward its quorum.
             self._send(_ACKEPOCH, self._after_zxid, _INT.pack(-1))
         elif kind == _SNAP:
             self._snapshot = _SnapshotParseState(zxid, self._learner.tracker.may_read)

@@ -31,7 +31,7 @@ from zkbridge.zookeeper.tls import TlsContext
 POLL_INTERVAL_SECONDS = 5.0
 MIN_POLL_INTERVAL_SECONDS = 2.0  # Limits the early polls that follow a change of a server's role.
 
-# The timeout of each query. Polling a server takes up to two consecutive queries, or more if it also reads the settings.
+# The timeout of each query. A poll takes up to two consecutive queries, or more if it also reads the settings.
 QUERY_TIMEOUT_SECONDS = 2.0
 
 # The delay before retrying ``mntr`` if it is not whitelisted. It is long, because the server logs every rejection.

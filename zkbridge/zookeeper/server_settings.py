@@ -19,7 +19,7 @@ from zkbridge.zookeeper.four_letter_words import (
 )
 from zkbridge.zookeeper.tls import TlsContext
 
-# Polls are rare, because settings change only with a restart, and each query makes the server scan its data directories.
+# Polls are rare, because settings change only on restart, and each query makes the server scan its data directories.
 POLL_INTERVAL_MS = 300_000
 RETRY_INTERVAL_MS = 30_000
 

@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import threading
 
-from tests.support.ensemble import Running, wait_for
+from tests.support.ensemble import ManagedService, wait_for
 from zkbridge.bridge import Features, read_system_clock
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.health import Finding, Health, Severity
@@ -15,7 +15,7 @@ from zkbridge.runtime.context import Context
 from zkbridge.zookeeper.tls import TlsContext
 
 
-class HealthObserver(Running):
+class HealthObserver(ManagedService):
     def __init__(self, hosts: str, tls: TlsContext | None = None) -> None:
         self._config = ConnectionConfig(parse_connect_string(hosts), tls)
         self._features = Features(Context("tested", read_system_clock()))

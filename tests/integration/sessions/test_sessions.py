@@ -196,7 +196,9 @@ async def test_connections_are_listed_with_cons_without_an_admin_server(ensemble
     try:
         with clients(ensemble, "2") as (target,):
             probes = {probe.member.id: probe for probe in await server_probes.probe_all()}
-            (connection,) = [connection for connection in probes["2"].sessions or () if connection.session == target.session]
+            (connection,) = [
+                connection for connection in probes["2"].sessions or () if connection.session == target.session
+            ]
             assert connection.timeout_ms == 6_000 and connection.client.startswith("127.0.0.1:")
             assert connection.last_seen is not None and abs(clock() - connection.last_seen) < 10_000
             assert all("Exact expiry times are unavailable" in probe.missing_hint for probe in probes.values())
@@ -242,7 +244,9 @@ async def test_expiry_is_previewed_applied_and_attributed_to_the_user(
         assert live_client.values["sessions"]["sessions"][own]["own"]
 
         # The bridge may not have seen the others' znodes yet.
-        await live_client.until("all ephemeral znodes are listed", lambda: live_client.values["sessions"].get("ephemerals") == 3)
+        await live_client.until(
+            "all ephemeral znodes are listed", lambda: live_client.values["sessions"].get("ephemerals") == 3
+        )
         preview = await asyncio.to_thread(user.get, f"/api/sessions/{hex_id}")
         assert preview["impacts"][0]["led"] and preview["impacts"][0]["successor_name"] == "node 1"
         _, rejection = await asyncio.to_thread(user.post, f"/api/sessions/{own}/expire", {})
@@ -254,7 +258,9 @@ async def test_expiry_is_previewed_applied_and_attributed_to_the_user(
         assert response["result"] == "ok"
         assert response["ephemeral_count"] == 1
         assert response["duration_ms"] < MAX_CLOSE_LATENCY_MS * TIMEOUT_SCALE
-        await live_client.until("the session is listed as ended", lambda: live_client.values["sessions"].get("ended", {}).get(hex_id))
+        await live_client.until(
+            "the session is listed as ended", lambda: live_client.values["sessions"].get("ended", {}).get(hex_id)
+        )
         assert live_client.values["sessions"]["ended"][hex_id]["cause"] == "ended"
         assert live_client.values["sessions"]["ended"][hex_id]["user"] == name
         wait_for("the client reconnects", lambda: "LOST" in first.states() and first.kazoo.connected)

@@ -60,7 +60,7 @@ def test_watch_chain_stays_correct_through_failovers(tracing: TracingApi, join: 
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("behavior", [students.children, students.curious])
+@pytest.mark.parametrize("behavior", [students.set_child_watch_on_predecessor, students.also_watch_leader])
 def test_alternative_ways_to_watch_the_predecessor_are_correct(
     tracing: TracingApi, join: Join, behavior: Callable[[Student], None]
 ) -> None:
@@ -81,7 +81,7 @@ def test_alternative_ways_to_watch_the_predecessor_are_correct(
 @pytest.mark.thorough
 def test_unusual_but_correct_clients_are_not_flagged(tracing: TracingApi, ensemble: RunningEnsemble) -> None:
     """Each client is second in its own election."""
-    behaviors = [students.slow, students.polling, students.shared]
+    behaviors = [students.delay_listing, students.poll_then_watch, students.own_several_candidates]
     with ExitStack() as exit_stack:
         elections = [
             [Student(tracing.address, f"/election-{behavior.__name__}") for _ in range(2)] for behavior in behaviors
@@ -127,12 +127,12 @@ def test_recreated_candidate_is_not_attributed_to_its_previous_owner(
     ("mistake", "message"),
     [
         (students.herd, "Watches all children, which causes a herd effect"),
-        (students.persistent, "Created a persistent znode"),
+        (students.create_persistent_candidate, "Created a persistent znode"),
         *(
             pytest.param(mistake, message, marks=pytest.mark.thorough)
             for mistake, message in (
-                (students.first, "instead of its predecessor, {}"),
-                (students.no_watch, "Has no watch, so it will never notice when {} is deleted"),
+                (students.watch_leader, "instead of its predecessor, {}"),
+                (students.set_no_watch, "Has no watch, so it will never notice when {} is deleted"),
             )
         ),
     ],
@@ -149,7 +149,7 @@ def test_mistake_is_reported(tracing: TracingApi, join: Join, mistake: Callable[
 def test_taking_over_without_listing_is_reported(tracing: TracingApi, join: Join) -> None:
     leader = join(students.chain)
     middle = join(students.chain)
-    last = join(students.blind)
+    last = join(students.assume_leadership)
     tracing.wait_for_verdict(last, "right", f"Watches its predecessor, {middle.candidate}")
     middle.close()
     assert last.is_leader.wait(20)
@@ -160,7 +160,7 @@ def test_taking_over_without_listing_is_reported(tracing: TracingApi, join: Join
 @pytest.mark.thorough
 def test_stale_candidate_is_reported(tracing: TracingApi, join: Join) -> None:
     """The stale znode is left by a reconnection in the first case, and by a crash in the second."""
-    student = join(students.again)
+    student = join(students.duplicate_candidate)
     tracing.wait_for_verdict(student, "wrong", "restarted, and left its stale znode")
     command = [sys.executable, "-m", "tests.support.students", "chain", tracing.address, PATH, "ann"]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as ann:

@@ -140,7 +140,9 @@ async def test_changes_and_history_name_the_writing_session(ensemble: RunningEns
                 await asyncio.to_thread(change)
                 assert client.client_id is not None
                 session = format_hex(client.client_id[0])
-                await live_client.until("all changes have an author", lambda: listed_changes()[-1:] == [("deleted", session)])
+                await live_client.until(
+                    "all changes have an author", lambda: listed_changes()[-1:] == [("deleted", session)]
+                )
                 assert {author for _, author in listed_changes()} == {session}
 
                 def recorded() -> list[tuple[str, str]]:

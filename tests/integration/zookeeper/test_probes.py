@@ -167,7 +167,11 @@ async def test_admin_server_replaces_missing_four_letter_words(make_ensemble: Fa
                 by_server: dict[str, dict[str, Any]] = live_client.values.get("servers", {}).get("details", {})
                 return next(iter(by_server.values()), {})
 
-            await live_client.until("AdminServer is the source", lambda: server_details().get("source") == "AdminServer", 30)
-            assert "missing" not in server_details() and server_details()["max_files"] > 0 and server_details()["snapshot_at"] > 0
-            assert "{status}: {verdict}".format_map(live_client.values["servers"]["quorum"]) == "1 of 1 up: can lose none"
+            await live_client.until(
+                "AdminServer is the source", lambda: server_details().get("source") == "AdminServer", 30
+            )
+            details = server_details()
+            assert "missing" not in details and details["max_files"] > 0 and details["snapshot_at"] > 0
+            quorum = live_client.values["servers"]["quorum"]
+            assert (quorum["status"], quorum["verdict"]) == ("1 of 1 up", "can lose none")
             assert live_client.values["ensemble"].get("missing", "") == ""

@@ -169,7 +169,13 @@ async def test_closing_other_session_requires_credentials(server: SecuredServer,
         with pytest.raises(SessionNotClosedError):
             # Without credentials, the server does not close the session.
             await close_other_session(
-                session_id, HOST, port_number, 6_000, clock, AsyncMock(), TlsContext(cluster.tls) if cluster.tls else None
+                session_id,
+                HOST,
+                port_number,
+                6_000,
+                clock,
+                AsyncMock(),
+                TlsContext(cluster.tls) if cluster.tls else None,
             )
         tls = TlsContext(cluster.tls) if cluster.tls else None
         for _ in range(5):
