@@ -5,5 +5,5 @@ This is the only part of `zkbridge` that the web process imports.
 
 import sys
 
-# The command that error messages suggest. A checkout runs it from its virtual environment.
+# The command that error messages suggest. In a source checkout, it is inside the virtual environment.
 CLI_COMMAND = ".venv/bin/zooscope" if sys.prefix.endswith("/.venv") else "zooscope"

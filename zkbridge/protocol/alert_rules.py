@@ -39,7 +39,7 @@ _KEYS_BY_KIND: dict[str, tuple[str, ...]] = {
     "sessions": ("above", "clear"),
     "members": ("path", "below", "clear"),
 }
-"""The additional keys of each kind. All are required except ``clear``."""
+"""Maps each rule kind to the keys that it accepts in addition to the common ones. Only ``clear`` is optional."""
 
 
 class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -60,7 +60,7 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
     path: str = ""
     below: int | None = None
     to: tuple[str, ...] = ()
-    """The names of the receivers. Empty for all of them."""
+    """The names of the receivers to notify. An empty tuple means all receivers."""
     text: str = ""
     """Text to add to notifications, such as a link to a runbook."""
 
@@ -85,11 +85,11 @@ DEFAULT_RULES: dict[str, Rule] = {
     "separate-installations": Rule("separate-installations", "critical", for_seconds=3, clear_for=5),
     "health": Rule("health", "critical", for_seconds=3, clear_for=10),
 }
-"""These apply if the configuration has no rules."""
+"""The rules that apply if the configuration defines none."""
 
 
 class InvalidRuleError(ValueError):
-    """A rule is invalid. ``message`` describes the problem with ``key`` in the rule ``name``."""
+    """The rule ``name`` is invalid. ``message`` describes the problem, and ``key`` names the setting that has it."""
 
     def __init__(self, message: str, name: str = "", key: str = "") -> None:
         super().__init__(message)
@@ -99,7 +99,7 @@ class InvalidRuleError(ValueError):
 
 
 def parse_rules(tables: Any) -> dict[str, Rule]:
-    """Parse the rule tables, keyed by name. Raise `InvalidRuleError`."""
+    """Parse the configuration's rule tables into rules by name. Raise `InvalidRuleError` if one is invalid."""
     if not isinstance(tables, dict):
         raise InvalidRuleError("must be tables [clusters.NAME.alerts.RULE].")
     if len(tables) > MAX_RULES:

@@ -26,12 +26,12 @@ Sender = Literal["", "this", "another", "nobody", "unknown"]
 
 
 class AlertRule(Message, frozen=True):
-    """A rule and its state. ``zkbridge.protocol.alert_rules.Rule`` has its settings."""
+    """The current state of an alert rule. Its settings are in `zkbridge.protocol.alert_rules.Rule`."""
 
     kind: RuleKind
     severity: Severity
     description: str
-    """The rule's condition."""
+    """A description of the rule's condition."""
     state: Literal["inactive", "pending", "firing", "unknown"] = "inactive"
     """``pending``: the condition has not held for long enough yet. ``unknown``: there is no data, so no alert fires or
     resolves."""
@@ -47,10 +47,11 @@ class Alert(Message, frozen=True):
     fired_at: Ms
     message: str
     subject: str = ""
-    """A server ID, a path or the ID of a finding. Empty for the whole ensemble."""
+    """What the alert is about: a server ID, a path or a finding ID. Empty if it is about the whole ensemble."""
     value: float | None = None
+    """The measured value that the rule compares with its threshold, if the rule has one."""
     unknown: bool = False
-    """Whether the current state is unknown."""
+    """Whether the rule currently lacks data, so that the condition may or may not still hold."""
     recovering: bool = False
     """Whether the condition has cleared, but not yet for ``clear_for`` seconds."""
     sources: Sources = Sources()
@@ -64,7 +65,7 @@ class ResolvedAlert(Message, frozen=True):
     fired_at: Ms
     ended_at: Ms
     message: str
-    """The last message while the condition held."""
+    """The alert's last message before it resolved."""
     subject: str = ""
     sources: Sources = Sources()
 
@@ -75,9 +76,9 @@ class Delivery(Message, frozen=True):
     state: Literal["ok", "failing", "unknown"]
     """The result of the last attempt. Unknown until the first attempt after the bridge started."""
     queued: int = 0
-    """Notifications that have not been delivered yet."""
+    """The number of notifications that have not been delivered yet."""
     dropped: int = 0
-    """Notifications that were dropped because the queue was full."""
+    """The number of notifications that were dropped because the queue was full."""
     since: Ms | None = None
     """When deliveries started to fail."""
     reason: str = ""
@@ -96,7 +97,10 @@ class Alerts(Message, frozen=True):
     changed_at: Ms | None = None
     """When the rules were edited in the dashboard. None if the configured rules apply."""
     sender: Sender = ""
-    """Which bridge sends alerts, if several elect one. Only the sender reports ``webhook`` and ``notifications``."""
+    """Which bridge sends the alerts, if several bridges elect a sender.
+
+    Only the sender reports ``webhook`` and ``notifications``.
+    """
 
 
 # Parameters and results of the commands that read, change and test the rules.
@@ -134,10 +138,10 @@ class EvaluateRule(Request, frozen=True):
 
 class RuleTestResult(Message, frozen=True):
     description: str
-    """The rule's condition."""
+    """A description of the rule's condition."""
     has_data: bool
     """Whether the rule could be evaluated."""
     messages: list[str] = []
     """The message of each alert whose condition holds now."""
     deliveries: dict[str, str] = {}
-    """The delivery error for each receiver, or '' on success."""
+    """Maps each receiver to the error from sending the test notification, or to '' on success."""

@@ -23,17 +23,17 @@ class ReadTable(Request, frozen=True):
     table: str = ""
     """The table's ID, or empty for the application's default table."""
     filter: Annotated[str, Meta(max_length=MAX_FILTER_CHARS)] = ""
-    """Terms that must all match. ``COLUMN:VALUE`` matches a whole value, and any other term a part of any cell."""
+    """Terms that must all match a row. ``COLUMN:VALUE`` matches a whole cell, and other terms match any substring."""
     problems: bool = False
-    """Whether to omit healthy rows."""
+    """Whether to return only rows that have a problem."""
     sort: str = STATUS_COLUMN
-    """A column's ID. The prefix ``-`` reverses the order."""
+    """The ID of the column to sort by. The prefix ``-`` reverses the order."""
     offset: Annotated[int, Meta(ge=0)] = 0
     limit: Annotated[int, Meta(ge=1, le=MAX_PAGE_ROWS)] = DEFAULT_PAGE_ROWS
     wait: Annotated[float, Meta(ge=0, le=MAX_WAIT_SECONDS)] = MAX_WAIT_SECONDS
     """How many seconds to wait for the rows to be up to date."""
     allow_stale: bool = False
-    """Answer from the last known state if the ensemble is unavailable."""
+    """Whether to answer from the last known state if the ensemble is unavailable."""
 
 
 class TableColumn(Message, frozen=True):
@@ -51,7 +51,7 @@ class TableRow(Message, frozen=True):
     status: str
     """The state in the application's terms, such as "Under-replicated"."""
     cells: dict[str, str | int]
-    """By column ID. Values that are unknown or do not apply are omitted."""
+    """Maps column IDs to values. Values that are unknown or do not apply are omitted."""
 
 
 class TableSummary(Message, frozen=True):
@@ -68,10 +68,13 @@ class ApplicationTable(Message, frozen=True):
     columns: list[TableColumn]
     rows: list[TableRow]
     matching: int
-    """The number of rows on all pages."""
+    """The number of rows that match the request, on all pages together."""
     progress: float | None = None
-    """Set, from 0 to 1, if the wait ended early. The rows are then those of the previous update, if there was one."""
+    """The progress of the update, from 0 to 1, if it did not finish within ``wait`` seconds.
+
+    The rows are then those of the previous update, if there was one.
+    """
     warning: str = ""
     """Why rows may be missing."""
     stale_since: Ms | None = None
-    """Set if this is the last known state: when it was last current."""
+    """When the data was last current. Set only if the answer comes from the last known state."""

@@ -14,7 +14,7 @@ Ms = float
 """Unix time in milliseconds on the bridge's clock."""
 
 Hex = str
-"""A 64-bit number, such as a zxid or session ID, as ``0x…``. JavaScript loses precision above 2**53."""
+"""A 64-bit number, such as a zxid or session ID, as ``0x…``. It is text because JavaScript rounds above 2**53."""
 
 Path = str
 """An absolute znode path, such as ``/election/c_0000000003``."""
@@ -29,18 +29,21 @@ class Request(msgspec.Struct, omit_defaults=True, frozen=True, forbid_unknown_fi
 
 
 class Sources(Message, frozen=True):
-    """The znodes that a record is derived from. Visibility is decided from these, never from the record's text."""
+    """The znodes that a record is derived from.
+
+    These decide who is allowed to see the record. Its text is never inspected.
+    """
 
     paths: list[Path] = []
     """Znodes whose path or existence the record reveals."""
     data: list[Path] = []
-    """Znodes whose data it reveals, such as the name of a member."""
+    """Znodes whose data the record reveals, for example by showing a member's name."""
     sessions: list[Hex] = []
-    """The owners of the ephemerals in ``data``. They distinguish successive ephemerals at the same path."""
+    """The sessions that own the ephemeral znodes in ``data``. They distinguish successive znodes at the same path."""
 
     @classmethod
     def of(cls, paths: Iterable[Path] = (), data: Iterable[Path] = (), sessions: Iterable[Hex] = ()) -> Sources:
-        """Sort and deduplicate the paths, and drop empty ones."""
+        """Build sources from sorted, deduplicated values, dropping empty strings."""
         return cls(sorted(set(paths) - {""}), sorted(set(data) - {""}), sorted(set(sessions) - {""}))
 
     def __or__(self, other: Sources) -> Sources:

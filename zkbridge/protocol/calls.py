@@ -33,12 +33,12 @@ ResultT = TypeVar("ResultT", bound=Message)
 
 DEFAULT_TIMEOUT_SECONDS = 10.0
 
-# Every other permission on a cluster also requires this one. An API token inherits it from its user.
+# The permission to view a cluster. Every other permission also requires it. An API token inherits it from its user.
 VIEW = "cluster.view"
 
 HEALTH_SECURITY = "health.security"
 
-# The topics that require more than `VIEW`. The web process enforces this.
+# Maps each topic that requires more than `VIEW` to its permission. The web process enforces this.
 TOPIC_PERMISSIONS = {"security": HEALTH_SECURITY}
 
 
@@ -48,9 +48,9 @@ class Command(Generic[ParamsT, ResultT]):
 
     Attributes:
         name: The method of the call, and the action in the audit log.
-        params: Validates the parameters. If it has a field ``actor``, the bridge sets that to the calling user.
+        params: The type of the parameters. If it has an ``actor`` field, the bridge sets it to the calling user.
         result: The type of the response.
-        permission: What the web process requires of the user.
+        permission: The permission that the user needs. The web process checks it.
         mutates: Whether the command writes to ZooKeeper on a user's behalf, which requires ``--allow-changes``.
         timeout_seconds: How long the web process waits before it reports the outcome as unknown.
     """
@@ -198,7 +198,7 @@ CLASSROOM_QUESTION_SKIP = _declare("classroom.question.skip", Request, Message, 
 
 MUTATING_METHODS = frozenset(name for name, command in COMMANDS.items() if command.mutates)
 
-# Commands that every viewer can run, and the steps of jobs.
+# The commands that require only `VIEW`. They include the steps of jobs, whose permissions are checked separately.
 VIEWER_METHODS = tuple(name for name, command in COMMANDS.items() if command.permission == VIEW)
 
 

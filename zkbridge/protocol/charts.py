@@ -59,14 +59,15 @@ class Charts(Message, frozen=True):
     """The length of the whole span in ms."""
     lines: list[Line] = []
     rows: dict[str, str] = {}
-    """The buckets by number. A bucket starts at Unix time number × ``step`` ms, and has one space-separated cell per
-    line. A cell is a single value (``3.5``), minimum, average and maximum (``1/2.5/9``), or unknown (``-``). Trailing
-    unknown cells are omitted.
+    """Maps bucket numbers to rows. Bucket N starts at Unix time N × ``step`` ms.
+
+    A row has one space-separated cell for each entry of ``lines``. A cell is a single value (``3.5``), the minimum,
+    average and maximum (``1/2.5/9``), or unknown (``-``). Trailing unknown cells are omitted.
     """
     persistent: bool = False
     """Whether the series are stored on disk."""
     problem: Problem | None = None
-    """Why storing them currently fails."""
+    """Why the series cannot be stored on disk at the moment."""
 
 
 class MetricSeries(Message, frozen=True):

@@ -15,7 +15,7 @@ DepartureReason = Literal["", "left", "crashed", "asleep", "lost", "dismissed"]
 
 
 class Phone(Message, frozen=True):
-    """A participant in the classroom's election."""
+    """A participant in the classroom's election: one student, who takes part from a phone."""
 
     state: Literal["in", "unresponsive", "gone"]
     """``in``: the participant has a znode and a live session. ``unresponsive``: the znode still exists, but the session
@@ -24,18 +24,21 @@ class Phone(Message, frozen=True):
     since: Ms
     """When ``state`` began."""
     number: int
-    """The sequence number of its current or last znode, which determines its position in the election."""
+    """The sequence number of the participant's current or last znode, which determines the position in the election."""
     reason: DepartureReason = ""
-    """Why the participant is unresponsive or gone. In the state ``in``, why its previous znode was deleted.
+    """Why the participant is unresponsive or gone, or, in the state ``in``, why the previous znode was deleted.
 
-    ``left``: it closed its session. ``crashed``: its owner pressed Crash. ``asleep``: its page was closed or stopped
-    responding. ``lost``: its session or znode ended while it was active. ``dismissed``: the lecturer ended all
-    sessions.
+    Values:
+        left: The participant closed the session.
+        crashed: The student pressed Crash.
+        asleep: The page was closed or stopped responding.
+        lost: The session or the znode ended while the participant was active.
+        dismissed: The lecturer ended all sessions.
     """
     watches: str = ""
-    """The nickname of the predecessor that it watches. Empty if it is the leader or has no watch yet."""
+    """The nickname of the watched predecessor. Empty if the participant is the leader or has no watch yet."""
     fired_at: Ms | None = None
-    """When its watch last fired."""
+    """When the participant's watch last fired."""
     fired_by: str = ""
     """The nickname of the participant whose departure fired the watch."""
 
@@ -51,7 +54,7 @@ class Departure(Message, frozen=True):
     was_leader: bool = False
     """Whether the participant was the leader."""
     silent_since: Ms | None = None
-    """When it stopped responding. Its session lasted from then until ``at``."""
+    """When the participant stopped responding. The session stayed alive from then until ``at``."""
     notified: list[str] = []
     """The participants whose watches fired."""
     remaining_count: int = 0
@@ -65,10 +68,11 @@ class Wave(Message, frozen=True):
     notified_count: int
     """The number of other participants whose watches fired."""
     since: Ms
-    """When the first one left."""
+    """When the first participant left."""
     until: Ms
+    """When the last participant left."""
     reason: DepartureReason = ""
-    """Empty if the reasons differ."""
+    """Why the participants left. Empty if their reasons differ."""
 
 
 class Question(Message, frozen=True):
@@ -88,26 +92,29 @@ class Question(Message, frozen=True):
     """The letter of the correct option. Empty until it is revealed."""
     explanation: str = ""
     source: Literal["lecturer", "scenario"] = "lecturer"
-    """Who reveals the correct answer."""
+    """Who asked the question, and will reveal the correct answer."""
     introduction: str = ""
-    """The context that precedes ``text`` while voting is open. It goes out of date afterward."""
+    """Background text that is shown before ``text`` while voting is open. It is outdated afterward."""
 
 
 class Classroom(Message, frozen=True):
     """The classroom's state. All users receive the same value, and each phone looks itself up by nickname."""
 
     admission: Literal["", "open", "closed"] = ""
-    """``closed``: only existing participants can rejoin. Empty if there is no lab or the state is unknown."""
+    """Whether new participants can join. If it is ``closed``, only existing participants can rejoin.
+
+    Empty if there is no lab or the state is unknown.
+    """
     timeout: int = 0
     """The participants' session timeout in ms."""
     phones: dict[str, Phone] = {}
     """The candidates by nickname, plus those that left in the last 10 s or still have their page open."""
     leader: str = ""
-    """The elected participant. It remains the leader while it has its znode, even if it is unresponsive."""
+    """The nickname of the leader. A participant stays the leader until its znode is deleted, even if unresponsive."""
     last: Departure | None = None
     """The latest departure."""
     wave: Wave | None = None
-    """Set if the latest departure was one of several at about the same time."""
+    """The group of near-simultaneous departures that the latest departure belongs to, if any."""
     question: Question | None = None
     unreachable: bool = False
     """Whether no participant can reach a server, so that the other fields may be stale."""
@@ -116,7 +123,7 @@ class Classroom(Message, frozen=True):
 
 
 class ParticipantRequest(Request, frozen=True):
-    """Parameters of ``participant.join``, ``participant.leave`` and ``participant.crash``. ``actor`` is a login."""
+    """Parameters of ``participant.join``, ``participant.leave`` and ``participant.crash``. ``actor`` is a username."""
 
     actor: str
 
@@ -132,7 +139,7 @@ class ParticipantIdentity(Message, frozen=True):
 
 
 class AnswerQuestion(Request, frozen=True):
-    """``participant.answer``: vote as the login ``actor``. Once admission is closed, only participants can vote."""
+    """``participant.answer``: vote as the user ``actor``. Once admission is closed, only participants can vote."""
 
     actor: str
     question: str
@@ -168,7 +175,7 @@ class CloseVoting(Request, frozen=True):
 
 
 class ParticipantHeartbeat(Request, frozen=True):
-    """``participant.heartbeat``: the logins whose browsers have responded in the last few seconds.
+    """``participant.heartbeat``: the usernames of those whose browsers have responded in the last few seconds.
 
     Each web process sends this once per second while the classroom topic has subscribers.
     """

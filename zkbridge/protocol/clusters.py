@@ -26,7 +26,7 @@ from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 MAX_CLUSTERS = 40  # Each cluster has its own bridge process.
 
-# Application detection needs at least 64 bytes.
+# The minimum is 64 bytes, because detecting applications needs that much of each znode's data.
 DEFAULT_PREVIEW_BYTES = 1_024
 PREVIEW_BYTES_RANGE = range(64, 65_537)
 
@@ -303,7 +303,7 @@ def reject_cluster_variables(environ: Mapping[str, str], context: str, advice: s
 
 
 def format_location(file_name: str, cluster_name: str, key: str, subtable: str = "") -> str:
-    """Format the location of a setting for an error message. Without a file, that is its environment variable."""
+    """Format the location of a setting for an error message: its file, table and key, or its environment variable."""
     if not file_name:
         return get_variable_name(key, subtable)
     table_name = f"clusters.{cluster_name}.{subtable}" if subtable else f"clusters.{cluster_name}"
@@ -358,7 +358,7 @@ def _build_cluster(name: str, table: Mapping[str, Any], directory: str, *, from_
     if _ALERTS in table:
         values[_ALERTS] = _parse_rules(table[_ALERTS])
     cluster = Cluster(**values)
-    _check(cluster)
+    _check_cluster(cluster)
     return cluster
 
 
@@ -395,7 +395,7 @@ def _convert_table(
     return values
 
 
-def _check(cluster: Cluster) -> None:
+def _check_cluster(cluster: Cluster) -> None:
     """Apply the rules that the field annotations cannot express."""
     for key in ("title", "label"):
         if not getattr(cluster, key).isprintable():

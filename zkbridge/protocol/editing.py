@@ -22,7 +22,7 @@ class AclEntry(Request, frozen=True):
     perms: str
 
 
-# Servers replace the digest of an ID with this if the reader lacks the ADMIN permission.
+# Servers replace the password digest in an ACL entry with this suffix if the reader lacks the ADMIN permission.
 HIDDEN_DIGEST_SUFFIX = ":x"
 
 # Stands in for an ACL that was not recorded. Like any other ACL with a hidden digest, it cannot be restored.
@@ -33,25 +33,25 @@ READ_ONLY_ACL = (AclEntry("world", "anyone", "r"),)
 
 
 class CreateZnode(Request, frozen=True):
-    """``znode.create``. Returns a `WriteResult` with the path that the server assigned."""
+    """``znode.create``: create a znode. Returns a `WriteResult` with the path that the server assigned."""
 
     path: Path
     data: bytes = b""
     kind: ZnodeKind = "persistent"
-    """An ``ephemeral`` znode belongs to the bridge's session and is deleted with it."""
+    """The kind of znode to create. An ``ephemeral`` znode belongs to the bridge's session and is deleted with it."""
     sequential: bool = False
     ttl: int = 0
     """The TTL in ms, from 1 to 2**40 - 1. Only for the kind ``ttl``."""
     acl: list[AclEntry] = []
-    """Empty for `OPEN_ACL`."""
+    """The ACL of the new znode. An empty list means `OPEN_ACL`."""
     parents: bool = False
     """Also create missing parents, in the same transaction, as empty persistent znodes with the same ACL."""
     topmost_parent: Path = ""
-    """The topmost parent that can be created. Empty if there is no limit."""
+    """The topmost missing parent that the user is allowed to create. Empty if there is no limit."""
 
 
 class SetData(Request, frozen=True):
-    """``znode.set``. ``version`` is the expected version, or -1 for any."""
+    """``znode.set``: replace a znode's data. ``version`` is the expected version, or -1 for any."""
 
     path: Path
     data: bytes
@@ -59,14 +59,14 @@ class SetData(Request, frozen=True):
 
 
 class DeleteZnode(Request, frozen=True):
-    """``znode.delete``, for a znode without children."""
+    """``znode.delete``: delete a znode without children. ``version`` is the expected version, or -1 for any."""
 
     path: Path
     version: int
 
 
 class SetAcl(Request, frozen=True):
-    """``znode.acl``."""
+    """``znode.acl``: replace a znode's ACL. ``aversion`` is the expected ACL version, or -1 for any."""
 
     path: Path
     acl: list[AclEntry]
@@ -88,7 +88,7 @@ class ReadZnode(Request, frozen=True):
 
     path: Path
     allow_stale: bool = False
-    """Answer from the last known state if the ensemble is unavailable."""
+    """Whether to answer from the last known state if the ensemble is unavailable."""
 
 
 class ZnodeContents(Message, frozen=True):
@@ -116,9 +116,9 @@ class ZnodeContents(Message, frozen=True):
     identities: list[tuple[str, str]] | None = None
     """The scheme and name of each of Zooscope's identities. None if the servers do not report them."""
     stale_since: Ms | None = None
-    """Set if this is the last known state: when it was last current."""
+    """When the data was last current. Set only if the answer comes from the last known state."""
     missing_reason: MissingDataReason = ""
-    """Why the last known state lacks the data, so that ``data`` is empty."""
+    """Why ``data`` is empty, if the answer comes from the last known state and that state lacks the data."""
 
 
 class UseIdentity(Request, frozen=True):
@@ -151,17 +151,21 @@ class IdentityReadResult(Message, frozen=True):
     acl_known: bool = True
     """False if neither the identity nor Zooscope can read the ACL. The identity may then have more permissions."""
     no_acl_entry: bool = False
-    """Whether the data was readable although the ACL does not name the identity. The cause is Zooscope's address or
-    certificate, or servers that skip ACL checks.
+    """Whether the data was readable although the ACL has no entry for the identity.
+
+    This happens if the ACL matches Zooscope's address or certificate, or if the servers skip ACL checks.
     """
     children: list[IdentityChild] | None = None
     """The first children by name. None if the identity cannot list them."""
     omitted_count: int = 0
-    """The number of remaining children."""
+    """The number of children that are not listed in ``children``."""
 
 
 class CaptureBaseline(Request, frozen=True):
-    """``znode.baseline``. Only the parent of a ``sequential`` znode is recorded, because its path is not known yet."""
+    """``znode.baseline``: record the state just before a write.
+
+    For a ``sequential`` znode, only the parent is recorded, because the znode's path is not known yet.
+    """
 
     path: Path
     sequential: bool = False
@@ -213,7 +217,7 @@ class CountSubtree(Request, frozen=True):
 
     path: Path
     allow_stale: bool = False
-    """Answer from the last known state if the ensemble is unavailable."""
+    """Whether to answer from the last known state if the ensemble is unavailable."""
 
 
 class SubtreeCount(Message, frozen=True):
@@ -239,7 +243,7 @@ class SubtreeCount(Message, frozen=True):
     sessions: dict[Hex, int] = {}
     zxid: Hex = ""
     stale_since: Ms | None = None
-    """Set if this is the last known state: when it was last current."""
+    """When the data was last current. Set only if the answer comes from the last known state."""
 
 
 class ListChildNames(Request, frozen=True):
@@ -250,7 +254,7 @@ class ListChildNames(Request, frozen=True):
     """The ``next`` cursor of the previous page. Empty for the first page."""
     limit: int = 1_000
     allow_stale: bool = False
-    """Answer from the last known state if the ensemble is unavailable."""
+    """Whether to answer from the last known state if the ensemble is unavailable."""
 
 
 class ChildNames(Message, frozen=True):
@@ -264,7 +268,7 @@ class ChildNames(Message, frozen=True):
     unlisted: int = 0
     """The number of children that are omitted because the bridge cannot list them."""
     stale_since: Ms | None = None
-    """Set if this is the last known state: when it was last current."""
+    """When the data was last current. Set only if the answer comes from the last known state."""
 
 
 class ReadSubtreePage(Request, frozen=True):
@@ -286,15 +290,14 @@ class ReadSubtreePage(Request, frozen=True):
     znodes: int = 2_000
     """The maximum number of znodes per page."""
     allow_stale: bool = False
-    """Answer from the last known state if the ensemble is unavailable."""
+    """Whether to answer from the last known state if the ensemble is unavailable."""
 
 
 class SubtreeEntry(Message, frozen=True):
     """A znode in a `SubtreePage`.
 
-    ``data`` and ``acl`` are absent if they were not requested or the znode is ``unreadable``, except that the ADMIN
-    permission still reveals the ACL. ``data`` is also absent if it is null. ``unlisted`` counts the children that the
-    bridge cannot list, which appear on no page.
+    ``data`` and ``acl`` are absent if they were not requested or the znode is ``unreadable``. However, an unreadable
+    znode has its ``acl`` if the bridge has the ADMIN permission. ``data`` is also absent if it is null.
     """
 
     path: Path
@@ -304,20 +307,26 @@ class SubtreeEntry(Message, frozen=True):
     czxid: Hex
     mzxid: Hex
     length: int = 0
+    """The size of the data in bytes."""
     children: int = 0
     owner: Hex = ""
     ttl: int = 0
+    """The TTL in ms, if the kind is ``ttl``."""
     data: bytes | None = None
     acl: list[AclEntry] | None = None
     unreadable: bool = False
     unlisted: int = 0
+    """The number of children that the bridge cannot list. They appear on no page."""
     sequence_counter: int = 0
-    """The number of its next sequential child, or 0 if that is unknown."""
+    """The sequence number that the next sequential child would get, or 0 if it is unknown."""
     missing_reason: MissingDataReason = ""
     """Why a znode from the history or the last known state is ``unreadable``."""
     pzxid: Hex = ""
     mtime: int = 0
-    """The time of the last write, in Unix ms on the leader's clock. The history reports neither it nor ``pzxid``."""
+    """The time of the last write, in Unix ms on the leader's clock.
+
+    Entries from the history lack this and ``pzxid``.
+    """
 
 
 class SubtreePage(Message, frozen=True):
@@ -327,7 +336,10 @@ class SubtreePage(Message, frozen=True):
     next: str = ""
     zxid: Hex = ""
     stale_since: Ms | None = None
-    """Set if this is the last known state: when it was last current. An unknown ACL is then `UNKNOWN_ACL`."""
+    """When the data was last current. Set only if the answer comes from the last known state.
+
+    In such an answer, an ACL that is not known is `UNKNOWN_ACL`.
+    """
 
 
 class Operation(Request, frozen=True):
@@ -336,12 +348,12 @@ class Operation(Request, frozen=True):
     action: Literal["create", "set", "delete", "check", "acl"]
     path: Path
     data: bytes | None = b""
-    """None for null data, which ZooKeeper distinguishes from empty data."""
+    """The data to write. None means null data, which ZooKeeper distinguishes from empty data."""
     kind: ZnodeKind = "persistent"
     ttl: int = 0
     acl: list[AclEntry] = []
     version: int = -1
-    """The version of the data, or of the ACL for ``acl``."""
+    """The expected data version, or the expected ACL version if the action is ``acl``. -1 matches any version."""
     retain_access: bool = False
     """Extend a new znode's ACL so that the bridge can create its children and set the final ACL later."""
 
@@ -361,7 +373,7 @@ class ApplyBatch(Request, frozen=True):
 
 
 class OperationFailure(Message, frozen=True):
-    """Why the operation at a zero-based index failed."""
+    """Why one operation of a batch failed. ``at`` is the operation's zero-based index."""
 
     at: int
     problem: Problem

@@ -45,7 +45,7 @@ class Server(Message, frozen=True):
     """The client address as host:port. Empty if it is unknown."""
     role: Role
     since: Ms
-    """When it was first seen in this role."""
+    """When the server was first seen in this role."""
     voter: bool = True
     quorum_critical: bool = False
     """Whether the quorum is lost if this server alone fails."""
@@ -56,37 +56,39 @@ class Server(Message, frozen=True):
     version: str = ""
     zxid: Hex = ""
     lag: int | None = None
-    """The number of transactions by which the server is behind the leader. If its zxid is from an earlier epoch, the
-    lag is known only if another server confirms that this zxid was the last one of that epoch.
+    """The number of transactions by which the server is behind the leader.
+
+    If the server's zxid is from an earlier epoch, the lag is known only if another server confirms that this zxid was
+    the last one of that epoch.
     """
     latency: float | None = None
-    """The average request latency in ms since it took its role, as the server reports it."""
+    """The average request latency in ms since the server took its role, as the server reports it."""
     connections: int | None = None
     outstanding: int | None = None
     znodes: int | None = None
     process: Literal["", "running", "stopped", "killed", "exited", "paused"] = ""
-    """In a lab: the state of its process."""
+    """The state of the server's process. Known only in a lab."""
     pid: int | None = None
     reason: str = ""
-    """Why it is down or unknown, or why a running server does not respond to Zooscope's probes."""
+    """Why the server is down or unknown, or why a running server does not respond to Zooscope's probes."""
     guessed: bool = False
-    """Whether ``address`` is a guess. If so, a missing response is no evidence of a failure."""
+    """Whether ``address`` is only a guess. A missing response from a guessed address is no evidence of a failure."""
     recent_latency: float | None = None
     """The average request latency in ms between the last two ``mntr`` or ``monitor`` responses."""
     requests: int | None = None
-    """The number of requests in that interval."""
+    """The number of requests between the last two ``mntr`` or ``monitor`` responses."""
     link: LinkFault = ""
-    """In a lab: the fault on its links to other servers, if any."""
+    """The fault that a lab has injected into this server's links to other servers, if any."""
     link_since: Ms | None = None
-    """When the first of these faults began."""
+    """When the earliest of the active link faults began."""
     actions: list[str] = []
     """The actions that are possible now: ``stop``, ``kill``, ``pause``, ``resume``, ``start``, ``remove``, ``wipe``."""
     since_or_earlier: bool = False
-    """Whether it may have had this role before ``since``, because Zooscope did not see the change."""
+    """Whether the server may have had this role before ``since``, because Zooscope did not see the role change."""
     contact: Contact = "responding"
-    """Whether it responds to Zooscope, has stopped responding, or has never responded at its current address."""
+    """Whether the server is responding, has stopped responding, or has never responded at its current address."""
     last_seen: LastSeen | None = None
-    """Set while it reports no ``zxid``, if it has reported one before."""
+    """The last zxid that the server reported. Set only while ``zxid`` is empty."""
 
 
 class Quorum(Message, frozen=True):
@@ -128,15 +130,15 @@ class Ensemble(Message, frozen=True):
     tick: int = 0
     """tickTime in ms; 0 if it is not known."""
     missing: str = ""
-    """What the servers do not report, and the setting that would help."""
+    """A description of the information that the servers do not report, and of the setting that would enable it."""
     processes: dict[str, ProcessState] = {}
-    """In a lab: the processes, by server ID, of servers that have not joined the ensemble yet or were removed."""
+    """Maps the IDs of lab servers that have not joined the ensemble yet, or were removed, to their process states."""
     answered: bool = True
     """Whether any server has ever responded. Until then, nothing is known about the quorum."""
     lost_since: Ms | None = None
-    """Since when there has been no quorum. Every page and alert uses this time."""
+    """When the quorum was lost, if there is none now. Every page and alert uses this time."""
     unidentified_outside: int = 0
-    """How many of the voters whose role is ``unknown`` are known to be outside the quorum, though not which ones."""
+    """How many voters with the role ``unknown`` must be outside the quorum. Zooscope cannot tell which ones."""
     foreign: list[str] = []
     """Addresses in the connect string that belong to a different ZooKeeper installation than the one shown."""
 
@@ -167,13 +169,13 @@ class ServerDetail(Message, frozen=True):
     data_size: int | None = None
     """The approximate size of all paths and data, in bytes."""
     serving: Ms | None = None
-    """When it started serving in its current role. Each election resets this."""
+    """When the server started serving in its current role. Each election resets this."""
     open_files: int | None = None
     max_files: int | None = None
     followers: int | None = None
-    """On the leader: the number of synced followers."""
+    """The number of synced followers. Only the leader reports this."""
     observers: int | None = None
-    """On the leader: the number of synced observers."""
+    """The number of synced observers. Only the leader reports this."""
     snapshot_zxid: Hex = ""
     snapshot_at: Ms | None = None
     """When the snapshot with ``snapshot_zxid`` was written, by the server's clock."""
@@ -184,11 +186,14 @@ class ServerConfiguration(Message, frozen=True):
     """The settings that a server is running with."""
 
     values: dict[str, str]
-    """By their names in ``conf``."""
+    """Maps the name of each setting, as the ``conf`` command reports it, to its value."""
     at: Ms
-    """When they were read."""
+    """When the settings were read."""
     missing: list[MissingMetrics] = []
-    """Why ``conf`` is unavailable. Any values then come from AdminServer, which reports fewer."""
+    """Why the ``conf`` command is unavailable.
+
+    Any values then come from the AdminServer, which reports fewer settings.
+    """
 
 
 class QuorumGroup(Message, frozen=True):
@@ -198,6 +203,7 @@ class QuorumGroup(Message, frozen=True):
     """The group ID from the configuration. Empty if the quorum is not hierarchical."""
     weight: int
     required: int
+    """The total weight that must be up for this group to have a majority."""
     up_weight: int
     """The total weight of the servers that are up."""
     weights: dict[str, int]
@@ -226,21 +232,21 @@ class LeaderTerm(Message, frozen=True):
     leader: str
     since: Ms
     exact: bool = False
-    """Whether the leader reported ``since``. Otherwise it is when Zooscope first observed the term."""
+    """Whether ``since`` was reported by the leader. If not, it is the time when Zooscope first observed the term."""
     first_observed: bool = False
     """Whether this is the first term that Zooscope observed after it started. It may have begun earlier."""
     until: Ms | None = None
     """When Zooscope observed the end of the term."""
     reason: str = ""
-    """Why it ended, if that is known."""
+    """Why the term ended, if that is known."""
     gap_low: float | None = None
-    """A lower bound, in ms, for the time without a leader before this term."""
+    """A lower bound, in ms, for how long the ensemble had no leader before this term."""
     gap_high: float | None = None
-    """The corresponding upper bound."""
+    """An upper bound, in ms, for how long the ensemble had no leader before this term."""
     election: float | None = None
-    """The duration of the election in ms, as the leader measured it."""
+    """How long the election that started this term took, in ms, as the new leader measured it."""
     outage: float | None = None
-    """How long this server was unavailable before the term, in ms, as it measured it."""
+    """How long the new leader could not serve clients before this term, in ms, by its own measurement."""
     last_observed: bool = False
     """Whether ``until`` is the time when Zooscope was stopped. The term may then have lasted longer."""
 
@@ -251,20 +257,20 @@ class RestartedServer(Message, frozen=True):
     state: Literal["pending", "restarting", "restarted", "skipped"] = "pending"
     """``restarting``: the server is down. ``restarted``: it is serving again. ``skipped``: a user skipped it."""
     down_at: Ms | None = None
-    """When it stopped responding."""
+    """When the server stopped responding."""
     up_at: Ms | None = None
-    """When it resumed serving."""
+    """When the server resumed serving."""
 
 
 class RollingRestart(Message, frozen=True):
     """The progress of a rolling restart."""
 
     user: str
-    """The user who started it."""
+    """The user who started the rolling restart."""
     started_at: Ms
     servers: dict[str, RestartedServer]
     message: str
-    """What to do now, or what to wait for."""
+    """An instruction for the user: what to do now, or what to wait for."""
     next: str = ""
     """The ID of the server to restart next."""
     safe: bool = False
@@ -283,11 +289,11 @@ class Servers(Message, frozen=True):
     observed_since: Ms
     """The start of the leader history."""
     leaderless_since: Ms | None = None
-    """Since when there has been no quorum, and so no leader."""
+    """When the ensemble lost its quorum, and therefore its leader. None while it has a quorum."""
     restart: RollingRestart | None = None
     """The current rolling restart, or else the last one."""
     configurations: dict[str, ServerConfiguration] = {}
-    """By server ID. A server that is down keeps its last configuration."""
+    """Maps server IDs to their configurations. A server that is down keeps its last configuration."""
 
 
 class ServerReport(Message, frozen=True):
@@ -335,7 +341,9 @@ class ServerSpec(Request, frozen=True):
     quorum: int
     """The port on which the server accepts followers while it is the leader."""
     election: int
+    """The port for leader elections."""
     client: int
+    """The port for client connections."""
     role: PeerType = "participant"
     client_host: str = ""
 
@@ -358,9 +366,9 @@ class MemberStatus(Message, frozen=True):
     message: str
     """A description, such as "is a follower, in sync"."""
     counts: bool = False
-    """Whether it counts toward the new configuration's quorum immediately."""
+    """Whether the server would count toward the new configuration's quorum immediately."""
     in_sync: bool = False
-    """Whether it is a follower or an observer that has caught up with the leader."""
+    """Whether the server is a follower or an observer that has caught up with the leader."""
 
 
 class Preview(Message, frozen=True):

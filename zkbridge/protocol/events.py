@@ -13,28 +13,33 @@ MarkerTarget = Literal["node", "server", "znode", "session", "storage"]
 
 
 class Part(Message, frozen=True):
-    """A span of a summary sentence. A ``numeral`` is drawn as a numbered marker, which also appears in the diagram."""
+    """A piece of a summary sentence: plain text, a reference, or the number of a `Mark` (kind ``numeral``)."""
 
     text: str
     kind: Literal["text", "node", "server", "system", "znode", "numeral"] = "text"
     ref: str = ""
-    """The ID of the node or server, or the path of the application or znode."""
+    """What the part refers to: the ID of a node or server, or the path of an application (``system``) or znode."""
 
 
 class Mark(Message, frozen=True):
-    """The position of a numbered marker. ``event`` is the ID of its timeline event."""
+    """A numbered marker, which links a clause of a summary sentence to an element of the diagram."""
 
     n: int
+    """The number that the marker shows. The markers of each sentence are numbered from 1."""
     at: Ms
+    """When the marked event happened."""
     on: MarkerTarget
+    """The type of element on which the marker is drawn."""
     ref: str
+    """The ID or path of the element on which the marker is drawn."""
     event: str = ""
+    """The ID of the corresponding `TimelineEvent`, if there is one."""
     path: Path = ""
     """The znode whose row in the tree shows the marker."""
     label: str = ""
     """A description, such as "session expired"."""
     also: list[str] = []
-    """The IDs of other nodes or servers that the event affected. Each of them shows the marker too."""
+    """The IDs of other nodes or servers that the event affected. Each of them shows the same marker."""
 
 
 class SummaryEntry(Message, frozen=True):
@@ -75,18 +80,18 @@ class Burst(Message, frozen=True):
     recursive: bool = False
     """Whether several znodes changed. ``path`` is then their deepest common ancestor."""
     ephemeral: bool = False
-    """Whether all of the znodes are ephemeral."""
+    """Whether all of the changed znodes are ephemeral."""
     owner_name: str = ""
-    """The client that created all of them, if they are ephemeral and it has a name."""
+    """The name of the client that owns the changed znodes, if they are all ephemeral and have the same named owner."""
     ongoing: bool = False
-    """Whether a further change would still be counted."""
+    """Whether the burst is still open, so that a further change would be added to it."""
     incomplete: bool = False
     """Whether ``count`` is a lower bound, because Zooscope reloaded the tree instead of following each change."""
     sources: Sources | None = None
 
 
 class Activity(Message, frozen=True):
-    """The last 50 bursts, by ID. It is empty in the lab, whose summary reports znode changes."""
+    """The last 50 bursts of znode changes, by ID. It is empty in the lab, whose summary lists such changes."""
 
     bursts: dict[str, Burst]
 
@@ -120,7 +125,7 @@ TimelineEventKind = Literal[
 
 
 class TimelineEvent(Message, frozen=True):
-    """A point on a lane. ``delta`` is the time in ms since its cause, or since the start of its burst."""
+    """A point in time on one lane of the timeline."""
 
     id: str
     lane: str
@@ -129,6 +134,7 @@ class TimelineEvent(Message, frozen=True):
     label: str
     zxid: Hex = ""
     delta: float | None = None
+    """The time in ms since the event's cause, or since the start of its burst."""
     cause: str = ""
     """The ID of the event that caused this one."""
     path: Path = ""
@@ -151,6 +157,8 @@ class Span(Message, frozen=True):
 
 
 class Lane(Message, frozen=True):
+    """One row of the timeline."""
+
     id: str
     """The ID of a node, or ``ensemble`` or ``znodes``."""
     name: str

@@ -27,14 +27,14 @@ HEARTBEAT_TIMEOUT_SECONDS = 2.5
 QuotaUsage = tuple[int, int, int]
 """A user's number of browser connections, parameterized topics and searches."""
 
-# The limit per user and cluster, across all web processes.
+# The maximum usage per user and cluster, summed over all web processes.
 USER_QUOTA: QuotaUsage = (100, 400, 16)
 NO_QUOTA_USAGE: QuotaUsage = (0, 0, 0)
 
 ClusterCondition = Literal[
     "connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "data-directory", "down", "critical"
 ]
-"""The state from the ``status`` topic, or ``down`` if the cluster's bridge is down.
+"""The state of a cluster: the state from its ``status`` topic, or ``down`` if its bridge is down.
 
 A cluster with a critical finding is ``critical`` instead of ``live``.
 """
@@ -59,6 +59,7 @@ class Ack(Request, frozen=True, tag_field="op", tag="ack"):
     """
 
     n: int
+    """The total number of frames processed."""
 
 
 class Call(Request, frozen=True, tag_field="op", tag="call"):
@@ -75,15 +76,17 @@ class Presence(Request, frozen=True, tag_field="op", tag="present"):
 
     viewers: Annotated[int, msgspec.Meta(ge=0, le=100_000)]
     users: dict[str, QuotaUsage] = {}
-    """The quota usage at this hub, only for the users whose usage has changed."""
+    """Maps usernames to their quota usage at this hub. Users whose usage has not changed are omitted."""
 
 
 class HubSubscribe(Subscribe, frozen=True, tag="subscribe"):
     """A hub's subscription. Subscribing again changes only the priority."""
 
     priority: int = 0
-    """The requesting user's topic count, or 0 for topics that every page needs. An overloaded bridge computes topics
-    with lower numbers first."""
+    """The scheduling priority. An overloaded bridge computes topics with lower numbers first.
+
+    It is the number of topics that the requesting user has open, or 0 for topics that every page needs.
+    """
     published: bool = False
     """Whether the hub receives the topic's frames through Redis instead of this connection."""
 
@@ -130,7 +133,7 @@ class Heartbeat(Message, frozen=True, tag_field="type", tag="heartbeat"):
     at: Ms
     bridge: Literal["up", "unresponsive", "down"] = "up"
     since: Ms | None = None
-    """Since when ``bridge`` has had this value. In a bridge's own heartbeat, since when it has been responsive."""
+    """When ``bridge`` last changed. In a bridge's own heartbeat, when the bridge started or resumed after a pause."""
     viewers: int = 0
     """The number of browser connections to this cluster. A bridge counts only those of the other web processes."""
     states: dict[str, ClusterCondition] = {}
@@ -142,7 +145,7 @@ class Heartbeat(Message, frozen=True, tag_field="type", tag="heartbeat"):
 
 
 class Limits(Message, frozen=True, tag_field="type", tag="limits"):
-    """The users who have reached `USER_QUOTA` across all hubs, with this hub's share of it. Sent when it changes."""
+    """This hub's share of the quota of each user who has reached `USER_QUOTA` across all hubs. Sent on change."""
 
     users: dict[str, QuotaUsage] = {}
 

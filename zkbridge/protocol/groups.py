@@ -8,10 +8,14 @@ from zkbridge.protocol.base import Hex, Message, Ms, Path, Sources
 from zkbridge.protocol.ensemble import LinkFault
 
 GroupKind = Literal["", "election", "lock", "membership", "registry"]
-"""Empty if sessions own ephemerals under the group's path, but the layout matches no known application."""
+"""The type of a group. Empty if sessions own ephemeral znodes under its path, but the layout is not recognized."""
 
 GroupHealth = Literal["ok", "attention", "broken", "unknown"]
-"""``broken``: a required leader is missing, or data is unavailable. ``unknown``: not enough is known to call it ok."""
+"""The health of a group.
+
+``broken`` means that a required leader is missing or that data is unavailable. ``unknown`` means that there is too
+little information to call the group healthy.
+"""
 
 
 # Longer znode names, such as Curator's "_c_<UUID>-latch-0000000001", are not shown as member names.
@@ -23,10 +27,11 @@ class Member(Message, frozen=True):
     session: Hex = ""
     """The ephemeral owner. Empty if the znode is persistent, such as a service entry or an orphaned candidate."""
     number: int | None = None
+    """The sequence number of the member's znode, if it has one."""
     label: str = ""
     """The application's name for the member, at most 200 characters."""
     shares: bool = False
-    """Whether it is a reader, which shares the lock with other readers and waits only for writers."""
+    """Whether the member is a reader in a read-write lock. Readers share the lock, and wait only for writers."""
     note: str = ""
     """A short status from the application, such as "replica, 0 bytes behind"."""
 
@@ -50,28 +55,33 @@ class MissingMember(Message, frozen=True):
 
     name: str
     since: Ms | None = None
-    """None if it left while Zooscope was not connected."""
+    """When the member left. None if it left while Zooscope was not connected."""
 
 
 class Group(Message, frozen=True):
+    """An application, election, lock or registry that was detected in the tree."""
+
     path: Path
     kind: GroupKind
     layout: str
     """The name of the application or recipe. Empty if the layout is not recognized."""
     members: list[Member]
-    """Sorted by sequence number if there is one, and otherwise by name."""
+    """The members, sorted by sequence number if they have one, and otherwise by name."""
     leader: Path = ""
-    """Empty if there is no leader, for example because the first candidate is persistent."""
+    """The path of the leader's znode. Empty if there is no leader, for example if the first candidate is persistent."""
     leader_session: Hex = ""
     """The leader's session. It distinguishes successive leaders that use the same path."""
     since: Ms | None = None
-    """The ``ctime`` of the znode that only the leader has. None if the layout has no such znode."""
+    """When the leader took over: the ``ctime`` of its dedicated leader znode. None if the layout has no such znode."""
     certain: bool = True
     """False if the layout is ambiguous, such as one that both elections and locks use."""
     reason: str = ""
     """How the layout was recognized."""
     line: bool = False
-    """Whether members queue by sequence number: the first leads or holds the lock, and the others wait."""
+    """Whether the members form a queue ordered by sequence number.
+
+    In such a queue, the first member is the leader or holds the lock, and the others wait.
+    """
     role: str = ""
     """The application's term for its leader, such as "primary", "controller" or "holder". Can be empty."""
     name: str = ""
@@ -80,7 +90,7 @@ class Group(Message, frozen=True):
     message: str = ""
     """The state as plain text: ``subject``, ``description`` and ``problems``, limited in length."""
     subject: str = ""
-    """The leader's name as the first words of ``message``. Empty if ``message`` does not start with it."""
+    """The leader's name, if ``message`` starts with it. Otherwise empty."""
     description: str = ""
     """The part of ``message`` between ``subject`` and ``problems``."""
     problems: list[str] = []
@@ -88,19 +98,22 @@ class Group(Message, frozen=True):
     critical: list[str] = []
     """The problems in ``problems`` that make data unavailable, such as shards without a leader."""
     next: Path = ""
-    """The leader's successor, if it is known."""
+    """The path of the member that would become the next leader, if that is known."""
     no_failover: str = ""
-    """Why no member could take over. Empty if one can."""
+    """Why no member could take over from the leader. Empty if a member can."""
     stable_names: bool = False
     """Whether members keep their names when they rejoin."""
     missing: list[MissingMember] = []
-    """Tracked only with ``stable_names``. Missing members also affect ``state`` and ``message``."""
+    """The members that left and have not returned. They also affect ``state`` and ``message``.
+
+    They are tracked only if ``stable_names`` is set.
+    """
     failed: bool = False
-    """Whether the application's declaration raised an error, so that the leader is unknown."""
+    """Whether Zooscope's code for this application raised an error, so that the leader is unknown."""
     incomplete: bool = False
     """Whether some data is unread, malformed or too large to analyze, so that ``problems`` may be incomplete."""
     has_tables: bool = False
-    """Whether the ``application.table`` command has details about it."""
+    """Whether the ``application.table`` command has details about this group."""
     sources: Sources | None = None
 
     @property
@@ -110,14 +123,18 @@ class Group(Message, frozen=True):
 
 
 LossReason = Literal["unknown", "expired", "released"]
-"""``released``: the leader resigned or closed its session, or a user ended it, so no session timeout was involved."""
+"""Why a leader lost its role.
+
+``released`` means that the leader resigned or closed its session, or that a user ended the session. No session timeout
+was involved.
+"""
 
 
 class FailoverTiming(Message, frozen=True):
     """How long a change of leader took. The outage is the detection time plus the election time."""
 
     election_ms: float
-    """From the deletion of the previous leader's znode until the new leader took over."""
+    """The time from the deletion of the previous leader's znode until the new leader took over."""
     reason: LossReason
     detection_ms: float | None = None
     """The time from the leader's failure until its znode was deleted. Only the lab records when a process fails."""
@@ -132,7 +149,7 @@ class Leadership(Message, frozen=True):
     """The leader's display name. Empty for a period without a leader."""
     since: Ms
     until: Ms | None = None
-    """None while it lasts."""
+    """When the period ended. None if it has not ended."""
     session: Hex = ""
     since_or_earlier: bool = False
     """Whether ``since`` is only the first observation, so that the period may have started earlier."""
@@ -158,7 +175,7 @@ class Fired(Message, frozen=True):
     """A watch that fired. The diagram draws it as an arc that fades over 10 s."""
 
     on: str
-    """The ID of the node whose znode was watched."""
+    """The ID of the node that owned the watched znode."""
     path: Path
     at: Ms
 
@@ -179,10 +196,12 @@ class Node(Message, frozen=True):
     id: str
     name: str
     slot: int
+    """The node's fixed position in the diagram, starting at 0."""
     numeral: str
-    """The number of a lab node. Empty for other nodes."""
+    """The number that labels a lab node in the diagram, such as "3" for ``node-3``. Empty for other nodes."""
     state: NodeState
     since: Ms
+    """When the node entered its current state."""
     joined_at: Ms | None = None
     session: Hex = ""
     timeout: int = 0
@@ -190,46 +209,51 @@ class Node(Message, frozen=True):
     requested_timeout: int = 0
     """The requested session timeout in ms."""
     server: str = ""
-    """The ID of the server that it is connected to."""
+    """The ID of the server that the node is connected to."""
     last_seen_at: Ms | None = None
     """The session's last activity, as its server reports it."""
     group: Path = ""
     znode: Path = ""
-    """Its znode in the displayed group. For a dead node, its last one."""
+    """The node's znode in the displayed group. A dead node keeps the path of its last znode."""
     number: int | None = None
+    """The sequence number of ``znode``."""
     position: int | None = None
-    """Its position in the election, where 1 is the leader. None if the order does not determine the leader, as with
-    read locks or an explicit leader znode.
+    """The node's position in the election, where 1 is the leader.
+
+    None if the order does not determine the leader, as with read locks or a dedicated leader znode.
     """
     leads: bool = False
     leads_since: Ms | None = None
     watches: list[str] = []
-    """The IDs of up to 8 nodes whose znodes it watches. They come from the first available source: its traced requests,
-    a lab node's own report, or the servers' watch lists. With the servers' lists, an empty result means unknown.
+    """The IDs of up to 8 nodes whose znodes this node watches.
+
+    They come from the first available source: the node's traced requests, a lab node's own report, or the servers'
+    watch lists. If the source is the servers' lists, an empty list means that the watches are unknown.
     """
     traced: bool = False
-    """Whether its requests pass through the tracing proxy."""
+    """Whether the node's requests pass through the tracing proxy."""
     problem: str = ""
-    """A mistake in its election logic that tracing has found, in one or two sentences."""
+    """A mistake that tracing has found in the node's election logic, in one or two sentences."""
     elected_at: Ms | None = None
     """When the node learned that it is the leader."""
     acknowledges: str = ""
-    """The ID of the node that it considers the leader."""
+    """The ID of the node that this node considers the leader."""
     connection: Literal["", "connected", "suspended", "lost"] = ""
     ephemerals: list[Path] = []
     expires_at: Ms | None = None
-    """When its session will expire, if it is unresponsive or paused."""
+    """When the session of an unresponsive or paused node will expire."""
     expiry: Literal["", "server", "estimated"] = ""
     """Whether the ensemble's leader reported ``expires_at``, or Zooscope estimated it."""
     cause: str = ""
-    """Why it is dead or unresponsive, such as "kill -9" or "its session expired"."""
+    """Why the node is dead or unresponsive, such as "kill -9" or "its session expired"."""
     ended_at: Ms | None = None
-    """When its process ended."""
+    """When the node's process ended."""
     detection_ms: float | None = None
     """The time from the end of the process until the deletion of its znodes."""
     fired: Fired | None = None
+    """The node's most recently fired watch."""
     link: LinkFault = ""
-    """The fault on its links to the servers, if any."""
+    """The fault on the node's links to the servers, if any."""
     pid: int | None = None
     lab: bool = False
     actions: list[str] = []
@@ -249,7 +273,7 @@ class Failover(Message, frozen=True):
     detection_ms: float | None = None
     """The time from the previous leader's failure until the deletion of its znode."""
     election_ms: float | None = None
-    """The time from that deletion until the new leader reported its election."""
+    """The time from the deletion of the previous leader's znode until the new leader reported its election."""
     cause: FailureCause = ""
     """How the previous leader failed, or empty if that is unknown. ``ended`` means that a user expired its session."""
 
@@ -267,15 +291,16 @@ class Diagram(Message, frozen=True):
     """The highest slot in use, plus one."""
     failover: Failover | None = None
     expiry_low: int = 0
+    """The shortest time, in ms, from killing a node until the deletion of its znodes."""
     expiry_high: int = 0
-    """The bounds, in ms, of the time from killing a node until the deletion of its znodes."""
+    """The longest time, in ms, from killing a node until the deletion of its znodes."""
     blocked_by: Path = ""
-    """The first candidate, if it is persistent. There is no leader until it is deleted."""
+    """The path of the first candidate, if that znode is persistent. There is no leader until it is deleted."""
     watches_listed_at: Ms | None = None
     """When the servers listed the displayed watches, if that was more than 5 s ago."""
     leaderless: bool = False
-    """Whether the ensemble has no leader. Sessions then neither expire nor close."""
+    """Whether the ensemble has no leader. Without a leader, sessions neither expire nor close."""
     followed: Path = ""
     """The group whose members have lanes on the timeline."""
     followed_leader: str = ""
-    """The name of that group's leader."""
+    """The name of the leader of the ``followed`` group."""

@@ -31,7 +31,7 @@ class Measurement(Message, frozen=True):
 
 
 class Silence(Message, frozen=True):
-    """A user's decision to suppress the alert and the banner of a finding, up to ``severity``."""
+    """A user's decision to suppress a finding's alert and banner while the finding is no worse than ``severity``."""
 
     reason: str
     author: str
@@ -124,13 +124,13 @@ class Incident(Message, frozen=True):
 
 
 class Health(Message, frozen=True):
-    """The value of the ``health`` topic, and of ``security``, which has the checks that viewers may not see.
+    """The value of the ``health`` and ``security`` topics. ``security`` has the checks that need an extra permission.
 
     Attributes:
-        findings: By ID. Clients sort them.
-        scans: By `ScanName`. A scan that has never run is absent. Both topics list all scans.
-        incidents: The most recent first.
-        current: The checks have examined an up-to-date tree. Only the ``health`` topic sets this.
+        findings: Maps IDs to findings. Clients sort them.
+        scans: Maps each `ScanName` to its latest run, if it has ever run. Both topics list all scans.
+        incidents: Recent incidents, newest first.
+        current: Whether the checks have examined an up-to-date tree. Only the ``health`` topic sets this.
     """
 
     findings: dict[str, Finding] = {}
@@ -154,7 +154,7 @@ class HealthReport(Message, frozen=True):
     Attributes:
         current: False until the whole tree has been checked, and while Zooscope is not connected to the ensemble. The
             findings are then incomplete, or the last known ones.
-        findings: The most severe first.
+        findings: The current findings, the most severe first.
     """
 
     current: bool

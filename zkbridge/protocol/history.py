@@ -21,9 +21,9 @@ class ReadHistory(Request, frozen=True):
     path: Path
     recursive: bool = False
     kind: Literal["", "created", "data", "deleted", "acl"] = ""
-    """Only changes of this kind."""
+    """If set, list only changes of this kind."""
     text: str = ""
-    """Only changes of znodes whose path contains this text, ignoring case."""
+    """If set, list only changes of znodes whose path contains this text, ignoring case."""
     since: Ms = 0.0
     until: Ms = 1e15
     after: str = ""
@@ -31,11 +31,11 @@ class ReadHistory(Request, frozen=True):
     limit: int = 100
     latest: bool = False
     gaps: bool = False
-    """Also list gaps in the history."""
+    """Whether to also list gaps in the history."""
     session: Hex = ""
-    """Only changes by this session."""
+    """If set, list only changes by this session."""
     data: bool = True
-    """If false, omit the data, which avoids the ACL checks."""
+    """Whether to include the data. Omitting it is faster, because no ACL checks are needed."""
 
 
 class PastChange(Message, frozen=True):
@@ -61,8 +61,9 @@ class PastChange(Message, frozen=True):
     missing_reason: MissingDataReason = ""
     acl: list[AclEntry] | None = None
     since: Ms | None = None
-    """The start of a gap, or 0 if nothing was recorded before it. For a change that was detected after a gap, the
-    earliest time at which it can have happened.
+    """When a gap started, or 0 if nothing was recorded before the gap.
+
+    For a change that was detected after a gap, this is the earliest time at which the change can have happened.
     """
     client: str = ""
     """The address of the session's client. Empty if it is unknown."""
@@ -75,7 +76,7 @@ class History(Message, frozen=True):
 
 
 class ReadDiff(Request, frozen=True):
-    """``history.diff``: diff a subtree between two points in time. ``after`` is the previous ``next``."""
+    """``history.diff``: diff a subtree between two points in time. ``after`` is the previous page's ``next`` cursor."""
 
     path: Path
     since: Ms
@@ -84,7 +85,7 @@ class ReadDiff(Request, frozen=True):
 
 
 class ZnodeDiff(Message, frozen=True):
-    """One znode at both points in time. A side is absent if the znode did not exist then.
+    """One znode at the start (``then``) and the end (``now``) of a diff. A side is absent if the znode did not exist.
 
     The entries' ``czxid`` and ``aversion`` are unknown.
     """

@@ -12,11 +12,11 @@ from zkbridge.protocol.ensemble import PeerType
 MAX_NODES_PER_CALL = 40
 MAX_FAULT_SECONDS = 3_600
 
-# The lab undoes a fault after this long. By default, a pause or a link fault lasts 60 s, and a stopped server
-# stays down.
+# The number of seconds after which the lab undoes a fault. By default, a pause or a link fault lasts 60 s, and a
+# stopped server stays down.
 FaultSeconds = Annotated[float, msgspec.Meta(ge=1, le=MAX_FAULT_SECONDS)]
 
-# 'node-2', 'server-1', or 'ensemble' for all servers.
+# One end of a link: a node ('node-2'), a server ('server-1'), or 'ensemble' for all servers.
 Endpoint = Annotated[str, msgspec.Meta(min_length=1, max_length=40)]
 
 LinkSetting = Annotated[float, msgspec.Meta(ge=0, le=1e9)]
@@ -37,20 +37,20 @@ class Fault(Message, frozen=True):
 
     id: str
     kind: FaultKind
-    """The action that caused it. ``server.exit`` means that a server exited without an action in Zooscope."""
+    """The action that caused the fault. ``server.exit`` means that a server exited without an action in Zooscope."""
     subject: str
-    """A process, such as ``node-3`` or ``server-1``. For a link, one of its ends, which can be ``ensemble``."""
+    """The affected process, such as ``node-3`` or ``server-1``, or one end of a link, which can be ``ensemble``."""
     since: Ms
     undo: str
-    """The command that reverts it."""
+    """The command that reverts the fault."""
     to: str = ""
     """The other end of a link."""
     both: bool = True
-    """For a link: whether both directions are affected, or only the one from ``subject`` to ``to``."""
+    """Whether a link fault affects both directions, or only the traffic from ``subject`` to ``to``."""
     until: Ms | None = None
-    """When the lab reverts it automatically."""
+    """When the lab will revert the fault automatically."""
     user: str = ""
-    """The user who injected it."""
+    """The user who injected the fault."""
     message: str = ""
     """The settings of a slow link, such as "+200 ms ± 50, 64 kB/s, 10% loss"."""
 
@@ -79,12 +79,12 @@ class EndedNode(Message, frozen=True):
 
     at: Ms
     reason: str
-    """Such as "kill -9", "stopped" or "exit code 1"."""
+    """Why the process exited, such as "kill -9", "stopped" or "exit code 1"."""
 
 
 class Machine(Message, frozen=True):
     total: int
-    """Memory in bytes."""
+    """The total memory in bytes."""
     free: int
     """Available memory in bytes."""
     cores: int
@@ -106,8 +106,9 @@ class Lab(Message, frozen=True):
     ended: dict[str, EndedNode] = {}
     """Up to 40 exited nodes, by name, that were neither restarted nor dismissed. ``lab.heal`` does not start them."""
     quorum_warnings: dict[str, str] = {}
-    """A warning for each link between servers whose partition would lose the quorum. The keys are as in ``links``, and
-    the second end can be ``ensemble``.
+    """Maps each link between servers whose partition would lose the quorum to a warning.
+
+    A key has the form ``server-1>server-2``. Its second end can also be ``ensemble``.
     """
 
 
@@ -167,7 +168,7 @@ class AddedServer(Message, frozen=True):
 
 
 class RemovedServer(Message, frozen=True):
-    """The version of the new configuration. Both fields are absent if the server was not a member."""
+    """The configuration version after a server's removal. Both fields are absent if the server was not a member."""
 
     version: Hex = ""
     message: str = ""

@@ -12,7 +12,7 @@ MAX_OVERVIEW_GAPS = 500
 
 
 class ReadSegment(Request, frozen=True):
-    """Read the segment that contains ``at``, or else the next one, or else the last one."""
+    """Read the recording segment that contains ``at``. If none does, read the next segment, or else the last one."""
 
     at: Ms
 
@@ -40,7 +40,7 @@ class ReadOverview(Request, frozen=True):
 
 
 MarkerKind = Literal["session", "fault", "server", "leader", "gap", "alert", "quorum"]
-"""In order of increasing severity."""
+"""The types of notable events, in order of increasing severity."""
 
 
 class RecordedMark(Message, frozen=True):

@@ -1,4 +1,4 @@
-"""The allow-list for recording files, which anyone can read, and for playback after a znode was protected.
+"""The allow-list of topic data that can go into a recording file, or be played back after a znode became unreadable.
 
 A value is exported only if its topic is in `TOPICS` and its field is in `FIELDS`. Anything else is omitted, including
 fields that are added to the protocol later. A record that is derived from znodes is exported only if the `Scope`
@@ -48,7 +48,8 @@ TOPICS: dict[str, type[Message]] = {
     "classroom": classroom.Classroom,
 }
 
-# Before adding a field that can hold a path, or text derived from a znode, handle it in `TopicExporter`.
+# Maps each record type to its allowed fields. Before adding a field that can hold a path, or text derived from a znode,
+# handle it in `TopicExporter`.
 FIELDS: dict[type[Message], str] = {
     status.Status: (
         "state since cluster epoch lab zxid server session timeout znodes rate rates read transactions overhead"
@@ -188,7 +189,7 @@ MAX_CACHED_RECORDS = 50_000
 
 
 class Scope(Protocol):
-    """What the audience may learn about znodes."""
+    """Decides which znodes the readers of a recording are allowed to know about."""
 
     def allows(self, sources: Sources | None) -> bool: ...
 
@@ -206,8 +207,8 @@ class TopicExporter:
     def __init__(self, scope: Scope, *, keep_sources: bool = False) -> None:
         self._scope = scope
         self._keep_sources = keep_sources
-        # Each rule receives a record that it may modify, whose nested records are exported already. It returns whether
-        # to keep the record.
+        # Maps a record type to a function that returns whether to keep the record, and that may also modify it. The
+        # record's nested records have already been exported.
         self._rules: dict[type, Callable[[Json], bool]] = {
             events.Summary: self._export_summary,
             events.SummaryEntry: self._has_allowed_sources,
@@ -232,8 +233,8 @@ class TopicExporter:
             health.SkippedCheck: self._omit_reason,
             scenarios.ScenarioRun: self._export_scenario_run,
         }
-        # The input and the result, by the input's id(). Consecutive values of a topic share their unchanged records.
-        # Storing the input keeps it alive, so that its id() is not reused.
+        # Maps the id() of an input record to that record and its result. Consecutive values of a topic share their
+        # unchanged records. Storing the input keeps it alive, so that its id() is not reused.
         self._cache: dict[int, tuple[Json, Json | None]] = {}
 
     def export(self, topic_key: str, value: Json) -> Json | None:
@@ -317,7 +318,7 @@ class TopicExporter:
         return True
 
     def _export_group(self, group: Json) -> bool:
-        # A description can also name or count descendants whose data it does not use.
+        # The description is also removed if a descendant is excluded, because it could name or count that descendant.
         if not self._has_allowed_sources(group) or self._scope.excludes_descendant_of(group["path"]):
             _remove(group, "message", "subject", "description", "problems", "critical")
             _remove(group, "state", "no_failover", "missing", "next")
@@ -407,7 +408,7 @@ def export_frames(frames: list[Json], begin: float, end: float, exporter: TopicE
 
 
 def _replay(frames: list[Json], begin: float, end: float) -> Iterator[tuple[float, str, Json]]:
-    """Yield the time, the topic and its complete value, for all topics at ``begin`` and for each change after it."""
+    """Yield ``(time, topic, complete value)`` for every topic at ``begin``, and then for each change until ``end``."""
     values: dict[str, Json] = {}
 
     def update(frame: Json) -> Json:

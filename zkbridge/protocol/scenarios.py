@@ -30,10 +30,10 @@ class CancelScenario(Request, frozen=True):
 
 
 class ResetScenario(Request, frozen=True):
-    """``scenario.reset``: reset the lab after a run with ``hold``. Fails if no run is holding."""
+    """``scenario.reset``: reset the lab after a run with ``hold``. Fails if no run is keeping its final state."""
 
     name: str = ""
-    """If set, the command fails unless this is the holding scenario."""
+    """If set, the command fails unless the held run belongs to this scenario."""
 
 
 class RunReference(Message, frozen=True):
@@ -50,22 +50,23 @@ class Scenario(Message, frozen=True):
     description: str
     """What the scenario demonstrates."""
     requirements: str
-    """What the lab must have."""
+    """A description of what the scenario requires of the lab."""
     blocked_reason: str = ""
-    """Why it cannot run now."""
+    """Why the scenario cannot run now. Empty if it can."""
     commands: list[str] = []
-    """Shell commands that start a suitable lab, with and without the dashboard, if this one has the wrong number of
-    servers.
+    """Shell commands that start a lab with the required number of servers, one with and one without the dashboard.
+
+    Empty if the current lab has the right number.
     """
 
 
 class ResultSpan(Message, frozen=True):
-    """A piece of a step's result: text, a reference to a node, server or znode, or an event's numeral."""
+    """A piece of a step's result: text, a reference to a node, server or znode, or the number of an event's marker."""
 
     text: str = ""
     kind: Literal["text", "node", "server", "znode", "event"] = "text"
     ref: str = ""
-    """An ID or a path. For an event, '*' matches every process."""
+    """The ID or path that the span refers to. For an event, '*' matches every process."""
     event: str = ""
     """The tag of the event type, such as 'process_killed'."""
 
@@ -102,18 +103,18 @@ class Table(Message, frozen=True):
     columns: list[str]
     rows: list[list[str]]
     step: int
-    """The zero-based index of its step."""
+    """The zero-based index of the step that produced the table."""
     shown: bool = False
-    """Whether it is the scenario's main result, which is shown in place of the diagram."""
+    """Whether the table is the scenario's main result, which is shown in place of the diagram."""
 
 
 class Write(Message, frozen=True):
-    """A node's last write to the fenced storage."""
+    """A node's last write to the simulated storage that checks fencing tokens."""
 
     node: str
     """The ID of the node."""
     token: Hex
-    """Its fencing token."""
+    """The fencing token that the node sent."""
     verdict: Literal["", "accepted", "refused"] = ""
     """The storage's response. Empty if there was none during this run."""
 
@@ -125,13 +126,13 @@ class ScenarioQuestion(Message, frozen=True):
     options: list[str]
     at: Ms
     step: int
-    """The zero-based index of the following step."""
+    """The zero-based index of the step that follows the question."""
     correct: int | None = None
     """The zero-based index of the correct option. None until the scenario has verified it."""
     explanation: str = ""
     """Empty until the answer is revealed."""
     introduction: str = ""
-    """The context that precedes ``text`` while voting is open. It goes out of date afterward."""
+    """Background text that is shown before ``text`` while voting is open. It is outdated afterward."""
 
 
 class ScenarioRun(Message, frozen=True):
@@ -149,9 +150,9 @@ class ScenarioRun(Message, frozen=True):
     questions: list[ScenarioQuestion] = []
     ended_at: Ms | None = None
     message: str = ""
-    """The outcome and its reason. While the run is holding, the result of its checks."""
+    """The outcome and its reason. In the state ``holding``, it is the result of the run's checks."""
     until: Ms | None = None
-    """When a holding run resets the lab."""
+    """When a run in the state ``holding`` will reset the lab."""
     group: Path = ""
     """The group that the diagram shows during the run. Empty for the default group."""
     writes: list[Write] = []
@@ -174,7 +175,10 @@ class FinishedRun(Message, frozen=True):
 
 
 class Scenarios(Message, frozen=True):
-    """``order`` lists the keys of ``available`` in course order. ``past`` has the last 20 runs, newest first."""
+    """The value of the ``scenario`` topic.
+
+    ``order`` lists the keys of ``available`` in course order. ``past`` has the last 20 runs, newest first.
+    """
 
     available: dict[str, Scenario]
     order: list[str]

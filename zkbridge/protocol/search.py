@@ -9,14 +9,14 @@ from zkbridge.protocol.znodes import ReportedZnodeKind
 
 
 class Hit(Message, frozen=True):
-    """A znode and its first match, from character ``start`` to ``end`` (exclusive)."""
+    """A matching znode. Its first match extends from character ``start`` to ``end`` (exclusive)."""
 
     path: Path
     kind: ReportedZnodeKind
     start: int
     end: int
     text: str = ""
-    """With ``in=data``: an excerpt that contains the match. Undecodable bytes are U+FFFD."""
+    """An excerpt of the data that contains the match. Set only in data searches. Undecodable bytes are U+FFFD."""
 
 
 class Search(Message, frozen=True):
@@ -37,10 +37,11 @@ class Search(Message, frozen=True):
     truncated: bool = False
     """Whether there are more hits than ``limit``."""
     preview: int = 0
-    """With ``in=data``: how many bytes at the beginning of each znode's data are searched."""
+    """The number of bytes searched at the beginning of each znode's data. Set only in data searches."""
     omitted_count: int = 0
-    """The number of znodes, up to 1,000, whose data Zooscope cannot read or, with ``in=path``, whose children it cannot
-    list. Set once the search is done.
+    """The number of znodes, up to 1,000, that could not be searched. Set once the search is done.
+
+    A data search counts unreadable znodes. A path search counts znodes whose children Zooscope cannot list.
     """
 
 
@@ -48,7 +49,7 @@ MAX_SEARCH_LIMIT = 1_000
 
 
 class ReadSearch(Request, frozen=True):
-    """``search.read``. ``limit`` applies separately to path matches and data matches."""
+    """``search.read``: search paths and data once. ``limit`` applies separately to path matches and data matches."""
 
     q: str
     mode: Literal["substring", "glob", "regex"] = "substring"
@@ -56,7 +57,7 @@ class ReadSearch(Request, frozen=True):
     full_data: bool = False
     """Search each znode's complete data instead of its cached preview."""
     allow_stale: bool = False
-    """Answer from the last known state if the ensemble is unavailable."""
+    """Whether to answer from the last known state if the ensemble is unavailable."""
 
 
 class SearchResult(Message, frozen=True):
@@ -72,16 +73,17 @@ class SearchResult(Message, frozen=True):
 
 
 class SearchResults(Message, frozen=True):
-    """A znode that matches in both its path and its data is listed twice."""
+    """The result of ``search.read``. A znode that matches in both its path and its data is listed twice."""
 
     hits: list[SearchResult]
-    """Path matches come first."""
+    """The matches in paths, followed by the matches in data."""
     truncated: bool
-    """Whether there are more than ``limit``."""
+    """Whether there are more path matches or more data matches than ``limit``."""
     preview: int
+    """How many bytes of each znode's data the bridge caches."""
     partial_count: int
     """The number of znodes for which only the first ``preview`` bytes were searched."""
     omitted_count: int
     """The number of unreadable znodes, up to 1,000."""
     stale_since: Ms | None = None
-    """Set if this is the last known state: when it was last current."""
+    """When the data was last current. Set only if the answer comes from the last known state."""

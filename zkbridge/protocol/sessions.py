@@ -13,7 +13,8 @@ SessionEndCause = Literal["", "closed", "expired", "ended", "disconnected"]
 SessionCoverage = Literal["all", "connected", ""]
 """Which sessions without ephemeral znodes the servers report: all, only connected ones, or none."""
 
-# This page is recorded for time travel, so reading the totals from it costs the bridge nothing.
+# The topic key of the first page of sessions. The bridge always computes this page to record it for time travel, so
+# reading the totals from it causes no extra work.
 SESSIONS_FIRST_PAGE = "sessions?offset=0&limit=50"
 
 
@@ -23,10 +24,10 @@ class GroupRole(Message, frozen=True):
     group: Path
     kind: GroupKind
     path: Path
-    """Its first znode in the group."""
+    """The session's first znode in the group."""
     leads: bool = False
     znodes: int = 1
-    """The number of its znodes in the group."""
+    """The number of znodes that the session has in this role."""
 
 
 class Session(Message, frozen=True):
@@ -36,39 +37,40 @@ class Session(Message, frozen=True):
     name: str = ""
     """The name of a lab node, the name in its member znode, or "Zooscope"."""
     node: str = ""
-    """The ID of its lab node in the ``diagram`` topic."""
+    """The ID of the session's lab node in the ``diagram`` topic."""
     client: str = ""
-    """The address of its client."""
+    """The client's address."""
     server: str = ""
-    """The ID of the server to which it is, or was last, connected."""
+    """The ID of the server to which the session is, or was last, connected."""
     connected: bool | None = None
-    """Whether it has a connection. Absent unless all servers list their connections."""
+    """Whether the session has a connection. Absent unless all servers list their connections."""
     timeout: int = 0
     """The negotiated timeout in ms."""
     requested_timeout: int = 0
     """The requested timeout in ms. Only lab nodes report this."""
     last_seen_at: Ms | None = None
-    """When its server last responded to it."""
+    """When the server last responded to the session."""
     expires_at: Ms | None = None
-    """When it expires unless its client sends a request first."""
+    """When the session will expire, unless its client sends a request first."""
     expiry: Literal["", "server", "estimated"] = ""
     """Where ``expires_at`` comes from: the ensemble's leader, or an estimate from ``last_seen_at`` and the timeout."""
     requests: float | None = None
     """Requests per second over the last 5 to 10 s, including pings. Absent if its server does not count them."""
     watches: int | None = None
-    """Its number of watches at `Sessions.watches_counted_at`. Absent if its server did not respond, or if the session
-    is newer.
+    """The session's number of watches at the time `Sessions.watches_counted_at`.
+
+    Absent if its server did not respond, or if the session started later.
     """
     ephemeral_count: int = 0
     ephemerals: list[Path] = []
-    """Its first three ephemeral znodes."""
+    """The session's first three ephemeral znodes."""
     role_count: int = 0
     roles: list[GroupRole] = []
-    """Its first three roles, with leader roles first."""
+    """The session's first three roles, with leader roles first."""
     own: bool = False
     """Whether this is Zooscope's own session, which cannot be expired."""
     since: Ms | None = None
-    """When Zooscope first saw it. Absent if it already existed when the bridge started."""
+    """When Zooscope first saw the session. Absent if it already existed when the bridge started."""
     sources: Sources | None = None
 
 
@@ -81,11 +83,16 @@ class EndedSession(Message, frozen=True):
     name: str = ""
     client: str = ""
     cause: SessionEndCause = ""
-    """``closed``: by its client. ``expired``: by a timeout. ``ended``: by a Zooscope user. ``disconnected``: its
-    connection closed, and the session may still exist. Empty if the cause is unknown.
+    """Why the session ended. Empty if that is unknown.
+
+    Values:
+        closed: Its client closed it.
+        expired: It timed out.
+        ended: A Zooscope user ended it.
+        disconnected: Its connection closed. The session may still exist.
     """
     user: str = ""
-    """The user who ended it."""
+    """The Zooscope user who ended the session."""
     sources: Sources | None = None
 
 
@@ -109,7 +116,7 @@ class Sessions(Message, frozen=True):
     """How many sessions match ``show`` and ``filter``."""
     total: int
     unconnected: int = 0
-    """How many of all sessions are known to have no connection."""
+    """The number of sessions that are known to have no connection, regardless of the filter."""
     ephemerals: int = 0
     """The number of ephemeral znodes of all sessions."""
     ended: dict[Hex, EndedSession] = {}
@@ -121,11 +128,11 @@ class Sessions(Message, frozen=True):
     countdowns: bool = True
     """Whether the ensemble's leader reports when sessions expire."""
     missing: str = ""
-    """What the servers do not report, and the setting that would help."""
+    """A description of the information that the servers do not report, and of the setting that would enable it."""
     watches_counted_at: Ms | None = None
     """When the servers last listed their watches. Absent if no user has requested that."""
     churn: SessionChurn | None = None
-    """Absent unless the transaction stream, or the leader's ``mntr`` or AdminServer, is available."""
+    """How many sessions ended recently. Requires the transaction stream, or the leader's ``mntr`` or AdminServer."""
 
 
 class GroupImpact(Message, frozen=True):
@@ -134,11 +141,11 @@ class GroupImpact(Message, frozen=True):
     group: Path
     kind: GroupKind
     members: list[Path]
-    """The first 20 members that would be deleted."""
+    """The paths of the first 20 member znodes that would be deleted."""
     left: int
     """The number of members that would remain."""
     led: bool = False
-    """Whether the session leads the group or holds the lock."""
+    """Whether the session is currently the group's leader or holds its lock."""
     successor: Path = ""
     """The path of the next leader. Empty if there is none, or if it is unknown."""
     successor_name: str = ""
@@ -152,7 +159,7 @@ class ExpiryPreview(Message, frozen=True):
     exists: bool
     session: Session | None = None
     ephemerals: list[Path] = []
-    """Its first 200 ephemeral znodes."""
+    """The session's first 200 ephemeral znodes."""
     impacts: list[GroupImpact] = []
     """The first 50 groups that would change."""
     group_count: int = 0
@@ -161,7 +168,10 @@ class ExpiryPreview(Message, frozen=True):
     refusal: Problem | None = None
     """Why the session cannot be expired."""
     fingerprint: str = ""
-    """Identifies the previewed state: the newest of up to 5,000 ephemerals, and the groups that the session leads."""
+    """Identifies the previewed state, so that ``session.expire`` can detect a change.
+
+    It covers the session's newest ephemeral znode (out of at most 5,000) and the groups that the session leads.
+    """
     close_bytes: int = 0
     """The size of the transaction that closes the session."""
     close_bytes_is_lower_bound: bool = False
@@ -195,7 +205,7 @@ class ExpiredSession(Message, frozen=True):
 
     id: Hex
     server: str
-    """The host:port of the server that closed it."""
+    """The host:port of the server that closed the session."""
     duration_ms: float
     """The time from connecting to the server until its acknowledgement."""
     ephemeral_count: int
@@ -232,7 +242,7 @@ class WatchSource(Message, frozen=True):
     server: str
     """The server ID."""
     source: str = ""
-    """"AdminServer" or the four-letter command. Empty if the server listed nothing."""
+    """Where the list came from: "AdminServer" or the name of a four-letter command. Empty if there is no list."""
     watches: int = 0
     """The number of listed pairs of session and znode."""
     problem: str = ""

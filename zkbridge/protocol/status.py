@@ -8,16 +8,22 @@ from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Hex, Message, Ms, Problem
 
 MirrorStatus = Literal["connecting", "live", "catching-up", "stale", "read-only", "no-quorum", "data-directory"]
-"""``live``: the tree is at most one second old. ``catching-up``: the session is connected, but the tree is older.
-``data-directory``: the tree was read from files, and there is no server."""
+"""The state of the bridge's copy of the tree.
 
-# The tree matches the server's.
+Values that need an explanation:
+    live: The tree is at most one second old.
+    catching-up: The session is connected, but the tree is more than one second old.
+    data-directory: The tree was read from files, and there is no server.
+"""
+
+# The states in which the tree matches the server's.
 CURRENT_STATES: frozenset[str] = frozenset({"live", "read-only"})
 
-# The tree has been loaded completely, and reads are answered.
+# The states in which the tree has been loaded completely, and reads are answered.
 SERVED_STATES = CURRENT_STATES | {"catching-up", "data-directory"}
 
-# The ensemble has lost changes that Zooscope had seen. The ``ensemble.accept`` command clears these problems.
+# The problem codes for an ensemble that has lost changes that Zooscope had seen. The ``ensemble.accept`` command clears
+# these problems.
 DATA_LOSS_CODES: frozenset[str] = frozenset({"restored", "moved-backwards"})
 
 ACCEPT_HINT = f"If this was intended, accept the current state in the dashboard or with '{CLI_COMMAND} accept'."
@@ -40,7 +46,7 @@ class Overhead(Message, frozen=True):
     checked: int = 0
     """The number of znodes that the self-check has compared with the server since the bridge started."""
     mismatches: int = 0
-    """The number of mismatches that it found and repaired. Any mismatch indicates a bug."""
+    """The number of mismatches that the self-check found and repaired. Any mismatch indicates a bug."""
     last_mismatch_at: Ms | None = None
 
 
@@ -51,10 +57,10 @@ class DataDirectory(Message, frozen=True):
     zxid: Hex = ""
     """The last transaction that the tree includes. Empty until the tree has been loaded."""
     at: Ms = 0
-    """The time of that transaction, or 0 if it is unknown."""
+    """The time of the transaction ``zxid``, or 0 if it is unknown."""
     loading: Literal["", "tree", "history"] = ""
     percent: int = 0
-    """The progress of ``loading``."""
+    """The progress of the step that ``loading`` names, from 0 to 100."""
     problems: list[Problem] = []
     """Damaged files and missing transactions."""
 
@@ -90,11 +96,12 @@ class Status(Message, frozen=True):
     transactions: bool = False
     """Whether changes come from the transaction stream instead of watches."""
     overhead: Overhead | None = None
-    """Measured over the last second."""
+    """The bridge's load on the ensemble, measured over the last second."""
     problem: Problem | None = None
     stale_since: Ms | None = None
-    """Set while reads are answered from the last known state: when that state was last current. If the bridge started
-    during the outage, ``znodes`` is 0, and this field and ``zxid`` mark the end of the history.
+    """When the tree was last current. Set only while reads are answered from the last known state.
+
+    If the bridge started during the outage, ``znodes`` is 0, and this field and ``zxid`` mark the end of the history.
     """
     critical_findings: int = 0
     """The number of critical findings that are not silenced."""

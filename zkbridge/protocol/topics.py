@@ -1,4 +1,7 @@
-"""Topic keys, which are ``name`` or ``name?key=value&key=value`` with percent-encoded values, and path validation."""
+"""Parse and build topic keys, and validate znode paths.
+
+A topic key is ``name`` or ``name?key=value&key=value``, with percent-encoded values.
+"""
 
 from __future__ import annotations
 
@@ -36,10 +39,12 @@ TOPIC_PARAMETERS: dict[str, frozenset[str]] = {
     "tracing": frozenset(),
 }
 
-# The percent-encoded length of a new znode's path. A longer path would not fit into a URL, so it could not be deleted.
+# The maximum length of a new znode's path after percent-encoding. A longer path would not fit into a URL, so the znode
+# could not be deleted.
 MAX_PATH_BYTES = 16_000
 
-# Servers write snapshots recursively, and cannot start once that overflows their stack (CVE-2026-115448).
+# The maximum depth of a new znode. Servers write snapshots recursively, and cannot start once that overflows their
+# stack (CVE-2026-115448).
 # Measured on 3.8.0: 3,950 levels overflow the default stack, and 500 fit into 256 kB.
 MAX_PATH_DEPTH = 500
 

@@ -7,7 +7,7 @@ from typing import Literal
 from zkbridge.protocol.base import Hex, Message, Ms, Path
 
 ElectionVerdict = Literal["right", "wrong", "unknown"]
-"""``unknown``: the observed requests are not sufficient for a verdict."""
+"""The result of checking a client's election logic. It is ``unknown`` if too few requests were observed."""
 
 
 class ClientStep(Message, frozen=True):
@@ -25,35 +25,35 @@ class ClientStep(Message, frozen=True):
 
 class TracedClient(Message, frozen=True):
     session: Hex
-    """Empty if the client's traffic cannot be parsed."""
+    """The client's session ID. Empty if its traffic cannot be parsed."""
     znodes: list[Path]
-    """Its ephemeral znodes, and any persistent ones that it uses as election candidates."""
+    """The client's ephemeral znodes, and any persistent znodes that it uses as election candidates."""
     watches: list[Path]
-    """Up to 100 znodes that it watches."""
+    """Up to 100 znodes that the client watches."""
     verdict: ElectionVerdict
     message: str
     """An explanation of the verdict."""
     children: list[Path] = []
     """The subset of ``watches`` that are child watches."""
     name: str = ""
-    """Its display name. Can be empty."""
+    """The client's display name. Can be empty."""
     address: str = ""
     """The client's host:port."""
     since: Ms = 0
-    """When it first connected."""
+    """When the client first connected."""
     timeout: int = 0
     """The session timeout in ms."""
     disconnected_at: Ms | None = None
     ended: bool = False
-    """Whether its session has ended."""
+    """Whether the client's session has ended."""
     group: Path = ""
     """The election that the verdict is about."""
     position: int | None = None
-    """Its position in that election, where 1 is the leader."""
+    """The client's position in the election, where 1 is the leader."""
     judged_at: Ms = 0
     """The time of the last request that the verdict takes into account."""
     steps: list[ClientStep] = []
-    """Its latest requests and events, oldest first."""
+    """The client's latest requests and events, oldest first."""
 
 
 class Tracing(Message, frozen=True):
@@ -62,4 +62,4 @@ class Tracing(Message, frozen=True):
     clients: list[TracedClient]
     """Up to 200 clients, newest first."""
     omitted_count: int = 0
-    """The number of clients beyond that limit."""
+    """The number of clients that are not listed in ``clients``."""

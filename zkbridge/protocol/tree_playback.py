@@ -14,7 +14,7 @@ class ReadTree(Request, frozen=True):
 
 
 class ExportScope(Message, frozen=True):
-    """What the audience of a recording file may learn. That audience is anyone, so only `world:anyone` ACLs count."""
+    """The znodes that a recording file may reveal. Anyone can read the file, so only `world:anyone` ACLs count."""
 
     paths: frozenset[Path] = frozenset()
     """Znodes that anyone could list, and that are not known to be protected."""
@@ -28,7 +28,10 @@ class ExportScope(Message, frozen=True):
     """The roots of the subtrees that are left out."""
 
     def allows(self, sources: Sources | None) -> bool:
-        """Return whether a record with these sources may be exported. Without declared sources, it may not."""
+        """Return whether a record with these sources may be exported.
+
+        A record that declares no sources is never exported.
+        """
         return (
             sources is not None
             and self.paths.issuperset(sources.paths)

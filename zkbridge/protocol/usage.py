@@ -32,20 +32,22 @@ class SubtreeUsage(Message, frozen=True):
     path: Path
     exists: bool = True
     bytes: int = 0
-    """Its size in an uncompressed snapshot: data, paths and stats."""
+    """The subtree's size in an uncompressed snapshot, including data, paths and stats."""
     znodes: int = 0
     children: int = 0
     """The number of direct children."""
     children_created: int | None = None
     """The number of direct children that were ever created."""
     writes: int | None = None
+    """The number of writes in the requested time range."""
     created: int | None = None
+    """The number of znodes created in the requested time range."""
     deleted: int | None = None
-    """Writes, creations and deletions are counted over the requested time range."""
+    """The number of znodes deleted in the requested time range."""
     growth_bytes: int | None = None
-    """The change of ``bytes`` in that range. Negative if the subtree shrank."""
+    """The change of ``bytes`` in the requested time range. Negative if the subtree shrank."""
     writers: list[Writer] = []
-    """The top five writers in that range."""
+    """The five sessions with the most writes in the requested time range."""
 
 
 class Usage(Message, frozen=True):
@@ -88,20 +90,20 @@ class SessionActivity(Message, frozen=True):
     client: str = ""
     """The address of its client."""
     writes: int = 0
-    """Excludes the deletion of its ephemeral znodes when it ended."""
+    """The number of writes, not counting the deletion of the session's ephemeral znodes when it ended."""
     created: int = 0
     deleted: int = 0
     first_write_at: Ms | None = None
     last_write_at: Ms | None = None
-    """Its first and last write among those that match the query."""
+    """The times of the session's first and last write among those that match the query."""
     started_at: Ms | None = None
     timeout: int = 0
     """The session timeout in ms."""
     ended_at: Ms | None = None
     cause: Literal["", "closed", "expired", "ended"] = ""
-    """``closed``: by its client. ``expired``: by a timeout. ``ended``: by a Zooscope user."""
+    """Why the session ended: its client ``closed`` it, it ``expired``, or a Zooscope user ``ended`` it."""
     user: str = ""
-    """The user who ended it."""
+    """The Zooscope user who ended the session."""
     exists: bool | None = None
 
 
@@ -109,14 +111,14 @@ class SessionActivityList(Message, frozen=True):
     since: Ms
     """The start of the part of the time range that the history covers."""
     writes: int
-    """The total over all sessions."""
+    """The number of writes by all sessions."""
     unknown: int
     """The number of writes whose session is unknown."""
     sessions: list[SessionActivity]
 
 
 class ReadSessionActivity(Request, frozen=True):
-    """``session.activity.read``."""
+    """``session.activity.read``: read the recorded activity of one session."""
 
     id: Hex
 
@@ -125,8 +127,8 @@ class SessionActivityDetail(Message, frozen=True):
     since: Ms
     session: SessionActivity
     subtrees: list[SubtreeUsage]
-    """The subtrees with most of its writes."""
+    """The subtrees to which the session wrote most."""
     deleted_ephemerals: list[Path]
-    """The first ephemeral znodes that were deleted at its end."""
+    """The first ephemeral znodes that were deleted when the session ended."""
     truncated: bool = False
     """Whether ``deleted_ephemerals`` is incomplete."""

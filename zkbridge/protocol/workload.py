@@ -13,33 +13,43 @@ class Worker(Message, frozen=True):
     node: str = ""
     """The ID of its node in the diagram, if that is known."""
     queue: int = 0
-    """The number of tasks in its queue."""
+    """The number of tasks in the worker's queue."""
     done: int = 0
-    """The number of its results that Zooscope has seen."""
+    """The number of results from this worker that Zooscope has seen."""
     rate: float = 0.0
     """Results per second over the last 5 s."""
     gone: bool = False
-    """Whether its registry entry was deleted, so that the leader must reassign its tasks."""
+    """Whether the worker's registry entry was deleted, so that the leader must reassign its tasks."""
 
 
 class Violation(Message, frozen=True):
-    """A task that was not in exactly one location, for longer than a read delay can explain."""
+    """A task that broke the rule that each task is in exactly one location and is completed only once.
+
+    Anomalies that are short enough to be explained by a read delay are not reported.
+    """
 
     task: int
     kind: Literal["lost", "double", "twice"]
-    """``lost``: it is in no location. ``double``: it is in two. ``twice``: it has more than one result."""
+    """What went wrong.
+
+    Values:
+        lost: The task is in no location.
+        double: The task is in two locations at once.
+        twice: The task was completed more than once.
+    """
     at: Ms
 
 
 class Workload(Message, frozen=True):
     """The workload's progress, updated at most twice per second.
 
-    ``state`` is empty without a workload, and then ``creating``, ``finishing`` (all tasks exist) and ``done``.
+    ``state`` is empty if there is no workload. It then goes through ``creating``, ``finishing`` (all tasks have been
+    created) and ``done``.
     """
 
     state: Literal["", "creating", "finishing", "done"]
     stopped: bool = False
-    """Whether it was stopped before all tasks were created."""
+    """Whether the workload was stopped before all tasks were created."""
     tasks: int = 0
     """How many tasks were requested."""
     target_rate: int = 0

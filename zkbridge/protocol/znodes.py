@@ -10,7 +10,10 @@ from zkbridge.protocol.base import Hex, Message, Ms, Path, Problem
 ZnodeKind = Literal["persistent", "ephemeral", "container", "ttl"]
 
 ReportedZnodeKind = Literal[ZnodeKind, "unknown"]
-"""``unknown``: not ephemeral. ZooKeeper does not report to clients whether a znode is a container or has a TTL."""
+"""The kind of a znode, as far as Zooscope knows it.
+
+``unknown`` means persistent, container or TTL. ZooKeeper does not report to clients which of these a znode is.
+"""
 
 MissingValue = Literal[
     "", "pending", "overwritten", "over-budget", "expired", "dropped", "was-redacted", "was-unreadable", "not-in-file"
@@ -28,23 +31,23 @@ class Row(Message, frozen=True):
     kind: ReportedZnodeKind
     children: int = 0
     size: int = 0
-    """The size of its data in bytes."""
+    """The size of the znode's data in bytes."""
     version: int = 0
     czxid: Hex = ""
-    """The transaction that created it."""
+    """The transaction that created the znode."""
     sequential: bool = False
-    """Whether its name ends with ten digits."""
+    """Whether the znode's name ends with a sequence number."""
     owner: Hex = ""
     owner_name: str = ""
-    """The name of the node that owns it."""
+    """The display name of the client that owns an ephemeral znode."""
     is_leader: bool = False
     changed_at: Ms | None = None
-    """When Zooscope last saw it change."""
+    """When Zooscope last saw the znode change."""
     change: Literal["", "created", "data", "children"] = ""
     unreadable: bool = False
-    """Whether its ACL denies Zooscope read access."""
+    """Whether the znode's ACL denies Zooscope read access."""
     redacted: bool = False
-    """Whether the configuration redacts its data."""
+    """Whether the configuration redacts the znode's data."""
 
 
 class DeletedChild(Message, frozen=True):
@@ -57,7 +60,7 @@ class DeletedChild(Message, frozen=True):
 
 
 class Children(Message, frozen=True):
-    """A window on the children of ``path``: ``order[i]`` is the child at ``offset + i``.
+    """One page of the children of ``path``. ``order[i]`` is the name of the child at position ``offset + i``.
 
     The parameters are ``path``, ``offset`` (0 by default), ``limit`` (200 by default, at most 500), ``order``
     (``name``, ``number``, ``newest`` or ``size``) and ``filter`` (a substring of the name).
@@ -108,14 +111,16 @@ class Znode(Message, frozen=True):
     sequential: bool = False
     unreadable: bool = False
     redacted: bool = False
-    """Whether the configuration redacts its data."""
+    """Whether the configuration redacts the znode's data."""
     data: str = ""
-    """The first ``preview`` bytes of its data, at most 65,536, in base64. The cached part (``--preview-bytes``) is sent
-    immediately, and the rest once it has been read.
+    """The first ``preview`` bytes of the znode's data, at most 65,536, in base64.
+
+    The cached part (``--preview-bytes``) is sent immediately, and the rest once it has been read.
     """
     preview: int = 0
+    """The number of bytes that ``data`` contains, before base64 encoding."""
     missing_reason: MissingDataReason = ""
-    """Only at a past point in time: why the value is missing."""
+    """Why the data is missing. Set only for a past point in time."""
     stat: Stat | None = None
     stat_fields: list[StatField] = []
     owner_name: str = ""
@@ -130,7 +135,7 @@ class Change(Message, frozen=True):
 
     id: int
     at: Ms
-    """When Zooscope received it."""
+    """When Zooscope received the change."""
     kind: Literal["created", "data", "deleted", "children", "acl", "gap"]
     path: Path
     zxid: Hex = ""
@@ -138,24 +143,24 @@ class Change(Message, frozen=True):
     """False if ``zxid`` is only an upper bound."""
     version: int | None = None
     writes: int = 1
-    """The number of writes in this row. Only the last value is shown."""
+    """The number of writes that were coalesced into this change. Only the last value is shown."""
     owner: Hex = ""
     owner_name: str = ""
     """The owner's display name, if it has one."""
     session: Hex = ""
     """The session that made the change. Only the transaction stream reports this."""
     session_name: str = ""
-    """That session's display name, if it has one."""
+    """The display name of the session that made the change, if it has one."""
     delta: float | None = None
     """The time since the previous change, in ms."""
     inferred: bool = False
     """Whether the change was detected by comparison, after a gap or because the server sends no event for it."""
     gap_ms: float | None = None
-    """The duration of a gap. For a deletion detected after a gap, how long before ``at`` it can have happened."""
+    """How long a gap lasted. For a deletion detected after a gap, how long before ``at`` it can have happened."""
     until: Hex = ""
-    """For a gap: changes up to ``zxid`` are listed before it, and changes after ``until`` are listed after it."""
+    """The zxid at which a gap ends. Changes up to ``zxid`` precede the gap, and changes after ``until`` follow it."""
     overloaded: bool = False
-    """For a gap: whether it was caused by a write burst that made Zooscope reload the tree, not by a disconnection."""
+    """Whether a gap was caused by a write burst that made Zooscope reload the tree, rather than by a disconnection."""
 
 
 class Changes(Message, frozen=True):
@@ -169,8 +174,10 @@ class Changes(Message, frozen=True):
     writes: int = 0
     """The number of writes since Zooscope started: the sum of all ``writes``."""
     earlier: list[Change] = []
-    """The latest modifications of other znodes, newest first, while the log has fewer than 50 changes. They are derived
-    from each Stat, have the ID 0, and use the ensemble's clock. Empty if the tree has more than 10,000 znodes.
+    """Changes from before Zooscope started, newest first. They pad the list while the log has fewer than 50 changes.
+
+    They are derived from each znode's Stat, have the ID 0, and use the ensemble's clock. The list is empty if the tree
+    has more than 10,000 znodes.
     """
     problem: Problem | None = None
     """Why the transaction stream is unavailable although it is enabled."""
