@@ -103,8 +103,8 @@ async def listen(
     ``handler`` is called for each connection, which is closed when it returns. It need not handle a client that
     disconnects or sends an invalid message.
     """
-    # The event loop holds only weak references to tasks. The tasks are not left to `start_unix_server`, because it logs
-    # an error for each one that is canceled at shutdown.
+    # This set keeps the handler tasks alive, because the event loop holds only weak references to tasks. They are
+    # created here because `start_unix_server` would log an error for each of its own that is canceled at shutdown.
     tasks: set[asyncio.Task[None]] = set()
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -16,7 +16,7 @@ from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import format_topic, parse_topic
-from zkbridge.znodes.children_topic import ORDERS, ChildrenTopic, Window
+from zkbridge.znodes.children_topic import ORDERS, ChildrenQuery, ChildrenTopic
 
 NAMES = ("b", "a", "Z", "é", "n-0000000010", "m-0000000009", "lock--000000002", "at-1700000000000", "n_0000000010", "_")
 
@@ -28,7 +28,7 @@ def build_fixture() -> dict[str, Any]:
     tree.kinds_known_zxid = 1 << 33 | 3
     tree.apply({"/": Znode(), "/app": Znode(num_children=len(NAMES)), **znodes})
     topic = ChildrenTopic(tree, ChangeLog(), ApplicationDetector(tree), lambda session: "")
-    all_children = msgspec.to_builtins(topic.build_value(Window("/app", 0, 0, "name", ""), NAMES, len(NAMES)))
+    all_children = msgspec.to_builtins(topic.build_value(ChildrenQuery("/app", 0, 0, "name", ""), NAMES, len(NAMES)))
     del all_children["order"]
     queries: list[dict[str, str | int]] = [{"order": order} for order in ORDERS]
     queries += [{"order": "newest", "offset": 2, "limit": 3}, {"filter": "n", "limit": 2}, {"filter": "no such"}]

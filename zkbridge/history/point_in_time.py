@@ -68,7 +68,7 @@ class PointInTimeCommands:
         return PastTopic(znode_topic.mark_redacted(value, self._access.hidden))
 
     async def _build_children(self, topic: Topic, at_ms: int) -> Message:
-        window = children_topic.parse_window(topic)
+        window = children_topic.parse_children_query(topic)
         request = ReadDirectory(window.path, at_ms, window.order, window.name_filter, window.offset, window.limit)
         result = await self._read_directory(request)
         names = [name_of(znode.path) for znode in result.znodes if znode.path != window.path]

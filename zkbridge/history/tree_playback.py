@@ -39,7 +39,7 @@ from zkbridge.protocol.znodes import Change, Changes
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.znodes import changes_topic as changes
 from zkbridge.znodes import znode_topic
-from zkbridge.znodes.children_topic import TOMBSTONE_TTL_MS, ChildrenTopic, Window
+from zkbridge.znodes.children_topic import TOMBSTONE_TTL_MS, ChildrenQuery, ChildrenTopic
 from zkbridge.zookeeper.command_client import CommandClient, Reply
 from zkbridge.zookeeper.errors import NO_NODE
 from zkbridge.zookeeper.requests import GetAclRequest
@@ -466,7 +466,7 @@ class _TreeReplayer:
 
     def _emit_children(self, path: Path, names: Collection[str]) -> None:
         """Emit a frame in which only the children with these ``names`` have changed."""
-        window = Window(path, 0, 0, "name", "")
+        window = ChildrenQuery(path, 0, 0, "name", "")
         value = msgspec.to_builtins(self._children.build_value(window, list(names), self._tree.count_children(path)))
         del value["order"]
         child_rows = self._child_rows.setdefault(path, {})

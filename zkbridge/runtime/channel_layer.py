@@ -98,7 +98,7 @@ class RedisPublisher:
 
     async def _publish(self, frame: Message, text: bytes) -> None:
         topic = ""
-        if isinstance(frame, ErrorFrame):  # It has no sequence number, so its loss could not be detected.
+        if isinstance(frame, ErrorFrame):
             for hub in self._hubs_by_topic.get(frame.topic, ()):
                 hub.enqueue(frame)
             return

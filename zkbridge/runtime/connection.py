@@ -1,4 +1,4 @@
-"""The bridge's connection to one cluster, which turns what it observes into `zkbridge.runtime.signals.Inputs`."""
+"""The bridge's connection to one cluster. It reports what it observes through `zkbridge.runtime.signals.Inputs`."""
 
 from __future__ import annotations
 
@@ -66,14 +66,14 @@ class ConnectionConfig:
 
 
 class Connection:
-    """Own the session, the mirror, the learner and the server probes.
+    """Run the ZooKeeper session, the mirror, the learner and the server probes of one cluster.
 
-    An extension that knows more about the servers can subclass it.
+    An extension that knows more about the servers, such as the lab, can subclass this class.
 
     Attributes:
         client: Runs the requests of commands.
         resumes_stream: Whether the leader is asked to replay the transactions since the previous run.
-        before_streaming: Awaited before the learner connects.
+        before_streaming: Callbacks that are awaited before the learner connects.
         user_wrote: Sent with the username and the zxid after a command has written to ZooKeeper.
         hosts_changed: Sent when ``session.hosts`` has changed.
     """
@@ -149,7 +149,7 @@ class Connection:
         )
 
     async def run(self) -> None:
-        """Send inputs until canceled."""
+        """Observe the cluster and send the input signals until canceled."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self.session.run())
             group.create_task(self.mirror.run())
@@ -290,7 +290,7 @@ class Connection:
         self._inputs.watches.send_robust(ListedWatches(listing.at, listing.zxid, watchers, self._context.chroot))
 
     def _on_discovery(self) -> None:
-        """Keep the bridge's sessions away from other installations, and report their addresses."""
+        """Stop connecting to servers that belong to other ZooKeeper installations, and report their addresses."""
         usable_addresses = self._discovery.usable_addresses
         if usable_addresses != self.session.hosts.servers:
             self.set_hosts(ConnectString(usable_addresses))

@@ -24,9 +24,9 @@ class ClusterProfile:
         is_detailed: Events describe individual znodes instead of applications, and every frame is recorded.
         is_data_directory: The tree and the history come from files, so nothing is recorded.
         tick_ms: The servers' tickTime, or 0 if it is not known.
-        election: The election that is always the main group, or None to choose among the detected groups.
+        election: The path of the election that is always the main group, or None to choose among the detected groups.
         registry: The service registry that belongs to ``election``.
-        separate_group: A group that has its own page, and is left out of the summary.
+        separate_group: The path of a group that has its own page, and is therefore left out of the summary.
     """
 
     is_managed: bool = False

@@ -19,7 +19,7 @@ class DataFetcher:
 
     Args:
         on_data: Receives the path, the znode's mzxid and its data.
-        read: Replaces `zkbridge.mirror.mirror.Mirror.read`.
+        read: The function that reads a znode. Defaults to `zkbridge.mirror.mirror.Mirror.read`.
     """
 
     def __init__(

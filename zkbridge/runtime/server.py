@@ -1,8 +1,8 @@
 """Serve topics and commands to web processes over WebSocket.
 
 Local web processes connect to a private Unix socket, and remote ones over TLS with a client certificate. Each connected
-web process is called a hub, and has its own `FrameWriter`. With many hubs, `RedisPublisher` sends each frame to all at
-once.
+web process is called a hub, and has its own `FrameWriter`. If Redis is configured, `RedisPublisher` sends each frame to
+all hubs at once.
 """
 
 from __future__ import annotations
@@ -55,19 +55,21 @@ if TYPE_CHECKING:
 
 MAX_CONCURRENT_CALLS = 32  # Per hub.
 
-# A hub with more responses than this queued is not reading them, and is disconnected.
+# A hub is disconnected if more frames than this are queued for it, because it has evidently stopped reading.
 MAX_QUEUED_FRAMES = 256
 
 HANDSHAKE_TIMEOUT_SECONDS = 3.0  # Web processes use the same timeout.
 
-# Each connection that has not presented a certificate needs a file descriptor, and many systems allow only 1,024.
+# Limits the connections that have not presented a certificate yet. Each needs a file descriptor, and many systems allow
+# only 1,024.
 MAX_PENDING_HANDSHAKES = 100
 
 REJECTION_LOG_INTERVAL_SECONDS = 600.0
 
 logger = logging.getLogger(__name__)
 
-# The host whose connection is being accepted. asyncio handles a connection in a copy of the context that accepted it.
+# The host whose connection is being accepted, for logging failed TLS handshakes. asyncio handles each connection in a
+# copy of the context that accepted it, so the value is still available there.
 _peer_address = ContextVar("_peer_address", default="")
 
 _decoder = msgspec.json.Decoder(HubFrame)
@@ -151,13 +153,16 @@ class StreamServer:
             self._redis_task = asyncio.create_task(self.channel.run())
 
     def wake(self) -> None:
-        """Check for changed topics."""
+        """Make every writer check for changed topics."""
         self._detect_pause()
         for writer in self._list_writers():
             writer.wake()
 
     def tick(self) -> None:
-        """Like `wake`, but cheaper when idle. Call it several times per second, so that a pause can be detected."""
+        """Wake only the writers whose topics have changed.
+
+        Call this several times per second, because a long interval between calls is taken for a pause of the process.
+        """
         self._detect_pause()
         for writer in self._list_writers():
             writer.wake_if_changed()
@@ -165,7 +170,8 @@ class StreamServer:
     def _detect_pause(self) -> None:
         now = self.clock()
         if now - self._last_tick_ms > HEARTBEAT_TIMEOUT_SECONDS * 1000:
-            self._responsive_since = now  # Web processes have switched to another bridge, and should stay there.
+            # Reset the uptime. Web processes have failed over to another bridge, and prefer the oldest one.
+            self._responsive_since = now
         self._last_tick_ms = now
 
     def _list_writers(self) -> list[FrameWriter]:
@@ -209,8 +215,9 @@ class StreamServer:
     def get_limits(self, hub: _HubConnection) -> dict[str, QuotaUsage]:
         """Return one hub's limits for the users who have reached their quota.
 
-        At each hub, a user may use what the other hubs leave of the quota, but at least an equal share. The minimum is
-        needed because several viewers can count as one user, and one of them may have used the whole quota elsewhere.
+        At each hub, a user can use the part of the quota that is not in use at other hubs, but always at least an equal
+        share. That minimum is needed because several viewers can count as one user, and one of them may have used the
+        whole quota at another hub.
         """
         hub_limits = {}
         for name in self._users_at_quota:
@@ -358,8 +365,8 @@ def _adjust_usage(before: QuotaUsage, added: QuotaUsage, removed: QuotaUsage) ->
 class _TlsListener(socket.socket):
     """A listening socket that limits the number of connections that have not presented a certificate.
 
-    Beyond the limit, it closes the oldest connection of the host that has the most. A web process can therefore always
-    connect, because it presents its certificate at once.
+    Beyond the limit, it closes the oldest pending connection of the host that has the most. A legitimate web process
+    can therefore always connect, because it presents its certificate immediately.
     """
 
     def __init__(self, address: tuple[str, int]) -> None:
@@ -382,7 +389,10 @@ class _TlsListener(socket.socket):
         return connection, address
 
     def end_handshake(self, descriptor: int) -> None:
-        """Stop tracking the connection with this descriptor, and all closed ones, whose descriptor is -1."""
+        """Stop tracking the connection with this file descriptor.
+
+        Also forget closed connections, whose descriptor is -1.
+        """
         self._pending_handshakes = {
             pending: host
             for pending, host in self._pending_handshakes.items()
@@ -406,7 +416,7 @@ class _LoggingSSLObject(ssl.SSLObject):
 
 @functools.lru_cache(100)
 def _log_rejection(client: str, reason: str, period: int) -> None:
-    """Log a rejection. The cache limits this to once per host, reason and period."""
+    """Log a rejected connection. ``period`` is unused, but as a cache key it limits repeats to one per period."""
     logger.warning("Rejected the web process at %s: %s", client, reason)
 
 

@@ -1,4 +1,4 @@
-"""What features use to perform I/O, and the lifecycle of their background tasks."""
+"""The I/O services that features use (connection, dispatcher, clock), and the lifecycle of their background tasks."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ logger = logging.getLogger(__name__)
 
 @contextlib.contextmanager
 def log_exceptions(message: str) -> Iterator[None]:
-    """Log an exception instead of raising it, in a task whose failure is no reason to stop the bridge."""
+    """Log an exception instead of raising it. Use this in tasks whose failure should not stop the bridge."""
     try:
         yield
     except Exception:

@@ -39,7 +39,7 @@ class Signal(Generic[P]):
     """Call receivers in a fixed order, like a Django signal.
 
     Attributes:
-        count: How often the signal has been sent. A topic that depends on it is stale once this has risen.
+        count: How often the signal has been sent. A topic that depends on the signal is recomputed when this rises.
     """
 
     def __init__(self) -> None:
@@ -58,7 +58,7 @@ class Signal(Generic[P]):
             receiver(*args, **kwargs)
 
     def send_robust(self, *args: P.args, **kwargs: P.kwargs) -> None:
-        """Call every receiver and log exceptions, so that one feature's bug stops neither the sender nor the rest."""
+        """Call every receiver and log any exceptions, so that a bug in one feature does not affect the others."""
         self.count += 1
         for _, receiver in self._receivers:
             try:
@@ -81,7 +81,7 @@ class Inputs:
     def __init__(self) -> None:
         # The tree and the change log already contain these changes.
         self.changes: Signal[[Sequence[Change], Ms]] = Signal()
-        # Znodes have become unreadable, so everything derived from them must be discarded.
+        # Zooscope has lost read access to some znodes, so everything derived from them must be discarded.
         self.revocation: Signal[[Revocation, Ms]] = Signal()
         # The state of the bridge's own session.
         self.session: Signal[[SessionStatus, Ms]] = Signal()

@@ -20,17 +20,18 @@ from zkbridge.protocol.patch import Json, create_patch
 from zkbridge.protocol.topics import InvalidTopicError, Topic, parse_topic
 from zkbridge.runtime.topics import TopicSource
 
-# The minimum time between two frames of a topic. The first frame after a pause is sent at once. Later frames of all
-# topics are aligned, so that a browser renders only once.
+# The minimum time between two frames of a topic. The first frame after a pause is sent at once. Later frames are
+# aligned to multiples of this interval, so that a browser can render the updates of all topics together.
 FRAME_INTERVAL_MS = 50.0
 
 # After this much CPU time, `HubSubscriptions.step` leaves the remaining topics for its next call.
 STEP_BUDGET_SECONDS = 0.01
 
-# Topics that are cheaper than this are scheduled as equally expensive.
+# The scheduler assumes that computing a topic takes at least this long.
 MIN_COST_SECONDS = 0.0001
 
-# Topics that every page needs have priority 0. Scheduling them as such would let them starve all other topics.
+# The scheduler raises lower priorities to this value. Otherwise topics with priority 0, which every page needs, would
+# starve all other topics.
 MIN_PRIORITY = 0.25
 
 logger = logging.getLogger(__name__)
@@ -47,7 +48,7 @@ class ComputedValue(msgspec.Struct, frozen=True):
 
 
 class TopicCache:
-    """Cache the value of each subscribed topic until its stamp rises.
+    """Cache the value of each subscribed topic until it may have changed, as indicated by `TopicSource.stamp`.
 
     Args:
         on_release: Called when a topic loses its last subscriber.
@@ -75,6 +76,7 @@ class TopicCache:
         return self._last_seq
 
     def note_seq(self, seq: int) -> None:
+        """Record a sequence number that a delta has used, so that later snapshots get a higher one."""
         self._last_seq = max(self._last_seq, seq)
 
     def stamp(self, topic: Topic) -> int:
@@ -143,9 +145,10 @@ class HubSubscriptions:
         return bool(self._subscriptions)
 
     def subscribe(self, key: str, priority: int = 0) -> None:
-        """Subscribe to a topic. A repeated call changes the priority, or requests a snapshot if that is unchanged.
+        """Subscribe to a topic. Subscribing again changes the priority or, with the same priority, requests a snapshot.
 
-        The hub limits the number of its topics itself. Raise `InvalidTopicError` if the key is invalid.
+        The number of topics is not limited here, because the hub does that. Raise `InvalidTopicError` for an invalid
+        key.
         """
         subscription = self._subscriptions.get(key)
         if subscription is not None and subscription.priority != priority:
@@ -195,8 +198,8 @@ class HubSubscriptions:
     def step(self, now: Ms, epoch: int) -> tuple[list[Frame], Ms | None]:
         """Compute the frames that are due, for about `STEP_BUDGET_SECONDS`.
 
-        A topic waits longer if it is expensive or its user has many topics open. One user's topics therefore do not
-        delay those of others, and no topic starves.
+        A topic waits longer if it is expensive or if its user has many topics open, so that one user cannot delay the
+        others. Waiting raises a topic's rank, so none starves.
 
         Returns:
             The frames, and when the next postponed topic is due, or None if there is none.

@@ -16,7 +16,7 @@ from zkbridge.runtime.signals import Signal
 
 MessageT = TypeVar("MessageT", bound=Message)
 
-# Clients can subscribe to an extension's topics on any cluster. They get these values if it is not loaded.
+# Maps each topic of the lab to the value that it has without a lab, because clients can subscribe on any cluster.
 PLACEHOLDERS: dict[str, Message] = {
     "lab": Lab({}, {}, {}),
     "workload": Workload(""),
@@ -47,7 +47,7 @@ class TopicRegistry:
     """Compute topics on demand, and track when each may have changed.
 
     Attributes:
-        changed: Wakes the publisher. It is sent along with every signal that a topic depends on.
+        changed: A signal that wakes the publisher. It is sent along with every signal that a topic depends on.
     """
 
     def __init__(self) -> None:
@@ -70,8 +70,8 @@ class TopicRegistry:
             name: A key of `zkbridge.protocol.topics.TOPIC_PARAMETERS`.
             compute: Returns the value for the topic's parameters and the current time.
             depends_on: The signals after which the value may differ.
-            version: For a dependency that varies with the parameters, returns a number that rises when it changes.
-                The feature must then send `changed` itself.
+            version: Returns a number that rises when the value may have changed. Use this instead of ``depends_on`` if
+                the dependency varies with the topic's parameters. The feature must then send `changed` itself.
             reveals: Returns the znodes whose data or children the value shows. Their ACLs are rechecked periodically.
         """
         if name in self._declarations:

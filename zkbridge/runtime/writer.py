@@ -28,18 +28,19 @@ _encoder = msgspec.json.Encoder()
 async def pause_after_work(cpu_seconds: float) -> None:
     """Sleep as long as the caller has worked, which leaves half of the time for the bridge's other tasks.
 
-    After very little work, only yield to them, because waking up would cost more than the work did.
+    After very little work, only yield to the event loop, because setting a timer would cost more than the work did.
     """
     await asyncio.sleep(cpu_seconds if cpu_seconds > TIMER_RESOLUTION_SECONDS else 0)
 
 
 class FrameWriter:
-    """Compute frames only after the previous ones are sent. Call `run`, and `wake` after every change.
+    """Send frames to one receiver, with backpressure. Start `run`, and call `wake` after every change.
 
-    A receiver that stops reading therefore costs one batch of frames, and delays no other receiver.
+    New frames are computed only after the previous ones have been sent. A receiver that stops reading therefore holds
+    only one batch of frames in memory, and delays no other receiver.
 
     Args:
-        sink: Sends a frame, which it receives both as a struct and encoded.
+        sink: Sends one frame. It is called with the frame as a struct and as encoded JSON.
     """
 
     def __init__(
@@ -59,12 +60,12 @@ class FrameWriter:
         self._sink = sink
 
     def wake(self) -> None:
-        """Check for changed topics."""
+        """Make `run` check for changed topics."""
         if self.subscriptions:
             self._changed.set()
 
     def wake_if_changed(self) -> None:
-        """Like `wake`, but cheaper if nothing has changed."""
+        """Wake `run` only if a subscribed topic has changed, which is cheaper than `wake` if none has."""
         if self.subscriptions.has_changes(self._epoch()):
             self._changed.set()
 
@@ -106,7 +107,7 @@ class FrameWriter:
                 frame = Result(frame.id, problem=Problem("too-large", f"The response {size}", "Request less data."))
             elif isinstance(frame, Snapshot | Delta):
                 self.subscriptions.mark_unsent(frame.topic)
-                # With this code, the hub stays subscribed, because the value may become smaller.
+                # The code "failed" keeps the hub subscribed, which is useful because the value may become smaller.
                 frame = ErrorFrame(Problem("failed", f"The topic {frame.topic[:200]!r} {size}"), frame.topic)
             text = _encoder.encode(frame)
         await self._sink(frame, text)

@@ -1,7 +1,7 @@
 """Periodically recheck that displayed znodes are still readable, because ACL changes fire no watch.
 
 `AclRecheck` wraps the topic source. A new topic is held back until its znodes have been reread. After that, they are
-reread every few seconds while the topic has subscribers, once for all of them. This module performs no I/O.
+reread every few seconds while the topic has subscribers, in one check for all topics. This module performs no I/O.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Znode
 from zkbridge.runtime.topics import TopicSource
 
-# Allowing 2 s for the read itself, everything on screen was readable at most 5 s ago.
+# With up to 2 s for the read itself, this ensures that everything on screen was readable at most 5 s ago.
 RECHECK_INTERVAL_MS = 3_000.0
 
 
@@ -43,7 +43,8 @@ class AclRecheck:
         self._topics: dict[str, Topic] = {}
         self._waiting: dict[str, Topic] = {}
         self._in_flight_keys: list[str] = []
-        # A failed check leaves this set unchanged, so viewers keep what they already see.
+        # The paths that have passed a check. A failed check leaves this unchanged, so viewers keep what they already
+        # see.
         self._checked_paths: set[Path] = set()
         self._last_full_check_ms: Ms = -RECHECK_INTERVAL_MS
         self._check_version = 0

@@ -1,4 +1,7 @@
-"""The ``application.table`` command. Rows are built on request, in short slices, and dropped when nobody reads them."""
+"""Handle the ``application.table`` command.
+
+Rows are built on request, in short time slices that do not block the event loop, and are cached until they are idle.
+"""
 
 from __future__ import annotations
 
@@ -71,7 +74,7 @@ class ApplicationTableCommand:
         self._catch_up = catch_up
         self._last_known = last_known
         self._clock = clock
-        # By the application's path, least recently used first.
+        # Maps each application's path to its cached rows, least recently used first.
         self._entries: dict[Path, _Entry] = {}
         self._slice_ends_at = 0.0
         self._pause_lock = asyncio.Lock()
@@ -99,7 +102,8 @@ class ApplicationTableCommand:
             selection = await self._run(entry.cache.select(query, (member.name for member in group.missing)))
             rows = selection.rows[request.offset : request.offset + request.limit]
             if stale_since is None:
-                # No watch reports a changed ACL. If this finds one, the rows are built again without that znode.
+                # Reread the source znodes, because no watch reports an ACL change. If one has become unreadable, the
+                # cache is invalidated, and the next iteration builds the rows without it.
                 await self._catch_up(*entry.cache.list_sources(rows))
             if entry.cache.is_valid:
                 return ApplicationTable(
@@ -197,7 +201,10 @@ class ApplicationTableCommand:
         return fetched
 
     async def _run(self, steps: Steps[T]) -> T:
-        """Run a computation in slices. Concurrent requests take turns, so that their slices do not add up."""
+        """Run a computation in time slices.
+
+        Concurrent requests take turns, so the event loop waits for one slice at most.
+        """
         while True:
             if time.monotonic() > self._slice_ends_at:
                 async with self._pause_lock:

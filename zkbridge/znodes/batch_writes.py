@@ -93,8 +93,8 @@ class BatchWriteCommands:
 
     async def _apply_individually(self, ops: Sequence[Operation], requests: Sequence[ZooKeeperRequest]) -> BatchResult:
         """Pipeline the requests. ZooKeeper processes the requests of a session in order."""
-        # A size check may have to wait for the server, and later requests would overtake it. The results are cached, so
-        # run all checks first.
+        # Run all size checks first. A check may have to wait for the server, which would let later requests overtake
+        # the checked one. The results are cached, so the writes below do not wait again.
         for request in requests:
             with suppress(CommandError):
                 await self._client.check_request_size(request)

@@ -36,7 +36,8 @@ _WritesByPath = dict[Path, list[_Write]]
 class ChangeAuthors:
     """Attribute recent changes to sessions, using the transaction stream.
 
-    Writes are kept in two generations. When the current one is full, it replaces the previous one.
+    Memory is bounded by keeping the writes in two generations. When the current one is full, it replaces the previous
+    one.
     """
 
     def __init__(self) -> None:
@@ -74,7 +75,7 @@ class ChangeAuthors:
         writes = [*self._previous.get(change.path, ()), *self._current.get(change.path, ())]
         matches = [write for write in writes if write.zxid == zxid]
         if not matches and not change.certain:
-            # The change's zxid is only an upper bound, so use the latest write of the same kind before it.
+            # The change's zxid is only an upper bound, so use the latest earlier write of the same kind.
             matches = [
                 write for write in writes if self._gap_end_zxid < write.zxid < zxid and write.kind == change.kind
             ]

@@ -1,4 +1,4 @@
-"""The ``children`` topic: a sorted and filtered window of the children of a znode."""
+"""The ``children`` topic: one page of the sorted and filtered children of a znode."""
 
 from __future__ import annotations
 
@@ -180,7 +180,7 @@ class SortedChildrenCache:
 _HIGHLIGHTED_KINDS = ("created", "data", "children")
 
 
-class Window(msgspec.Struct, frozen=True):
+class ChildrenQuery(msgspec.Struct, frozen=True):
     """The parameters of a ``children`` topic."""
 
     path: Path
@@ -190,9 +190,9 @@ class Window(msgspec.Struct, frozen=True):
     name_filter: str
 
 
-def parse_window(topic: Topic) -> Window:
+def parse_children_query(topic: Topic) -> ChildrenQuery:
     """Parse the topic's parameters. Raise `InvalidTopicError` if they are invalid."""
-    return Window(
+    return ChildrenQuery(
         topic.parameters["path"],
         topics.get_int_parameter(topic, "offset", 0, 0, 10_000_000),
         topics.get_int_parameter(topic, "limit", 200, 1, 500),
@@ -240,23 +240,19 @@ class ChildrenTopic:
 
     def value(self, topic: Topic) -> Children:
         """Compute the topic's value. Raise `InvalidTopicError` if its parameters are invalid."""
-        requested = parse_window(topic)
-        sorted_children = self._sorted_cache.get(requested.path, requested.order, requested.name_filter)
-        return self.build_value(
-            requested, sorted_children.window(requested.offset, requested.limit), sorted_children.total
-        )
+        query = parse_children_query(topic)
+        sorted_children = self._sorted_cache.get(query.path, query.order, query.name_filter)
+        return self.build_value(query, sorted_children.window(query.offset, query.limit), sorted_children.total)
 
-    def build_value(self, requested: Window, names: Sequence[str], total: int) -> Children:
+    def build_value(self, query: ChildrenQuery, names: Sequence[str], total: int) -> Children:
         """Build the value for the children in ``names``, out of ``total`` that match the filter."""
-        path = requested.path
+        path = query.path
         deleted = {
-            name: tombstone
-            for name, tombstone in self._deleted.children_of(path).items()
-            if requested.name_filter in name
+            name: tombstone for name, tombstone in self._deleted.children_of(path).items() if query.name_filter in name
         }
         parent = self._tree.get(path)
         if parent is None:
-            return Children(path, exists=False, total=0, offset=requested.offset, order=[], rows={}, deleted=deleted)
+            return Children(path, exists=False, total=0, offset=query.offset, order=[], rows={}, deleted=deleted)
         unlisted = max(0, parent.num_children - len(self._tree.names(path))) if parent.is_unreadable else 0
         group = self._detector.group_for_children(path)
         leader = group.leader if group is not None else ""
@@ -285,4 +281,4 @@ class ChildrenTopic:
                 unreadable=znode.is_unreadable,
             )
         names = [name for name in names if name in rows]
-        return Children(path, True, total, requested.offset, names, rows, deleted, unlisted)
+        return Children(path, True, total, query.offset, names, rows, deleted, unlisted)

@@ -75,7 +75,7 @@ _FIRST_SEQUENCE_SUFFIX = "0000000000"
 class ZnodeCommands:
     """Handle the ``znode.*`` commands. Each handler returns a result or raises `CommandError`.
 
-    Without ``allow_changes``, reads never send the request that tests whether the servers enforce ACLs.
+    Unless ``allow_changes`` is set, `read` never sends the test write that detects whether the servers skip ACL checks.
     """
 
     def __init__(
@@ -111,7 +111,8 @@ class ZnodeCommands:
         _validate_create(request)
         if request.kind != "ephemeral":
             return await self._create(request)
-        async with self._ephemeral_lock:  # Concurrent requests must not share the same remaining capacity.
+        # The lock prevents concurrent requests from all passing the capacity check before any of them is created.
+        async with self._ephemeral_lock:
             await self._check_ephemeral_capacity(request)
             return await self._create(request)
 
@@ -286,11 +287,12 @@ class ZnodeCommands:
         )
 
     async def _skips_acls(self, probe: ZooKeeperRequest) -> bool:
-        """Return whether the servers ignore ACLs (``skipACL=yes``), which no read reveals. Tested once per connection.
+        """Return whether the servers ignore ACLs (``skipACL=yes``), which is tested with one write per connection.
 
         Args:
-            probe: A write that the znode's ACL denies and that has a wrong version, so it fails either way. The leader
-                checks the ACL before the version (PrepRequestProcessor).
+            probe: A write that the znode's ACL denies and that also has a wrong version, so it can never succeed. The
+                leader checks the ACL before the version (PrepRequestProcessor), so BAD_VERSION means that ACLs are
+                skipped.
         """
         epoch = self._client.session.epoch
         if self._allow_changes and epoch not in self._skips_acls_by_epoch:
@@ -338,12 +340,12 @@ class ZnodeCommands:
 
 
 def _wrong_version(version: int) -> int:
-    """Return a version that is at least 2**30 writes away. It is never -1, which would match any version."""
+    """Return a version that cannot match: it is at least 2**30 writes away, and is never the wildcard -1."""
     return -2 if version >= 0 else 1 << 30
 
 
 def may_change_acl(acl: Sequence[AclEntry], identities: Identities) -> bool:
-    """Return False if the session that read ``acl`` certainly cannot change it.
+    """Return whether the session that read ``acl`` may be able to change it. False means that it certainly cannot.
 
     Servers reveal digests only to sessions that have the admin permission.
     """
@@ -354,7 +356,7 @@ def may_change_acl(acl: Sequence[AclEntry], identities: Identities) -> bool:
 
 
 def may_have_permission(permission: str, acl: Sequence[AclEntry], identities: Identities) -> bool:
-    """Return False if ``acl`` certainly denies ``permission`` to a session with these identities."""
+    """Return whether ``acl`` may grant ``permission`` to these identities. False means that it certainly does not."""
     return may_be_super(identities) or any(permission in ace.perms and _may_match(ace, identities or ()) for ace in acl)
 
 

@@ -1,4 +1,4 @@
-"""Wire the ``children``, ``znode``, ``changes`` and ``search`` topics, and the commands on znodes and subtrees."""
+"""Set up the Znodes page: its topics (``children``, ``znode``, ``changes``, ``search``) and its commands."""
 
 from __future__ import annotations
 
@@ -47,7 +47,8 @@ class ZnodesFeature:
         self._uses_transaction_stream = False
 
         inputs = context.inputs
-        # A tombstone needs its owner's name as it was before the correlator processed the deletion.
+        # Run early, because the tombstone of a deleted znode needs its owner's name from before the correlator
+        # processes the deletion.
         inputs.changes.connect(self._on_changes, Phase.EARLY)
         inputs.revocation.connect(self._on_revocation)
         inputs.session.connect(self._on_session)
@@ -118,7 +119,8 @@ class ZnodesFeature:
     def _on_changes(self, changes: Sequence[Change], now_ms: Ms) -> None:
         for change in changes:
             if change.kind != "gap":
-                # The grandparent's list shows the parent's number of children.
+                # Creating or deleting a znode also invalidates its grandparent, whose list shows the parent's child
+                # count.
                 ancestor_count = 2 if change.kind in ("created", "deleted") else 1
                 self._versions.invalidate(change.path, ancestor_count)
                 self._children.on_change(change)

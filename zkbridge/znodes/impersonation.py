@@ -155,7 +155,10 @@ class _ConnectListener:
 
 
 def granted_permissions(acl: Sequence[AclEntry], digest: str, identities: Identities) -> tuple[str, str]:
-    """Return the permissions that ``acl`` grants to ``digest``, and those it may grant through a masked digest."""
+    """Return two sets of permission letters: those that ``acl`` grants to ``digest``, and those that it may grant.
+
+    A permission is uncertain if its entry has the right username, but the server has masked the digest.
+    """
     if identities is not None and may_be_super(identities):
         return ALL_PERMISSIONS, ""
     user = digest.partition(":")[0]

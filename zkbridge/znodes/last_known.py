@@ -1,7 +1,8 @@
 """Answer reads from the last known state while the ensemble is unavailable.
 
-Names and Stats come from the mirror. It has no ACLs and only the first bytes of each value, so the history supplies
-those where its record matches the Stat. Anything else is reported as missing, never as truncated data or an open ACL.
+Names and Stats come from the mirror. The mirror has no ACLs and only the first bytes of each value, so those come from
+the history if its record matches the Stat. Anything else is reported as missing, never as truncated data or an open
+ACL.
 """
 
 from __future__ import annotations
@@ -21,7 +22,8 @@ from zkbridge.protocol.base import CommandError, Ms, Path
 from zkbridge.protocol.editing import AclEntry, ZnodeContents
 from zkbridge.protocol.znodes import get_sequence_number
 
-# Returns the last recorded state of the first paths, with the values of only the second ones.
+# A function that returns the last recorded state of the paths in its first argument. It includes the data only for the
+# paths in its second argument.
 ReadRecorded = Callable[[Collection[Path], Collection[Path]], Awaitable[Mapping[Path, RecordedState]]]
 
 
@@ -40,7 +42,8 @@ class LastKnownState:
         get_outage_start: Returns ``stale_since`` of the ``status`` topic.
 
     Attributes:
-        read_recorded: Set by the history. It raises `CommandError` if the history is disabled or unavailable.
+        read_recorded: Reads from the history, whose feature sets this attribute. It raises `CommandError` if the
+            history is disabled or unavailable.
     """
 
     def __init__(

@@ -29,7 +29,7 @@ class PathVersions:
             self._versions.move_to_end(path)
             path = parent_of(path)
         while len(self._versions) > MAX_TRACKED_PATHS:
-            # An evicted path looks like one that never changed, so all untracked paths take over its version.
+            # Evict the oldest path. All untracked paths take over its version, so that its version does not decrease.
             _, self._untracked_version = self._versions.popitem(last=False)
 
     def invalidate_all(self) -> None:

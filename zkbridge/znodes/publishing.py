@@ -1,4 +1,4 @@
-"""The wrappers that every topic passes through on its way to subscribers, and their background tasks."""
+"""Prepare topics for subscribers: add redaction flags, full data and searches, and recheck ACLs in the background."""
 
 from __future__ import annotations
 

@@ -87,7 +87,7 @@ def _to_line_pattern(pattern: str) -> str:
 # This much data counts as one znode toward the size of a step, so a step of 1,000 znodes ends after 256,000 bytes.
 DATA_BYTES_PER_ZNODE = 256
 
-# Both are measured from the start of the match.
+# The extent of the excerpt around a match. Both values are measured from the start of the match.
 EXCERPT_BEFORE_BYTES = 40
 EXCERPT_AFTER_BYTES = 120
 
@@ -243,10 +243,10 @@ def _excerpt(line: bytes, start: int, end: int) -> tuple[int, int, str]:
     return len(before), len(before) + len(match), before + match + after
 
 
-TARGET_STEP_SECONDS = 0.002  # A single znode can take 100 times as long.
+TARGET_STEP_SECONDS = 0.002  # This is only a target. Matching a single znode can take 100 times as long.
 MAX_STEP_ZNODES = 2_048
 FAIRNESS_QUANTUM_SECONDS = 0.1  # After using this much time, a search yields to those that have used less.
-MAX_LAG_CHANGES = 10_000  # A search that falls further behind restarts its scan.
+MAX_LAG_CHANGES = 10_000  # A search restarts its scan if it has more unprocessed changes than this.
 MAX_OMITTED_COUNT = 1_000
 
 
@@ -264,7 +264,7 @@ class _ChangedPathLog:
             del self._paths[:-MAX_LAG_CHANGES]
 
     def since(self, position: int, limit: int) -> list[str]:
-        """Return up to ``limit`` paths from ``position``, which must be within `MAX_LAG_CHANGES` of the end."""
+        """Return up to ``limit`` paths, starting at ``position``, which must be within `MAX_LAG_CHANGES` of the end."""
         start = len(self._paths) - (self.end - position)
         return self._paths[start : start + limit]
 
@@ -326,7 +326,7 @@ class _LiveSearch:
 
     def next_step(self) -> SearchStep:
         """Return about `TARGET_STEP_SECONDS` of work. Changed znodes take priority over the scan."""
-        # Assume that each changed znode has as much data as the mirror can hold.
+        # Limit the number of changed znodes per step, assuming that each has as much data as the mirror can hold.
         budget = max(1, self._step_size * DATA_BYTES_PER_ZNODE // max(DATA_BYTES_PER_ZNODE, self._preview_bytes))
         if not self._changed:
             paths = self._log.since(self._log_position, budget)

@@ -20,8 +20,8 @@ from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.requests import MultiRead
 
 SCAN_STEP_ZNODES = 1_000
-READ_BATCH_BYTES = 400_000  # Paths and data. A larger znode is read on its own.
-READ_DEADLINE_SECONDS = 20.0  # After this time, only znodes that already match in the mirror are read.
+READ_BATCH_BYTES = 400_000  # The size of the paths and data in one read. A larger znode is read on its own.
+READ_DEADLINE_SECONDS = 20.0  # After this time, only znodes whose cached preview matches are still read.
 FULL_DATA_BYTES = 1 << 30  # A preview size that exceeds any znode.
 
 

@@ -17,7 +17,7 @@ from zkbridge.model.znode import join, parent_of
 
 SORT_RUN_SIZE = 20_000  # Names sorted between two yields to the event loop.
 
-# The sorted children of parents above this size are kept in an LRU cache for the next page.
+# If a parent has more children than this, their sorted names are kept in an LRU cache for the next page.
 CACHE_THRESHOLD_CHILDREN = 2_000
 MAX_CACHED_PARENTS = 8
 

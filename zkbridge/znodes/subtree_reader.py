@@ -1,8 +1,9 @@
 """Count subtrees and read them page by page.
 
-A count or a first page waits until the mirror has every write that was acknowledged before the request. Paths come from
-the mirror. Data and ACLs are always read from the ensemble, because no watch event reports that a znode has become
-unreadable. If the children of a znode differ from those in the mirror, the page is rebuilt.
+A count, or the first page of a listing, waits until the mirror has every write that was acknowledged before the
+request. Paths come from the mirror. Data and ACLs are always read from the ensemble, because no watch event reports
+that a znode has become unreadable. If that read shows that the mirror's list of children is outdated, the page is
+rebuilt.
 
 During an outage, a request with ``allow_stale`` is answered from `zkbridge.znodes.last_known` instead.
 """
@@ -296,7 +297,7 @@ class SubtreeReadCommands:
                 if (current.czxid, current.aversion) != (previous.czxid, previous.aversion):
                     changed.append(item)
                     item.znode = current
-                elif not with_data:  # Data must stay with the Stat that it was read with.
+                elif not with_data:  # If data was read, keep the Stat that belongs to that data.
                     item.znode = current
             elif reply.code == errors.NO_NODE:
                 item.deleted = True

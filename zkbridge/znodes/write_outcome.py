@@ -59,7 +59,7 @@ class CurrentState(msgspec.Struct, frozen=True):
 def determine_outcome(change: Change, baseline: WriteBaseline, current: CurrentState) -> WriteOutcome:
     """Compare the state just before a write (``baseline``) with the current state.
 
-    While the write may still take effect, only the verdict 'applied' is final.
+    As long as the write can still take effect, only the verdict 'applied' is final. The other verdicts can change.
     """
     if isinstance(change, CreateZnode):
         if change.sequential:
@@ -295,10 +295,11 @@ PARAMS_TYPE_BY_METHOD: dict[str, type[Change]] = {
     "znode.acl": SetAcl,
 }
 
-# A write leaves the bridge at most this long after its baseline, because the web process times out by then.
+# The maximum time from taking a baseline until the bridge sends the write. The web process times out by then.
 MAX_WRITE_SEND_DELAY_MS = 10_000.0
 
-# If more sequential znodes than this have the expected data length, they are treated as unreadable instead of read.
+# The maximum number of sequential znodes whose data is read for comparison. If more have the expected length, they are
+# all treated as unreadable.
 MAX_CANDIDATE_DATA_READS = 5
 
 
@@ -324,9 +325,9 @@ class WriteOutcomeCommand:
     def _require_settled(self, baseline: WriteBaseline) -> None:
         """Raise `CommandError` while the write may still take effect.
 
-        Requests of one session are ordered, so a write from the current session has settled. A write from an earlier
-        session may remain queued in a server until that session expires, at most two session timeouts after it was
-        sent.
+        Requests of one session are ordered, so a write from the current session has already been processed. A write
+        from an earlier session may remain queued in a server until that session expires, which happens at most two
+        session timeouts after the write was sent.
         """
         session = self._client.session
         if baseline.session == format_hex(session.id):
@@ -402,7 +403,7 @@ def _exists(reply: Reply | ZooKeeperError) -> bool:
 
 
 def _require_success(reply: Reply | ZooKeeperError) -> Reply:
-    """Raise `CommandError` for an error reply, which is no evidence for either outcome."""
+    """Return a successful reply. Raise `CommandError` for an error, because it says nothing about the outcome."""
     if isinstance(reply, ZooKeeperError):
         raise CommandError(
             "invalid-state", f"The verification read failed: {format_error_code(reply.code)}.", "Try again."
