@@ -155,7 +155,7 @@ def _convert_timestamp(value: object) -> object:
         return Verbatim(f"{value.seconds}.{value.nanoseconds:09} s")
 
 
-# A superset of the tags that cbor2 would convert to Python objects.
+# The CBOR tags to display without interpreting them. They include all tags that cbor2 would convert to Python objects.
 _SEMANTIC_TAGS = (*range(64), *range(100, 110), *range(256, 264), 1004, 43_000, 55_799)
 
 
@@ -279,8 +279,8 @@ class Base64:
     is_cheap = True
 
     def detect(self, data: bytes, path: str) -> float:
-        starts_with_digit = data[:1].isalnum() or data[:1] in b"+/_-"
-        if len(data) < _MIN_DETECTED_BYTES or not starts_with_digit:
+        starts_like_base64 = data[:1].isalnum() or data[:1] in b"+/_-"
+        if len(data) < _MIN_DETECTED_BYTES or not starts_like_base64:
             return 0
         try:
             return 0.75 if is_recognizable(_decode_base64(data)) else 0.2

@@ -93,9 +93,9 @@ def _truncated_result(output: bytes) -> Bytes:
 _SNAPPY_FRAMED_MAGIC = b"\xff\x06\x00\x00sNaPpY"
 _SNAPPY_JAVA_MAGIC = b"\x82SNAPPY\x00"
 _SNAPPY_JAVA_HEADER_BYTES = 16
-# Three bytes of snappy expand to at most 64, so data that declares a higher ratio is not snappy.
+# The maximum plausible compression ratio. Three bytes of snappy expand to at most 64 bytes.
 _MAX_SNAPPY_RATIO = 64
-# Chunk types of the framing format. The body of both data chunks starts with a four-byte checksum.
+# Chunk types of the framing format. Compressed and uncompressed chunks both start with a four-byte checksum.
 _COMPRESSED_CHUNK = 0x00
 _UNCOMPRESSED_CHUNK = 0x01
 _RESERVED_UNSKIPPABLE_CHUNKS = range(0x02, 0x80)

@@ -88,7 +88,8 @@ ENCODINGS = (
 )
 
 
-# Almost any bytes are valid UTF-16, so it is recognized by its zero bytes instead.
+# The encodings that statistical analysis chooses from. UTF-16 is excluded because almost any bytes are valid in it. It
+# is recognized by its zero bytes instead.
 _GUESSABLE = {
     codecs.lookup(encoding.codec).name: encoding for encoding in ENCODINGS if not encoding.codec.startswith("utf-16")
 }

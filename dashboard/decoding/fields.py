@@ -120,7 +120,7 @@ def _read_protobuf_message(data: bytes, depth: int) -> Pairs:
 def _read_length_delimited(data: bytes, depth: int) -> object:
     """Guess whether a field is a string, a nested message or bytes, which share a wire type."""
     text = decode_printable(data)
-    # A leading newline (0x0A) is more likely to be the tag of a nested message's first field.
+    # Treat text with a leading newline as a nested message, because 0x0A is also the tag of a message's first field.
     if text is not None and not text.startswith("\n"):
         return text
     try:

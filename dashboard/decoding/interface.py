@@ -6,10 +6,10 @@ import re
 from dataclasses import dataclass
 from typing import Protocol
 
-# The maximum output of each layer.
+# The maximum output of each decoding layer. A layer is one step, such as gzip or JSON.
 MAX_OUTPUT_BYTES = 1_000_000
 
-# These protect against decompression bombs; see `get_output_limit`.
+# The bounds that protect against decompression bombs. See `get_output_limit`.
 MIN_OUTPUT_LIMIT_BYTES = 65_536
 MAX_EXPANSION_RATIO = 200
 
@@ -79,7 +79,7 @@ class Decoder(Protocol):
 
 _CONTROL_CHARACTER = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 
-# gzip, zlib, two framings of snappy, Java serialization and self-described CBOR.
+# The first bytes of gzip, zlib (three variants), snappy (two framings), Java serialization and self-described CBOR.
 MAGIC_NUMBERS = (
     b"\x1f\x8b\x08",
     b"\x78\x5e",

@@ -25,7 +25,8 @@ from dashboard.decoding.interface import (
 AUTO = "auto"
 MAX_HEX_BYTES = MAX_OUTPUT_BYTES // 2
 
-# These layers are removed even if the user chose another decoder: compressed bytes are never valid JSON.
+# These layers are removed even if the user chose another decoder, because compressed bytes are never valid in the
+# chosen format.
 COMPRESSION_DECODERS = frozenset({"gzip", "zlib", "snappy"})
 
 
@@ -50,9 +51,9 @@ class Decoded(msgspec.Struct, frozen=True):
     truncated: bool
     # Describes any truncation and decoder failures, or ''.
     warning: str
-    # The decoders that may fit the znode's own bytes, the most likely first.
+    # The decoders that may fit the znode's original bytes, the most likely first.
     choices: list[Choice]
-    # A possible encoding, if the bytes could not be decoded. It is often wrong.
+    # A guess at the text encoding, if the bytes could not be decoded. The guess is often wrong.
     guess: Choice | None = None
 
 
@@ -65,7 +66,7 @@ class LayeredDecoder:
 
     Args:
         cheap_only: Raise `WorkerRequiredError` instead of running an expensive decoder.
-        on_decoder: Called with each decoder's name before it runs, so that a hang can be attributed.
+        on_decoder: Called with each decoder's name before it runs, so that the caller knows which decoder hangs.
     """
 
     def __init__(
@@ -244,5 +245,5 @@ def _format_size(result: Result) -> str:
 
 
 def _describe_crash(decoder: Decoder, error: Exception) -> str:
-    """Name only the exception's type, because its message could quote the data."""
+    """Describe a decoder's exception. Only its type is named, because its message could quote the data."""
     return f"The decoder {decoder.name} failed with {type(error).__name__}."

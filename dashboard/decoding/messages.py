@@ -34,7 +34,7 @@ class Ready(msgspec.Struct, frozen=True, tag="ready"):
 
 
 class PluginRunning(msgspec.Struct, frozen=True, tag="plugin-running"):
-    """Names the plugin that is about to run, or '' for a built-in decoder, so that a hang can be attributed."""
+    """The name of the plugin that is about to run, or '' for a built-in decoder. It identifies the cause of a hang."""
 
     name: str
 
@@ -53,5 +53,5 @@ Response = Ready | PluginRunning | DecodeResult | DecoderList
 request_decoder: msgspec.msgpack.Decoder[Request] = msgspec.msgpack.Decoder(Request)
 response_decoder: msgspec.msgpack.Decoder[Response] = msgspec.msgpack.Decoder(Response)
 
-# A worker handles untrusted data, so its responses are untrusted too.
+# The size limit of a response. A worker handles untrusted data, so its responses are untrusted too.
 MAX_RESPONSE_BYTES = 16 * 1024 * 1024

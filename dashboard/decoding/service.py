@@ -48,7 +48,7 @@ class DecodingService:
         if not await self._get_plugin_names() and len(data) <= SMALL_VALUE_BYTES:
             with contextlib.suppress(WorkerRequiredError):
                 return LayeredDecoder(BUILTIN_DECODERS, data, path, cheap_only=True).decode(decoder_name)
-        # By plugin name. The key "" stands for a failure outside any plugin.
+        # Maps plugin names to their failures. The key "" stands for a failure outside any plugin.
         failures: dict[str, WorkerError] = {}
         while len(failures) < MAX_WORKER_FAILURES:
             excluded = [*failures, *(name for name in self._list_quarantined() if name != decoder_name)]
@@ -60,7 +60,8 @@ class DecodingService:
                 self._record_failure(error)
                 is_first_crash = error.crashed and error.plugin not in failures
                 failures[error.plugin] = error
-                # Without a plugin to exclude, a retry can help only if the crash was a one-off.
+                # If no plugin is to blame, there is nothing to exclude. Retry only after a first crash, which may be a
+                # one-off.
                 if not error.plugin and not is_first_crash:
                     break
                 if error.plugin == decoder_name:

@@ -20,6 +20,7 @@ from dashboard.decoding.interface import (
     decode_utf8,
 )
 
+# Matches one JSON token: a string, a punctuation character, or any other literal such as a number.
 _JSON_TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|[\[\]{},:]|[^\s\[\]{},:"]+')
 
 
@@ -90,6 +91,7 @@ def _reject_constant(name: str) -> None:
 
 
 _YAML_MARKER = re.compile(r"^(?:---|%YAML|%TAG)(?:\s|$)", re.MULTILINE)
+# Matches the start of a line that looks like YAML: a list item, or a plain or quoted key followed by a colon.
 _YAML_LINE = re.compile(r"""^[ ]*(?:- |-$|(?:[\w.$/-]+|"[^"\n]*"|'[^'\n]*'):(?:[ ]|$))""", re.MULTILINE)
 
 

@@ -54,7 +54,8 @@ class WorkerPool:
             try:
                 response = await self._exchange(process, request, response_type)
             except BaseException:
-                # This includes cancellation: a late response must not be mistaken for that of the next request.
+                # Kill the worker after any failure, including cancellation, so that its late response cannot be
+                # mistaken for the response to the next request.
                 await _kill(process)
                 raise
             idle_timer = asyncio.get_running_loop().call_later(IDLE_TIMEOUT_SECONDS, self._retire, process)

@@ -22,7 +22,8 @@ from dashboard.decoding.plugins import Plugin, PluginError
 from zkbridge import ipc
 
 MAX_MEMORY_BYTES = 768 * 1024 * 1024
-# Longer than the web process's timeout, so this matters only if that process has died.
+# The worker exits if a request takes this long. The web process times out sooner and kills the worker, so this matters
+# only if the web process has died.
 WATCHDOG_SECONDS = 10.0
 
 
@@ -31,7 +32,7 @@ class Worker:
         self._requests = requests
         self._responses = responses
         self._plugins = {name: Plugin(entry_point) for name, entry_point in plugins.find_plugins().items()}
-        # The error of each plugin that has been loaded, or '' if it loaded successfully.
+        # Maps each plugin that the worker has tried to load to its error, or to '' if it loaded successfully.
         self._load_errors: dict[str, str] = {}
         self._running_plugin = ""
 

@@ -35,12 +35,15 @@ SKIP_REASON_LABELS: dict[SkipReason, str] = {
     "omitted": "omitted from the download",
 }
 
-# The errors of a delete after another client has written, added or deleted a znode.
+# The error codes that a delete gets if another client has written, added or deleted a znode.
 _CONFLICT_CODES = frozenset({"wrong-version", "not-empty", "no-znode"})
 
 
 class DryRun(NamedTuple):
-    """The completed dry run that limits a job. ``zxid`` is the last transaction before it started."""
+    """The result of a completed dry run, which limits the real job.
+
+    ``zxid`` is the last transaction before the dry run.
+    """
 
     zxid: int
     started_at_ms: int
@@ -75,7 +78,7 @@ class Candidate:
         self.has_unreadable |= item.unreadable
 
     def find_skip_reason(self, zxid: int, *, include_ephemerals: bool = False) -> SkipReason | None:
-        """Return why the subtree must not be deleted on the basis of a dry run that started at ``zxid``."""
+        """Return why the subtree must not be deleted, or None. ``zxid`` is the last transaction before the dry run."""
         if self.has_unreadable:
             return "unreadable"
         if self.has_ephemeral and not include_ephemerals:
@@ -86,11 +89,12 @@ class Candidate:
 class CheckedDeleter:
     """Delete candidates in batches, and record each one in ``report`` as "delete" or "skip".
 
-    A candidate that fits into one transaction is deleted completely or not at all. A larger one takes several, and what
-    remains after a conflict is kept. `delete` and `flush` can raise `JobFailedError` and `ResultLostError`.
+    A candidate that fits into one transaction is deleted completely or not at all. A larger candidate takes several
+    transactions, and a conflict leaves the rest of it in place. `delete` and `flush` can raise `JobFailedError` and
+    `ResultLostError`.
 
     Args:
-        limit: The number of znodes that the dry run reported.
+        limit: The maximum number of znodes to delete, which is the number that the dry run reported.
     """
 
     def __init__(self, context: JobContext, root: str, report: Report, limit: int) -> None:
@@ -117,7 +121,8 @@ class CheckedDeleter:
 
     def check_limit(self, size: int) -> None:
         """Raise `JobFailedError` if deleting ``size`` more znodes would exceed the count of the dry run."""
-        # ACL changes have no zxid, so a znode that has become readable looks as if the dry run had included it.
+        # This check is needed because ACL changes have no zxid. A znode that has become readable since the dry run
+        # therefore looks unchanged, although the dry run did not count it.
         if self.deleted_count + self._pending_count + size > self._limit:
             message = f"More znodes qualify for deletion than the {format_count(self._limit)} in the dry run."
             raise JobFailedError(Problem("too-many", message, "An ACL may have changed. Start another dry run."))
@@ -138,7 +143,7 @@ class CheckedDeleter:
         batches = list(self._split(versions))
         if len(candidates) > 1 and len(batches) == 1 and not (await self._apply(versions, atomic=True)).failed:
             return
-        # Separate the candidates, so that a conflict affects only one of them. Leaves need no transaction.
+        # Delete the candidates separately, so that a conflict affects only one. Single znodes need no transaction.
         leaves = {candidate.path: candidate for candidate in candidates if len(candidate.versions) == 1}
         for batch in self._split([leaf.versions[0] for leaf in leaves.values()]):
             for failure in (await self._apply(batch, atomic=False)).failed:

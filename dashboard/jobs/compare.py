@@ -38,7 +38,8 @@ class SubtreeDiff:
         self._right = right
         self._report = Report()
         self._unknown_acl_count = 0
-        # For each side and each level of the current path, whether that ancestor may have unlisted children.
+        # One list for each side. Entry N says whether the current path's ancestor at depth N may have children that
+        # cannot be listed.
         self._unlisted_levels: tuple[list[bool], list[bool]] = ([], [])
 
     async def run(self) -> Outcome:
@@ -91,7 +92,7 @@ class SubtreeDiff:
         """Return whether a znode that is missing on one side could exist there without being listed.
 
         Args:
-            levels: That side's entry in ``_unlisted_levels``, which this method updates.
+            levels: This side's list in ``_unlisted_levels``, which this method updates.
             existing: The znode on whichever side has it.
             item: The znode on this side, or None if it is missing.
         """

@@ -25,7 +25,7 @@ from zkbridge.protocol.editing import (
 )
 from zkbridge.protocol.history import DiffPage, PastSubtreePage, ReadDiff, ReadPastSubtree
 
-# Long enough for a leader election.
+# How long reads are retried. This is long enough for a leader election.
 READ_RETRY_TIMEOUT_SECONDS = 20.0
 
 READ_RETRY_DELAY_SECONDS = 0.5
@@ -51,7 +51,7 @@ class BridgeClient:
 
     Attributes:
         allows_stale: Whether counts and pages may come from the last known state. A job that writes must not set this.
-        stale_since: Set once a page has come from the last known state: when it was last current, in Unix ms.
+        stale_since: When the data was last current, in Unix ms. Set once a page has come from the last known state.
     """
 
     def __init__(self, hub: Hub, username: str) -> None:
@@ -276,7 +276,8 @@ class BatchWriter:
         # The number of znodes that have reached their final state.
         self.done = 0
         self._context = context
-        # ACL changes have their own queue. Each queue has a parallel list that marks the last operation of each znode.
+        # ACL changes have their own queue. For each queued operation, a parallel list records whether it is the last
+        # operation of its znode.
         self._ops: list[Operation] = []
         self._completes_znode: list[bool] = []
         self._acl_ops: list[Operation] = []
@@ -343,7 +344,7 @@ def estimate_size(op: Operation) -> int:
 
 
 def get_applied_indexes(result: BatchResult, size: int) -> list[int]:
-    """Return the indexes of the operations that were applied. Operations with a lost result are always last."""
+    """Return the indexes of the applied operations in a batch of ``size``. Operations with a lost result come last."""
     failed_indexes = {failure.at for failure in result.failed}
     return [index for index in range(size) if index not in failed_indexes][: result.done]
 

@@ -12,7 +12,7 @@ from zkbridge.protocol.editing import Operation, OperationFailure
 
 BATCH_SIZE = 500
 
-# Further passes delete the znodes that were created during the job.
+# The maximum number of passes over the subtree. Later passes delete the znodes that were created during the job.
 MAX_PASSES = 20
 
 # The job fails after this many consecutive passes that delete nothing.
@@ -133,7 +133,11 @@ class Deletion:
         return includes_root and (last not in failed_indexes or self._was_already_deleted(result.failed, last))
 
     def _record_failure(self, failure: OperationFailure) -> None:
-        """Remember the first real error. Missing znodes are already gone, and the next pass handles new children."""
+        """Remember the first real error.
+
+        "no-znode" is ignored because the znode is already gone, and "not-empty" because the next pass deletes the new
+        children.
+        """
         if failure.problem.code not in ("no-znode", "not-empty") and self._first_problem is None:
             self._first_problem = failure.problem
 

@@ -21,7 +21,8 @@ SUPPORTED_VERSIONS = (1, 2)
 # Encoded data takes at most twice its size. The rest is for the path and the ACL.
 MAX_LINE_BYTES = 3 * MAX_DATA_BYTES
 
-# The size limit of a ZooKeeper request. It is checked before parsing, because a parsed ACL takes far more memory.
+# The size limit of an ACL, which equals that of a ZooKeeper request. It is checked before parsing, because a parsed ACL
+# takes far more memory.
 MAX_ACL_BYTES = 1_000_000
 
 # ZooKeeper stores a TTL in 40 bits.
@@ -51,7 +52,7 @@ class Header(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     # The root of the exported subtree.
     path: str
     cluster: str = ""
-    # The time in UTC.
+    # The time of the export in UTC.
     at: str = ""
     # The last known transaction before the first znode was read. The export can have later changes.
     zxid: str = ""
@@ -59,7 +60,7 @@ class Header(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     acl: bool = False
     # Whether znodes or data may be missing because they are hidden, redacted or unreadable.
     partial: bool = False
-    # Set if the ensemble was unavailable: the time in UTC at which the exported state was last current.
+    # When the exported state was last current, in UTC. Set only if the ensemble was unavailable.
     stale_since: str | msgspec.UnsetType = msgspec.UNSET
 
 
@@ -305,7 +306,7 @@ def to_line(item: ZnodeItem) -> ZnodeLine:
         binary = item.data if text is None else None
     is_acl_missing = is_unknown_acl(item.acl)
     acl = NO_ACL if item.acl is None or is_acl_missing else msgspec.Raw(_encoder.encode(item.acl))
-    # The counter is exported only if all children were deleted. Otherwise, an import infers it from their names.
+    # Export the sequence counter only if all children were deleted. Otherwise, an import infers it from their names.
     counter = item.sequence_counter if item.is_drained else 0
     return ZnodeLine(
         item.path,

@@ -1,8 +1,10 @@
 """Delete the znodes under a path that match a filter. docs/guide/filtered-delete.md specifies the behavior.
 
 The dry run's list is not stored. The real job applies the filter again, with the time and the zxid at which the dry run
-started, and skips whatever has changed since. It deletes each page right after reading it. This keeps the interval
-short in which a znode could be replaced by one with the same version, which ZooKeeper's version check cannot detect.
+started, and skips whatever has changed since.
+
+The job deletes each page right after reading it. ZooKeeper's version check cannot detect a znode that was replaced by
+another with the same version, so the time between the read and the delete must be short.
 """
 
 from __future__ import annotations
@@ -35,12 +37,12 @@ from zkbridge.protocol.patterns import bad_query, compile_regex, glob_to_regex
 
 STATUSES = ("delete", "keep", "skip")
 
-# The errors of a history that is disabled or failing.
+# The problem codes that mean that the history is disabled or failing.
 _NO_HISTORY_CODES = frozenset({"no-recording", "not-recorded", "failed"})
 
 
 def compile_name_pattern(pattern: str, syntax: Literal["glob", "regex"]) -> re2._Regexp:
-    """Raise `InvalidTopicError` if the pattern is invalid or too complex."""
+    """Compile a pattern for znode names. Raise `InvalidTopicError` if it is invalid or too complex."""
     if syntax == "regex":
         return compile_regex(pattern)
     if "/" in pattern:
@@ -70,14 +72,17 @@ class DeleteFilter(NamedTuple):
 
 
 class Match(Candidate):
-    """A candidate, with the number of its znodes whose data and whose ACL the history has."""
+    """A candidate for deletion that counts how many of its values and ACLs the history could restore."""
 
     restorable_data = 0
     restorable_acls = 0
 
 
 class HistoryCheck:
-    """Compare znodes with the subtree that the history has for ``zxid``. They must be passed in traversal order."""
+    """Count what the history could restore, by comparing znodes with the subtree that it recorded for ``zxid``.
+
+    Znodes must be added in traversal order.
+    """
 
     def __init__(self, client: BridgeClient, root: str, zxid: int) -> None:
         self._pages = client.iterate_past_pages(root, hex(zxid + 1))
@@ -183,15 +188,17 @@ class FilteredDeletion:
         """Yield the matches to delete, and report the others."""
         rules = self._filter
         cutoff_ms = math.inf if rules.older_than_seconds is None else now_ms - rules.older_than_seconds * 1000
-        # A min-heap of the newest matches under the current parent. One that drops out is not among the newest.
-        # Skipped matches do not enter it, so a znode that was created after the dry run cannot displace another.
+        # A min-heap of the `keep_newest` newest matches under the current parent. A match that is pushed out can be
+        # deleted. Skipped matches never enter the heap, so a znode that was created after the dry run cannot displace
+        # another.
         newest: list[tuple[int, str, str, Match]] = []
         async for match in self._iterate_matches(history):
             reason = match.find_skip_reason(zxid, include_ephemerals=rules.include_ephemerals)
             if reason is None and len(match.versions) > 1 and not rules.recursive:
                 reason = "children"
             if reason is not None:
-                # A write makes a znode recent, although the dry run may have listed it.
+                # A znode that was written after the dry run is now too recent for the filter. Report it as skipped
+                # anyway, because the dry run may have listed it.
                 may_have_qualified = reason == "changed" and match.czxid <= zxid
                 if match.last_write_ms <= cutoff_ms or may_have_qualified:
                     self._deleter.skip(match, reason)
@@ -200,7 +207,7 @@ class FilteredDeletion:
                 continue
             if newest and parent_of(newest[0][-1].path) != parent_of(match.path):
                 newest.clear()
-            # Znodes that were created in one transaction share a czxid.
+            # Break ties by name, because znodes that were created in one transaction share a czxid.
             entry = (match.czxid, _natural_key(name_of(match.path)), match.path, match)
             if len(newest) < rules.keep_newest:
                 heapq.heappush(newest, entry)

@@ -21,15 +21,16 @@ class Job(models.Model):
         UNKNOWN = "unknown"
 
     id = models.UUIDField(primary_key=True, default=uuid.uuid4)
-    # The required permission, such as "subtree.delete", or "subtree.diff", which requires none.
+    # The type of job, which is also the permission that it requires, such as "subtree.delete". The exception is
+    # "subtree.diff", which requires no permission.
     kind = models.CharField(max_length=40)
     user = models.CharField(max_length=150)
     cluster = models.CharField(max_length=60, blank=True)
     path = models.TextField()
     parameters = models.JSONField(default=dict, encoder=PortableJsonEncoder)
-    # Null for read-only jobs, and after the entry has been pruned.
+    # The job's audit log entry. Null for read-only jobs, and after the entry has been pruned.
     audit_entry = models.ForeignKey(AuditEntry, models.SET_NULL, null=True)
-    # The entry for the target cluster of a cross-cluster copy.
+    # The audit log entry for the target cluster of a cross-cluster copy.
     target_audit_entry = models.ForeignKey(AuditEntry, models.SET_NULL, null=True, related_name="+")
     state = models.CharField(max_length=9, choices=State.choices, default=State.RUNNING)
     done = models.BigIntegerField(default=0)

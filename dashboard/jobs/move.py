@@ -28,7 +28,8 @@ from dashboard.jobs.transfer import CONFLICT_LABELS, Plan, Planner, Transfer, Tr
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import Operation
 
-# Why a znode remains at the source. "below" and "above" refer to its position relative to another remaining znode.
+# Why a znode remains at the source. "below" means that it is a descendant of a skipped znode, and "above" that it is an
+# ancestor of a remaining znode.
 SkipReason = Literal["differs", "ephemeral", "unreadable", "below", "changed", "above"]
 
 # The singular and plural form of each label.
@@ -93,14 +94,17 @@ class RemainingZnodes:
         self.counts[reason] += 1
 
 
-# Each znode takes two operations in the transaction.
+# The largest subtree that is moved in one transaction. Each znode takes two operations: a create and a delete.
 MAX_ATOMIC_ZNODES = 400
 
 BATCH_SIZE = 500
 
 
 class Move:
-    """A move job. See `Transfer` for the arguments."""
+    """A job that moves the subtree at ``path`` to ``destination``.
+
+    ``topmost_parent`` is the topmost missing ancestor that the job can create, or None if all ancestors must exist.
+    """
 
     def __init__(
         self, context: JobContext, path: str, destination: str, rules: TransferRules, topmost_parent: str | None = None
@@ -189,7 +193,7 @@ class Move:
             raise ResultLostError(result.lost)
         if result.failed:
             problem = result.failed[0].problem
-            # A copied ACL may forbid creating the children, or jute.maxbuffer may be low. Batches can handle both.
+            # Fall back to batches if a copied ACL forbids creating the children, or if jute.maxbuffer is too low.
             if problem.code in ("acl-denied", "too-large"):
                 return False
             raise JobFailedError(problem)

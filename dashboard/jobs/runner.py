@@ -24,7 +24,7 @@ HEARTBEAT_INTERVAL_SECONDS = 3.0
 
 MAX_RUNNING_JOBS = 10
 MAX_QUEUED_JOBS = 80
-# Identifies this process.
+# The ID of this web process, which is stored with the jobs that it runs.
 WORKER_ID = uuid4().hex
 
 # Limits the running and queued jobs of this process.

@@ -87,7 +87,8 @@ class SequenceCounterCheck:
     def _close(self, parent: _Parent) -> None:
         """Record a reset if ``parent`` has one. All of its children have been added."""
         if parent.has_children and parent.highest_in_source < 0:
-            return  # Its children are not sequential. A parent without children may be a drained queue.
+            # Its children are not sequential. A parent without children is still checked: it may be an empty queue.
+            return
         highest = max(parent.highest_in_source, parent.source_counter - 1)
         if parent.target_counter > highest:
             return

@@ -35,7 +35,10 @@ class Source(Protocol):
 
     @property
     def hidden_acl_reason(self) -> str:
-        """The end of the sentence "The ACL cannot be copied, because …"."""
+        """Why an ACL from this source may be incomplete.
+
+        It completes the sentence "The ACL cannot be copied, because …".
+        """
 
     def items(self) -> AsyncIterator[ZnodeItem]: ...
 

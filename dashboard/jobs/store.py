@@ -23,7 +23,7 @@ from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.clusters import Cluster
 
-# Workers send a heartbeat every three seconds.
+# A running job counts as abandoned after this long without a heartbeat. Workers send one every three seconds.
 HEARTBEAT_TIMEOUT = timedelta(seconds=20)
 
 # When this process read the clusters' configuration.
@@ -123,7 +123,11 @@ def list_recent(cluster: str, username: str | None, limit: int) -> list[Job]:
 
 
 def is_withheld(job: Job, cluster: Cluster) -> bool:
-    """Return whether a job may have reported on a path before that path was hidden or redacted."""
+    """Return whether a job's details must be withheld, because it involves a path that is now hidden or redacted.
+
+    This applies only to jobs that started before the configuration was loaded, when the path may still have been
+    visible.
+    """
     restricted = (*cluster.hidden, *cluster.redacted)
     if not restricted or job.started_at >= CONFIGURED_AT:
         return False

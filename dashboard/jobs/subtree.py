@@ -19,10 +19,10 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
         path: Relative to the root of the subtree, which is "".
         data: None if the data is null, unreadable or was not requested.
         acl: None if the ACL is unreadable or was not requested.
-        version: The data version. It and ``aversion`` are -1 if the znode was not read from the ensemble.
+        version: The data version. Like ``aversion``, it is -1 if the znode was not read from the ensemble.
         unlisted: The number of children that exist but cannot be listed.
-        unspecified: What the source file does not say. "null" means that empty data may also be null data. "all" means
-            that nothing is known except that the znode exists.
+        unspecified: Which information the source file lacks. "null" means that empty data may also be null data. "all"
+            means that nothing is known except that the znode exists.
     """
 
     path: str
@@ -37,7 +37,7 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     mzxid: int = 0
     unlisted: int = 0
     unspecified: Literal["", "null", "all"] = ""
-    # The number of the znode's next sequential child. For exports and the history, this is a lower bound.
+    # The sequence number that the next sequential child would get. For exports and the history, this is a lower bound.
     sequence_counter: int = 0
     # Whether the znode has had children, but has none now.
     is_drained: bool = False

@@ -278,8 +278,8 @@ SKIP_REASON_LABELS = {
 }
 
 
-# A copy fails if the source grows far beyond its planned size. This happens if two clusters are the same ensemble and
-# the destination is inside the source.
+# A copy fails if the source grows far beyond its planned size. Endless growth happens if the source and destination
+# clusters are really the same ensemble, and the destination is inside the source.
 MAX_GROWTH_FACTOR = 2
 GROWTH_MARGIN_ZNODES = 1_000
 
@@ -333,7 +333,7 @@ class Transfer:
         self._first_new_paths: list[str] = []
         self._writer = BatchWriter(context)
         self._report = Report()
-        # The first plan for each action.
+        # Maps each action to the first plan that has it, for error messages.
         self._first_plans: dict[str, Plan] = {}
         self._skip_counts: Counter[str] = Counter()
         self._unlisted_count = 0
@@ -344,7 +344,7 @@ class Transfer:
 
     @property
     def count_if_all_new(self) -> int | float:
-        """The number of znodes if all of them will be created, and otherwise infinity."""
+        """The number of znodes to create if none of them exists or is skipped, and otherwise infinity."""
         create_count = self._report.counts["create"]
         return create_count if create_count == self._report.total else math.inf
 
@@ -421,7 +421,8 @@ class Transfer:
             await self._remove_temporary_acls(deferred_acls)
             raise
         except ResultLostError:
-            # The connection may be back already. If not, `describe_current_state` reports the leftover entries.
+            # Try to clean up, because the connection may have recovered. If it has not, `describe_current_state`
+            # reports the leftover entries.
             with contextlib.suppress(ResultLostError, CallError):
                 await self._remove_temporary_acls(deferred_acls)
             raise

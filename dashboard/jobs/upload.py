@@ -18,7 +18,7 @@ from dashboard.jobs.zip_format import InvalidZipError, ZipReader, has_file_name,
 from zkbridge.protocol.base import Problem
 from zkbridge.protocol.editing import UNKNOWN_ACL, AclEntry
 
-# The znodes to delete are kept in memory until the files have been written.
+# The maximum number of znodes to delete. Their list is kept in memory until the files have been written.
 MAX_EXTRA_ZNODES = 200_000
 
 
@@ -98,8 +98,9 @@ class DirectoryUpload(Transfer):
         self._delete_extra = delete_extra
         self._approved = approved
         self._deleter = CheckedDeleter(context, destination, self._report, approved.delete_count if approved else 0)
-        # The subtrees that are not in the zip, and why those that a download cannot carry must be kept.
+        # The "extras" are the subtrees at the destination that are not in the zip.
         self._extras: list[Candidate] = []
+        # Maps the path of each extra that a zip could not have contained to the reason for keeping it.
         self._keep_reasons: dict[str, SkipReason] = {}
         self._has_common_znodes = False
         self._extra_count = 0
@@ -150,7 +151,8 @@ class DirectoryUpload(Transfer):
                 if target is not None and self._delete_extra and not self._is_prepared:
                     self._add_extra(target)
                 continue
-            del acls[source.path.count("/") + 2 if source.path else 1 :]
+            depth = source.path.count("/") + 1 if source.path else 0
+            del acls[depth + 1 :]
             if target is None:
                 acls.append(acls[-1])
                 yield replace(source, acl=acls[-1]), None
@@ -158,7 +160,8 @@ class DirectoryUpload(Transfer):
             self._has_common_znodes |= source.path != ""
             acls.append(target.acl or list(UNKNOWN_ACL))
             if target.kind == "ephemeral":
-                source = replace(source, unspecified="null")  # Otherwise, a directory would match any kind of znode.
+                # A directory would match any kind of znode. Treat it as a file, so that the conflict is reported.
+                source = replace(source, unspecified="null")
             self._check_unchanged(source, target)
             yield source, target
 
@@ -169,7 +172,8 @@ class DirectoryUpload(Transfer):
         while (parent := await client.get_znode(path, acl=True)) is None and path != "/":
             path = parent_of(path) or "/"
         acl = parent.acl if parent and parent.acl else list(UNKNOWN_ACL)
-        # A user who can export only the destination could otherwise read the ancestor's digests there.
+        # Mask the digests unless the user can export the ancestor. Otherwise they would be copied to the destination,
+        # where the user may be able to read them.
         return acl if await client.can_export(path) else [mask_digest(ace) for ace in acl]
 
     def _check_unchanged(self, source: ZnodeItem, target: ZnodeItem) -> None:
@@ -195,7 +199,7 @@ class DirectoryUpload(Transfer):
             self._keep_reasons[self._extras[-1].path] = "omitted"
 
     async def _refresh_zxids(self, extras: list[Candidate]) -> None:
-        """Read the extras again after the writes. A version check misses a znode that was re-created meanwhile."""
+        """Reread the zxids of the extras after the writes, because a version check cannot detect a re-created znode."""
         if not extras:
             return
         extras_by_path = {path: extra for extra in extras for path, _ in extra.versions}
@@ -206,7 +210,7 @@ class DirectoryUpload(Transfer):
                     extra.last_zxid = max(extra.last_zxid, item.mzxid, item.pzxid)
 
     def _select_extras(self, extras: list[Candidate], zxid: int) -> list[Candidate]:
-        """Return the extras to delete. Those that a download and upload cannot carry are reported as skipped."""
+        """Return the extras to delete. The others, such as changed znodes and dot files, are reported as skipped."""
         deletable = []
         for candidate in extras:
             reason = self._keep_reasons.get(candidate.path) or candidate.find_skip_reason(zxid)

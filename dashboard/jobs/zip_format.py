@@ -19,25 +19,27 @@ from dashboard.jobs.subtree import ZnodeItem, is_below, name_of, parent_of, sort
 from zkbridge.protocol.editing import MAX_DATA_BYTES
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path
 
-# Holds the data of the znode that its directory stands for.
+# The name of the file that holds the data of a znode that is stored as a directory.
 DATA_FILE = "zknode.data"
 
-# Lists what a download omits, in lines such as "/a/b: reason". An upload does not delete those znodes.
+# The name of the file that lists what a download omits, in lines such as "/a/b: reason". An upload does not delete
+# those znodes.
 OMITTED_FILE = ".zooscope-omitted.txt"
 
 # The macOS Finder stores extended attributes in this top-level directory.
 MACOS_METADATA_DIRECTORY = "__MACOSX"
 
-# The list of entries is kept in memory, in both directions.
+# These limits are needed because the list of entries is kept in memory, for both downloads and uploads.
 MAX_ZNODES = 50_000
 MAX_INDEX_BYTES = 16_000_000
 
-# The servers keep all data in memory, so a small zip must not be able to fill it.
+# These limits protect against decompression bombs, which could fill the memory of the servers.
 MAX_EXPANDED_BYTES = 100_000_000
 MAX_COMPRESSION_RATIO = 100
 RATIO_EXEMPT_BYTES = 10_000_000
 
-# Windows treats a backslash as a separator and "C:" as a drive, and ignores trailing dots and spaces.
+# Matches a path that could be extracted outside the target directory. Windows treats a backslash as a separator and
+# "C:" as a drive, and ignores trailing dots and spaces.
 _ESCAPING_PATH = re.compile(r"^/|^[A-Za-z]:|\\|(?:^|/)[. ]+(?:/|\Z)")
 
 _MISSING_VALUE = "the complete value is not available"
@@ -46,7 +48,8 @@ _ENCRYPTED_FLAG = 0x1
 _MS_DOS_DIRECTORY_FLAG = 0x10
 _EARLIEST_ZIP_TIME = (1980, 1, 1, 0, 0, 0)
 
-# What `zipfile` raises for malformed input. ValueError includes UnicodeDecodeError, and OSError a negative offset.
+# The exceptions that `zipfile` raises for malformed input. ValueError covers UnicodeDecodeError, and OSError is raised
+# for a negative offset.
 _CORRUPTION_ERRORS = (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, OverflowError, ValueError, OSError)
 
 
@@ -96,7 +99,7 @@ class ZipWriter:
         self._output = _Output()
         self._archive = zipfile.ZipFile(self._output, "w")
         self._archive.comment = comment.encode()
-        # Whether a znode is a directory depends on the next one.
+        # Each znode is held back until the next one arrives, because that shows whether it has children.
         self._previous: ZnodeItem | None = None
         self._omitted_root: str | None = None
 
@@ -158,12 +161,15 @@ def _find_omission_reason(item: ZnodeItem, *, has_children: bool) -> str:
         return ""
     if not item.missing_reason:
         return "unreadable or redacted"
-    # A directory can do without its value, because uploading it without `DATA_FILE` keeps the existing data.
+    # A directory is included even without its value, because uploading it without `DATA_FILE` keeps the existing data.
     return "" if has_children else _MISSING_VALUE
 
 
 class _LimitedReader(io.RawIOBase):
-    """Limit the size of one read. `zipfile` reads the index at once, and then creates an object for every entry."""
+    """A file wrapper that limits the size of each read, and thereby the size of the zip's index.
+
+    `zipfile` reads the whole index at once, and then creates an object for every entry.
+    """
 
     def __init__(self, file: BinaryIO) -> None:
         self._file = file
@@ -196,7 +202,7 @@ class ZipReader:
     def __init__(self, file: BinaryIO, directory: str = "") -> None:
         self.ignored_count = 0
         self.omitted_paths: set[str] = set()
-        # The file with each znode's data. A directory without `DATA_FILE` has None.
+        # Maps each znode's path to the zip entry with its data, or to None for a directory without `DATA_FILE`.
         self._entries: dict[str, zipfile.ZipInfo | None] = {"": None}
         self._leaves: set[str] = set()
         self._path_characters = 0
@@ -227,7 +233,7 @@ class ZipReader:
     def _read_entry(self, entry: zipfile.ZipInfo) -> bytes:
         try:
             with self._archive.open(entry) as file:
-                # Without a size, `zipfile` would decompress everything before it compares with the declared size.
+                # Pass a size. Without one, `zipfile` decompresses everything before it checks the declared size.
                 data = file.read(entry.file_size + 1)
         except _CORRUPTION_ERRORS:
             data = None
@@ -236,7 +242,11 @@ class ZipReader:
         return data
 
     def _read_omitted_paths(self, lists: dict[str, zipfile.ZipInfo]) -> None:
-        """Read the lists of omitted znodes. Each key is the path from the list's directory to the uploaded one."""
+        """Read the paths in each `OMITTED_FILE`.
+
+        ``lists`` maps a path prefix to such a file. The prefix leads from the file's directory to the uploaded
+        directory.
+        """
         if sum(entry.file_size for entry in lists.values()) > MAX_INDEX_BYTES:
             raise InvalidZipError(f"Its {OMITTED_FILE} exceeds {MAX_INDEX_BYTES:,} bytes.")
         for prefix, entry in lists.items():
@@ -296,7 +306,7 @@ class ZipReader:
             self._entries[directory] = entry
 
     def _add_znode(self, path: str, entry: zipfile.ZipInfo | None) -> None:
-        """Enforce the limits here, because one entry can imply many directories with long paths."""
+        """Add a znode and enforce the limits. They apply per znode, because one entry can imply many directories."""
         self._entries[path] = entry
         self._path_characters += len(path)
         if len(self._entries) > MAX_ZNODES:
@@ -332,7 +342,7 @@ def _check_entry(entry: zipfile.ZipInfo, name: str) -> None:
         raise _entry_error(entry, "is a symbolic link or a special file")
     if entry.flag_bits & _ENCRYPTED_FLAG:
         raise _entry_error(entry, "is encrypted")
-    # `zipfile` cannot limit the output of the other methods.
+    # Only these two methods are accepted, because `zipfile` cannot limit the output of the others.
     if entry.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
         raise _entry_error(entry, "uses a compression method other than Deflate")
 

@@ -54,8 +54,9 @@ MAX_RECONNECT_DELAY_SECONDS = 2.0
 # A connection that lasts this long resets the backoff.
 STABLE_CONNECTION_SECONDS = 1.0
 
-# A bridge that has been up for less than this is used only if no older bridge responds. Without this rule, a bridge
-# whose clock is behind would appear to be the oldest, and would take over after each restart of a crash loop.
+# A bridge that has been up for less than this is on probation: it is used only if no established bridge responds.
+# Without this rule, a crash-looping bridge whose clock is behind would appear to be the oldest, and would take over
+# after each restart.
 PROBATION_MS: Ms = 60_000.0
 
 LOG_REPEAT_INTERVAL_SECONDS = 600.0
@@ -205,7 +206,8 @@ class BridgeConnection:
             self._set_state(link.state)
         elif self._active_link is not None:
             self._activate(None)
-            # Another bridge may have started since the last attempt, in which case browsers see no outage.
+            # Retry at once. Another bridge may have started since the last attempt, in which case browsers see no
+            # outage.
             for link in self._links:
                 link.retry_now()
         elif all_tried:
@@ -288,7 +290,8 @@ class _BridgeLink:
         self.has_been_tried = False
         self.state: BridgeState = "down"
         self.rank = _UNRANKED
-        # The last frame of each type that has no topic, starting with Hello. They are replayed on failover.
+        # The last frame of each type that has no topic (`Hello` first, then `Heartbeat` and `Limits`). They are
+        # replayed when this bridge becomes the active one.
         self.last_frames: dict[type, tuple[BridgeFrame, str]] = {}
         self.address = address
         self._bridges = bridges

@@ -25,9 +25,9 @@ from zkbridge.protocol.clusters import Cluster
 from zkbridge.protocol.frames import MAX_BROWSER_FRAME_BYTES, Ack, ClientFrame, ErrorFrame, Subscribe
 from zkbridge.protocol.topics import InvalidTopicError
 
-# Sessions expire without a permission change, so users are also checked periodically.
+# How often an open WebSocket is reauthorized. This is needed because a session's expiry triggers no notification.
 REAUTHORIZE_INTERVAL_SECONDS = 30.0
-# A WebSocket is closed if database errors prevent the check for this long.
+# A WebSocket is closed if database errors prevent its reauthorization for this long.
 MAX_UNVERIFIED_SECONDS = 60.0
 
 MAX_MALFORMED_FRAMES = 8

@@ -43,7 +43,7 @@ class MonitoredHub(Protocol):
 
 
 class ClusterBoard:
-    """The status of all clusters in this process, for the cluster switcher."""
+    """The status of all clusters in this process, as shown in the cluster switcher."""
 
     def __init__(self) -> None:
         self._hubs: dict[str, MonitoredHub] = {}
@@ -73,8 +73,8 @@ class ClusterBoard:
 class CachedTopic:
     """The latest value of a topic that has, or recently had, subscribers.
 
-    ``priority`` is the number of topics held by the user whose quota this topic counts against. A busy bridge computes
-    the topics with the lowest numbers first.
+    ``priority`` is the number of topics that the topic's holder has open. The holder is the user whose quota the topic
+    counts against. A busy bridge computes the topics with the lowest numbers first.
     """
 
     def __init__(self, priority: int = 0) -> None:
@@ -109,7 +109,8 @@ MAX_SEARCHES = 800
 # Limits per user, across all web processes.
 MAX_USER_CONNECTIONS, MAX_USER_TOPICS, MAX_USER_SEARCHES = USER_QUOTA
 
-# This is below the bridge's limit of 32 calls per hub, because a call can keep running there after it times out here.
+# The bridge allows 32 calls per hub. This limit is lower, because a call can keep running on the bridge after it has
+# timed out here.
 MAX_RUNNING_CALLS = 24
 MAX_WAITING_CALLS = 1_000
 
@@ -122,7 +123,10 @@ _encoder = msgspec.json.Encoder()
 
 
 class Hub:
-    """The topics, browser connections and bridge calls of one cluster, bound to the first event loop that uses it."""
+    """Manage the topics, browser connections and bridge calls of one cluster.
+
+    A hub is bound to the first event loop that uses it.
+    """
 
     def __init__(self, cluster: Cluster, board: ClusterBoard | None = None) -> None:
         self._name = cluster.name
@@ -205,7 +209,7 @@ class Hub:
         return self._bridge.state
 
     def get_bridge_addresses(self) -> dict[str, str]:
-        """Return the state of each bridge by address, or nothing if there is only one bridge."""
+        """Return the state of each bridge by address, or an empty dictionary if there is only one bridge."""
         states = self._bridge.addresses
         return states if len(states) > 1 else {}
 
@@ -214,7 +218,7 @@ class Hub:
         return len(self._browsers)
 
     async def fetch_topics(self, keys: Sequence[str], timeout_seconds: float) -> dict[str, Json]:
-        """Return the topic values that arrive within the timeout, or none if the bridge is not up."""
+        """Return the topic values that arrive within the timeout. The result is empty if the bridge is not up."""
         deadline = time.monotonic() + timeout_seconds
         self.start()
         for key in keys:
@@ -292,8 +296,8 @@ class Hub:
         topic = self._cache.get(key) or self._open_topic(key, self._reserve_slot(key, claimant))
         pool = self._get_slots(key)
         if pool.count_held(claimant) + 1 < topic.priority:
-            # This user holds fewer topics than the current holder. If the topic counts against this user instead, it is
-            # computed sooner and evicted later.
+            # Make this user the topic's holder, because the user has fewer topics open than the current holder. The
+            # topic is then computed sooner and evicted later.
             pool.assign(key, claimant)
             topic.priority = pool.count_held(claimant)
             self._bridge.subscribe(key, topic.priority)
@@ -308,7 +312,7 @@ class Hub:
             return 0
         pool = self._get_slots(key)
         if pool.count_held(claimant) and not pool.has_capacity(claimant):
-            # First evict the user's oldest topic that is only cached.
+            # The user is at the limit, so first evict the user's oldest cached topic that has no subscribers.
             unused_keys = (
                 held_key
                 for held_key in pool
@@ -445,7 +449,7 @@ class Hub:
         self._broadcast(frame.topic, topic, text)
 
     def _on_topic_error(self, frame: ErrorFrame, text: str) -> None:
-        if not is_search(frame.topic):  # Searches are private.
+        if not is_search(frame.topic):  # Search terms are private, so they are never logged.
             logger.warning("The bridge reported a problem with topic %r: %s", frame.topic[:200], frame.problem.message)
         topic = self._cache.get(frame.topic)
         if topic is None:

@@ -53,7 +53,7 @@ class RedisSubscriber:
         self._topics: set[str] = set()
         # The epoch and seq of each topic whose snapshot has arrived.
         self._positions: dict[str, tuple[int, int]] = {}
-        # Pairs of a topic and whether to subscribe or unsubscribe.
+        # Each pair is (topic, True) to subscribe, or (topic, False) to unsubscribe.
         self._subscription_changes: asyncio.Queue[tuple[str, bool]] = asyncio.Queue()
 
     def has_snapshot(self, topic: str) -> bool:
@@ -115,7 +115,8 @@ class RedisSubscriber:
                     raise StreamInterruptedError(f"no messages for {HEARTBEAT_TIMEOUT_SECONDS:g} s")
                 topic = message["channel"].decode().removeprefix(get_redis_channel(self._run_id))
                 if message["type"] == "subscribe" and topic in self._topics:
-                    # Redis has confirmed the subscription. A snapshot published any earlier would have been lost.
+                    # Request the snapshot only now that Redis has confirmed the subscription. An earlier one would be
+                    # lost.
                     self._request_publication(topic)
                 elif message["type"] == "message":
                     frame = _decoder.decode(message["data"])
